@@ -1,6 +1,7 @@
 #include "core/dns/message.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/ascii.h"
 #include "core/base/assert.h"
@@ -16,8 +17,7 @@ constexpr size_t kLabelMax = 63;
 constexpr uint16_t kInternetClass = 1;
 constexpr uint16_t kAnyClass = 255;
 constexpr uint16_t kFirstQueryOnlyType = 251;  // zone transfers, and "all mail records"
-// The kernel delivers datagrams between processes of one machine whole, but some programs are proud
-// of a size that nobody can use.
+// RFC 6891 §6.2.5. The kernel never splits datagrams between processes of one machine.
 constexpr size_t kOurDatagramMax = 4'096;
 
 // The third and fourth byte of a message
@@ -65,7 +65,8 @@ bool read_extension(std::string_view message, Query& query) {
     constexpr size_t kFixedPart = 10;
     if (!skip_name(message, at) || message.size() - at < kFixedPart) return false;
     if (number_at(message, at) == kExtensionType) {
-      query.is_extended = true;
+      if (std::exchange(query.is_extended, true)) return false;  // only one: RFC 6891 §6.1.1
+      query.extension_version = byte_at(message, at + 5);
       query.datagram_max =
           std::clamp<size_t>(number_at(message, at + 2), kDatagramMax, kOurDatagramMax);
     }
@@ -75,6 +76,21 @@ bool read_extension(std::string_view message, Query& query) {
     at += size;
   }
   return true;
+}
+
+// Returns nothing unless the message has one question, and all its records are whole.
+std::optional<Query> read_question(std::string_view message) {
+  if (number_at(message, 4) != 1) return std::nullopt;
+  Query query;
+  size_t at = kHeaderSize;
+  auto name = read_name(message, at);
+  if (!name || message.size() - at < 4) return std::nullopt;
+  query.name = std::move(*name);
+  query.type = number_at(message, at);
+  query.record_class = number_at(message, at + 2);
+  query.question_end = at + 4;
+  if (!read_extension(message, query)) return std::nullopt;
+  return query;
 }
 
 // What all our records have in common. The name is that of the question.
@@ -114,7 +130,7 @@ std::string header_for(std::string_view message, Code code) {
   std::string header(message.substr(0, 2));
   const uint8_t asked = byte_at(message, 2);
   header += static_cast<char>(kIsResponse | (asked & (kOperation | kWantsRecursion)));
-  header += static_cast<char>(kOffersRecursion | static_cast<uint8_t>(code));
+  header += static_cast<char>(kOffersRecursion | (static_cast<uint8_t>(code) & 0xf));
   header.resize(kHeaderSize);
   return header;
 }
@@ -147,26 +163,20 @@ bool is_query(std::string_view message) {
 std::variant<Query, Code> read_query(std::string_view message) {
   ES_ASSERT(is_query(message));
   if ((byte_at(message, 2) & kOperation) != 0) return Code::kNotImplemented;
-  if (number_at(message, 4) != 1) return Code::kFormatError;
-  Query query;
-  size_t at = kHeaderSize;
-  auto name = read_name(message, at);
-  if (!name || message.size() - at < 4) return Code::kFormatError;
-  query.name = std::move(*name);
-  query.type = number_at(message, at);
-  query.record_class = number_at(message, at + 2);
-  query.question_end = at + 4;
-  if (!read_extension(message, query)) return Code::kFormatError;
-  if (query.record_class != kInternetClass && query.record_class != kAnyClass)
+  auto query = read_question(message);
+  if (!query) return Code::kFormatError;
+  if (query->extension_version != 0) return Code::kBadVersion;
+  if (query->record_class != kInternetClass && query->record_class != kAnyClass)
     return Code::kRefused;
-  if (query.type >= kFirstQueryOnlyType && query.type < kAnyType) return Code::kNotImplemented;
-  return query;
+  if (query->type >= kFirstQueryOnlyType && query->type < kAnyType) return Code::kNotImplemented;
+  return std::move(*query);
 }
 
 std::string respond(std::string_view message, const Query& query, const Answer& answer,
                     size_t size_max) {
   std::string response = header_for(message, answer.code);
-  response[2] = static_cast<char>(response[2] | kAuthoritative);
+  if (answer.code == Code::kOk || answer.code == Code::kNoSuchName)
+    response[2] = static_cast<char>(response[2] | kAuthoritative);
   response += message.substr(kHeaderSize, query.question_end - kHeaderSize);
   set_count(response, 4, 1);
 
@@ -191,7 +201,7 @@ std::string respond(std::string_view message, const Query& query, const Answer& 
     response += '\0';  // the root
     add_number(response, kExtensionType);
     add_number(response, kOurDatagramMax);
-    add_long(response, 0);
+    add_long(response, static_cast<uint32_t>(answer.code) >> 4 << 24);  // RFC 6891 §6.1.3
     add_number(response, 0);
     set_count(response, 10, 1);
   }
@@ -200,7 +210,9 @@ std::string respond(std::string_view message, const Query& query, const Answer& 
 
 std::string refuse(std::string_view message, Code code) {
   ES_ASSERT(is_query(message));
-  return header_for(message, code);
+  const auto query = read_question(message);
+  if (!query) return header_for(message, code);
+  return respond(message, *query, Answer{code, {}, {}}, kDatagramMax);
 }
 
 }  // namespace es::dns

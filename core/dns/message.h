@@ -23,6 +23,7 @@ enum class Code : uint8_t {
   kNoSuchName = 3,
   kNotImplemented = 4,
   kRefused = 5,
+  kBadVersion = 16,  // of the extension
 };
 
 constexpr uint16_t kAddressType = 1;       // A
@@ -43,6 +44,7 @@ struct Query {
   size_t question_end = 0;             // in the message
   size_t datagram_max = kDatagramMax;  // that the asker can receive
   bool is_extended = false;            // it knows RFC 6891
+  uint8_t extension_version = 0;
 };
 
 // Returns the reason if the message is no query that we understand. It has at least the size of a
@@ -63,7 +65,8 @@ struct Answer {
 // tries again over TCP.
 std::string respond(std::string_view message, const Query& query, const Answer& answer,
                     size_t size_max);
-// The response to a message that cannot be read further than its header. Pre: is_query.
+// A response without records. It repeats the question if that can be read: glibc and Go ignore other
+// responses, and wait until they time out. Pre: is_query.
 std::string refuse(std::string_view message, Code code);
 
 }  // namespace es::dns

@@ -106,4 +106,12 @@ TEST_CASE("the name for an address") {
   CHECK(response.ends_with(encoded_name("web.1.x")));
 }
 
+TEST_CASE("a refusal repeats the question, if it can be read") {
+  const std::string asked = query("Example.org");
+  const std::string response = refuse(asked, Code::kServerFailure);
+  CHECK(code_of(response) == 2);
+  CHECK(response.substr(4) == asked.substr(4));
+  CHECK(refuse(asked.substr(0, 15), Code::kFormatError).size() == kHeaderSize);
+}
+
 }  // namespace es::dns
