@@ -4,6 +4,8 @@
 #include <iterator>
 #include <string>
 
+#include "core/model/limits.h"
+
 namespace es::allocator {
 
 namespace {
@@ -15,9 +17,11 @@ using state::Ref;
 constexpr uint32_t kFirstChosen = 30'000;
 constexpr uint32_t kLastChosen = 32'767;
 
-// Gossip and the tunnel between nodes. If a node uses others, it keeps them by itself.
-constexpr PortKey kOwnPorts[] = {
-    {PortProtocol::kTcp, 7'946}, {PortProtocol::kUdp, 7'946}, {PortProtocol::kUdp, 4'789}};
+// Gossip and the tunnels between nodes. If a node uses others, it keeps them by itself.
+constexpr PortKey kOwnPorts[] = {{PortProtocol::kTcp, 7'946},
+                                 {PortProtocol::kUdp, 7'946},
+                                 {PortProtocol::kUdp, 4'789},
+                                 {PortProtocol::kUdp, 4'790}};
 
 bool publishes(const Service& service, const PortKey& key, PublishMode mode) {
   const auto has = [&](const std::vector<PublishedPort>& ports) {
@@ -85,9 +89,31 @@ uint32_t choose_port(const Draft& draft, const Service& service, const Published
   return 0;
 }
 
+size_t count_ingress_ports(const EndpointSpec& spec) {
+  return static_cast<size_t>(
+      std::ranges::count(spec.ports, PublishMode::kIngress, &PublishedPort::mode));
+}
+
+size_t count_ingress_ports(const Ref<Service>& service) {
+  return service && service->spec.endpoint ? count_ingress_ports(*service->spec.endpoint) : 0;
+}
+
+Status check_port_limit(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
+  size_t total = count_ingress_ports(spec);
+  if (total <= count_ingress_ports(draft.service(id))) return {};
+  for (const Ref<Service>& other : draft.services()) {
+    if (other->id != id) total += count_ingress_ports(other);
+  }
+  if (total <= kMaxPortsOfCluster) return {};
+  return Error{Errc::kLimit, "the cluster would publish " + std::to_string(total) +
+                                 " ports, but its limit is " + std::to_string(kMaxPortsOfCluster) +
+                                 "; use --network host for large ranges"};
+}
+
 }  // namespace
 
 Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
+  ES_CHECK(check_port_limit(draft, id, spec));
   for (const PublishedPort& port : spec.ports) {
     if (port.published == 0) continue;
     const std::string number = std::to_string(port.published);

@@ -12,7 +12,8 @@
 
 namespace es::allocator {
 
-// Whether the service can publish the ports of `spec`. `id`: empty for a new one. Errors: kInvalid.
+// Whether the service can publish the ports of `spec`. `id`: empty for a new one. Errors: kInvalid,
+// kLimit (kMaxPortsOfCluster).
 Status check_ports(const state::Draft& draft, ServiceId id, const EndpointSpec& spec);
 
 // Returns the ports that the service publishes, with a free one for each that the user left to the

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "core/model/ipv4.h"
@@ -98,7 +99,11 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
     return Error{Errc::kConflict, "subnet " + wished->to_string() + " overlaps with " + taken};
   }
   constexpr uint32_t kStep = 1u << (32 - kPrefixBits);
+  // obstacle() looks at all networks, so skip the ranges that they have.
+  std::set<uint32_t> used;
+  for (const state::Ref<Network>& other : draft.all<Network>()) used.insert(other->subnet.address);
   for (uint32_t address = kFirst; address < kPool.last() - kStep; address += kStep) {
+    if (used.contains(address)) continue;
     const Subnet candidate{address, kPrefixBits};
     if (!is_near_node(draft, candidate) && obstacle(draft, candidate).empty()) return candidate;
   }

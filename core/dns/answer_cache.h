@@ -28,6 +28,7 @@ class AnswerCache {
   // No effect if nobody may use the response later. If there are too many, the one that would end first
   // makes room.
   void keep(Instant now, std::string key, std::string_view response);
+  size_t size() const { return entries_.size(); }
 
  private:
   struct Entry {

@@ -16,6 +16,11 @@ constexpr Duration kLongestDuration = hours(int64_t{100} * 365 * 24);
 // them.
 constexpr size_t kMaxTasksOfNode = 2'000;
 
+// Of a cluster; commands that would exceed them are refused. Each network and each port that all nodes
+// publish costs firewall rules, and each port a socket.
+constexpr size_t kMaxNetworksOfCluster = 1'024;
+constexpr size_t kMaxPortsOfCluster = 2'048;
+
 // Published ports that a node reports as used by another program. It does not report more.
 constexpr size_t kMaxRefusedPorts = 32;
 // The same for the networks that it is connected to.

@@ -5,6 +5,7 @@
 #include "core/allocator/subnet.h"
 #include "core/base/ascii.h"
 #include "core/base/planted_bug.h"
+#include "core/model/limits.h"
 #include "core/model/removed_nodes.h"
 #include "core/orchestrator/command.h"
 #include "core/orchestrator/size.h"
@@ -344,9 +345,10 @@ Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& co
   if (draft.network_by_name(command.spec.name)) {
     return Error{Errc::kConflict, "network with name " + command.spec.name + " already exists"};
   }
-  if (state::is_full<Network>(draft)) {
+  if (draft.count<Network>() >= kMaxNetworksOfCluster) {
     return Error{Errc::kLimit, "the cluster has reached its limit of " +
-                                   std::to_string(state::kMaxRows) + " networks"};
+                                   std::to_string(kMaxNetworksOfCluster) +
+                                   " networks; remove unused ones with `network prune`"};
   }
   Network network;
   network.id = NetworkId::draw(context.prng);

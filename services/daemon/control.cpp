@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "core/model/limits.h"
 #include "core/state/bounds.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/random.h"
@@ -65,6 +66,41 @@ api::Metric gauge(std::string name, std::string help, uint64_t value) {
   return {std::move(name), std::move(help), false, {}, static_cast<double>(value)};
 }
 
+void add_network_metrics(const dns::NameServer& server, std::vector<api::Metric>& all) {
+  all.push_back(gauge("edgeswarm_network_endpoints", "Tasks in the networks of this node",
+                      server.names().task_count()));
+  all.push_back(
+      counter("edgeswarm_dns_queries_total", "DNS queries of tasks", server.counters().queries));
+  all.push_back(counter("edgeswarm_dns_refused_total",
+                        "DNS queries and connections refused because of a limit",
+                        server.counters().refused));
+  all.push_back(gauge("edgeswarm_dns_relayed", "DNS queries waiting for other name servers",
+                      server.relayed()));
+  all.push_back(
+      gauge("edgeswarm_dns_cached", "Cached responses of other name servers", server.cached()));
+}
+
+void add_manager_metrics(const node::Replica& replica, std::vector<api::Metric>& all) {
+  all.push_back(gauge("edgeswarm_raft_term", "Raft term", replica.raft().term()));
+  all.push_back(gauge("edgeswarm_raft_commit_index", "Entries known to be committed",
+                      replica.raft().commit_index()));
+  all.push_back(gauge("edgeswarm_raft_log_bytes", "Size of the Raft log in memory, in bytes",
+                      replica.raft().log().bytes()));
+  all.push_back(gauge("edgeswarm_state_bytes",
+                      "Size of the cluster's state; above " +
+                          std::to_string(state::kMaxStateBytes) +
+                          " bytes, changes that make it larger are refused",
+                      replica.state_bytes()));
+  all.push_back(
+      gauge("edgeswarm_raft_leader", "1 if this node is the leader", replica.leads() ? 1 : 0));
+  all.push_back(gauge("edgeswarm_networks",
+                      "Networks of the cluster; at most " + std::to_string(kMaxNetworksOfCluster),
+                      replica.tables().rows<Network>().size()));
+  all.push_back(gauge("edgeswarm_published_ports",
+                      "Ports that all nodes publish; at most " + std::to_string(kMaxPortsOfCluster),
+                      replica.tables().published_ports().size()));
+}
+
 }  // namespace
 
 api::LocalStatus Control::status() const {
@@ -105,7 +141,9 @@ api::DaemonFacts Control::facts() const {
   facts.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
   facts.runtime = daemon_.runtime_name();
   facts.warnings = daemon_.warnings();
-  std::ranges::copy(daemon_.network_obstacles(), std::back_inserter(facts.warnings));
+  const network::TaskNetwork* const network = daemon_.network();
+  if (network == nullptr) return facts;
+  std::ranges::copy(network->obstacles(), std::back_inserter(facts.warnings));
   const auto warn_of_ports = [&](const std::string& hostname,
                                  const std::vector<std::string>& ports) {
     for (const std::string& port : ports)
@@ -116,14 +154,15 @@ api::DaemonFacts Control::facts() const {
     for (const auto& [id, node] : known->rows<Node>())
       warn_of_ports(node->description.hostname, node->description.refused_ports);
   } else {
-    warn_of_ports(daemon_.description().hostname, daemon_.refused_ports());
+    warn_of_ports(daemon_.description().hostname, network->refused_ports());
   }
   return facts;
 }
 
 std::vector<Network> Control::local_networks() const {
   std::vector<Network> networks;
-  for (const auto& [id, range] : daemon_.networks()) {
+  if (daemon_.network() == nullptr) return networks;
+  for (const auto& [id, range] : daemon_.network()->name_server().names().networks()) {
     Network& network = networks.emplace_back();
     network.id = id;
     network.subnet = range.subnet;
@@ -213,20 +252,8 @@ std::vector<api::Metric> Control::metrics() const {
       gauge("edgeswarm_tasks", "Tasks on this node", member->node().agent().tasks().size()));
   all.push_back(gauge("edgeswarm_sessions_waiting", "Sessions waiting to send more assignments",
                       member->node().waiting_sessions()));
-  if (const node::Replica* replica = member->node().replica()) {
-    all.push_back(gauge("edgeswarm_raft_term", "Raft term", replica->raft().term()));
-    all.push_back(gauge("edgeswarm_raft_commit_index", "Entries known to be committed",
-                        replica->raft().commit_index()));
-    all.push_back(gauge("edgeswarm_raft_log_bytes", "Size of the Raft log in memory, in bytes",
-                        replica->raft().log().bytes()));
-    all.push_back(gauge("edgeswarm_state_bytes",
-                        "Size of the cluster's state; above " +
-                            std::to_string(state::kMaxStateBytes) +
-                            " bytes, changes that make it larger are refused",
-                        replica->state_bytes()));
-    all.push_back(
-        gauge("edgeswarm_raft_leader", "1 if this node is the leader", replica->leads() ? 1 : 0));
-  }
+  if (const auto* network = daemon_.network()) add_network_metrics(network->name_server(), all);
+  if (const auto* replica = member->node().replica()) add_manager_metrics(*replica, all);
   return all;
 }
 

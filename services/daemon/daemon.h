@@ -64,15 +64,8 @@ class Daemon {
   }
   // "crun 1.8.1"; without the version until the program has reported it.
   std::string runtime_name() const;
-  std::map<NetworkId, wire::NetworkRange> networks() const {
-    return runtime_ ? runtime_->networks() : std::map<NetworkId, wire::NetworkRange>();
-  }
-  std::vector<std::string> refused_ports() const {
-    return runtime_ ? runtime_->refused_ports() : std::vector<std::string>();
-  }
-  std::vector<std::string> network_obstacles() const {
-    return runtime_ ? runtime_->network_obstacles() : std::vector<std::string>();
-  }
+  // Null if the daemon could not open its runtime.
+  const network::TaskNetwork* network() const { return runtime_ ? &runtime_->network() : nullptr; }
 
   api::Watchers<api::News>& watchers() { return watchers_; }
 

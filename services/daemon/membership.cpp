@@ -260,7 +260,7 @@ void Daemon::watch_network() {
     const SocketAddress present =
         present_address(membership.address, membership.advertise, listen_);
     if (present != membership.address) member_->driver().handle(node::AddressChanged{present});
-    member_->report_network(runtime_->refused_ports(), connected_ranges());
+    member_->report_network(runtime_->network().refused_ports(), connected_ranges());
     address_watch_->after(kAddressWatch);
   });
   address_watch_->after(kAddressWatch);

@@ -5,6 +5,7 @@
 #include <csignal>
 
 #include "platform/linux/loop/signal_watch.h"
+#include "platform/linux/os/process.h"
 #include "services/daemon/daemon.h"
 #include "services/daemon/options.h"
 
@@ -14,6 +15,8 @@ namespace {
 
 // If the daemon cannot stop within this time, it exits anyway. Tasks keep running in either case.
 constexpr Duration kStopPatience = seconds(5);
+// Shells and systemd allow only 1,024, but each task and each published port needs some.
+constexpr size_t kDescriptors = 65'536;
 
 // Threads may be loading an image, or waiting for an SD card. For the data on disk, this exit is
 // like a power failure.
@@ -29,6 +32,7 @@ Result<int> run(cli::Call& call, std::string_view shim) {
   if (const auto code = read_options(call, options)) return *code;
   // Otherwise, a client that disconnects would end the daemon
   std::signal(SIGPIPE, SIG_IGN);
+  os::raise_descriptor_limit(kDescriptors);
   loop::Loop loop;
   {
     auto daemon = Daemon::start(loop, std::move(options), shim);

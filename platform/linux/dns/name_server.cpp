@@ -39,7 +39,7 @@ NameServer::~NameServer() = default;
 
 void NameServer::serve(TaskId task, Sockets sockets) {
   tasks_[task] = std::make_unique<TaskResolver>(
-      Context{loop_, names_, answers_, upstream_, ticket_, task}, std::move(sockets));
+      Context{loop_, names_, answers_, counters_, upstream_, ticket_, task}, std::move(sockets));
 }
 
 void NameServer::stop_serving(TaskId task) { tasks_.erase(task); }

@@ -33,6 +33,11 @@ struct Sockets {
   static Result<Sockets> open();
 };
 
+struct Counters {
+  uint64_t queries = 0;
+  uint64_t refused = 0;  // queries and connections beyond the limits
+};
+
 class TaskResolver;
 
 class NameServer {
@@ -51,6 +56,10 @@ class NameServer {
     return names_.mark_node(node, is_lost);
   }
   const NameTable& names() const { return names_; }
+  const Counters& counters() const { return counters_; }
+  // Queries that wait for other name servers
+  size_t relayed() const { return static_cast<size_t>(ticket_.use_count() - 1); }
+  size_t cached() const { return answers_.size(); }
   // Replaces an earlier one.
   void serve(TaskId task, Sockets sockets);
   void stop_serving(TaskId task);
@@ -59,6 +68,7 @@ class NameServer {
   loop::Loop& loop_;
   const Upstream upstream_;
   const std::shared_ptr<int> ticket_ = std::make_shared<int>();
+  Counters counters_;
   NameTable names_;
   AnswerCache answers_;  // for all tasks
   std::map<TaskId, std::unique_ptr<TaskResolver>> tasks_;

@@ -21,13 +21,15 @@ constexpr size_t kReceivedMax = 2 + kStreamMessageMax;
 }  // namespace
 
 void Answers::answer(std::string_view message, Send send) {
+  ++context_.counters.queries;
   const size_t size_max = carrier_ == Carrier::kStream ? kStreamMessageMax : 0;
   if (auto response = context_.names.respond(context_.asker, message, size_max))
     return send(std::move(*response));
   const bool is_too_much = relayed_.size() >= kRelayedMax || message.size() > kRelayedSizeMax ||
                            context_.ticket.use_count() > kRelayedMaxOfNode;
-  if (is_too_much) return send(refuse(message, Code::kServerFailure));
-  relay(message, std::move(send));
+  if (!is_too_much) return relay(message, std::move(send));
+  ++context_.counters.refused;
+  send(refuse(message, Code::kServerFailure));
 }
 
 void Answers::relay(std::string_view message, Send send) {
@@ -129,7 +131,11 @@ void TaskResolver::on_datagram(ssize_t size, const char* bytes, const sockaddr* 
 void TaskResolver::on_connection(int status) {
   if (status != 0) return;
   loop::Handle<uv_tcp_t> tcp(context_.loop.native(), this, uv_tcp_init);
-  if (uv_accept(tcp_.stream(), tcp.stream()) != 0 || streams_.size() >= kStreamsMax) return;
+  if (uv_accept(tcp_.stream(), tcp.stream()) != 0) return;
+  if (streams_.size() >= kStreamsMax) {
+    ++context_.counters.refused;
+    return;
+  }
   const auto place = streams_.insert(streams_.end(), nullptr);
   *place = std::make_unique<ResolverStream>(context_, std::move(tcp),
                                             [this, place] { streams_.erase(place); });

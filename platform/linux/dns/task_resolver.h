@@ -21,6 +21,7 @@ struct Context {
   loop::Loop& loop;
   NameTable& names;
   AnswerCache& answers;
+  Counters& counters;
   const NameServer::Upstream& upstream;
   // Each relayed query of the node holds a copy, so that they can be counted.
   const std::shared_ptr<int>& ticket;

@@ -10,13 +10,12 @@
 #include <utility>
 
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/process.h"
 
 namespace es::network {
 
 namespace {
 
-// More ports are published without a reservation: the daemon needs file descriptors for other things.
-constexpr size_t kPortsMax = 200;
 constexpr size_t kTableBytesMax = 4 << 20;
 
 bool bind_to(int socket, const auto& address) {
@@ -77,7 +76,9 @@ Availability ReservedPorts::reserve(const PortKey& port) {
   if (sockets_.contains(port)) return Availability::kFree;
   std::vector<os::FileHandle> sockets = bound_sockets(port);
   if (!sockets.empty()) {
-    if (sockets_.size() < kPortsMax) sockets_.emplace(port, std::move(sockets));
+    // Half of the descriptors are for other things. More ports are published without a reservation.
+    if (sockets_.size() * sockets.size() < os::descriptor_limit() / 2)
+      sockets_.emplace(port, std::move(sockets));
     return Availability::kFree;
   }
   // Closed connections of a program that has ended can be in the way, too.

@@ -54,10 +54,7 @@ class TaskNetwork {
 
   // Connections no longer go to tasks on a node that this one has lost, as long as there are others.
   void mark_node(NodeId node, bool is_lost);
-  // Those that this node has heard of
-  const std::map<NetworkId, wire::NetworkRange>& networks() const {
-    return names_.names().networks();
-  }
+  const dns::NameServer& name_server() const { return names_; }
   // Published ports that another program of this node uses, such as "8080/tcp"; at most the first ones.
   std::vector<std::string> refused_ports() const;
   // What disturbs tasks on this node, one sentence each.

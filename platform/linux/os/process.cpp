@@ -1,12 +1,24 @@
 #include "platform/linux/os/process.h"
 
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#include <algorithm>
 
 namespace es::os {
 
 FileHandle open_process(int pid) {
   return FileHandle(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
+}
+
+size_t descriptor_limit() { return static_cast<size_t>(sysconf(_SC_OPEN_MAX)); }
+
+void raise_descriptor_limit(size_t wanted) {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = std::clamp<rlim_t>(wanted, limit.rlim_cur, limit.rlim_max);
+  setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 }  // namespace es::os

@@ -1,5 +1,7 @@
 #pragma once
-// A process held by a descriptor, because its number may already belong to another process.
+// Processes. Others are held by a descriptor, because their number may already belong to another one.
+
+#include <cstddef>
 
 #include "platform/linux/os/file_handle.h"
 
@@ -8,5 +10,10 @@ namespace es::os {
 // The descriptor becomes readable when the process ends. Empty on failure, and errno says why:
 // ENOSYS before Linux 5.3, ESRCH if there is no such process. See pidfd_open(2).
 FileHandle open_process(int pid);
+
+// How many descriptors this process can have open.
+size_t descriptor_limit();
+// Raises this limit to `wanted`, or as far as the hard limit allows. Child processes inherit it.
+void raise_descriptor_limit(size_t wanted);
 
 }  // namespace es::os

@@ -42,11 +42,7 @@ class ContainerRuntime final : public ports::Runtime {
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
-  // Those of the containers, and that of published ports
-  const std::map<NetworkId, wire::NetworkRange>& networks() const { return network_.networks(); }
-  std::vector<std::string> refused_ports() const { return network_.refused_ports(); }
-  // What disturbs the network of containers on this node, one sentence each.
-  std::vector<std::string> network_obstacles() const { return network_.obstacles(); }
+  const network::TaskNetwork& network() const { return network_; }
 
   // The program that creates the containers: "crun" or "runc".
   std::string_view engine_name() const { return name_of(engine_.kind); }
