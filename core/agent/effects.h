@@ -57,6 +57,7 @@ struct SaveFact {
 struct UpdateNetwork {
   std::vector<wire::NetworkFact> facts;
   std::vector<wire::FactId> removed;
+  wire::FactScope scope = wire::FactScope::kChanges;
 };
 
 // This node has lost the other one, or found it again. No answer.

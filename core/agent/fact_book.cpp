@@ -33,7 +33,7 @@ std::vector<std::pair<wire::FactId, uint64_t>>::iterator FactBook::place_of(wire
 
 std::optional<UpdateNetwork> FactBook::recall() {
   if (of_earlier_run_.empty()) return std::nullopt;
-  return UpdateNetwork{std::exchange(of_earlier_run_, {}), {}};
+  return UpdateNetwork{std::exchange(of_earlier_run_, {}), {}, wire::FactScope::kRecalled};
 }
 
 std::optional<UpdateNetwork> FactBook::learn(const wire::Assignments& assignments) {
@@ -56,7 +56,7 @@ std::optional<UpdateNetwork> FactBook::learn(const wire::Assignments& assignment
 // Returned even if it is empty: an earlier daemon may have left something.
 UpdateNetwork FactBook::take_set() {
   of_earlier_run_.clear();
-  UpdateNetwork update;
+  UpdateNetwork update{{}, {}, wire::FactScope::kComplete};
   for (const auto& [id, hash] : known_) {
     if (!partial_set_.contains(id)) update.removed.push_back(id);
   }

@@ -129,6 +129,10 @@ void NameTable::remove(wire::FactId fact) {
   }
 }
 
+bool NameTable::has_task_at(uint32_t address) const {
+  return std::ranges::binary_search(owners_, address, {}, &Owner::first);
+}
+
 uint64_t NameTable::ipv6_prefix(NetworkId id) const {
   const auto range = ranges_.find(id);
   return range == ranges_.end() ? 0 : range->second.ipv6_prefix;

@@ -39,6 +39,7 @@ class NameTable {
   std::set<ServiceId> mark_node(NodeId node, bool is_lost);
 
   const std::map<NetworkId, wire::NetworkRange>& networks() const { return ranges_; }
+  bool has_task_at(uint32_t address) const;
   size_t task_count() const { return endpoints_.size(); }
   // 0 if the network has no IPv6, or is not known.
   uint64_t ipv6_prefix(NetworkId id) const;

@@ -164,7 +164,7 @@ void Driver::carry_out(agent::MountImage& effect) {
 void Driver::carry_out(agent::UnmountImage& effect) { ports_.images.unmount(effect.task); }
 
 void Driver::carry_out(agent::UpdateNetwork& effect) {
-  ports_.runtime.update_network(effect.facts, effect.removed);
+  ports_.runtime.update_network(effect.facts, effect.removed, effect.scope);
 }
 
 void Driver::carry_out(agent::MarkNode& effect) {

@@ -99,7 +99,7 @@ class Runtime {
   // Containers with a network of their own reach others according to these facts. What an earlier
   // daemon said counts until the first call.
   virtual void update_network(const std::vector<wire::NetworkFact>& facts,
-                              const std::vector<wire::FactId>& removed) = 0;
+                              const std::vector<wire::FactId>& removed, wire::FactScope scope) = 0;
   // Containers on this node no longer connect to those on a lost node, if there are others.
   virtual void mark_node(NodeId node, bool is_lost) = 0;
 };

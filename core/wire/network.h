@@ -106,6 +106,13 @@ struct Endpoint {
 using NetworkFact = std::variant<NetworkRange, NodePlace, ServiceEntry, Endpoint>;
 using FactId = Id<struct FactTag>;  // that of the network, node, service or task
 
+// What a list of facts is.
+enum class FactScope : uint8_t {
+  kChanges,
+  kComplete,  // all facts, from the leader
+  kRecalled,  // all facts on the disk; the latest changes may be missing
+};
+
 inline FactId id_of(const NetworkFact& fact) {
   return std::visit([](const auto& one) { return FactId{one.id.bits}; }, fact);
 }

@@ -139,7 +139,8 @@ Status Daemon::resume(const ports::Loaded& loaded) {
         identity.error().code,
         "this node is in a cluster, but its identity cannot be used: " + identity.error().message};
   } else {
-    runtime_->update_network({}, {});  // no cluster needs anything of this node
+    // No cluster needs anything of this node.
+    runtime_->update_network({}, {}, wire::FactScope::kComplete);
     end_containers(containers);
   }
   return {};

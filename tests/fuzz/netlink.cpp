@@ -13,6 +13,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(network::family_number(messages));
   static_cast<void>(network::tables_that_drop(messages));
   static_cast<void>(network::wireguard_keys(messages));
+  static_cast<void>(network::route_destinations(messages));
+  static_cast<void>(network::damaged_devices(messages));
   for (const std::string& flow : network::find_flows({{0x0a010002}, {53}}, messages))
     ES_ASSERT(flow.size() <= messages.size());
   return 0;

@@ -169,7 +169,7 @@ bool ScriptedRuntime::runs(TaskId task) const {
 }
 
 void ScriptedRuntime::update_network(const std::vector<wire::NetworkFact>& facts,
-                                     const std::vector<wire::FactId>& removed) {
+                                     const std::vector<wire::FactId>& removed, wire::FactScope) {
   for (const wire::NetworkFact& fact : facts) facts_.insert_or_assign(wire::id_of(fact), fact);
   for (const wire::FactId id : removed) facts_.erase(id);
 }

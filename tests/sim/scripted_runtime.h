@@ -46,7 +46,7 @@ class ScriptedRuntime final : public ports::Runtime {
   void stop(TaskId task) override;
   void remove(TaskId task) override;
   void update_network(const std::vector<wire::NetworkFact>& facts,
-                      const std::vector<wire::FactId>& removed) override;
+                      const std::vector<wire::FactId>& removed, wire::FactScope scope) override;
   void mark_node(NodeId, bool) override {}
 
   // Prepares the image for the task, and decides what its container will do.

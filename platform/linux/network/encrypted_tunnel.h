@@ -32,6 +32,9 @@ class EncryptedTunnel {
   // without WireGuard.
   Status settle(uint32_t mtu, bool has_ipv6);
   void close();
+  // The next settle() does everything again.
+  void forget_installed() { device_ = 0; }
+  int device() const { return device_; }
 
  private:
   struct Peer {

@@ -6,6 +6,8 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "platform/linux/network/ip_address.h"
@@ -27,8 +29,12 @@ void forget_flows(const StaleFlows& stale) {
   auto socket = NetlinkSocket::open(NETLINK_NETFILTER);
   if (!socket.ok()) return;
   for (const Family family : kFamilies) {
-    auto answers = socket->list(request(family, IPCTNL_MSG_CT_GET, NLM_F_DUMP));
-    for (const std::string& flow : find_flows(stale, std::move(answers).value_or(""))) {
+    std::vector<std::string> flows;  // the list of all connections may have many megabytes
+    const auto find = [&](std::string_view answers) {
+      std::ranges::move(find_flows(stale, answers), std::back_inserter(flows));
+    };
+    static_cast<void>(socket->list(request(family, IPCTNL_MSG_CT_GET, NLM_F_DUMP), find).ok());
+    for (const std::string& flow : flows) {
       Message message = request(family, IPCTNL_MSG_CT_DELETE, 0);
       message.add(CTA_TUPLE_ORIG | NLA_F_NESTED, flow);
       // It may have ended meanwhile.

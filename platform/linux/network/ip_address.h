@@ -63,6 +63,8 @@ struct IpRange {
 
   constexpr IpRange(const Subnet& subnet)  // NOLINT
       : first(subnet.address), prefix_bits(static_cast<unsigned char>(subnet.prefix_bits)) {}
+  constexpr IpRange(const IpAddress& address, unsigned char bits)
+      : first(address), prefix_bits(bits) {}
   constexpr explicit IpRange(uint64_t ipv6_prefix) : first(ipv6_prefix, 0), prefix_bits(64) {}
   auto operator<=>(const IpRange&) const = default;
 };

@@ -7,7 +7,9 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
+#include <linux/rtnetlink.h>
 #include <linux/wireguard.h>
+#include <net/if.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -45,22 +47,31 @@ std::string_view attribute(std::string_view attributes, uint16_t type) {
   return found;
 }
 
-// A message of nfnetlink or generic netlink, whose headers have the same size.
+// What the bytes begin with; zero if they are too few.
+template <class T>
+T native(std::string_view bytes) {
+  T value{};
+  if (bytes.size() >= sizeof value) std::memcpy(&value, bytes.data(), sizeof value);
+  return value;
+}
+
+template <class Body>
 struct Listed {
-  uint8_t family;
+  uint16_t type;
+  Body body;
   std::string_view attributes;
 };
 
-// Takes the next one from the front. Returns nothing at the end, or if the rest is cut off.
-std::optional<Listed> take_next(std::string_view& messages) {
-  constexpr size_t kHeaders = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(nfgenmsg));
-  static_assert(GENL_HDRLEN == NLMSG_ALIGN(sizeof(nfgenmsg)));
-  if (messages.size() < kHeaders) return std::nullopt;
-  nlmsghdr header;
-  std::memcpy(&header, messages.data(), sizeof header);
+static_assert(GENL_HDRLEN == sizeof(nfgenmsg));  // so the default also fits generic netlink
+
+// Takes the next message from the front. Returns nothing at the end, or if the rest is cut off.
+template <class Body = nfgenmsg>
+std::optional<Listed<Body>> take_next(std::string_view& messages) {
+  constexpr size_t kHeaders = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(Body));
+  const auto header = native<nlmsghdr>(messages);
   if (header.nlmsg_len < kHeaders || header.nlmsg_len > messages.size()) return std::nullopt;
-  const Listed next{static_cast<uint8_t>(messages[NLMSG_HDRLEN]),
-                    messages.substr(kHeaders, header.nlmsg_len - kHeaders)};
+  const Listed<Body> next{header.nlmsg_type, native<Body>(messages.substr(NLMSG_HDRLEN)),
+                          messages.substr(kHeaders, header.nlmsg_len - kHeaders)};
   messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
   return next;
 }
@@ -86,10 +97,7 @@ uint32_t source_of(std::string_view tuple) {
 }
 
 uint16_t source_port_of(std::string_view tuple) {
-  const std::string_view bytes = attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT);
-  uint16_t port = 0;
-  if (bytes.size() == sizeof port) std::memcpy(&port, bytes.data(), sizeof port);
-  return ntohs(port);
+  return ntohs(native<uint16_t>(attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT)));
 }
 
 // As in nft(8); empty if its tables do not see our packets.
@@ -132,6 +140,34 @@ bool is_about_table(std::string_view messages) {
   return false;
 }
 
+std::vector<IpRange> route_destinations(std::string_view messages) {
+  std::vector<IpRange> ranges;
+  while (const auto route = take_next<rtmsg>(messages)) {
+    if (route->type != RTM_NEWROUTE || route->body.rtm_type != RTN_UNICAST) continue;
+    const auto family = static_cast<Family>(route->body.rtm_family);
+    std::string bytes(attribute(route->attributes, RTA_DST));
+    bytes.resize(address_size(family));  // a default route has none
+    const auto last = static_cast<uint32_t>(read_big_endian(bytes.substr(bytes.size() - 4)));
+    ranges.emplace_back(ip_address(family, last, read_big_endian(bytes.substr(0, 8))),
+                        route->body.rtm_dst_len);
+  }
+  return ranges;
+}
+
+std::set<int> damaged_devices(std::string_view messages) {
+  std::set<int> devices;
+  for (std::string_view rest = messages; const auto route = take_next<rtmsg>(rest);) {
+    if (route->type == RTM_DELROUTE)
+      devices.insert(native<int>(attribute(route->attributes, RTA_OIF)));
+  }
+  while (const auto link = take_next<ifinfomsg>(messages)) {
+    const bool is_down = link->type == RTM_NEWLINK && (link->body.ifi_flags & IFF_UP) == 0;
+    if (is_down || link->type == RTM_DELLINK) devices.insert(link->body.ifi_index);
+  }
+  devices.erase(0);
+  return devices;
+}
+
 uint64_t counted_packets(std::string_view messages) {
   const auto counter = take_next(messages);
   if (!counter) return 0;
@@ -142,11 +178,7 @@ uint64_t counted_packets(std::string_view messages) {
 
 uint16_t family_number(std::string_view messages) {
   const auto family = take_next(messages);
-  const std::string_view bytes =
-      family ? attribute(family->attributes, CTRL_ATTR_FAMILY_ID) : std::string_view();
-  uint16_t number = 0;
-  if (bytes.size() == sizeof number) std::memcpy(&number, bytes.data(), sizeof number);
-  return number;
+  return family ? native<uint16_t>(attribute(family->attributes, CTRL_ATTR_FAMILY_ID)) : 0;
 }
 
 WireGuardKeys wireguard_keys(std::string_view messages) {
@@ -168,7 +200,7 @@ std::set<std::string> tables_that_drop(std::string_view messages) {
   std::set<std::string> tables;
   while (const auto chain = take_next(messages)) {
     const std::string_view hook = attribute(chain->attributes, NFTA_CHAIN_HOOK);
-    const std::string family = family_name(chain->family);
+    const std::string family = family_name(chain->body.nfgen_family);
     if (family.empty() || !is_number(attribute(hook, NFTA_HOOK_HOOKNUM), NF_INET_FORWARD) ||
         !is_number(attribute(chain->attributes, NFTA_CHAIN_POLICY), NF_DROP))
       continue;

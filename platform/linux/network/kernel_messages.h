@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "platform/linux/network/ip_address.h"
+
 namespace es::network {
 
 // An error number; 0: there is none.
@@ -18,6 +20,12 @@ bool is_about_table(std::string_view messages);
 // Tables of nftables, such as "inet filter", that drop forwarded packets unless a rule accepts them. Reads
 // the kernel's list of chains.
 std::set<std::string> tables_that_drop(std::string_view messages);
+
+// Where the routes in a list of the kernel lead. Only usual ones (unicast) count.
+std::vector<IpRange> route_destinations(std::string_view messages);
+
+// The devices that were removed, are down, or have lost a route.
+std::set<int> damaged_devices(std::string_view messages);
 
 // What a counter of nftables has counted; 0 without one.
 uint64_t counted_packets(std::string_view messages);

@@ -23,10 +23,21 @@ constexpr Duration kPause = milliseconds(50);
 
 }  // namespace
 
-const KernelWatch::Source kOurTable{NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_table};
-const KernelWatch::Source kForwarding{NETLINK_ROUTE,
-                                      {RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF},
-                                      [](std::string_view) { return true; }};
+KernelWatch::Source our_table() { return {NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_table}; }
+
+KernelWatch::Source any_forwarding() {
+  return {NETLINK_ROUTE, {RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF}, [](std::string_view) {
+            return true;
+          }};
+}
+
+KernelWatch::Source damage_to(std::function<bool(int device)> is_ours) {
+  return {NETLINK_ROUTE,
+          {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE},
+          [is_ours = std::move(is_ours)](std::string_view messages) {
+            return std::ranges::any_of(damaged_devices(messages), is_ours);
+          }};
+}
 
 // Reads what is there. Returns whether it is news.
 bool KernelWatch::drain() {
@@ -62,8 +73,7 @@ Status KernelWatch::restart() {
   sockaddr_nl any{};
   any.nl_family = AF_NETLINK;
   const auto joins = [&](int group) {
-    return group == 0 ||
-           setsockopt(socket.get(), SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof group) == 0;
+    return setsockopt(socket.get(), SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof group) == 0;
   };
   if (!socket || bind(socket.get(), reinterpret_cast<const sockaddr*>(&any), sizeof any) != 0 ||
       !std::ranges::all_of(source_.groups, joins))

@@ -2,10 +2,10 @@
 // KernelWatch: finds out that somebody else has changed settings of the kernel that we depend on, for
 // example with `nft flush ruleset`.
 
-#include <array>
 #include <functional>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "core/base/result.h"
 #include "platform/linux/loop/loop.h"
@@ -18,9 +18,9 @@ namespace es::network {
 class KernelWatch {
  public:
   struct Source {
-    int protocol;               // NETLINK_ROUTE or NETLINK_NETFILTER
-    std::array<int, 2> groups;  // 0: none
-    bool (*is_news)(std::string_view messages);
+    int protocol;  // NETLINK_ROUTE or NETLINK_NETFILTER
+    std::vector<int> groups;
+    std::function<bool(std::string_view messages)> is_news;
   };
 
   // `changed` is called soon after a change, once for several.
@@ -44,7 +44,9 @@ class KernelWatch {
   loop::Timer changed_;
 };
 
-extern const KernelWatch::Source kOurTable;    // in nftables
-extern const KernelWatch::Source kForwarding;  // of any device
+KernelWatch::Source our_table();       // in nftables
+KernelWatch::Source any_forwarding();  // of any device
+// One of these devices is removed, goes down, or loses a route.
+KernelWatch::Source damage_to(std::function<bool(int device)> is_ours);
 
 }  // namespace es::network

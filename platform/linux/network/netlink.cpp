@@ -115,13 +115,18 @@ Status NetlinkSocket::request(std::vector<Message> messages, std::string_view wh
 Result<std::string> NetlinkSocket::list(Message message) {
   constexpr size_t kBytesMax = 16 << 20;
   std::string all;
+  ES_CHECK(list(std::move(message), [&](std::string_view answers) {
+    if (all.size() < kBytesMax) all += answers;
+  }));
+  return all;
+}
+
+Status NetlinkSocket::list(Message message, const std::function<void(std::string_view)>& take) {
+  const int on = 1;  // otherwise, the kernel ignores the attributes of a request for routes
+  setsockopt(socket_.get(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on);
   std::vector<Message> messages;
   messages.push_back(std::move(message));
-  ES_CHECK(exchange(std::move(messages), "cannot list objects of the kernel",
-                    [&](std::string_view answers) {
-                      if (all.size() < kBytesMax) all += answers;
-                    }));
-  return all;
+  return exchange(std::move(messages), "cannot list objects of the kernel", take);
 }
 
 }  // namespace es::network

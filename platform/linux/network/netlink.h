@@ -8,6 +8,7 @@
 #include <linux/netlink.h>
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -72,6 +73,9 @@ class NetlinkSocket {
   Status request(std::vector<Message> messages, std::string_view what);
   // Returns all answers, at most 16 MiB. Errors: kIo.
   Result<std::string> list(Message message);
+  // The same for lists of any length: calls `take` with some whole answers at a time. The attributes of
+  // the request select what is listed.
+  Status list(Message message, const std::function<void(std::string_view answers)>& take);
 
  private:
   template <class Take>

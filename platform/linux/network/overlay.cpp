@@ -123,12 +123,30 @@ void Overlay::forget_routes(const wire::Endpoint& task) {
   }
 }
 
+void Overlay::forget_unknown_routes() {
+  std::set<uint32_t> nodes{here_.address};
+  for (const auto& [id, place] : places_) nodes.insert(place.address);
+  for (const char* device : {kOverlayDevice, kEncryptedDevice}) {
+    for (const auto& [address, prefix_bits] : routes_through(device)) {
+      if (prefix_bits == address.bits() && !nodes.contains(address.last) &&
+          !known_.has_task_at(address.last))
+        removals_.push_back(remove_route(address));
+    }
+  }
+}
+
+void Overlay::forget_installed() {
+  opened_.reset();
+  encrypted_.forget_installed();
+}
+
 Status Overlay::settle() {
   status_ = {};
   if (ranges_.empty())
     close();
   else if (opened_ != here_)
     open();
+  if (std::exchange(drops_unknown_, false)) forget_unknown_routes();
   // An address may have moved from one task to another. What is gone already is no error.
   if (!removals_.empty()) static_cast<void>(change_routes(std::exchange(removals_, {}), "").ok());
   settle_return_paths();
@@ -271,9 +289,9 @@ void Overlay::open() {
 
 void Overlay::close() {
   unlink(mark_.c_str());
-  if (if_nametoindex(kOverlayDevice) == 0) return;
-  note(change_routes(delete_device(kOverlayDevice),
-                     "cannot remove the device of the overlay network"));
+  if (if_nametoindex(kOverlayDevice) != 0)
+    note(change_routes(delete_device(kOverlayDevice),
+                       "cannot remove the device of the overlay network"));
   device_ = 0;
   mtu_ = kUsualMtu;
   if (ranges_.empty()) opened_.reset();

@@ -36,6 +36,12 @@ class Overlay {
   // Makes the kernel do what was learned since the last call. After an error, the next call does
   // everything again. Errors: kIo.
   Status settle();
+  // Somebody has damaged a tunnel, so the next settle() does everything again.
+  void forget_installed();
+  // The next settle() also removes routes to tasks that ended while no daemon ran. Call this only with the
+  // latest facts.
+  void drop_unknown_routes() { drops_unknown_ = true; }
+  bool uses(int device) const { return device == device_ || device == encrypted_.device(); }
 
   bool is_open() const { return !ranges_.empty(); }
   // What the firewall must allow.
@@ -53,6 +59,7 @@ class Overlay {
   void forget(wire::FactId fact);
   void forget_place(const wire::NodePlace& place);
   void forget_routes(const wire::Endpoint& task);
+  void forget_unknown_routes();
   void open();
   void close();
   void add_routes();
@@ -75,6 +82,7 @@ class Overlay {
 
   // What the kernel does not know yet
   std::vector<Message> removals_;
+  bool drops_unknown_ = false;
   std::set<NodeId> new_places_;
   std::set<TaskId> new_tasks_;
   std::optional<wire::NodePlace> opened_;  // what the device was made for; empty: make it again

@@ -9,6 +9,7 @@
 
 #include <utility>
 
+#include "platform/linux/network/kernel_messages.h"
 #include "platform/linux/network/names.h"
 #include "platform/linux/os/file.h"
 
@@ -218,6 +219,24 @@ Status change_routes(Message message, std::string_view what) {
   std::vector<Message> messages;
   messages.push_back(std::move(message));
   return change_routes(std::move(messages), what);
+}
+
+std::vector<IpRange> routes_through(const std::string& device) {
+  std::vector<IpRange> ranges;
+  const auto take = [&](std::string_view answers) {
+    for (const IpRange& range : route_destinations(answers)) ranges.push_back(range);
+  };
+  const uint32_t index = if_nametoindex(device.c_str());
+  auto socket = NetlinkSocket::open(NETLINK_ROUTE);
+  if (index == 0 || !socket.ok()) return ranges;
+  for (const Family family : kFamilies) {
+    rtmsg header{};
+    header.rtm_family = static_cast<unsigned char>(family);
+    Message message(RTM_GETROUTE, NLM_F_DUMP, header);
+    message.add_number(RTA_OIF, index);
+    static_cast<void>(socket->list(std::move(message), take).ok());
+  }
+  return ranges;
 }
 
 Status prepare_device(const std::string& device, bool has_ipv6) {

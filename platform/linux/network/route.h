@@ -71,6 +71,9 @@ Message add_ipv6_loopback(int device);
 Status change_routes(std::vector<Message> messages, std::string_view what);
 Status change_routes(Message message, std::string_view what);
 
+// Where the routes through a device lead, in all routing tables. Empty after an error.
+std::vector<IpRange> routes_through(const std::string& device);
+
 // Settings for the devices of tasks and of the tunnel, before they are up. Errors: kNotFound, kIo.
 Status prepare_device(const std::string& device, bool has_ipv6);
 

@@ -143,8 +143,10 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory,
                balancer_.retry();
                if (const Status settled = settle(); !settled.ok()) log_(settled.error().message);
              }),
-      table_watch_(loop, kOurTable, [this] { static_cast<void>(settle().ok()); }),
-      forwarding_watch_(loop, kForwarding, [this] { static_cast<void>(settle().ok()); }) {}
+      table_watch_(loop, our_table(), [this] { static_cast<void>(settle().ok()); }),
+      forwarding_watch_(loop, any_forwarding(), [this] { static_cast<void>(settle().ok()); }),
+      tunnel_watch_(loop, damage_to([this](int device) { return overlay_.uses(device); }),
+                    [this] { static_cast<void>(settle().ok()); }) {}
 
 std::string TaskNetwork::path_of(TaskId task) const { return directory_ + "/" + task.to_string(); }
 
@@ -195,7 +197,7 @@ Status TaskNetwork::settle() {
 // everybody.
 Status TaskNetwork::open_up() {
   ES_CHECK(install_rules());
-  if (has_heard_) ES_CHECK(overlay_.settle());
+  if (has_heard_) ES_CHECK(install_routes());
   if (is_forwarding_) return {};
   for (const Family family : families()) ES_CHECK(start_forwarding(family));
   is_forwarding_ = true;
@@ -205,7 +207,7 @@ Status TaskNetwork::open_up() {
 Status TaskNetwork::install_rules() {
   is_clean_ = false;
   if (table_watch_.has_news()) {
-    if (installed_ && !std::exchange(has_told_of_change_, true))
+    if (installed_ && !std::exchange(has_told_of_rules_, true))
       log_("somebody has changed the firewall rules of edgeswarm; it restores them each time");
     installed_.reset();
     has_datagrams_ = true;  // or not: the counter may be gone
@@ -234,6 +236,17 @@ Status TaskNetwork::install_rules() {
   return table_watch_.restart();
 }
 
+Status TaskNetwork::install_routes() {
+  if (tunnel_watch_.has_news()) {
+    if (!std::exchange(has_told_of_routes_, true))
+      log_("somebody has removed routes to other nodes; edgeswarm restores them each time");
+    overlay_.forget_installed();
+  }
+  Status settled = overlay_.settle();
+  ES_CHECK(tunnel_watch_.restart());
+  return settled;
+}
+
 void TaskNetwork::tell_ports() {
   const auto& refused = balancer_.refused_ports();
   std::erase_if(told_ports_, [&](const std::string& port) { return !refused.contains(port); });
@@ -256,6 +269,7 @@ void TaskNetwork::clean_up() {
   remove_firewall();
   installed_.reset();
   static_cast<void>(table_watch_.restart().ok());
+  static_cast<void>(tunnel_watch_.restart().ok());
   retry_.cancel();
 }
 
@@ -354,7 +368,8 @@ std::vector<std::string> TaskNetwork::obstacles() const {
 }
 
 Status TaskNetwork::update(const std::vector<wire::NetworkFact>& facts,
-                           const std::vector<wire::FactId>& removed) {
+                           const std::vector<wire::FactId>& removed, wire::FactScope scope) {
+  if (scope == wire::FactScope::kComplete) overlay_.drop_unknown_routes();
   if (has_ipv6_) return learn(facts, removed);
   std::vector<wire::NetworkFact> known = facts;
   for (wire::NetworkFact& fact : known) std::visit([](auto& one) { forget_ipv6(one); }, fact);

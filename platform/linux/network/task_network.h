@@ -62,7 +62,8 @@ class TaskNetwork {
 
   // Tasks find and reach others according to these facts, and this node publishes ports. Errors: kIo.
   Status update(const std::vector<wire::NetworkFact>& facts,
-                const std::vector<wire::FactId>& removed);
+                const std::vector<wire::FactId>& removed,
+                wire::FactScope scope = wire::FactScope::kChanges);
 
  private:
   Status learn(const std::vector<wire::NetworkFact>& facts,
@@ -75,6 +76,7 @@ class TaskNetwork {
   Status settle();
   Status open_up();
   Status install_rules();
+  Status install_routes();
   void tell_ports();
   void clean_up();
   bool has_tasks() const;
@@ -93,9 +95,11 @@ class TaskNetwork {
   Balancer balancer_;
   loop::Timer retry_;
   std::set<std::string> told_ports_;  // that the log has named
-  bool has_told_of_change_ = false;   // of the table, by somebody else
+  bool has_told_of_rules_ = false;    // that somebody else has changed them
+  bool has_told_of_routes_ = false;
   KernelWatch table_watch_;
   KernelWatch forwarding_watch_;
+  KernelWatch tunnel_watch_;
   Rules last_rules_;                // while the node had networks
   std::optional<Rules> installed_;  // by this daemon; an earlier one may have installed others
   // Tasks may have UDP connections through virtual addresses, or had some. To look for those of one task

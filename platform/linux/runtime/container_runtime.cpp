@@ -332,8 +332,9 @@ void ContainerRuntime::remove(TaskId task) {
 }
 
 void ContainerRuntime::update_network(const std::vector<wire::NetworkFact>& facts,
-                                      const std::vector<wire::FactId>& removed) {
-  if (const Status updated = network_.update(facts, removed); !updated.ok())
+                                      const std::vector<wire::FactId>& removed,
+                                      wire::FactScope scope) {
+  if (const Status updated = network_.update(facts, removed, scope); !updated.ok())
     log(updated.error().message);
 }
 

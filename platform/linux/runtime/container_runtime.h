@@ -38,7 +38,7 @@ class ContainerRuntime final : public ports::Runtime {
   void stop(TaskId task) override;
   void remove(TaskId task) override;
   void update_network(const std::vector<wire::NetworkFact>& facts,
-                      const std::vector<wire::FactId>& removed) override;
+                      const std::vector<wire::FactId>& removed, wire::FactScope scope) override;
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }

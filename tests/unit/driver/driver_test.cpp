@@ -147,8 +147,8 @@ class Bench final : private ports::Transport,
   void start(ports::ContainerConfig) override {}
   void stop(TaskId) override {}
   void remove(TaskId) override {}
-  void update_network(const std::vector<wire::NetworkFact>&,
-                      const std::vector<wire::FactId>&) override {}
+  void update_network(const std::vector<wire::NetworkFact>&, const std::vector<wire::FactId>&,
+                      wire::FactScope) override {}
   void mark_node(NodeId, bool) override {}
   void log(std::string line) override { lines.push_back(std::move(line)); }
   void changed(const state::Event&) override {}
