@@ -23,7 +23,7 @@ constexpr size_t kMaxPortsOfCluster = 2'048;
 
 // Published ports that a node reports as used by another program. It does not report more.
 constexpr size_t kMaxRefusedPorts = 32;
-// The same for the networks that it is connected to.
+// The same for the networks that it has routes to.
 constexpr size_t kMaxConnectedRanges = 16;
 
 }  // namespace es
