@@ -82,6 +82,11 @@ void Gossip::join(Instant now, std::vector<SocketAddress> seeds) {
   next_reach_out_ = now_ + options_.timing.reach_out_interval;
 }
 
+void Gossip::introduce(Instant now, const SocketAddress& to) {
+  catch_up(now);
+  if (active()) send_join(to);
+}
+
 void Gossip::set_seeds(Instant now, std::vector<SocketAddress> seeds) {
   catch_up(now);
   std::erase(seeds, self_.address);

@@ -96,6 +96,8 @@ class Gossip {
   Instant next_deadline() const;
   Output take_output();
 
+  // Asks the node at this address for its members, once.
+  void introduce(Instant now, const SocketAddress& to);
   // Asks `seeds` (the first kMaxSeeds) for the members, now and repeatedly until one is alive.
   // Undoes leave().
   void join(Instant now, std::vector<SocketAddress> seeds);

@@ -271,6 +271,7 @@ void Firmware::pump_gossip(Step& step) {
     step.out.add(SendSync{std::move(sync.to), std::move(sync.bytes)});
   for (const gossip::MemberRecord& record : output.events) {
     gossip_speaks_of(step, record);
+    std::erase_if(unheard_, [&](const Unheard& one) { return one.node == record.node; });
     if (leader_) leader_->gossip_says(record.node, finding(record.state), step.now);
     // Without waiting for the leader, which may be on the lost node.
     step.out.add(agent::MarkNode{record.node, record.state == gossip::MemberState::kDead});
@@ -309,6 +310,10 @@ void Firmware::pump_agent(Step& step) {
                             batch.facts[std::string(kNetworkFactPrefix) + save.fact.to_string()] =
                                 std::move(save.record);
                           },
+                          [&](agent::UpdateNetwork& update) {
+                            if (!kept_out_) note_unheard(step, update);
+                            step.out.add(std::move(update));
+                          },
                           [&](auto& other) { step.out.add(std::move(other)); }},
                effect);
   }
@@ -328,6 +333,7 @@ void Firmware::pump_agent(Step& step) {
     wire::SessionCheck check = agent_.session_check();
     check.assignment_sequence = acknowledged_assignments_;
     step.send(*link_.leader(), check);
+    meet_leader(step);
   }
   if (const auto manager = link_.next_to_ask(step.now)) send_register(step, *manager);
   seek_managers(step);

@@ -271,6 +271,11 @@ class Firmware {
   void move_to(SocketAddress address);
   void seek_managers(Step& step);
 
+  // firmware_unheard.cpp: nodes that this one knows only from its disk
+  void note_unheard(Step& step, const agent::UpdateNetwork& update);
+  void ask_unheard(Step& step);
+  void meet_leader(Step& step);
+
   // firmware_membership.cpp: role and membership of this node
   void note_former_managers(const std::vector<wire::ManagerAddress>& managers);
   void set_removed(std::vector<NodeId> removed);
@@ -292,6 +297,11 @@ class Firmware {
   Prng prng_;
   agent::Agent agent_;
   gossip::Gossip gossip_;
+  struct Unheard {
+    NodeId node;
+    SocketAddress address;  // for gossip
+  };
+  std::vector<Unheard> unheard_;
   LeaderLink link_;
   std::vector<wire::NodeBelief> beliefs_;  // from the leader of the session
   std::unique_ptr<Replica> replica_;       // managers only

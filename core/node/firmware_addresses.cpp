@@ -114,6 +114,7 @@ void Firmware::seek_managers(Step& step) {
   seek_at_ = step.now + seek_pause_;
   seek_pause_ = std::min(seek_pause_ * 2, kSeekPauseMax);
   step.out.add(SeekManagers{});
+  ask_unheard(step);
 }
 
 }  // namespace es::node

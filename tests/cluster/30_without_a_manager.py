@@ -6,7 +6,7 @@ sys.dont_write_bytecode = True
 from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
-from lib.waiting import wait_for
+from lib.waiting import expect, wait_for
 
 WORKERS = ("w1", "w2")
 # Port 80 says which task this is, and port 81 which tasks it has heard from.
@@ -51,6 +51,33 @@ def offline(lab):
             lab.outside.ask(lab[name].ip, 8080) for _ in tasks} == tasks)
         wait_for("a task that has found both by name", lambda name=name: set(
             lab.outside.ask(lab[name].ip, 8081).split()) == tasks)
+
+
+@suite.test("a board that does not come back after a power cut gets no connections")
+def one_stays_away(lab):
+    def answers():
+        return {lab.outside.ask(lab["w1"].ip, 8080) for _ in range(4)}
+
+    def wait_for_tasks(count):
+        wait_for(f"answers of {count} tasks, and no failure",
+                 lambda: len(found := answers()) == count and "" not in found)
+    for name in WORKERS:
+        lab[name].power_off()
+    lab["w1"].power_on()
+    wait_for_tasks(1)
+    lab["w2"].power_on()
+    wait_for_tasks(2)
+
+
+@suite.test("the manager returns to boards that have found each other without it")
+def manager_returns(lab):
+    before = {name: lab[name].task_ids() for name in WORKERS}
+    lab["m1"].power_on()
+    lab.wait_ready(("m1", *WORKERS), 1)
+    wait_for("gossip with the workers",
+             lambda: lab["m1"].metric("edgeswarm_gossip_probes_total") > 0)
+    after = {name: lab[name].task_ids() for name in WORKERS}
+    expect(after == before, "the same tasks", after)
 
 
 suite.run()

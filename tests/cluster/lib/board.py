@@ -220,6 +220,9 @@ class Board:
         """A listing as JSON objects."""
         return [json.loads(line) for line in self.es(*words, "--format", "json").splitlines()]
 
+    def metric(self, name):
+        return float(re.search(f"^{name} (.*)$", self.get("/metrics"), re.M)[1])
+
     def nodes(self):
         return {node["Hostname"]: node for node in self.lines("node", "ls")}
 

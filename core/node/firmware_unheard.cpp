@@ -1,0 +1,50 @@
+// Nodes that this one knows only from its disk.
+//
+// After a reboot, gossip finds its members through the managers. Without one, it knows nobody, so it
+// finds nobody dead, and connections would go to the tasks of a board that never came back. Therefore,
+// a node that recalls its networks from disk counts the other nodes as lost until gossip hears of them,
+// and asks them directly.
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "core/node/firmware.h"
+
+namespace es::node {
+
+void Firmware::note_unheard(Step& step, const agent::UpdateNetwork& update) {
+  if (update.scope == wire::FactScope::kChanges) return;
+  // From now on, the leader says which tasks run.
+  for (const Unheard& one : std::exchange(unheard_, {}))
+    step.out.add(agent::MarkNode{one.node, false});
+  if (update.scope != wire::FactScope::kRecalled) return;
+  for (const wire::NetworkFact& fact : update.facts) {
+    const auto* place = std::get_if<wire::NodePlace>(&fact);
+    if (place == nullptr || place->is_here || !is_numeric_ip(place->ip) ||
+        gossip_.members().contains(place->id))
+      continue;
+    unheard_.push_back({place->id, {place->ip, options_.gossip_port}});
+    step.out.add(agent::MarkNode{place->id, true});
+  }
+  ask_unheard(step);
+}
+
+// A few at a time, because each one answers with all members that it knows.
+void Firmware::ask_unheard(Step& step) {
+  for (size_t i = 0; i < std::min(unheard_.size(), gossip::kMaxSeeds); ++i) {
+    gossip_.introduce(step.now, unheard_.front().address);
+    std::ranges::rotate(unheard_, unheard_.begin() + 1);
+  }
+  pump_gossip(step);
+}
+
+// Gossip asks the managers only while it knows nobody else.
+void Firmware::meet_leader(Step& step) {
+  const wire::ManagerAddress& leader = *link_.leader();
+  if (leader.node == membership_.node || gossip_.members().contains(leader.node)) return;
+  gossip_.introduce(step.now, {leader.address.ip, options_.gossip_port});
+  pump_gossip(step);
+}
+
+}  // namespace es::node
