@@ -115,6 +115,16 @@ void add_input(Table& table) {
   chain.add(chain.rule().from_device(kConfinedDevicePrefix).reject());
 }
 
+// The tunnel uses another source port for each connection in it. Tracked, these would take two thirds of the
+// kernel's table of connections, which is small on a board.
+void untrack_tunnel(Table& table) {
+  if (table.family != Family::kIpv4) return;
+  Chain in(table, "tunnel_in", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
+  in.add(in.rule().to_tunnel(kOverlayPort, kOverlayNumber).untracked());
+  Chain out(table, "tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
+  out.add(out.rule().to_tunnel(kOverlayPort, kOverlayNumber).untracked());
+}
+
 // Programs of the node reach published ports at 127.0.0.1, so the devices of tasks route this range. Nobody
 // else may use it.
 void guard_loopback(Chain& guard) {
@@ -243,6 +253,7 @@ Status install_firewall(const Rules& rules, std::vector<Message> doors) {
     Table table{rules, family, messages};
     add_forward(table);
     add_input(table);
+    untrack_tunnel(table);
     add_doors(table);
     add_outbound(table);
     add_return_paths(table);
