@@ -74,7 +74,7 @@ struct NodeDescription {
   bool ipv6_networks = true;  // it uses IPv6, and can give tasks such addresses
   // Published ports that another program of the node uses, such as "8080/tcp".
   std::vector<std::string> refused_ports;
-  // The networks that it is connected to, such as "192.168.1.0/24" and "2001:db8::/64".
+  // The networks that it has routes to, such as "192.168.1.0/24" and "2001:db8::/64".
   std::vector<std::string> connected_ranges;
 
   static constexpr auto fields() {
