@@ -83,6 +83,26 @@ std::string wrong_facts_of(const Board& board, const state::Tables& tables) {
   return "board " + board.name() + " has wrong facts about networks:" + difference;
 }
 
+// Each address and port is freed with its owner: the allocator counts exactly those that objects have.
+std::string leak_in(const state::Tables& tables) {
+  state::Addresses addresses;
+  std::map<PortKey, ServiceId> ports;
+  const auto count = [&](const NetworkAddress& one) { ++addresses[one.network][one.address]; };
+  for (const auto& [id, node] : tables.rows<es::Node>()) state::each_address(*node, count);
+  for (const auto& [id, task] : tables.rows<Task>()) {
+    if (!is_terminal(task->status.state)) std::ranges::for_each(task->addresses, count);
+  }
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    std::ranges::for_each(service->endpoint.virtual_addresses, count);
+    for (const PublishedPort& port : service->endpoint.ports) {
+      if (port.mode == PublishMode::kIngress) ports[key_of(port)] = id;
+    }
+  }
+  if (addresses != tables.addresses()) return "the addresses in use differ from those that objects have";
+  if (ports != tables.published_ports()) return "the ports in use differ from those that services have";
+  return {};
+}
+
 std::string unrest_of(const Board& board, const Board& leader) {
   if (!board.is_up()) return "board " + board.name() + " never got in";
   // The board tries its disk again after a pause, and serves no requests until then.
@@ -200,6 +220,7 @@ std::string unrest(Cluster& cluster) {
     if (std::string missing = unrest_of(cluster, tables, *service); !missing.empty())
       return missing;
   }
+  if (std::string leak = leak_in(tables); !leak.empty()) return leak;
   return unrest_of_containers(cluster, tables);
 }
 
