@@ -10,6 +10,7 @@ from lib.lan import SWITCH_ADDRESS
 from lib.outside import PORT, Outside
 from lib.programs import UDP_ECHO, shell
 from lib.suite import Suite
+from lib.tasks import address_of, ask_from
 from lib.tidy import tidy
 from lib.waiting import Failed, expect, wait_for
 
@@ -35,10 +36,6 @@ def said(lab, service):
     """What the tasks of a service printed, by node."""
     lines = lab["m1"].es("service", "logs", "--raw", service).splitlines()
     return sorted(line for line in lines if line)
-
-
-def address_of(task):
-    return task["NetworksAttachments"][0]["Addresses"][0].split("/")[0]
 
 
 @suite.test("a service without a network reaches the outside, with the address of its node")
@@ -67,12 +64,6 @@ def nothing_inbound(lab):
 
 
 LISTENS = "nc -ll -p 80 -e hostname & true"
-
-
-def ask_from(board, task, address):
-    """What the program at port 80 of `address` says to a task of the board; "" without a connection."""
-    return board.machine.run("nsenter", f"--net={board.run_dir}/networks/{task['ID']}",
-                             "busybox", "nc", "-w", "1", address, "80", check=False).stdout.strip()
 
 
 def on_boards(lab, tasks):

@@ -1,71 +1,42 @@
 #!/usr/bin/env python3
 """Tasks find services by name, and names outside the cluster as their node does."""
-import os
 import subprocess
 import sys
-import tempfile
 sys.dont_write_bytecode = True
 
 from lib.lan import SWITCH_ADDRESS
-from lib.programs import STAYS, shell
+from lib.name_server import NAME_SERVER, name_servers_of
+from lib.programs import LISTENS, STAYS, shell
 from lib.suite import Suite
+from lib.tasks import address_of, inside, start_everywhere, virtual_addresses
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
 NODES = ("m1", "w1", "w2")
-LISTENS = "trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait"
-
-# Answers each query with 192.0.2.1, over UDP and TCP. The name "silent" gets no answer.
-NAME_SERVER = """
-import socket, threading
-def response(query):
-    return query[:2] + b"\\x81\\x80\\0\\1\\0\\1\\0\\0\\0\\0" + query[12:].split(b"\\0\\0\\x29")[0] + \\
-        b"\\xc0\\x0c\\0\\1\\0\\1\\0\\0\\0\\x3c\\0\\4\\xc0\\0\\2\\1"
-def streams():
-    server = socket.create_server(("", 53))
-    while True:
-        client, _ = server.accept()
-        answer = response(client.recv(600)[2:])
-        client.sendall(len(answer).to_bytes(2, "big") + answer)
-        client.close()
-threading.Thread(target=streams, daemon=True).start()
-datagrams = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-datagrams.bind(("", 53))
-while True:
-    query, client = datagrams.recvfrom(600)
-    if b"silent" not in query:
-        datagrams.sendto(response(query), client)
-"""
 
 
 def prepare(lab):
     lab.form(managers=NODES[:1], workers=NODES[1:])
     lab["m1"].es("network", "create", "front")
     lab["m1"].es("network", "create", "back")
-    lab.lan.machine.start("python3", "-c", NAME_SERVER, output=subprocess.DEVNULL)
+    lab.lan.machine.start("python3", "-c", NAME_SERVER, SWITCH_ADDRESS, output=subprocess.DEVNULL)
 
 
 suite = Suite(prepare, before_each=tidy)
 
 
-def run_everywhere(lab, name, *flags, program=None):
-    """Starts a task on each node, and returns them by node."""
-    lab["m1"].es("service", "create", "-d", "--name", name, "--mode", "global", *flags,
-                 *(program or shell(LISTENS)))
-    names = lab["m1"].node_names()
-    return {names[task["NodeID"]]: task for task in lab["m1"].wait_running(name, len(NODES))}
+def run_everywhere(lab, name, *flags, program=LISTENS):
+    return start_everywhere(lab, name, *flags, *program)
 
 
 def addresses_of(tasks):
-    return sorted(task["NetworksAttachments"][0]["Addresses"][0].split("/")[0]
-                  for task in tasks.values())
+    return sorted(map(address_of, tasks.values()))
 
 
 def dig(board, task, *query):
     """What dig finds out in the network of a task, a line for each record."""
-    return sorted(board.machine.run(
-        "nsenter", f"--net={board.run_dir}/networks/{task['ID']}", "dig", "+short", "+tries=1",
-        "+time=3", "@127.0.0.11", *query, check=False).stdout.splitlines())
+    return sorted(inside(board, task, "dig", "+short", "+tries=1", "+time=3", "@127.0.0.11",
+                         *query).splitlines())
 
 
 @suite.test("a program in a task connects to a service by its name, on whichever node it is")
@@ -86,7 +57,7 @@ def records(lab):
     tasks = run_everywhere(lab, "web", "--network", "name=front,alias=www")
     client = run_everywhere(lab, "client", "--network", "front", program=STAYS)["w2"]
     board = lab["w2"]
-    virtual = lab["m1"].get("/services/web")["Endpoint"]["VirtualIPs"][0]["Addr"].split("/")[0]
+    virtual = virtual_addresses(lab["m1"], "web")[0]
     everyone = addresses_of(tasks)
     wait_for("all addresses", lambda: dig(board, client, "tasks.web") == everyone)
     for query, expected in ((["web"], [virtual]), (["www"], [virtual]), (["WEB"], [virtual]),
@@ -142,16 +113,11 @@ def follow(lab):
 def outside(lab):
     client = run_everywhere(lab, "client", program=STAYS)["w1"]
     board = lab["w1"]
-    with tempfile.NamedTemporaryFile("w", suffix=".conf") as file:
-        file.write(f"# nameserver 192.0.2.66\nnameserver 192.0.2.77\nnameserver {SWITCH_ADDRESS}\n")
-        file.flush()
-        board.machine.run("mount", "--bind", file.name, os.path.realpath("/etc/resolv.conf"))
-        try:
-            for query in (["example.org"], ["+tcp", "example.org"]):
-                found = dig(board, client, *query)
-                expect(found == ["192.0.2.1"], f"the answer to {query}", found)
-        finally:
-            board.machine.run("umount", os.path.realpath("/etc/resolv.conf"))
+    servers = f"# nameserver 192.0.2.66\nnameserver 192.0.2.77\nnameserver {SWITCH_ADDRESS}\n"
+    with name_servers_of(board, servers):
+        for query in (["example.org"], ["+tcp", "example.org"]):
+            found = dig(board, client, *query)
+            expect(found == ["192.0.2.1"], f"the answer to {query}", found)
 
 
 @suite.test("a service can name its own name servers and search domains")

@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Every node answers at published ports, and virtual addresses spread connections."""
-import os
 import re
-import signal
 import subprocess
 import sys
 import tempfile
@@ -10,15 +8,14 @@ sys.dont_write_bytecode = True
 
 from lib.connections import build_connections
 from lib.lan import SWITCH_ADDRESS
-from lib.namespaces import children_of
 from lib.outside import Outside
-from lib.programs import STAYS, UDP_ECHO, shell
+from lib.programs import LISTENS, STAYS, UDP_ECHO, shell
 from lib.suite import Suite
+from lib.tasks import ask_from, enter, inside, stop, virtual_addresses
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
 NODES = ("m1", "w1", "w2", "w3")
-LISTENS = shell("trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait")
 
 
 def prepare(lab):
@@ -39,11 +36,6 @@ def start(lab, name, replicas, *flags, program=None):
 def ask(board, address, port):
     """A program on the board connects."""
     return board.machine.run("busybox", "nc", "-w", "2", address, str(port), check=False).stdout.strip()
-
-
-def ask_from(board, task, address, port=80):
-    return board.machine.run("nsenter", f"--net={board.run_dir}/networks/{task['ID']}", "busybox",
-                             "nc", "-w", "2", address, str(port), check=False).stdout.strip()
 
 
 def wait_for_all(tasks, connect):
@@ -82,11 +74,14 @@ def from_tasks(lab):
 @suite.test("a virtual address spreads connections over the tasks, also back to the client")
 def virtual(lab):
     tasks = start(lab, "web", 4, "--network", "front")
-    address = lab["m1"].get("/services/web")["Endpoint"]["VirtualIPs"][0]["Addr"].split("/")[0]
+    address = virtual_addresses(lab["m1"], "web")[0]
     names = lab["m1"].node_names()
     for task in tasks.values():
         board = lab[names[task["NodeID"]]]
         wait_for_all(tasks, lambda board=board, task=task: ask_from(board, task, address))
+        for _ in tasks:
+            said = inside(board, task, "busybox", "ping", "-c", "1", "-W", "5", address)
+            expect(f"bytes from {address}" in said, "an answer to ping", said)
 
 
 @suite.test("nobody else connects to a virtual address, and without a task it refuses at once")
@@ -94,7 +89,7 @@ def virtual_denied(lab):
     start(lab, "web", 1, "--network", "front")
     alone = list(start(lab, "alone", 1, program=STAYS).values())[0]
     client = list(start(lab, "client", 1, "--network", "front", program=STAYS).values())[0]
-    address = lab["m1"].get("/services/web")["Endpoint"]["VirtualIPs"][0]["Addr"].split("/")[0]
+    address = virtual_addresses(lab["m1"], "web")[0]
     names = lab["m1"].node_names()
     board = lab[names[client["NodeID"]]]
     wait_for("an answer", lambda: ask_from(board, client, address))
@@ -105,7 +100,7 @@ def virtual_denied(lab):
     lab["m1"].es("service", "scale", "-d", "web=0")
 
     def refusal():
-        return board.machine.run("nsenter", f"--net={board.run_dir}/networks/{client['ID']}",
+        return board.machine.run(*enter(board, client),
                                  "busybox", "nc", "-w", "5", address, "80", check=False).stderr
     wait_for("a refusal", lambda: "refused" in refusal())
 
@@ -135,8 +130,7 @@ def taken(lab):
     warning = "another program on node w1 uses port 8080/tcp, so it is not published there"
     for name in ("m1", "w1"):
         wait_for(f"{name} to say so", lambda name=name: warning in lab[name].get("/info")["Warnings"])
-    for program in children_of(listener.pid):
-        os.kill(program, signal.SIGKILL)
+    stop(listener)
     wait_for("this node, too", lambda: lab.outside.ask(board.ip, 8080) in tasks)
 
 
@@ -171,54 +165,6 @@ def page(machine, address, path=""):
     """What a web server at port 8080 says to a program on a machine, in words."""
     return machine.run("python3", "-c", FETCHES, f"http://{address}:8080/{path}",
                        check=False).stdout.replace("[::ffff:", "").replace("]", "").split()
-
-
-# Connects without a pause, and prints how many connections failed, and how many there were.
-CLIENT = """
-import signal, socket, sys
-stops = []
-signal.signal(signal.SIGTERM, lambda *_: stops.append(1))
-failed = count = 0
-while not stops:
-    count += 1
-    try:
-        with socket.create_connection((sys.argv[1], 8080), 5) as connection:
-            connection.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
-            failed += not connection.recv(100)
-    except OSError as error:
-        failed += 1
-        print(error)
-print(failed, count)
-"""
-
-
-class Clients:
-    """One for each node, outside the cluster."""
-
-    def __init__(self, lab):
-        self.logs = [tempfile.TemporaryFile("w+") for _ in NODES]
-        self.programs = [lab.lan.machine.start("python3", "-c", CLIENT, lab[name].ip, output=log)
-                         for name, log in zip(NODES, self.logs)]
-
-    def stop(self):
-        """Returns the number of connections. None of them may have failed."""
-        total = 0
-        for program, log in zip(self.programs, self.logs):
-            for pid in children_of(program.pid):
-                os.kill(pid, signal.SIGTERM)
-            program.wait()
-            log.seek(0)
-            lines = log.read().splitlines()
-            failed, count = map(int, lines[-1].split())
-            expect(failed == 0, "no failure", lines)
-            total += count
-        return f"{total:,} connections"
-
-
-def start_web_server(lab, replicas):
-    start(lab, "web", replicas, "--publish", "8080:80",
-          program=shell("trap exit TERM; httpd -f -p 80 -h /tmp & wait"))
-    wait_for("each node", lambda: all(page(lab.lan.machine, lab[name].ip) for name in NODES))
 
 
 @suite.test("none of 10,000 new connections fails while tasks are taken away")
@@ -277,21 +223,27 @@ def held(lab):
     client.stdin.close()
     client.wait()
     for server in servers:
-        for pid in children_of(server.pid):
-            os.kill(pid, signal.SIGKILL)
+        stop(server)
     expect(still == 10_000, "all of them", still)
 
 
-@suite.test("no connection fails while daemons are killed and start again")
-def killed(lab):
-    start_web_server(lab, 4)
-    clients = Clients(lab)
-    for name in NODES:
-        lab[name].kill_daemon()
-        lab[name].start_daemon()
-        wait_for(f"{name} to be ready", lambda name=name: lab["m1"].nodes()[name]["Status"] == "Ready")
-    lab["m1"].wait_running("web", 4)
-    return clients.stop()
+@suite.test("a task that stops keeps its connections until its grace period ends, but gets no new ones")
+def grace(lab):
+    echoes_lines = shell("trap 'echo stopping' TERM; nc -ll -p 80 -e sh -c 'hostname; cat' & "
+                         "while :; do wait; done")
+    (old,) = start(lab, "web", 1, "--publish", "8080:80", "--stop-grace-period", "5s",
+                   "--update-order", "start-first", program=echoes_lines)
+    wait_for("an answer", lambda: lab.outside.ask(lab["w1"].ip, 8080) == old)
+    with subprocess.Popen(lab.lan.machine.inside("timeout", "30", "busybox", "nc", lab["w1"].ip, "8080"),
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
+        expect(client.stdout.readline().strip() == old, "the task", "no answer")
+        lab["m1"].es("service", "update", "-d", "--force", "--stop-grace-period", "1ms", "web")
+        wait_for("the signal", lambda: "stopping" in lab["m1"].es("service", "logs", "web"))
+        answers = {lab.outside.ask(lab[name].ip, 8080) for name in 2 * NODES}
+        expect(len(answers) == 1 and not answers & {old, ""}, "only the new task", answers)
+        print("still there", file=client.stdin, flush=True)
+        expect(client.stdout.readline() == "still there\n", "the echo", "none")
+        expect(client.stdout.read() == "", "the end of the connection", "more")
 
 
 TELLS_CLIENT = """trap exit TERM; mkdir -p /tmp/cgi-bin
@@ -379,8 +331,7 @@ def udp(lab):
     for one in lab["m1"].get("/services/dns")["Endpoint"]["VirtualIPs"]:
         address = one["Addr"].split("/")[0]
         expect(echoes(board.machine, address, 53, space), "an answer to itself", address)
-    for program in children_of(server.pid):
-        os.kill(program, signal.SIGKILL)
+    stop(server)
     lab["m1"].es("service", "rm", "dns")
     lab["m1"].es("network", "rm", "other")
 
@@ -394,8 +345,7 @@ def at_localhost(lab):
     tasks = start(lab, "web", 2, "--publish", "8080:80")
     wait_for("the tasks", lambda: lab.outside.ask(board.ip, 8080) in tasks)
     expect(ask(board, "127.0.0.53", 8080) == "mine", "the program", ask(board, "127.0.0.53", 8080))
-    for program in children_of(resolver.pid):
-        os.kill(program, signal.SIGKILL)
+    stop(resolver)
 
 
 @suite.test("with source=keep, tasks on all nodes see the address of a client outside")

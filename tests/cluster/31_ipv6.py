@@ -6,13 +6,13 @@ import sys
 sys.dont_write_bytecode = True
 
 from lib.outside import Outside
-from lib.programs import shell
+from lib.programs import LISTENS
 from lib.suite import Suite
+from lib.tasks import addresses_of, ask_from, inside, start_everywhere
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
 NODES = ("m1", "w1", "w2")
-LISTENS = shell("trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait")
 LAN = "fd88:"
 OUTSIDE = f"{LAN}:fe"
 
@@ -56,32 +56,10 @@ def prepare(lab):
 suite = Suite(prepare, before_each=tidy)
 
 
-def start(lab, name, *flags):
-    """Starts a task on each node, and returns them by node."""
-    lab["m1"].es("service", "create", "-d", "--name", name, "--mode", "global", *flags, *LISTENS)
-    names = lab["m1"].node_names()
-    return {names[task["NodeID"]]: task for task in lab["m1"].wait_running(name, len(NODES))}
-
-
-def addresses_of(task):
-    """The IPv6 addresses, in the order of the networks."""
-    return [text.split("/")[0] for one in task["NetworksAttachments"] for text in one["Addresses"]
-            if ":" in text]
-
-
-def inside(board, task, *command):
-    return board.machine.run("nsenter", f"--net={board.run_dir}/networks/{task['ID']}", *command,
-                             check=False).stdout.strip()
-
-
-def ask_from(board, task, address, port=80):
-    return inside(board, task, "busybox", "nc", "-w", "2", address, str(port))
-
-
 @suite.test("tasks reach each other on all nodes, by address and by name, and nobody else does")
 def overlay(lab):
-    tasks = start(lab, "web", "--network", "both")
-    strangers = start(lab, "other", "--network", "other")
+    tasks = start_everywhere(lab, "web", "--network", "both", *LISTENS)
+    strangers = start_everywhere(lab, "other", "--network", "other", *LISTENS)
     ids = {task["ID"][:12] for task in tasks.values()}
     service = lab["m1"].get("/services/web")["Endpoint"]["VirtualIPs"]
     virtual = [one["Addr"].split("/")[0] for one in service if ":" in one["Addr"]]
@@ -89,16 +67,16 @@ def overlay(lab):
     for name in NODES:
         board = lab[name]
         for other in NODES:
-            address = addresses_of(tasks[other])[0]
+            address = addresses_of(tasks[other])[1]
             wait_for(f"an answer from {other} to {name}",
                      lambda: ask_from(board, tasks[name], address) == tasks[other]["ID"][:12])
-        expect(ask_from(board, strangers[name], addresses_of(tasks["w1"])[0]) == "", "no way",
+        expect(ask_from(board, strangers[name], addresses_of(tasks["w1"])[1]) == "", "no way",
                "an answer")
         found = inside(board, tasks[name], "dig", "+short", "@127.0.0.11", "web", "AAAA")
         expect(found == virtual[0], "the virtual address by name", found)
         wait_for("each task behind it",
                  lambda: {ask_from(board, tasks[name], virtual[0]) for _ in NODES} == ids)
-    victim = addresses_of(tasks["w1"])[0]
+    victim = addresses_of(tasks["w1"])[1]
     lab.outside.run("ip", "route", "replace", victim, "via", lan_address(lab, "w1"))
     expect(lab.outside.ask(victim, 80) == "", "no way from outside", victim)
     lab.outside.run("ip", "route", "del", victim)
@@ -107,7 +85,7 @@ def overlay(lab):
 @suite.test("every node answers at published ports, also for services without such a network")
 def published(lab):
     for network in ("both", "old"):
-        tasks = start(lab, f"in-{network}", "--network", network, "--publish", "8080:80")
+        tasks = start_everywhere(lab, f"in-{network}", "--network", network, "--publish", "8080:80", *LISTENS)
         ids = {task["ID"][:12] for task in tasks.values()}
         for name in NODES:
             address = lan_address(lab, name)
@@ -138,7 +116,7 @@ def outbound(lab):
     lab.outside.run("python3", "-c", ADVERTISEMENT)
     wait_for("the default route", default_route)
     lab.outside.machine.start("python3", "-c", GREETER, output=subprocess.DEVNULL)
-    tasks = start(lab, "curious", "--network", "both")
+    tasks = start_everywhere(lab, "curious", "--network", "both", *LISTENS)
     wait_for("a greeting", lambda: ask_from(board, tasks["w1"], OUTSIDE, 4006))
     greeting = ask_from(board, tasks["w1"], OUTSIDE, 4006)
     expect(greeting == lan_address(lab, "w1"), "the address of the node", greeting)

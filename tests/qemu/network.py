@@ -8,6 +8,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
+from lib.tasks import addresses_of, ask_from
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
@@ -35,16 +36,6 @@ def prepare(lab):
 suite = Suite(prepare, before_each=tidy)
 
 
-def ask(board, task, address):
-    return board.machine.run("nsenter", f"--net={board.run_dir}/networks/{task['ID']}", "busybox",
-                             "nc", "-w", "2", address, "80", check=False).stdout.strip()
-
-
-def addresses_of(task):
-    """Of both families, IPv4 first."""
-    return [text.split("/")[0] for text in task["NetworksAttachments"][0]["Addresses"]]
-
-
 def start(lab, network, *options):
     """Returns the task of each node."""
     manager = lab["m1"]
@@ -68,8 +59,8 @@ def talk(lab, tasks):
             return log.read().split()
         wait_for("the listener", heard)
         for name, other in (NODES, reversed(NODES)):
-            for address in (*addresses_of(tasks[other]), *virtual, *virtual):
-                wait_for(f"an answer to {name}", lambda name=name, address=address: ask(
+            for address in (*addresses_of(tasks[other])[:2], *virtual, *virtual):
+                wait_for(f"an answer to {name}", lambda name=name, address=address: ask_from(
                     lab[name], tasks[name], address) == SECRET)
         listener.kill()
         return "heard" in heard()
@@ -102,8 +93,20 @@ def never_plain(lab):
     tunnel = lab["w1"].machine.run("ip", "-br", "addr", "show", "edgeswarm").stdout.split()[2]
     lab["m1"].machine.run("ip", "route", "replace", address, "via", tunnel.split("/")[0], "dev",
                           "edgeswarm", "onlink")
-    said = ask(lab["m1"], tasks["m1"], address)
+    said = ask_from(lab["m1"], tasks["m1"], address)
     expect(said == "", "no answer", said)
+
+
+@suite.test("a new certificate brings a new key, and a removed device returns")
+def new_key(lab):
+    def peers():
+        return lab["m1"].machine.run("wg", "show", "edgeswarm-wg", "peers").stdout.split()
+    tasks = start(lab, "third", "--opt", "encrypted")
+    (old,) = wait_for("the key of w1", peers)
+    lab["m1"].es("node", "promote", "w1")
+    wait_for("only another key", lambda: len(now := peers()) == 1 and old not in now)
+    lab["w1"].machine.run("ip", "link", "del", "edgeswarm-wg")
+    expect(not talk(lab, tasks), "nothing on the LAN", "the secret")
 
 
 suite.run()

@@ -36,6 +36,7 @@ fetch_docker_engine() {
 # The tools of other people that tests/cluster uses. Only 26_tools.py skips those that are missing.
 fetch_tools() {
   command -v dig >/dev/null || ./dev setup bind9-dnsutils
+  command -v ethtool >/dev/null || ./dev setup ethtool
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
   command -v prometheus >/dev/null || fetch_from_package prometheus usr/bin/prometheus "$EDGESWARM_CACHE/bin" ||

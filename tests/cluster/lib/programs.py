@@ -20,3 +20,7 @@ while True:
 
 def shell(script, image="busybox"):
     return [image, "sh", "-c", script]
+
+
+# Tells each client at port 80 which task this is.
+LISTENS = shell("trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait")

@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+"""Who reaches a task, from each of four nodes and from outside, and who does not.
+
+Everybody sends datagrams that name their way, and the tasks print what arrives. Unlike a connection
+that fails, this also finds ways that are open in only one direction.
+"""
+import json
+import socket
+import struct
+import sys
+import tempfile
+sys.dont_write_bytecode = True
+
+from lib.programs import STAYS
+from lib.suite import Suite
+from lib.tasks import address_of, addresses_of, enter, start_everywhere, virtual_addresses
+from lib.waiting import expect, wait_for
+
+NODES = ("m1", "w1", "w2", "w3")
+PORT, TUNNEL_PORT = 7, 4789
+
+RECEIVER = f"""
+import socket
+server = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+server.bind(("", {PORT}))
+while True:
+    print(server.recv(200).decode(), flush=True)
+"""
+
+# Reads [source, destination, port, bytes in hexadecimal] for each datagram. Any source is possible.
+SENDER = """
+import json, socket, sys
+for source, destination, port, data in json.load(sys.stdin):
+    with socket.socket(socket.AF_INET6 if ":" in destination else socket.AF_INET,
+                       socket.SOCK_DGRAM) as client:
+        client.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
+        client.bind((source, 0))
+        client.sendto(bytes.fromhex(data), (destination, port))
+"""
+
+
+def addresses_on(machine, device, *place):
+    (found,) = json.loads(machine.run(*place, "ip", "-j", "addr", "show", device).stdout)
+    return [one["local"] for one in found["addr_info"] if one["scope"] == "global"]
+
+
+def prepare(lab):
+    lab.form(managers=NODES[:1], workers=NODES[1:])
+    lab["m1"].es("network", "create", "--ipv6", "back")
+    lab["m1"].es("network", "create", "--ipv6", "front")
+    # With a published port, all nodes also have routes to the addresses in the ingress network.
+    lab.victims = start_everywhere(lab, "db", "--network", "back", "--publish",
+                                   "published=8080,target=80,source=keep", *STAYS)
+    lab.strangers = [start_everywhere(lab, "web", "--network", "front", *STAYS),
+                     start_everywhere(lab, "alone", *STAYS)]
+    lab.log = tempfile.NamedTemporaryFile("a")
+    lab.targets = virtual_addresses(lab["m1"], "db")
+    lab.node_addresses = []
+    for name, task in lab.victims.items():
+        board = lab[name]
+        board.machine.start(*enter(board, task), "python3", "-c", RECEIVER, output=lab.log)
+        lab.targets += addresses_on(board.machine, "eth0", *enter(board, task))
+        lab.node_addresses += [board.ip, *addresses_on(board.machine, "edgeswarm")]
+
+
+suite = Suite(prepare, before_each=lambda lab: lab.log.truncate(0))
+
+
+def send(machine, place, datagrams):
+    machine.run(*place, "python3", "-c", SENDER, input=json.dumps(datagrams))
+    return len(datagrams)
+
+
+def plain(who, sources, destinations):
+    """A datagram for each pair of the same family. An empty source is the sender's own."""
+    return [(source, to, PORT, f"{who} as '{source}' to {to}".encode().hex())
+            for source in sources for to in destinations
+            if not source or (":" in source) == (":" in to)]
+
+
+def send_as_strangers(lab, datagrams):
+    return sum(send(lab[name].machine, enter(lab[name], task), datagrams)
+               for tasks in lab.strangers for name, task in tasks.items())
+
+
+def arrived(lab):
+    with open(lab.log.name) as file:
+        return set(file.read().splitlines())
+
+
+def expect_only_members(lab):
+    """Each task of the network sends to all. When that has arrived, so has everything earlier."""
+    targets = virtual_addresses(lab["m1"], "db") + [
+        address for task in lab.victims.values() for address in addresses_of(task)[:2]]
+    expected = set()
+
+    def all_arrive():
+        for name, task in lab.victims.items():
+            datagrams = plain(f"member on {name}", [""], targets)
+            expected.update(bytes.fromhex(one[3]).decode() for one in datagrams)
+            send(lab[name].machine, enter(lab[name], task), datagrams)
+        return expected <= arrived(lab)
+    wait_for("the datagrams of all members", all_arrive)
+    expect(arrived(lab) == expected, "no others", sorted(arrived(lab) - expected))
+
+
+@suite.test("each task of a network reaches all others and the virtual address, in both families")
+def members(lab):
+    expect_only_members(lab)
+
+
+@suite.test("other tasks reach none of its addresses, and no port of a node leads them there")
+def strangers(lab):
+    count = send_as_strangers(lab, plain("stranger", [""], lab.targets + lab.node_addresses))
+    expect_only_members(lab)
+    return f"{count} ways"
+
+
+@suite.test("they also fail with the address of a member, of a node, or of its end of the tunnel")
+def spoofed(lab):
+    count = send_as_strangers(lab, plain("stranger", lab.targets + lab.node_addresses, lab.targets))
+    expect_only_members(lab)
+    return f"{count:,} ways"
+
+
+def ipv4_only(addresses):
+    return [address for address in addresses if ":" not in address]
+
+
+@suite.test("a machine on the LAN that uses a node as its router fails with any source address")
+def outside(lab):
+    for name in NODES:
+        lab.lan.machine.run("ip", "route", "replace", "default", "via", lab[name].ip)
+        send(lab.lan.machine, [], plain(f"outside through {name}",
+                                        ["", *lab.targets, *lab.node_addresses],
+                                        ipv4_only(lab.targets)))
+    expect_only_members(lab)
+
+
+def tunnel_packet(lab, text):
+    """What w1 would send to w2 for a datagram between their tasks (RFC 7348 §5)."""
+    datagram = struct.pack("!4H", PORT, PORT, 8 + len(text), 0) + text.encode()
+    ends = b"".join(socket.inet_aton(address_of(lab.victims[name])) for name in ("w1", "w2"))
+    start = struct.pack("!BBHIBB", 0x45, 0, 20 + len(datagram), 0, 64, socket.IPPROTO_UDP)
+    checksum = -sum(struct.unpack("!9H", start + ends)) % 0xffff
+    macs = b"".join(b"\x02\x42" + socket.inet_aton(addresses_on(lab[name].machine, "edgeswarm")[0])
+                    for name in ("w2", "w1"))
+    return (struct.pack("!II", 8 << 24, 0x6573 << 8) + macs + b"\x08\x00" + start +
+            struct.pack("!H", checksum) + ends + datagram).hex()
+
+
+@suite.test("only nodes can send packets into the tunnel")
+def tunnel(lab):
+    packet = tunnel_packet(lab, "forged")
+    ends = ipv4_only(lab.node_addresses)
+    send_as_strangers(lab, [(source, to, TUNNEL_PORT, packet)
+                            for source in ("", *ends) for to in ends])
+    send(lab.lan.machine, [], [("", lab["w2"].ip, TUNNEL_PORT, packet)])
+    expect_only_members(lab)
+    send(lab["w1"].machine, [], [("", lab["w2"].ip, TUNNEL_PORT, packet)])
+    wait_for("the same packet from a node", lambda: "forged" in arrived(lab))
+
+
+suite.run()
