@@ -65,8 +65,8 @@ struct Answer {
 // tries again over TCP.
 std::string respond(std::string_view message, const Query& query, const Answer& answer,
                     size_t size_max);
-// A response without records. It repeats the question if that can be read: glibc and Go ignore other
-// responses, and wait until they time out. Pre: is_query.
+// A response without records. It repeats the question if that can be read: the resolver of Go
+// ignores other responses, and waits until it times out. Pre: is_query.
 std::string refuse(std::string_view message, Code code);
 
 }  // namespace es::dns

@@ -34,7 +34,7 @@ void Firmware::note_unheard(Step& step, const agent::UpdateNetwork& update) {
 void Firmware::ask_unheard(Step& step) {
   for (size_t i = 0; i < std::min(unheard_.size(), gossip::kMaxSeeds); ++i) {
     gossip_.introduce(step.now, unheard_.front().address);
-    std::ranges::rotate(unheard_, unheard_.begin() + 1);
+    std::rotate(unheard_.begin(), unheard_.begin() + 1, unheard_.end());
   }
   pump_gossip(step);
 }

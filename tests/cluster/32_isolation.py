@@ -5,10 +5,10 @@ Everybody sends datagrams that name their way, and the tasks print what arrives.
 that fails, this also finds ways that are open in only one direction.
 """
 import json
+import os
 import socket
 import struct
 import sys
-import tempfile
 sys.dont_write_bytecode = True
 
 from lib.programs import STAYS
@@ -20,11 +20,11 @@ NODES = ("m1", "w1", "w2", "w3")
 PORT, TUNNEL_PORT = 7, 4789
 
 RECEIVER = f"""
-import socket
+import os, socket
 server = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
 server.bind(("", {PORT}))
 while True:
-    print(server.recv(200).decode(), flush=True)
+    os.write(1, server.recv(200) + b"\\n")
 """
 
 # Reads [source, destination, port, bytes in hexadecimal] for each datagram. Any source is possible.
@@ -53,7 +53,7 @@ def prepare(lab):
                                    "published=8080,target=80,source=keep", *STAYS)
     lab.strangers = [start_everywhere(lab, "web", "--network", "front", *STAYS),
                      start_everywhere(lab, "alone", *STAYS)]
-    lab.log = tempfile.NamedTemporaryFile("a")
+    lab.log = open(os.path.join(lab.folder, "arrived"), "a")
     lab.targets = virtual_addresses(lab["m1"], "db")
     lab.node_addresses = []
     for name, task in lab.victims.items():

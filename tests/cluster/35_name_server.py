@@ -56,13 +56,14 @@ def conformance(lab):
             expect(re.search(pattern, said), f"{pattern!r} for {query}", said)
 
 
-@suite.test("without a way to other name servers, glibc knows it at once")
+@suite.test("without a way to other name servers, glibc and Go know it at once")
 def offline(lab):
-    # This is the task's server for getent, and one that does not exist for the daemon.
+    # This is the task's server for the clients, and one that does not exist for the daemon.
     with name_servers_of(lab["m1"], "nameserver 127.0.0.11\noptions timeout:30 attempts:1\n"):
         expect(run(lab, "getent", "hosts", "web1").endswith("web1"), "a service", "none")
         asked = time.monotonic()
         expect(run(lab, "getent", "ahostsv4", "example.org.") == "", "no address", "one")
+        run(lab, "env", "GODEBUG=netdns=go", "NO_PROXY=*", "docker", "-H", "tcp://example.org.:1", "ps")
         expect(time.monotonic() - asked < 20, "an answer", "a timeout")
 
 

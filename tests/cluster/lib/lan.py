@@ -11,7 +11,8 @@ class Lan:
     def __init__(self, name, outlives=False):
         self.machine = Machine(name, outlives)
         self._cables = 0
-        self._ip("link add br0 type bridge\nlink set br0 up\n"
+        # Without an address of its own, a bridge uses that of a port, which may lose its power.
+        self._ip("link add br0 address 02:00:0a:58:00:fe type bridge\nlink set br0 up\n"
                  f"addr add {SWITCH_ADDRESS}/24 dev br0\n")
 
     def _ip(self, batch, machine=None):

@@ -39,7 +39,7 @@ class Traffic:
     def _lines(self):
         for log in self._logs:
             with open(log.name) as file:
-                yield file.read().splitlines()
+                yield file.read().split("\n")[:-1]
 
     def wait_for_successes(self, count):
         """Waits until each client has opened this many new connections in a row."""
