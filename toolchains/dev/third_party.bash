@@ -46,7 +46,6 @@ write_private_apt_configuration() {
   touch "$private_apt/state/status"
   {
     printf 'deb-src %s %s trixie main\n' "$keyring" "$main"
-    printf 'deb-src %s %s bookworm main\n' "$keyring" "$main"
     printf 'deb %s %s trixie main\n' "${keyring%]} arch=amd64,arm64,armhf]" "$main"
     [[ -z $security ]] || printf 'deb-src %s %s trixie-security main\n' "$keyring" "$security"
   } >"$private_apt/sources.list"
@@ -67,16 +66,19 @@ Acquire::Retries "3";
 CONF
 }
 
-in_private_apt() { env APT_CONFIG="$private_apt/apt.conf" "$@"; }
+# Container images switch apt's cache off. Each call would then read all lists again.
+private_apt_get() {
+  APT_CONFIG=$private_apt/apt.conf apt-get -q=2 -o Dir::Cache::pkgcache=pkgcache.bin "$@"
+}
 
 # Downloads to the current folder. For kind `orig`, the mirror has lost a file that we do not need,
 # so apt fails. verify_downloads checks whether our file has arrived.
 download_package() {
   local kind=$1 package=$2
   case $kind in
-    deb) in_private_apt apt-get -q=2 download "$package" ;;
-    dsc) in_private_apt apt-get -q=2 --only-source --download-only source "$package" ;;
-    orig) in_private_apt apt-get -q=2 --only-source --download-only source "$package" >apt.log 2>&1 || true ;;
+    deb) private_apt_get download "$package" ;;
+    dsc) private_apt_get --only-source --download-only source "$package" ;;
+    orig) private_apt_get --only-source --download-only source "$package" >apt.log 2>&1 || true ;;
   esac
 }
 
@@ -146,7 +148,7 @@ fetch_one() { # name kind package=version kept...
 }
 
 fetch_third_party() {
-  local name kind package kept wanted=()
+  local name kind package kept entry job status=0 wanted=() jobs=()
   while read -r name kind package kept; do
     [[ -d $(third_party_folder "$name" "$package") ]] || wanted+=("$name $kind $package $kept")
   done < <(third_party_entries)
@@ -154,14 +156,17 @@ fetch_third_party() {
   mkdir -p "$third_party_root"
   say "setup: fetching ${#wanted[@]} third-party packages"
   write_private_apt_configuration
-  in_private_apt apt-get -q=2 update || warn "apt-get update reported errors; continuing anyway"
+  private_apt_get update || warn "apt-get update reported errors; continuing anyway"
   for entry in "${wanted[@]}"; do
     set -f
     # shellcheck disable=SC2086 # the entry is a line of words
     set -- $entry
     set +f
     say "setup: $1 ($3)"
-    fetch_one "$@"
+    fetch_one "$@" &
+    jobs+=($!)
   done
+  for job in "${jobs[@]}"; do wait "$job" || status=1; done
+  [[ $status == 0 ]] || exit 1
   rm -rf "$private_apt"
 }
