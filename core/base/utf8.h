@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/utf8.h"
 
 namespace es {
 
