@@ -6,6 +6,7 @@ if(ES_PRODUCT)
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions> -fno-asynchronous-unwind-tables -fno-unwind-tables)
 endif()
 
+es_layer(core)
 add_subdirectory(base)
 add_subdirectory(model)
 add_subdirectory(wire)

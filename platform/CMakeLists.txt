@@ -3,6 +3,7 @@ if(ES_PRODUCT)
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions> -fno-asynchronous-unwind-tables -fno-unwind-tables)
 endif()
 
+es_layer(platform)
 add_subdirectory(linux)
 # The Board for the target machine; both folders define es_board.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(arm|aarch64)")

@@ -1,5 +1,6 @@
 # The parts that users and other programs use: API, command line, daemon, shim.
-add_subdirectory(json)
+add_subdirectory(json) # outside the layer: its tests use the model without the shapes of the API
+es_layer(services)
 add_subdirectory(http)
 add_subdirectory(images)
 add_subdirectory(logs)

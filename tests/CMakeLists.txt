@@ -1,3 +1,4 @@
+es_layer(simulator)
 add_subdirectory(judge judge.build) # the program itself is called tests/judge
 add_subdirectory(unit)
 add_subdirectory(scenario scenario.build) # the program itself is called tests/scenario

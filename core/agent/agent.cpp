@@ -315,7 +315,7 @@ void Agent::forget(TaskId id) {
 }
 
 // Gives back what the task needed.
-void Agent::release(TaskId id) { effects_.push_back(UnmountImage{id}); }
+void Agent::release(TaskId id) { effects_.emplace_back(UnmountImage{id}); }
 
 Instant Agent::tick(Instant now, WallTime wall) {
   const Instant save_at = facts_.save(now, effects_);

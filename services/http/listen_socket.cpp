@@ -14,7 +14,6 @@ namespace es::http {
 
 namespace {
 
-constexpr int kBacklog = 128;
 constexpr mode_t kSocketMode = 0660;
 
 Result<sockaddr_un> address_of(const std::string& path) {

@@ -12,6 +12,8 @@
 
 namespace es::http {
 
+constexpr int kBacklog = 128;  // connections that wait to be accepted
+
 // Returns a listening, non-blocking unix socket at `path` with mode 0660. Replaces the socket file
 // of a dead daemon. Errors: kInvalid (the path is too long), kConflict (a daemon answers there),
 // kIo.

@@ -83,29 +83,31 @@ struct ResponseParser::State {
 
 namespace {
 
-using State = ResponseParser::State;
+using ResponseState = ResponseParser::State;
 
-State& state_of(llhttp_t* parser) { return *static_cast<State*>(parser->data); }
+ResponseState& response_of(llhttp_t* parser) { return *static_cast<ResponseState*>(parser->data); }
 
-template <int (State::*kMethod)(std::string_view)>
-int on_text(llhttp_t* parser, const char* at, size_t length) {
-  return (state_of(parser).*kMethod)({at, length});
+template <int (ResponseState::*kMethod)(std::string_view)>
+int on_response_text(llhttp_t* parser, const char* at, size_t length) {
+  return (response_of(parser).*kMethod)({at, length});
 }
 
-const llhttp_settings_t& settings() {
+const llhttp_settings_t& response_settings() {
   static const llhttp_settings_t kSettings = [] {
     llhttp_settings_t made;
     llhttp_settings_init(&made);
-    made.on_header_field = on_text<&State::on_header_name>;
-    made.on_header_value = on_text<&State::on_header_value>;
+    made.on_header_field = on_response_text<&ResponseState::on_header_name>;
+    made.on_header_value = on_response_text<&ResponseState::on_header_value>;
     made.on_header_value_complete = [](llhttp_t* parser) {
-      state_of(parser).header_ended = true;
+      response_of(parser).header_ended = true;
       return 0;
     };
-    made.on_headers_complete = [](llhttp_t* parser) { return state_of(parser).on_head_complete(); };
-    made.on_body = on_text<&State::on_piece>;
+    made.on_headers_complete = [](llhttp_t* parser) {
+      return response_of(parser).on_head_complete();
+    };
+    made.on_body = on_response_text<&ResponseState::on_piece>;
     made.on_message_complete = [](llhttp_t* parser) {
-      return state_of(parser).on_message_complete();
+      return response_of(parser).on_message_complete();
     };
     return made;
   }();
@@ -116,7 +118,7 @@ const llhttp_settings_t& settings() {
 
 ResponseParser::ResponseParser(bool is_head_request, std::function<bool(std::string_view)> on_body)
     : state_(std::make_unique<State>()) {
-  llhttp_init(&state_->parser, HTTP_RESPONSE, &settings());
+  llhttp_init(&state_->parser, HTTP_RESPONSE, &response_settings());
   state_->parser.data = state_.get();
   state_->is_head_request = is_head_request;
   state_->on_body = std::move(on_body);

@@ -10,7 +10,6 @@
 namespace es::http {
 
 namespace {
-constexpr int kBacklog = 128;
 // Beyond max_connections, this many clients are accepted only to send them an error.
 constexpr size_t kMaxRefused = 16;
 }  // namespace

@@ -19,7 +19,7 @@ constexpr int kIndexDepthMax = 4;
 constexpr size_t kCandidatesMax = 256;
 constexpr size_t kImagesMax = 64;
 constexpr int kLinksMax = 8;
-constexpr size_t kTagsMax = 256;  // of one image
+constexpr size_t kArchiveTagsMax = 256;  // of one image
 // Indexes can refer to the same manifest or index several times. Each visit counts.
 constexpr size_t kDescriptorsMax = 4096;
 constexpr size_t kDocumentBytesMax = 64 << 20;
@@ -135,8 +135,9 @@ Result<PlannedImage> Planner::docker_image(const json::Json& entry) const {
   const std::string named = "sha256:" + name.substr(0, name.find('.'));
   if (is_digest(named) && named != planned.image.id)
     return invalid("configuration \"" + config + "\" does not match the digest in its file name");
-  if (names.size() > kTagsMax) {
-    return Error{Errc::kLimit, "the image has more than " + std::to_string(kTagsMax) + " names"};
+  if (names.size() > kArchiveTagsMax) {
+    return Error{Errc::kLimit,
+                 "the image has more than " + std::to_string(kArchiveTagsMax) + " names"};
   }
   for (const std::string& one : names) ES_CHECK(add_tag(planned, one));
   ES_CHECK(attach_layers(planned, layers, {}));

@@ -1,6 +1,7 @@
 # The monitor of one task: its own tiny static executable in every preset, without a C library, sanitizers or coverage,
 # since one runs for each task. docs/formats/shim.md has the figures.
-es_program(edgeswarm-shim services/shim)
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+es_executable(edgeswarm-shim services/shim ${sources})
 target_compile_options(edgeswarm-shim PRIVATE
   -Os -ffreestanding -ffunction-sections -fdata-sections -fno-pie -fno-exceptions -fno-rtti -fno-stack-protector
   -fno-asynchronous-unwind-tables -fno-unwind-tables -fno-threadsafe-statics -fno-sanitize=all -fno-profile-arcs -fno-test-coverage
@@ -8,3 +9,6 @@ target_compile_options(edgeswarm-shim PRIVATE
 target_link_options(edgeswarm-shim PRIVATE
   -static -nostdlib -Wl,--gc-sections,--build-id=none,-z,noseparate-code -s -fno-sanitize=all)
 target_link_libraries(edgeswarm-shim PRIVATE gcc) # 64-bit division on ARM
+
+add_library(es_embedded_shim STATIC)
+es_embed_program(es_embedded_shim shim edgeswarm-shim)

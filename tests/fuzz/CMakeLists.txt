@@ -3,13 +3,13 @@
 # because sanitized code takes long to compile.
 function(es_fuzz name)
   cmake_parse_arguments(arg "" "" "SOURCES;LIBS" ${ARGN})
+  if(ES_LOOK_ONLY)
+    unset(arg_SOURCES) # they are checked with their modules
+  endif()
   list(TRANSFORM arg_SOURCES PREPEND ${CMAKE_SOURCE_DIR}/)
-  add_executable(fuzz_${name} ${name}.cpp ${arg_SOURCES})
-  target_include_directories(fuzz_${name} PRIVATE ${CMAKE_SOURCE_DIR})
-  target_compile_options(fuzz_${name} PRIVATE ${ES_OWN_FLAGS})
+  es_executable(fuzz_${name} tests ${arg_SOURCES} ${name}.cpp)
   target_link_libraries(fuzz_${name} PRIVATE ${arg_LIBS})
   target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
-  set_target_properties(fuzz_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   set_property(GLOBAL APPEND PROPERTY es_fuzz_targets fuzz_${name})
 endfunction()
 
@@ -18,14 +18,14 @@ es_fuzz(log_frame SOURCES platform/linux/runtime/log_frame.cpp LIBS es_base)
 es_fuzz(join_token LIBS es_identity)
 es_fuzz(dns LIBS es_dns)
 es_fuzz(netlink SOURCES platform/linux/network/kernel_messages.cpp LIBS es_base)
-es_fuzz(constraint SOURCES core/state/constraint.cpp LIBS es_model)
+es_fuzz(constraint LIBS es_state)
 es_fuzz(http_request SOURCES services/http/request_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
 es_fuzz(wire LIBS es_wire es_model)
 es_fuzz(gossip LIBS es_gossip)
 es_fuzz(json_body
-        SOURCES core/orchestrator/validate.cpp core/orchestrator/validate_container.cpp core/state/constraint.cpp services/api/service_document.cpp
+        SOURCES services/api/service_document.cpp
                 services/api/node_document.cpp services/api/cluster_document.cpp services/api/shapes.cpp
-        LIBS es_json es_wire es_model)
+        LIBS es_json es_orchestrator)
 set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp services/images/lenient_json.cpp
                   services/images/platform_match.cpp services/images/reference.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_images)

@@ -18,56 +18,64 @@ constexpr std::array<std::string_view, std::variant_size_v<raft::Body>> kTypes =
 
 using FieldTexts = std::vector<std::pair<std::string, std::string>>;
 
-std::string text(uint64_t number) { return std::to_string(number); }
-std::string text(bool value) { return value ? "yes" : "no"; }
-std::string text(Index index, Term term) { return text(index) + ":" + text(term); }
+std::string field_text(uint64_t number) { return std::to_string(number); }
+std::string field_text(bool value) { return value ? "yes" : "no"; }
+std::string field_text(Index index, Term term) {
+  return field_text(index) + ":" + field_text(term);
+}
 
 FieldTexts fields_of(const raft::Append& body) {
-  return {{"prev", text(body.prev_index, body.prev_term)},
+  return {{"prev", field_text(body.prev_index, body.prev_term)},
           {"entries", terms_text(body.entries)},
-          {"commit", text(body.commit)}};
+          {"commit", field_text(body.commit)}};
 }
 FieldTexts fields_of(const raft::AppendReply& body) {
-  FieldTexts fields{{"reject", text(body.reject)}, {"index", text(body.index)}};
-  if (body.reject) fields.emplace_back("hint", text(body.hint_index, body.hint_term));
+  FieldTexts fields{{"reject", field_text(body.reject)}, {"index", field_text(body.index)}};
+  if (body.reject) fields.emplace_back("hint", field_text(body.hint_index, body.hint_term));
   return fields;
 }
 FieldTexts fields_of(const raft::Vote& body) {
-  return {{"last", text(body.last_index, body.last_term)}, {"transfer", text(body.transfer)}};
+  return {{"last", field_text(body.last_index, body.last_term)},
+          {"transfer", field_text(body.transfer)}};
 }
-FieldTexts fields_of(const raft::VoteReply& body) { return {{"reject", text(body.reject)}}; }
+FieldTexts fields_of(const raft::VoteReply& body) { return {{"reject", field_text(body.reject)}}; }
 FieldTexts fields_of(const raft::PreVote& body) {
-  return {{"last", text(body.last_index, body.last_term)}};
+  return {{"last", field_text(body.last_index, body.last_term)}};
 }
-FieldTexts fields_of(const raft::PreVoteReply& body) { return {{"reject", text(body.reject)}}; }
+FieldTexts fields_of(const raft::PreVoteReply& body) {
+  return {{"reject", field_text(body.reject)}};
+}
 FieldTexts fields_of(const raft::Heartbeat& body) {
-  return {{"commit", text(body.commit)},
-          {"context", text(body.context)},
-          {"acknowledged", text(body.acknowledged_index, body.acknowledged_term)}};
+  return {{"commit", field_text(body.commit)},
+          {"context", field_text(body.context)},
+          {"acknowledged", field_text(body.acknowledged_index, body.acknowledged_term)}};
 }
 FieldTexts fields_of(const raft::HeartbeatReply& body) {
-  return {{"context", text(body.context)},
-          {"healing", text(body.healing)},
-          {"lost", text(body.lost_index)}};
+  return {{"context", field_text(body.context)},
+          {"healing", field_text(body.healing)},
+          {"lost", field_text(body.lost_index)}};
 }
 FieldTexts fields_of(const raft::SnapshotChunk& body) {
-  return {{"snapshot", text(body.meta.index, body.meta.term)},
-          {"offset", text(body.offset_bytes)},
-          {"done", text(body.done)}};
+  return {{"snapshot", field_text(body.meta.index, body.meta.term)},
+          {"offset", field_text(body.offset_bytes)},
+          {"done", field_text(body.done)}};
 }
 FieldTexts fields_of(const raft::SnapshotReply& body) {
-  return {{"index", text(body.index)}, {"offset", text(body.next_offset_bytes)}};
+  return {{"index", field_text(body.index)}, {"offset", field_text(body.next_offset_bytes)}};
 }
 FieldTexts fields_of(const raft::TimeoutNow&) { return {}; }
-FieldTexts fields_of(const raft::ReadIndex& body) { return {{"context", text(body.context)}}; }
+FieldTexts fields_of(const raft::ReadIndex& body) {
+  return {{"context", field_text(body.context)}};
+}
 FieldTexts fields_of(const raft::ReadIndexReply& body) {
-  return {
-      {"context", text(body.context)}, {"index", text(body.index)}, {"reject", text(body.reject)}};
+  return {{"context", field_text(body.context)},
+          {"index", field_text(body.index)},
+          {"reject", field_text(body.reject)}};
 }
 
 FieldTexts fields_of(const raft::Message& message) {
   FieldTexts fields = std::visit([](const auto& body) { return fields_of(body); }, message.body);
-  fields.emplace(fields.begin(), "term", text(message.term));
+  fields.emplace(fields.begin(), "term", field_text(message.term));
   return fields;
 }
 
@@ -203,7 +211,7 @@ Status fill(Given& given, raft::SnapshotChunk& body) {
   ES_TRY(body.meta.config, given.config());
   body.meta.index = std::max({snapshot.index, last.index, prev.index});
   body.meta.term = std::max({snapshot.term, last.term, prev.term});
-  body.data = "state up to " + text(body.meta.index);
+  body.data = "state up to " + field_text(body.meta.index);
   body.done = !unfinished;
   return {};
 }
@@ -234,10 +242,10 @@ raft::Body empty_body(size_t type, std::index_sequence<I...>) {
 // Adds the same facts as last= and prev=, for fields that hold a bare index in the message.
 void add_positions(const raft::Message& message, FieldTexts& fields) {
   if (const auto* reply = std::get_if<raft::AppendReply>(&message.body)) {
-    fields.emplace_back(reply->reject ? "prev" : "last", text(reply->index));
-    if (reply->reject) fields.emplace_back("last", text(reply->hint_index, reply->hint_term));
+    fields.emplace_back(reply->reject ? "prev" : "last", field_text(reply->index));
+    if (reply->reject) fields.emplace_back("last", field_text(reply->hint_index, reply->hint_term));
   } else if (const auto* chunk = std::get_if<raft::SnapshotChunk>(&message.body)) {
-    fields.emplace_back("last", text(chunk->meta.index, chunk->meta.term));
+    fields.emplace_back("last", field_text(chunk->meta.index, chunk->meta.term));
   }
 }
 
@@ -247,7 +255,7 @@ std::pair<std::string, std::string> without_term(const std::pair<std::string, st
 
 // Converts an expected value to the form that fields_of() returns.
 std::string expected_text(const std::string& key, const std::string& value, RaftWorld& world) {
-  return key == "context" ? text(context_of(value, world)) : value;
+  return key == "context" ? field_text(context_of(value, world)) : value;
 }
 
 }  // namespace
@@ -262,7 +270,8 @@ Result<Position> parse_position(std::string_view text) {
 
 std::string terms_text(const std::vector<raft::Entry>& entries) {
   std::string result;
-  for (const raft::Entry& entry : entries) result += (result.empty() ? "" : ",") + text(entry.term);
+  for (const raft::Entry& entry : entries)
+    result += (result.empty() ? "" : ",") + field_text(entry.term);
   return result;
 }
 
@@ -274,8 +283,8 @@ std::vector<raft::Entry> entries_of_terms(Index first, const std::vector<Term>& 
 }
 
 std::string describe(const raft::Message& message) {
-  std::string result = std::string(kTypes[message.body.index()]) + " " + text(message.from) + "->" +
-                       text(message.to);
+  std::string result = std::string(kTypes[message.body.index()]) + " " + field_text(message.from) +
+                       "->" + field_text(message.to);
   for (const auto& [key, value] : fields_of(message)) result += " " + key + "=" + value;
   return result;
 }

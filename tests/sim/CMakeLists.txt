@@ -1,5 +1,4 @@
-# The simulated cluster is in es_cluster_sim, which the scenarios use, too (tests/scenario/CMakeLists.txt).
-add_executable(simulate main.cpp shrink.cpp speed.cpp storm.cpp)
-target_compile_options(simulate PRIVATE ${ES_OWN_FLAGS})
-target_link_libraries(simulate PRIVATE es_cluster_sim es_raft_sim)
-set_target_properties(simulate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+# Scenarios and unit tests use both simulators, too.
+es_module(raft_sim DEPS raft ONLY raft_*.cpp)
+es_module(cluster_sim DEPS driver judge EXCEPT raft_*.cpp main.cpp)
+es_program(simulate tests es_cluster_sim es_raft_sim)

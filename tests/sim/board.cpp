@@ -36,7 +36,7 @@ Board::~Board() {
   driver_.reset();
 }
 
-void Board::init(const Cluster& cluster, NodeAvailability availability) {
+void Board::init(const es::Cluster& cluster, NodeAvailability availability) {
   es::Node self;
   self.id = NodeId::draw(seeds_);
   self.spec.role = NodeRole::kManager;

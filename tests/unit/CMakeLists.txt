@@ -2,6 +2,8 @@
 add_library(es_doctest_main OBJECT main.cpp)
 target_include_directories(es_doctest_main PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(es_doctest_main PUBLIC tp_doctest)
+# An exception in an assertion then ends its test case, which saves a `try` for each assertion.
+target_compile_definitions(es_doctest_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
 # One folder for each module: raft/ tests core/raft, linux_store/ tests platform/linux/store.
 file(GLOB folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)

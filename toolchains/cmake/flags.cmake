@@ -3,7 +3,8 @@
 option(ES_PRODUCT "the static, stripped binary that is shipped" OFF)
 option(ES_TESTS "build tests/" ON)
 option(ES_LOOK_ONLY "warn, and generate nothing" OFF)
-option(ES_IN_PIECES "compile eight files of a folder as one, in a third of the time" ON)
+option(ES_IN_PIECES "compile several files as one (modules.cmake)" ON)
+option(ES_WHOLE "compile each layer as one file (modules.cmake)" $ENV{ES_WHOLE})
 option(ES_COVERAGE "count executed lines" OFF)
 option(ES_PLANTED_BUGS "let ES_PLANTED_BUG switch on a planted bug (core/base/planted_bug.h)" OFF)
 set(ES_DEBUG_INFO 1 CACHE STRING "1: names and lines; 2: variables too, for gdb, in half as much time again")
@@ -18,7 +19,7 @@ add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
   # Checkouts and presets have different folders but compile the same code, so they share the cache.
-  # Do not set CCACHE_DEPEND: a file that includes eight of ours contains their absolute paths, so
+  # Do not set CCACHE_DEPEND: a file that includes several of ours contains their absolute paths, so
   # other checkouts could not use the cache.
   set(launcher env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})
   set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
@@ -51,6 +52,9 @@ if(ES_SANITIZE)
   add_link_options(-fsanitize=${ES_SANITIZE})
   if(ES_SANITIZE MATCHES fuzzer)
     add_compile_options(-gline-tables-only) # a third of the time to compile
+    # libFuzzer reads the counters of all linked functions after each input.
+    add_compile_options(-ffunction-sections -fdata-sections)
+    add_link_options(-Wl,--gc-sections,-z,start-stop-gc)
   endif()
   if(ES_SANITIZE MATCHES undefined)
     add_compile_options(-fno-sanitize-recover=all)
@@ -72,6 +76,14 @@ endif()
 # Warnings for our own code; third parties are compiled with -w. ccache calls the compiler with
 # paths relative to build/<preset>. The option makes __FILE__ start at the root of the repository.
 set(ES_OWN_FLAGS -Wall -Wextra -Wpedantic -Wshadow -Werror -ffile-prefix-map=../../=)
+
+# GCC collects its garbage whenever its memory has doubled, which takes a tenth of its time for a whole layer.
+cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
+string(REPLACE ";" "/" mib_per_core "${machine}")
+math(EXPR mib_per_core ${mib_per_core})
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND mib_per_core GREATER 8000)
+  list(APPEND ES_OWN_FLAGS --param=ggc-min-heapsize=2000000) # KiB
+endif()
 
 # Sanitizer builds are for running: other builds show warnings, and GCC also warns about the checks
 # that sanitizers add.

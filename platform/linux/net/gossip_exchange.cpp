@@ -8,8 +8,8 @@ namespace {
 
 constexpr std::string_view kQuestion = "edgeswarm gossip question 1";
 constexpr std::string_view kAnswer = "edgeswarm gossip answer 1";
-constexpr size_t kLengthSize = 4;
-constexpr int kBacklog = 16;
+constexpr size_t kTableLengthSize = 4;
+constexpr int kExchangeBacklog = 16;
 
 std::string with_length(const std::string& sealed) {
   std::string message;
@@ -79,13 +79,14 @@ class GossipExchange::Conversation {
   void on_read(ssize_t size, const char* bytes) {
     if (size < 0) return fail(unavailable("the other end closed the connection"));
     held_.append(bytes, static_cast<size_t>(size));
-    if (held_.size() < kLengthSize) return;
+    if (held_.size() < kTableLengthSize) return;
     size_t length = 0;
-    for (size_t i = 0; i < kLengthSize; ++i) length = length << 8 | static_cast<uint8_t>(held_[i]);
+    for (size_t i = 0; i < kTableLengthSize; ++i)
+      length = length << 8 | static_cast<uint8_t>(held_[i]);
     if (length > kMaxMessage) return fail(corrupt("a gossip message is larger than 256 KiB"));
-    if (held_.size() - kLengthSize < length) return;
+    if (held_.size() - kTableLengthSize < length) return;
     uv_read_stop(tcp_.stream());
-    on_message(std::string_view(held_).substr(kLengthSize, length));
+    on_message(std::string_view(held_).substr(kTableLengthSize, length));
   }
 
   void on_message(std::string_view sealed) {
@@ -127,7 +128,7 @@ GossipExchange::~GossipExchange() = default;
 Result<SocketAddress> GossipExchange::listen(const SocketAddress& address) {
   loop::Handle<uv_tcp_t> tcp(loop_.native(), this, uv_tcp_init);
   ES_TRY(const SocketAddress bound,
-         listen_on<&GossipExchange::on_connection>(tcp, address, kBacklog));
+         listen_on<&GossipExchange::on_connection>(tcp, address, kExchangeBacklog));
   listening_ = std::move(tcp);
   return bound;
 }

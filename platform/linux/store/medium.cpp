@@ -27,13 +27,13 @@ Error refused(int code, const std::string& path) {
 
 Status write_probe(const std::string& path) {
   const std::string bytes(kProbeBytes, 'x');
-  const os::FileHandle file(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  const os::FileHandle file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   const bool written = file && os::write_all(file.get(), bytes) && fsync(file.get()) == 0;
   return written ? Status() : refused(errno, path);
 }
 
 void forget_cached(const std::string& path) {
-  const os::FileHandle file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  const os::FileHandle file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (file) static_cast<void>(posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED));
 }
 

@@ -16,7 +16,8 @@
 namespace es::cli {
 namespace {
 
-constexpr const char* kGolden = ES_TEST_FOLDER "/help.txt";
+// Tests run at the root of the repository. With an absolute path, checkouts could not share their compiler cache.
+constexpr const char* kGolden = "tests/unit/cli/help.txt";
 
 std::string help_of(const std::string& name) {
   Recorder recorder;
@@ -44,7 +45,7 @@ TEST_CASE("--help of every command is what it was, and fits 80 columns") {
   std::ifstream file(kGolden);
   std::stringstream golden;
   golden << file.rdbuf();
-  CHECK_MESSAGE(help == golden.str(), "help.txt differs; ES_REWRITE=1 writes it anew");
+  CHECK_MESSAGE(help == golden.str(), "help.txt differs; ES_REWRITE=1 updates it");
   std::istringstream lines(help);
   for (std::string line; std::getline(lines, line);) {
     CAPTURE(line);

@@ -12,8 +12,7 @@
 #include "platform/linux/crypto/secret.h"
 #include "platform/linux/crypto/sha256.h"
 
-using namespace es;
-using namespace es::crypto;
+namespace es::crypto {
 
 namespace {
 
@@ -161,3 +160,5 @@ TEST_CASE("random bytes do not repeat") {
   OsRandom source;
   CHECK(NodeId::draw(source) != NodeId::draw(source));
 }
+
+}  // namespace es::crypto

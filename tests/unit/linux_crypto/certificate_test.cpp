@@ -14,8 +14,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/atomic_file.h"
 
-using namespace es;
-using namespace es::crypto;
+namespace es::crypto {
 
 namespace {
 
@@ -191,3 +190,5 @@ TEST_CASE("a secret is the whole file, up to a bound") {
   CHECK(read_secret(path, 6).value().view() == "secret");
   CHECK(read_secret(path, 5).error().code == Errc::kLimit);
 }
+
+}  // namespace es::crypto

@@ -10,9 +10,7 @@
 #include "platform/linux/crypto/random.h"
 #include "tests/unit/linux_net/boards.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 namespace {
 
@@ -115,3 +113,5 @@ TEST_CASE("discovery messages: one size, bounded, nothing else understood") {
     (void)decode_answer(changed);
   }
 }
+
+}  // namespace es::linux_net::test

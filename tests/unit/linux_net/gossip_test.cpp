@@ -10,9 +10,7 @@
 #include "tests/unit/linux_net/members.h"
 #include "tests/unit/linux_net/raw_peer.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 namespace {
 
@@ -205,3 +203,5 @@ TEST_CASE("garbage on the gossip port's TCP side") {
   CHECK(ended(two));
   CHECK(a.counters().answered == 0);
 }
+
+}  // namespace es::linux_net::test

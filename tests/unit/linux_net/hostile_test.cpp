@@ -9,9 +9,7 @@
 #include "tests/unit/linux_net/members.h"
 #include "tests/unit/linux_net/raw_peer.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 namespace {
 
@@ -268,3 +266,5 @@ TEST_CASE("frames are parsed from a stream, however it is split") {
   CHECK(small.next().ok());
   CHECK_FALSE(small.next().ok());
 }
+
+}  // namespace es::linux_net::test

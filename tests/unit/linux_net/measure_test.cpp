@@ -8,9 +8,7 @@
 
 #include "tests/unit/linux_net/members.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 namespace {
 
@@ -113,3 +111,5 @@ TEST_CASE("measure memory" * doctest::skip()) {
       static_cast<double>(private_kib() - before) / 800,
       static_cast<double>(mallinfo2().uordblks - allocated) / 800 / 1024);
 }
+
+}  // namespace es::linux_net::test

@@ -7,9 +7,7 @@
 
 #include "tests/unit/linux_net/members.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 namespace {
 
@@ -55,3 +53,5 @@ TEST_CASE("a new board's request is answered") {
   CHECK(gone.error().code == Errc::kUnavailable);
   CHECK(gone.error().message.find(manager.address.to_string()) == 0);
 }
+
+}  // namespace es::linux_net::test

@@ -9,8 +9,7 @@
 #include "platform/linux/net/log.h"
 #include "platform/linux/net/native_address.h"
 
-using namespace es;
-using namespace es::linux_net;
+namespace es::linux_net {
 
 TEST_CASE("log lines: a burst, then one for each period, with the number of omitted lines") {
   std::vector<std::string> lines;
@@ -44,3 +43,5 @@ TEST_CASE("converting the kernel's addresses") {
             reinterpret_cast<const sockaddr*>(std::array<char, sizeof(sockaddr_storage)>{}.data()))
             .empty());
 }
+
+}  // namespace es::linux_net

@@ -11,9 +11,7 @@
 
 #include "tests/unit/linux_net/members.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 namespace {
 
@@ -322,3 +320,5 @@ TEST_CASE("the bound on links") {
   REQUIRE(a.links.send(b.id, b.address, "2", Channel::kBulk).ok());
   CHECK(a.links.send(c.id, c.address, "3").error().code == Errc::kLimit);
 }
+
+}  // namespace es::linux_net::test

@@ -4,9 +4,7 @@
 
 #include "tests/unit/linux_net/members.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 TEST_CASE("two members verify each other and exchange messages") {
   loop::Loop loop;
@@ -343,3 +341,5 @@ TEST_CASE("a port that is already in use gives a clear error") {
   CHECK(again.error().message.find("Address already in use") != std::string::npos);
   CHECK_FALSE(second.transport.listen({"not-an-ip", 1}).ok());
 }
+
+}  // namespace es::linux_net::test

@@ -6,9 +6,7 @@
 #include "tests/unit/linux_net/boards.h"
 #include "tests/unit/linux_net/members.h"
 
-using namespace es;
-using namespace es::linux_net;
-using namespace es::linux_net::test;
+namespace es::linux_net::test {
 
 namespace {
 
@@ -120,3 +118,5 @@ TEST_CASE("a peer that vanishes is noticed within seconds") {
   REQUIRE(server.ip("addr del 10.77.0.1/24 dev es-lan"));  // packets vanish without a refusal
   CHECK(client.result() == 0);
 }
+
+}  // namespace es::linux_net::test

@@ -1,4 +1,1 @@
-es_unit_test(linux_runtime LIBS es_linux_runtime)
-if(TARGET unit_linux_runtime)
-  es_embed_program(unit_linux_runtime shim edgeswarm-shim)
-endif()
+es_unit_test(linux_runtime LIBS es_linux_runtime es_embedded_shim)

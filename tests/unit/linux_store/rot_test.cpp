@@ -7,17 +7,12 @@
 
 #include "platform/linux/store/edge_db.h"
 #include "tests/unit/linux_store/fixture.h"
+#include "tests/unit/linux_store/open_store.h"
 #include "tests/unit/linux_store/power_disk.h"
 
 namespace es::store {
 
 namespace {
-
-Result<EdgeDb> open_store(ports::Loaded& loaded) {
-  ES_TRY(EdgeDb edge, EdgeDb::open("", {"/edge.db", PowerDisk::kVfs}, key(1), loaded));
-  ES_CHECK(edge.settle());
-  return edge;
-}
 
 struct Stored {
   Disk disk;
@@ -30,7 +25,7 @@ struct Stored {
 Stored make_store(PowerDisk& power, bool checkpointed = false) {
   power.insert({});
   Stored stored;
-  auto store = open_store(stored.loaded);
+  auto store = open_on_disk(stored.loaded);
   REQUIRE(store.ok());
   ports::Batch batch = entries(1, 60, 1, 300);
   for (int i = 0; i < 20; ++i) batch.facts["task/" + std::to_string(i)] = std::string(150, 'f');
@@ -48,7 +43,7 @@ Stored make_store(PowerDisk& power, bool checkpointed = false) {
     REQUIRE(store->commit({&more}).ok());
   }
   stored.disk = power.disk;
-  const auto loaded = open_store(stored.loaded);
+  const auto loaded = open_on_disk(stored.loaded);
   REQUIRE(loaded.ok());
   stored.before_last = stored.loaded;
   stored.before_last.entries.pop_back();
@@ -56,7 +51,7 @@ Stored make_store(PowerDisk& power, bool checkpointed = false) {
   return stored;
 }
 
-bool same(const ports::Loaded& a, const ports::Loaded& b) {
+bool same_content(const ports::Loaded& a, const ports::Loaded& b) {
   return a.hard_state == b.hard_state && a.snapshot == b.snapshot && a.entries == b.entries &&
          a.facts == b.facts;
 }
@@ -92,12 +87,12 @@ Flips flip_bits(PowerDisk& power, const Stored& stored, const std::string& path)
     disk[path][bit / 8] = static_cast<char>(disk[path][bit / 8] ^ (1 << (bit % 8)));
     power.insert(disk);
     ports::Loaded loaded;
-    const auto store = open_store(loaded);
+    const auto store = open_on_disk(loaded);
     if (!store.ok() || told(loaded, stored.loaded))
       ++flips.found;
-    else if (same(loaded, stored.loaded))
+    else if (same_content(loaded, stored.loaded))
       ++flips.harmless;
-    else if (same(loaded, stored.before_last))
+    else if (same_content(loaded, stored.before_last))
       ++flips.last_lost;
     else
       ++flips.wrong;
@@ -132,14 +127,14 @@ TEST_CASE("control: without the audit, damage in the log also loses acknowledged
   log[32 + 24 + 4120 * 6] ^= 1;
   power.insert(disk);
   ports::Loaded loaded;
-  const auto refused = open_store(loaded);
+  const auto refused = open_on_disk(loaded);
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().code == Errc::kCorrupt);
   MESSAGE(refused.error().message);
   // SQLite alone would accept the log up to this point.
   log.resize(32 + 4120 * 6);
   power.insert(disk);
-  REQUIRE(open_store(loaded).ok());
+  REQUIRE(open_on_disk(loaded).ok());
   CHECK(loaded.entries.size() < stored.before_last.entries.size());
 }
 
@@ -174,7 +169,7 @@ TEST_CASE("an older file, and swapped, removed or added rows are detected") {
       REQUIRE(database->execute(one.sql).ok());
     }
     ports::Loaded loaded;
-    const auto store = open_store(loaded);
+    const auto store = open_on_disk(loaded);
     if (one.entries > 0) {
       REQUIRE(store.ok());
       CHECK(told(loaded, stored.loaded));
@@ -189,7 +184,7 @@ TEST_CASE("an older file, and swapped, removed or added rows are detected") {
   old.erase("/snapshot-1");
   power.insert(old);
   ports::Loaded loaded;
-  REQUIRE(open_store(loaded).ok());
+  REQUIRE(open_on_disk(loaded).ok());
   CHECK(told(loaded, stored.loaded));
   CHECK_FALSE(loaded.snapshot);
 }
@@ -212,7 +207,7 @@ TEST_CASE(
     fact.facts["other"] = "1";
     for (int start = 0; start < 3; ++start) {
       ports::Loaded loaded;
-      auto store = open_store(loaded);
+      auto store = open_on_disk(loaded);
       REQUIRE(store.ok());
       REQUIRE(loaded.lost.has_value());
       CHECK(loaded.lost->index == 70);
@@ -227,12 +222,12 @@ TEST_CASE(
       healed.entries = entries(65, 75, 5).entries;
     ports::Loaded loaded;
     {
-      auto store = open_store(loaded);
+      auto store = open_on_disk(loaded);
       REQUIRE(store.ok());
       REQUIRE(store->commit({&healed}).ok());
     }
     loaded = {};
-    REQUIRE(open_store(loaded).ok());
+    REQUIRE(open_on_disk(loaded).ok());
     CHECK_FALSE(loaded.lost);
     CHECK(loaded.snapshot.has_value());
     CHECK(loaded.entries.size() == (snapshot_lost ? 0 : 45));

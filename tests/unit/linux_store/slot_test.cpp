@@ -5,6 +5,7 @@
 
 #include "platform/linux/store/edge_db.h"
 #include "tests/unit/linux_store/fixture.h"
+#include "tests/unit/linux_store/open_store.h"
 #include "tests/unit/linux_store/power_disk.h"
 
 namespace es::store {
@@ -20,14 +21,6 @@ constexpr Piece kPieces[] = {{true, false}, {false, true}, {true, true}};
 using Group = std::vector<ports::Batch>;
 // The expected content after each group; the first element is the content at the start.
 using Snapshots = std::vector<std::optional<ports::StoredSnapshot>>;
-
-Result<EdgeDb> open_store(ports::Loaded& loaded) {
-  ES_TRY(EdgeDb edge,
-         EdgeDb::open("", {"/edge.db", PowerDisk::kVfs, DatabaseOptions().page_bytes, "FULL"},
-                      key(1), loaded));
-  ES_CHECK(edge.settle());
-  return edge;
-}
 
 ports::StoredSnapshot snapshot_at(uint64_t index) {
   return {index, 1, "conf", "the state at " + std::to_string(index)};
@@ -55,7 +48,7 @@ std::optional<std::vector<Group>> grouped(const std::vector<Piece>& pieces, unsi
 Snapshots commit_all(PowerDisk& disk, const std::vector<Group>& groups) {
   disk.insert({});
   ports::Loaded loaded;
-  auto store = open_store(loaded);
+  auto store = open_on_disk(loaded);
   REQUIRE(store.ok());
   ports::Batch first;
   first.snapshot = snapshot_at(10);
@@ -88,7 +81,7 @@ void check_every_cut(PowerDisk& disk, const Snapshots& expected) {
       const Outage outage = trace.cut(upto, how, prng);
       disk.insert(outage.disk);
       ports::Loaded loaded;
-      const auto store = open_store(loaded);
+      const auto store = open_on_disk(loaded);
       REQUIRE_MESSAGE(store.ok(), store.error().message);
       const bool before = loaded.snapshot == expected[outage.begun > 0 ? outage.begun - 1 : 0];
       const bool after = loaded.snapshot == expected[outage.begun];

@@ -6,7 +6,7 @@
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
 
-using namespace es;
+namespace es {
 
 namespace {
 
@@ -154,3 +154,5 @@ TEST_CASE(
   CHECK(replica.address_of(199).has_value());
   CHECK(replica.raft_id_of(liar) == 199);
 }
+
+}  // namespace es

@@ -2,11 +2,7 @@
 
 #include "doctest/doctest.h"
 
-using es::raft::Entry;
-using es::raft::EntryType;
-using es::raft::Index;
-using es::raft::Log;
-using es::raft::Term;
+namespace es::raft {
 
 namespace {
 
@@ -121,3 +117,5 @@ TEST_CASE("which entries the disk still needs") {
     CHECK(log.take_unsaved().truncate_from == 10);
   }
 }
+
+}  // namespace es::raft

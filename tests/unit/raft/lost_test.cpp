@@ -2,22 +2,11 @@
 
 #include "core/raft/raft.h"
 #include "doctest/doctest.h"
+#include "tests/unit/raft/one_node.h"
 
-using namespace es::raft;
+namespace es::raft {
 
 namespace {
-
-Output settle(Raft& raft) {
-  Output all;
-  while (raft.has_output()) {
-    Output one = raft.take_output();
-    all.messages.insert(all.messages.end(), one.messages.begin(), one.messages.end());
-    all.lost.insert(all.lost.end(), one.lost.begin(), one.lost.end());
-    all.healed = all.healed || one.healed;
-    if (one.persist) raft.persisted(one.persist->id);
-  }
-  return all;
-}
 
 Raft started(PeerId id) {
   Options options;
@@ -108,3 +97,5 @@ TEST_CASE("a member that lost entries reports it until it has healed, even after
   CHECK_FALSE(again.is_healing());
   CHECK(again.commit_index() == 2);
 }
+
+}  // namespace es::raft

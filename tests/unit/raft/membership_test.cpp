@@ -3,7 +3,7 @@
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
 
-using namespace es::raft;
+namespace es::raft {
 
 TEST_CASE("majorities") {
   struct Case {
@@ -95,3 +95,5 @@ TEST_CASE("the history follows appends, truncation and compaction") {
   CHECK(history.previous() == nullptr);
   CHECK(history.at(6).voters.size() == 2);
 }
+
+}  // namespace es::raft

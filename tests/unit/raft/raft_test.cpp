@@ -4,18 +4,12 @@
 
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
+#include "tests/unit/raft/one_node.h"
 
-using namespace es::raft;
+namespace es::raft {
 using es::Errc;
 
 namespace {
-
-Options options_of(PeerId id) {
-  Options options;
-  options.id = id;
-  options.seed = id;
-  return options;
-}
 
 Restored first_state(std::vector<PeerId> voters) {
   Restored restored;
@@ -27,20 +21,6 @@ Raft started(const Options& options, Restored restored) {
   auto raft = Raft::start(options, std::move(restored));
   REQUIRE(raft.ok());
   return std::move(raft).value();
-}
-
-// Takes all output, with a disk that answers at once.
-Output settle(Raft& raft) {
-  Output all;
-  while (raft.has_output()) {
-    Output one = raft.take_output();
-    all.messages.insert(all.messages.end(), one.messages.begin(), one.messages.end());
-    all.committed.insert(all.committed.end(), one.committed.begin(), one.committed.end());
-    all.reads.insert(all.reads.end(), one.reads.begin(), one.reads.end());
-    if (one.standing) all.standing = one.standing;
-    if (one.persist) raft.persisted(one.persist->id);
-  }
-  return all;
 }
 
 Raft lonely_leader(Options options) {
@@ -437,3 +417,5 @@ TEST_CASE("nothing to do means no output") {
     REQUIRE_FALSE(raft.has_output());  // a cluster of one is idle: it writes and sends nothing
   }
 }
+
+}  // namespace es::raft

@@ -5,7 +5,7 @@
 #include "doctest/doctest.h"
 #include "tests/scenario/raft_story.h"
 
-using namespace es::scenario;
+namespace es::scenario {
 
 namespace {
 
@@ -113,3 +113,5 @@ TEST_CASE("the checker can fail: it finds an impossible state") {
   CHECK_FALSE(verdict.passed);
   CHECK(verdict.text.find("Leader Completeness") != std::string::npos);
 }
+
+}  // namespace es::scenario

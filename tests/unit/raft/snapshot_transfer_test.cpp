@@ -8,7 +8,7 @@
 #include "core/raft/raft.h"
 #include "doctest/doctest.h"
 
-using namespace es::raft;
+namespace es::raft {
 
 namespace {
 
@@ -321,3 +321,5 @@ TEST_CASE("a compaction can keep some entries for members that are a little behi
   CHECK(link.chunks() == 0);
   CHECK(link.at(3).commit_index() == 21);
 }
+
+}  // namespace es::raft

@@ -8,20 +8,14 @@
 #include "core/raft/raft.h"
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
+#include "tests/unit/raft/one_node.h"
 
-using namespace es::raft;
+namespace es::raft {
 using es::Errc;
 
 namespace {
 
 constexpr uint64_t kAllOnes = std::numeric_limits<uint64_t>::max();
-
-Options options_of(PeerId id) {
-  Options options;
-  options.id = id;
-  options.seed = id;
-  return options;
-}
 
 Restored voters_1_2_3() {
   Restored restored;
@@ -209,3 +203,5 @@ TEST_CASE("a stored commit index counts only for the same entry") {
   CHECK(commit_of(3, 3) == 0);
   CHECK(commit_of(2, 1) == 2);
 }
+
+}  // namespace es::raft

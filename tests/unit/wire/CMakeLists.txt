@@ -1,1 +1,2 @@
-es_unit_test(wire LIBS es_wire)
+# These tests replace operator new.
+es_unit_test(wire ALONE LIBS es_wire)

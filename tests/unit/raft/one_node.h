@@ -1,0 +1,31 @@
+#pragma once
+// Runs one Raft node without others.
+
+#include "core/raft/raft.h"
+
+namespace es::raft {
+
+inline Options options_of(PeerId id) {
+  Options options;
+  options.id = id;
+  options.seed = id;
+  return options;
+}
+
+// Takes all output, with a disk that answers at once.
+inline Output settle(Raft& raft) {
+  Output all;
+  while (raft.has_output()) {
+    Output one = raft.take_output();
+    all.messages.insert(all.messages.end(), one.messages.begin(), one.messages.end());
+    all.committed.insert(all.committed.end(), one.committed.begin(), one.committed.end());
+    all.reads.insert(all.reads.end(), one.reads.begin(), one.reads.end());
+    all.lost.insert(all.lost.end(), one.lost.begin(), one.lost.end());
+    all.healed = all.healed || one.healed;
+    if (one.standing) all.standing = one.standing;
+    if (one.persist) raft.persisted(one.persist->id);
+  }
+  return all;
+}
+
+}  // namespace es::raft
