@@ -25,6 +25,16 @@ std::string control(const Sandbox& sandbox, TaskId task, const char* controller,
   return text;
 }
 
+// Usually `bytes`. But Linux 7.3 ignores what is written to this file of cgroup v1.
+std::string soft_limit_after_writing(const Sandbox& sandbox, TaskId task, int64_t bytes) {
+  const char* const file = "memory.soft_limit_in_bytes";
+  REQUIRE(os::write_small_file(host().controllers.at("memory") + sandbox.options().cgroup_parent +
+                                   "/" + task.to_string() + "/" + file,
+                               std::to_string(bytes))
+              .ok());
+  return control(sandbox, task, "memory", file);
+}
+
 int64_t cpu_time_ns(const Sandbox& sandbox, TaskId task) {
   if (host().layout != cgroup::Layout::kV2)
     return std::stoll(control(sandbox, task, "cpuacct", "cpuacct.usage"));
@@ -97,8 +107,9 @@ ES_CONTAINER_TEST("reservations and limits are set in the cgroup") {
   } else {
     CHECK(control(sandbox, config.task, "memory", "memory.limit_in_bytes") ==
           std::to_string(64 << 20));
-    CHECK(control(sandbox, config.task, "memory", "memory.soft_limit_in_bytes") ==
-          std::to_string(32 << 20));
+    const std::string reserved =
+        control(sandbox, config.task, "memory", "memory.soft_limit_in_bytes");
+    CHECK(reserved == soft_limit_after_writing(sandbox, config.task, 32 << 20));
     CHECK(control(sandbox, config.task, "cpu", "cpu.cfs_quota_us") == "50000");
     CHECK(control(sandbox, config.task, "cpu", "cpu.shares") == "256");
   }
