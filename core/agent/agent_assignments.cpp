@@ -37,7 +37,7 @@ bool Agent::gather(WallTime wall, const wire::Assignments& part) {
     if (!is_new)
       std::erase_if(gathered_, [&](const Task& earlier) { return earlier.id == task.id; });
     const bool has_known_spec = specs_.share(gathered_.emplace_back(task));
-    gathered_bytes_ += sizeof(Task) + (has_known_spec ? 0 : wire::encode(*task.spec).size());
+    gathered_bytes_ += sizeof(Task) + (has_known_spec ? 0 : wire::encoded_size(*task.spec));
   }
   if (named_.size() > kMaxTasksNamed) return false;
   if (part.more) {

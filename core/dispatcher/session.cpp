@@ -42,7 +42,7 @@ bool SessionFlush::remove(TaskId task) {
 }
 
 bool SessionFlush::put(Task task) {
-  const size_t bytes = wire::encode(task).size();
+  const size_t bytes = wire::encoded_size(task);
   if (!make_room(bytes)) return false;
   session_.sent[task.id] = task.desired_state;
   next_.put.push_back(std::move(task));
@@ -60,7 +60,7 @@ bool SessionFlush::remove(wire::FactId fact) {
 
 bool SessionFlush::put(wire::NetworkFact fact) {
   const size_t bytes =
-      kFactBytes + std::visit([](const auto& one) { return wire::encode(one).size(); }, fact);
+      kFactBytes + std::visit([](const auto& one) { return wire::encoded_size(one); }, fact);
   if (!make_room(bytes)) return false;
   session_.known_facts.insert(wire::id_of(fact));
   next_.facts.push_back(std::move(fact));

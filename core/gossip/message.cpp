@@ -49,7 +49,7 @@ Result<TableSync> decode_sync(std::string_view bytes) {
 }
 
 size_t encoded_size(const Rumour& rumour) {
-  const size_t payload = wire::encode(rumour).size();
+  const size_t payload = wire::encoded_size(rumour);
   return 1 + (payload < 128 ? 1 : 2) + payload;  // tag, length, payload
 }
 

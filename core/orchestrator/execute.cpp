@@ -82,20 +82,20 @@ Status take_room(const CommandContext& context, int64_t growth_bytes, size_t bou
 size_t written_bytes(NodeSpec spec) {
   spec.role = {};
   spec.availability = {};
-  return wire::encode(spec).size();
+  return wire::encoded_size(spec);
 }
 
 size_t written_bytes(ClusterSpec spec) {
   spec.task_history = {};
   spec.node_certificate_validity = {};
-  return wire::encode(spec).size();
+  return wire::encoded_size(spec);
 }
 
 size_t written_bytes(ServiceSpec spec) {
   spec.mode = {};
   spec.update = {};
   spec.rollback = {};
-  return wire::encode(spec).size();
+  return wire::encoded_size(spec);
 }
 
 template <class Spec>
@@ -355,8 +355,8 @@ Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& co
   network.spec = command.spec;
   ES_TRY(network.subnet, allocator::choose_subnet(draft, command.spec.subnet));
   ES_TRY(network.ipv6_prefix, allocator::choose_ipv6_prefix(draft, network));
-  ES_CHECK(take_room(context, static_cast<int64_t>(wire::encode(network).size()),
-                     state::kMaxStateBytes));
+  ES_CHECK(
+      take_room(context, static_cast<int64_t>(wire::encoded_size(network)), state::kMaxStateBytes));
   CommandAnswer answer{network.id.to_string(), {}};
   draft.put(std::move(network));
   return answer;

@@ -319,7 +319,7 @@ Status validate(const NodeSpec& spec) {
   ES_CHECK(check_counts("a node", {{spec.labels.size(), kMaxLabels, "labels"}}));
   if (spec.role > NodeRole::kManager) return invalid("unknown node role");
   if (spec.availability > NodeAvailability::kDrain) return invalid("unknown node availability");
-  return check_size("the node's specification", wire::encode(spec).size());
+  return check_size("the node's specification", wire::encoded_size(spec));
 }
 
 Status validate(const NetworkSpec& spec) {
@@ -331,7 +331,7 @@ Status validate(const NetworkSpec& spec) {
                    "operation is not permitted on predefined " + spec.name + " network"};
   }
   ES_CHECK(validate_range(spec));
-  return check_size("the network's specification", wire::encode(spec).size());
+  return check_size("the network's specification", wire::encoded_size(spec));
 }
 
 Status validate(const ClusterSpec& spec) {
@@ -339,7 +339,7 @@ Status validate(const ClusterSpec& spec) {
   if (spec.node_certificate_validity < hours(1))
     return invalid("certificate expiry must be at least 1 hour");
   ES_CHECK(check_longest("certificate expiry", spec.node_certificate_validity));
-  return check_size("the cluster's specification", wire::encode(spec).size());
+  return check_size("the cluster's specification", wire::encoded_size(spec));
 }
 
 Status validate(const ServiceSpec& spec) {
@@ -359,7 +359,7 @@ Status validate(const ServiceSpec& spec) {
   ES_CHECK(validate_mode(spec));
   ES_CHECK(validate_update(spec.update, "update"));
   ES_CHECK(validate_update(spec.rollback, "rollback"));
-  const size_t bytes = wire::encode(spec).size();
+  const size_t bytes = wire::encoded_size(spec);
   if (bytes > kMaxSpecBytes) {
     return invalid("service " + spec.name + " would have a specification of " +
                    std::to_string(bytes) + " bytes; the limit is " + std::to_string(kMaxSpecBytes));

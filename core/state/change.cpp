@@ -31,7 +31,7 @@ std::vector<std::vector<Action>> split(std::vector<Action> actions, size_t max_a
   std::vector<std::vector<Action>> runs;
   size_t run_bytes = 0;
   for (Action& action : actions) {
-    const size_t bytes = wire::encode(action).size();
+    const size_t bytes = wire::encoded_size(action);
     const bool full =
         runs.empty() || runs.back().size() == max_actions || run_bytes + bytes > max_bytes;
     if (full) {

@@ -9,7 +9,7 @@ namespace {
 
 template <class T>
 int64_t encoded_bytes(const T& value) {
-  return static_cast<int64_t>(wire::encode(value).size());
+  return static_cast<int64_t>(wire::encoded_size(value));
 }
 
 template <class T>

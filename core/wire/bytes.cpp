@@ -1,32 +1,58 @@
 #include "core/wire/bytes.h"
 
+#include <cstring>
+#include <utility>
+
 namespace es::wire {
 
-void Writer::varint(uint64_t value) {
-  while (value >= 0x80) {
-    bytes_.push_back(static_cast<char>(value | 0x80));
-    value >>= 7;
-  }
-  bytes_.push_back(static_cast<char>(value));
+Writer Writer::counter() {
+  Writer writer;
+  writer.only_counts_ = true;
+  return writer;
+}
+
+// The string doubles its capacity by itself. Small steps leave the pages of the rest untouched.
+bool Writer::grow() {
+  constexpr size_t kStep = 112;
+  if (!only_counts_) buffer_.resize(size_ + kStep);
+  return !only_counts_;
+}
+
+std::string Writer::take() && {
+  buffer_.resize(size_);
+  return std::move(buffer_);
+}
+
+void Writer::raw(std::string_view bytes) {
+  if (size_ + bytes.size() <= buffer_.size())
+    bytes.copy(buffer_.data() + size_, bytes.size());
+  else if (!only_counts_)
+    buffer_.replace(size_, buffer_.npos, bytes);
+  size_ += bytes.size();
 }
 
 void Writer::big_endian(uint64_t value) {
-  for (int shift = 56; shift >= 0; shift -= 8) bytes_.push_back(static_cast<char>(value >> shift));
+  char bytes[sizeof value];
+  for (size_t i = sizeof value; i > 0; value >>= 8) bytes[--i] = static_cast<char>(value);
+  raw({bytes, sizeof bytes});
 }
 
 // Most runs are shorter than 128 bytes, so begin_run() reserves one byte for the length. For a
 // longer run, end_run() moves the bytes. This costs less than writing the run elsewhere and copying
 // it.
 size_t Writer::begin_run() {
-  bytes_.push_back(0);
-  return bytes_.size();
+  byte(0);
+  return size_;
 }
 
 void Writer::end_run(size_t begin) {
-  Writer length;
-  length.varint(bytes_.size() - begin);
-  bytes_[begin - 1] = length.bytes_[0];
-  if (length.bytes_.size() > 1) bytes_.insert(begin, length.bytes_, 1);
+  const size_t length = size_ - begin;
+  for (size_t rest = length >> 7; rest != 0; rest >>= 7) byte(0);
+  if (only_counts_) return;
+  const size_t end = std::exchange(size_, begin - 1);
+  if (end - length != begin) std::memmove(&buffer_[end - length], &buffer_[begin], length);
+  varint(length);
+  size_ = end;
 }
 
 Result<uint64_t> Reader::varint() {

@@ -32,27 +32,41 @@ class Writer {
  public:
   // Omits fields above the feature level `level`.
   explicit Writer(uint32_t level = kEveryLevel) : level_(level) {}
+  // A writer that keeps no bytes, and only knows their size().
+  static Writer counter();
 
   uint32_t level() const { return level_; }
   // The lowest feature level that can read everything written so far.
   uint32_t needed_level() const { return needed_level_; }
   void needs(uint32_t level) { needed_level_ = std::max(needed_level_, level); }
 
-  void varint(uint64_t value);
+  void varint(uint64_t value) {
+    for (; value >= 0x80; value >>= 7) byte(value | 0x80);
+    byte(value);
+  }
   void tag(uint32_t number, WireType type) {
     varint((uint64_t{number} << 3) | static_cast<uint64_t>(type));
   }
   void big_endian(uint64_t value);
-  void raw(std::string_view bytes) { bytes_.append(bytes); }
+  void raw(std::string_view bytes);
   // Everything written between these two calls becomes a length-delimited run. Runs can be nested.
   size_t begin_run();
   void end_run(size_t begin);
 
-  const std::string& bytes() const { return bytes_; }
-  std::string take() && { return std::move(bytes_); }
+  size_t size() const { return size_; }
+  std::string_view bytes() const { return std::string_view(buffer_).substr(0, size_); }
+  std::string take() &&;
 
  private:
-  std::string bytes_;
+  void byte(uint64_t value) {
+    if (size_ < buffer_.size() || grow()) buffer_[size_] = static_cast<char>(value);
+    ++size_;
+  }
+  bool grow();  // false: this writer only counts
+
+  std::string buffer_;  // begins with the bytes
+  size_t size_ = 0;
+  bool only_counts_ = false;
   uint32_t level_;
   uint32_t needed_level_ = 0;
 };

@@ -22,7 +22,7 @@ uint64_t load(const void* value) {
     return number;
 }
 
-uint64_t load(const NumberLayout& form, const void* value) {
+inline uint64_t load(const NumberLayout& form, const void* value) {
   switch (form.bytes) {
     case 1:
       return form.is_signed ? load<int8_t>(value) : load<uint8_t>(value);
@@ -86,7 +86,7 @@ bool is_equal(const Layout& type, const void* a, const void* b) {
   };
   return std::visit(
       Overloaded{
-          [&](const NumberLayout& form) { return std::memcmp(a, b, form.bytes) == 0; },
+          [&](const NumberLayout& form) { return load(form, a) == load(form, b); },
           [&](const TextLayout&) {
             return *static_cast<const std::string*>(a) == *static_cast<const std::string*>(b);
           },

@@ -48,6 +48,14 @@ std::string encode(const T& value) {
   return std::move(out).take();
 }
 
+// The size of encode(value), without the memory for it.
+template <class T>
+size_t encoded_size(const T& value) {
+  Writer out = Writer::counter();
+  detail::encode(LayoutOf<T>::value, &value, out);
+  return out.size();
+}
+
 // Writes one field, for a struct that is written piece by piece.
 template <class T>
 void encode_field(uint32_t number, const T& value, Writer& out) {
@@ -68,7 +76,7 @@ Result<std::string> encode_for(uint32_t level, const T& value) {
 // The lowest feature level that knows everything in `value`.
 template <class T>
 uint32_t needed_level(const T& value) {
-  Writer out;
+  Writer out = Writer::counter();
   detail::encode(LayoutOf<T>::value, &value, out);
   return out.needed_level();
 }

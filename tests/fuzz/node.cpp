@@ -46,7 +46,7 @@ void write_fields(Input& in, wire::Writer& out, int depth) {
   }
 }
 
-void wrap(wire::Writer& out, uint32_t number, const std::string& bytes) {
+void wrap(wire::Writer& out, uint32_t number, std::string_view bytes) {
   out.tag(number, wire::WireType::kBytes);
   out.varint(bytes.size());
   out.raw(bytes);

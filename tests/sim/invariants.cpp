@@ -4,7 +4,6 @@
 
 #include "core/orchestrator/slot.h"
 #include "core/state/reservations.h"
-#include "core/wire/codec.h"
 
 namespace es::sim {
 
@@ -13,24 +12,12 @@ namespace {
 // Writes that a board already promised before its queue was full.
 constexpr size_t kPromisedWrites = 64;
 
-template <class T>
-uint64_t hash_of(const T& object, uint64_t salt) {
+uint64_t hash_of(const raft::Entry& entry, uint64_t salt) {
   FastHash hash;
-  hash.add(salt);
-  hash.add(wire::encode(object));
+  for (const uint64_t number : {salt, entry.index, entry.term, static_cast<uint64_t>(entry.type)})
+    hash.add(number);
+  hash.add(entry.data);
   return hash.value();
-}
-
-template <class T>
-uint64_t row_hash(const state::Ref<T>& row) {
-  return row ? hash_of(*row, sizeof(T)) : 0;
-}
-
-template <class T>
-uint64_t sum_of_rows(const state::Tables& tables) {
-  uint64_t sum = 0;
-  for (const auto& [id, row] : tables.rows<T>()) sum += row_hash(row);
-  return sum;
 }
 
 // Does not use state::fits(), because it checks that function.
@@ -145,26 +132,12 @@ void Invariants::check_tables(const Board& board, const std::vector<state::Event
                      replica.raft().log().base_index() > copy.index;
   if (!whole && copy.index == replica.applied_index()) return;
   if (whole) {
-    copy = {&replica, board.life(), 0, 0};
-    copy.rows =
-        sum_of_rows<es::Node>(tables) + sum_of_rows<Service>(tables) + sum_of_rows<Task>(tables);
-    [&]<class... Later>(state::Kinds<Later...>) {
-      ((copy.rows += sum_of_rows<Later>(tables)), ...);
-    }(state::LaterObjects());
+    copy = {&replica, board.life(), 0, TablesHash(tables)};
   } else {
-    for (const state::Event& event : news) {
-      std::visit(
-          [&](const auto& altered) {
-            using Row = std::remove_cvref_t<decltype(altered.object())>;
-            if constexpr (!std::is_same_v<Row, es::Cluster>) {
-              copy.rows += row_hash(altered.after) - row_hash(altered.before);
-            }
-          },
-          event);
-    }
+    for (const state::Event& event : news) copy.rows.follow(event);
   }
   copy.index = replica.applied_index();
-  const uint64_t hash = copy.rows + sum_of_rows<es::Cluster>(tables);
+  const uint64_t hash = copy.rows.value(tables);
   const auto [known, first] = tables_at_.emplace(copy.index, hash);
   if (!first && known->second != hash) {
     broken("the tables of " + board.name() + " differ from another manager's at index " +

@@ -13,6 +13,7 @@
 
 #include "core/state/tables.h"
 #include "tests/sim/board.h"
+#include "tests/sim/tables_hash.h"
 
 namespace es::sim {
 
@@ -34,7 +35,7 @@ class Invariants {
     const node::Replica* replica = nullptr;
     uint64_t life = 0;
     uint64_t index = 0;
-    uint64_t rows = 0;  // the sum of all rows' hashes: equal for equal tables
+    TablesHash rows;
   };
   struct Seen {
     uint64_t term = 0;

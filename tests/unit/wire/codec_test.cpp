@@ -145,4 +145,17 @@ TEST_CASE("unknown data is skipped, or refused where all nodes must read the sam
   CHECK(decode<Either>(bytes({0x1a, 0})).error().code == Errc::kCorrupt);
 }
 
+TEST_CASE("sizes are right where a length needs another byte") {
+  for (const size_t boundary : {1 << 7, 1 << 14, 1 << 21}) {
+    for (size_t size = boundary - 20; size <= boundary; ++size) {
+      Everything value;
+      value.map[std::string(size, 'x')] = -1;
+      value.late = "after it";
+      const std::string bytes = encode(value);
+      CHECK(encoded_size(value) == bytes.size());
+      CHECK(decode<Everything>(bytes).value() == value);
+    }
+  }
+}
+
 }  // namespace es::wire
