@@ -12,8 +12,7 @@ namespace es::network {
 
 namespace {
 
-// What fits into one message. More tasks of a service get no connections.
-constexpr size_t kTargetsMax = 1'000;
+constexpr uint32_t kTargetsPerMessage = 1'000;
 
 std::string text_of(const PublishedPort& port) {
   return std::to_string(port.published) + "/" + std::string(to_string(port.protocol));
@@ -33,6 +32,11 @@ void Balancer::Door::add(const NetworkAddress& task, uint16_t to_port) {
 bool Balancer::Door::has(Family family) const {
   return family == Family::kIpv4 ||
          (only_at.prefix_bits == 0 && std::ranges::any_of(targets, &Target::has_ipv6));
+}
+
+bool Balancer::Door::stays_as(const Door& next, Family family) const {
+  return has(family) && next.has(family) && key(family) == next.key(family) &&
+         is_at_localhost == next.is_at_localhost;
 }
 
 std::vector<Balancer::Target> Balancer::Door::targets_in(Family family) const {
@@ -126,8 +130,7 @@ void Balancer::release_ports(ServiceId id) {
 
 Balancer::Rules Balancer::rules_for(ServiceId id) {
   Rules rules;
-  std::vector<const wire::Endpoint*> tasks = known_.running_tasks(id);
-  if (tasks.size() > kTargetsMax) tasks.resize(kTargetsMax);
+  const std::vector<const wire::Endpoint*> tasks = known_.running_tasks(id);
   if (const wire::ServiceEntry* const service = known_.service(id)) {
     for (const wire::ServicePlace& place : service->places) add_virtual(place, tasks, rules);
     for (const PublishedPort& port : service->ports) add_port(port, id, tasks, rules);
@@ -193,7 +196,7 @@ void Balancer::remove_old(const Rules& before, const Rules& after, std::vector<M
         stale_.tasks.insert(target.address);
     }
     for (const Family family : kFamilies) {
-      const bool stays = now != after.doors.end() && now->has(family);
+      const bool stays = now != after.doors.end() && door.stays_as(*now, family);
       if (door.has(family) && !stays) close(door, family, messages);
     }
   }
@@ -208,12 +211,15 @@ void Balancer::remove_old(const Rules& before, const Rules& after, std::vector<M
 
 void Balancer::add_new(const Rules& before, const Rules& after, std::vector<Message>& messages) {
   for (const Door& door : after.doors) {
-    if (std::ranges::find(before.doors, door) != before.doors.end()) continue;
+    const auto old = std::ranges::find(before.doors, door.chain, &Door::chain);
+    const bool is_new = old == before.doors.end();
+    if (!is_new && *old == door) continue;
     for (const Family family : kFamilies) {
-      if (door.has(family)) open(door, family, messages);
+      if (!door.has(family)) continue;
+      if (is_new || !old->stays_as(door, family)) open(door, family, messages);
+      replace_rule(door, family, messages);
     }
-    if (std::ranges::find(before.doors, door.chain, &Door::chain) == before.doors.end() &&
-        door.virtual_address == 0 && door.takes_datagrams())
+    if (is_new && door.virtual_address == 0 && door.takes_datagrams())
       stale_.ports.insert(static_cast<uint16_t>(door.port.second));
   }
   for (const Family family : kFamilies) {
@@ -225,18 +231,8 @@ void Balancer::add_new(const Rules& before, const Rules& after, std::vector<Mess
   }
 }
 
-// Also replaces the targets of an open door. Established connections keep theirs.
 void Balancer::open(const Door& door, Family family, std::vector<Message>& messages) {
   messages.push_back(nft::new_chain(family, door.chain));
-  messages.push_back(nft::delete_rules(family, door.chain));
-  const std::vector<Target> targets = door.targets_in(family);
-  const uint32_t rule_map = add_targets(door, family, targets, messages);
-  nft::Rule rule(family, door.chain);
-  const bool has_ports = door.virtual_address == 0;
-  if (door.only_at.prefix_bits != 0) rule.to_range(door.only_at);
-  if (has_ports) rule.set_mark(kPublishedMark | (door.keeps_source ? kKeepsSourceMark : 0));
-  const auto count = static_cast<uint32_t>(targets.size());
-  messages.push_back(std::move(rule.send_to_next(count, rule_map, has_ports)).take());
   const auto lead_in = [&](const char* map) {
     messages.push_back(
         std::move(nft::Elements::add_to(family, map).put_chain(door.key(family), door.chain))
@@ -246,6 +242,19 @@ void Balancer::open(const Door& door, Family family, std::vector<Message>& messa
   if (door.is_at_localhost) lead_in(kPortsAtLocalhost);
 }
 
+// Established connections keep their targets.
+void Balancer::replace_rule(const Door& door, Family family, std::vector<Message>& messages) {
+  messages.push_back(nft::delete_rules(family, door.chain));
+  const std::vector<Target> targets = door.targets_in(family);
+  const uint32_t rule_map = add_targets(door, family, targets, messages);
+  nft::Rule rule(family, door.chain);
+  const bool has_ports = door.virtual_address == 0;
+  if (door.only_at.prefix_bits != 0) rule.to_range(door.only_at);
+  if (has_ports) rule.set_mark(kPublishedMark | (door.keeps_source ? kKeepsSourceMark : 0));
+  const auto count = static_cast<uint32_t>(targets.size());
+  messages.push_back(std::move(rule.send_to_next(count, rule_map, has_ports)).take());
+}
+
 // Returns the number of a map for the next rule.
 uint32_t Balancer::add_targets(const Door& door, Family family, const std::vector<Target>& targets,
                                std::vector<Message>& messages) {
@@ -253,18 +262,20 @@ uint32_t Balancer::add_targets(const Door& door, Family family, const std::vecto
   const uint32_t rule_map = ++last_rule_map_;
   messages.push_back(nft::new_rule_map(
       family, has_ports ? nft::kNumberToTarget : nft::kNumberToAddress, rule_map));
-  nft::Elements elements = nft::Elements::add_to(family, nft::kRuleMap, rule_map);
   // The kernel begins with the first one after each change. It must not always be the same task, and
   // not the same on all nodes.
   const auto count = static_cast<uint32_t>(targets.size());
   const uint32_t start = first_target_++;
-  for (uint32_t i = 0; i < count; ++i) {
-    const Target& target = targets[(start + i) % count];
-    elements.put(nft::number_bytes(i),
-                 ip_address(family, target.address, door.ipv6_prefix).bytes() +
-                     (has_ports ? nft::port_bytes(target.port) : std::string()));
+  for (uint32_t first = 0; first < count; first += kTargetsPerMessage) {
+    nft::Elements elements = nft::Elements::add_to(family, nft::kRuleMap, rule_map);
+    for (uint32_t i = first; i < std::min(count, first + kTargetsPerMessage); ++i) {
+      const Target& target = targets[(start + i) % count];
+      elements.put(nft::number_bytes(i),
+                   ip_address(family, target.address, door.ipv6_prefix).bytes() +
+                       (has_ports ? nft::port_bytes(target.port) : std::string()));
+    }
+    messages.push_back(std::move(elements).take());
   }
-  messages.push_back(std::move(elements).take());
   return rule_map;
 }
 

@@ -82,6 +82,8 @@ class Balancer {
     bool operator==(const Door&) const = default;
 
     bool has(Family family) const;
+    // The same elements of maps lead to both.
+    bool stays_as(const Door& next, Family family) const;
     std::vector<Target> targets_in(Family family) const;
     const char* map() const;  // in which it is found
     std::string key(Family family) const;
@@ -104,7 +106,8 @@ class Balancer {
   void release_ports(ServiceId id);
   void remove_old(const Rules& before, const Rules& after, std::vector<Message>& messages);
   void add_new(const Rules& before, const Rules& after, std::vector<Message>& messages);
-  void open(const Door& door, Family family, std::vector<Message>& messages);
+  static void open(const Door& door, Family family, std::vector<Message>& messages);
+  void replace_rule(const Door& door, Family family, std::vector<Message>& messages);
   uint32_t add_targets(const Door& door, Family family, const std::vector<Target>& targets,
                        std::vector<Message>& messages);
   static void close(const Door& door, Family family, std::vector<Message>& messages);

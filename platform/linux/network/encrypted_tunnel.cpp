@@ -82,6 +82,7 @@ Status EncryptedTunnel::settle(WireGuard& device, Peer& peer) {
 }
 
 Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
+  may_exist_ = true;
   if (if_nametoindex(kEncryptedDevice) == 0)
     ES_CHECK(change_routes(create_wireguard(kEncryptedDevice, mtu), kFailed));
   ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
@@ -98,6 +99,7 @@ Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
 }
 
 void EncryptedTunnel::close() {
+  if (!std::exchange(may_exist_, false)) return;
   device_ = 0;
   for (auto& [node, peer] : peers_) peer.installed_key.clear();
   strange_keys_.clear();

@@ -51,6 +51,7 @@ class EncryptedTunnel {
   std::set<NodeId> changed_;
   std::set<std::string> strange_keys_;  // that the device has, but no peer
   int device_ = 0;                      // 0: closed
+  bool may_exist_ = true;               // the device, perhaps from an earlier daemon
 };
 
 }  // namespace es::network

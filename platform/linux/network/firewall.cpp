@@ -235,14 +235,13 @@ void change_nodes(const std::set<uint32_t>& before, const std::set<uint32_t>& af
 }
 
 std::set<std::string> tables_that_drop_forwarded() {
-  auto socket = NetlinkSocket::open(NETLINK_NETFILTER);
-  if (!socket.ok()) return {};
+  NetlinkSocket socket(NETLINK_NETFILTER);
   constexpr uint16_t kListChains = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN;
   return tables_that_drop(
-      socket->list({kListChains, NLM_F_DUMP, nfgenmsg{AF_UNSPEC, NFNETLINK_V0, 0}}).value_or(""));
+      socket.list({kListChains, NLM_F_DUMP, nfgenmsg{AF_UNSPEC, NFNETLINK_V0, 0}}).value_or(""));
 }
 
-Status install_firewall(const Rules& rules, std::vector<Message> doors) {
+Status install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<Message> doors) {
   std::vector<Message> messages;
   for (const Family family : kFamilies) {
     if (family == Family::kIpv6 && !rules.has_ipv6) break;
@@ -259,14 +258,14 @@ Status install_firewall(const Rules& rules, std::vector<Message> doors) {
     add_return_paths(table);
   }
   std::ranges::move(doors, std::back_inserter(messages));
-  return nft::commit(std::move(messages), "cannot install the firewall rules for tasks");
+  return nft::commit(socket, std::move(messages), "cannot install the firewall rules for tasks");
 }
 
-void remove_firewall() {
+void remove_firewall(NetlinkSocket& socket) {
   for (const Family family : kFamilies) {
     std::vector<Message> messages;
     messages.push_back(nft::delete_table(family));
-    static_cast<void>(nft::commit(std::move(messages), "").ok());
+    static_cast<void>(nft::commit(socket, std::move(messages), "").ok());
   }
 }
 

@@ -39,8 +39,8 @@ struct Rules {
 //   only in internal networks.
 // - Everybody else can open connections to published ports.
 // - Nobody else can open a connection to a task.
-Status install_firewall(const Rules& rules, std::vector<Message> doors);
-void remove_firewall();
+Status install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<Message> doors);
+void remove_firewall(NetlinkSocket& socket);
 
 // Tables of others, such as "inet filter", that drop forwarded packets unless one of their rules accepts
 // them.

@@ -24,21 +24,19 @@ Message request(Family family, uint16_t type, uint16_t flags) {
 
 }  // namespace
 
-void forget_flows(const StaleFlows& stale) {
+void forget_flows(NetlinkSocket& socket, const StaleFlows& stale) {
   if (stale.tasks.empty() && stale.ports.empty()) return;
-  auto socket = NetlinkSocket::open(NETLINK_NETFILTER);
-  if (!socket.ok()) return;
   for (const Family family : kFamilies) {
     std::vector<std::string> flows;  // the list of all connections may have many megabytes
     const auto find = [&](std::string_view answers) {
       std::ranges::move(find_flows(stale, answers), std::back_inserter(flows));
     };
-    static_cast<void>(socket->list(request(family, IPCTNL_MSG_CT_GET, NLM_F_DUMP), find).ok());
+    static_cast<void>(socket.list(request(family, IPCTNL_MSG_CT_GET, NLM_F_DUMP), find).ok());
     for (const std::string& flow : flows) {
       Message message = request(family, IPCTNL_MSG_CT_DELETE, 0);
       message.add(CTA_TUPLE_ORIG | NLA_F_NESTED, flow);
       // It may have ended meanwhile.
-      static_cast<void>(socket->request(std::move(message), "").ok());
+      static_cast<void>(socket.request(std::move(message), "").ok());
     }
   }
 }

@@ -4,11 +4,12 @@
 // that always uses the same port would never reach another task.
 
 #include "platform/linux/network/kernel_messages.h"
+#include "platform/linux/network/netlink.h"
 
 namespace es::network {
 
 // Lets the kernel forget UDP connections to these; their next packets go to others. TCP connections end
 // by themselves.
-void forget_flows(const StaleFlows& stale);
+void forget_flows(NetlinkSocket& socket, const StaleFlows& stale);
 
 }  // namespace es::network

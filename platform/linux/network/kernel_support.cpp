@@ -59,7 +59,8 @@ Status install_sample(uint64_t ipv6_prefix) {
   rules.has_ipv6 = ipv6_prefix != 0;
   rules.keeps_sources = true;
   rules.only_tasks = {std::begin(kFamilies), std::end(kFamilies)};
-  return install_firewall(rules, sample_doors(ipv6_prefix));
+  NetlinkSocket socket(NETLINK_NETFILTER);
+  return install_firewall(socket, rules, sample_doors(ipv6_prefix));
 }
 
 Status request(Message message) {

@@ -34,7 +34,8 @@ Status redirect_name_port() {
                                      .untracked())
                            .take());
   }
-  return nft::commit(std::move(messages), "cannot redirect DNS queries of the task");
+  NetlinkSocket socket(NETLINK_NETFILTER);
+  return nft::commit(socket, std::move(messages), "cannot redirect DNS queries of the task");
 }
 
 }  // namespace es::network

@@ -67,12 +67,6 @@ void Message::finish(uint32_t sequence) {
   std::memcpy(bytes_.data(), &header, sizeof header);
 }
 
-Result<NetlinkSocket> NetlinkSocket::open(int protocol) {
-  os::FileHandle socket(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol));
-  if (!socket) return os::os_error("cannot open a netlink socket");
-  return NetlinkSocket(std::move(socket));
-}
-
 Status NetlinkSocket::request(Message message, std::string_view what) {
   std::vector<Message> messages;
   messages.push_back(std::move(message));
@@ -82,6 +76,8 @@ Status NetlinkSocket::request(Message message, std::string_view what) {
 // Calls take(answers) as often as the kernel has some.
 template <class Take>
 Status NetlinkSocket::exchange(std::vector<Message> messages, std::string_view what, Take take) {
+  if (!socket_) socket_ = os::FileHandle(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol_));
+  if (!socket_) return os::os_error("cannot open a netlink socket");
   std::string bytes;
   for (Message& message : messages) {
     message.finish(++sequence_);
@@ -98,7 +94,11 @@ Status NetlinkSocket::exchange(std::vector<Message> messages, std::string_view w
     const ssize_t size = ::recv(socket_.get(), answers.data(), answers.size(), MSG_DONTWAIT);
     if (size < 0 && errno == EINTR) continue;
     if (size < 0 && errno == EAGAIN) return {};
-    if (size < 0) return os::os_error(std::string(what));
+    if (size < 0) {
+      Error error = os::os_error(std::string(what));
+      socket_ = os::FileHandle();  // the next request must not get the rest of these answers
+      return error;
+    }
     take(std::string_view(answers.data(), static_cast<size_t>(size)));
   }
 }

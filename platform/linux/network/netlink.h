@@ -64,8 +64,8 @@ class Message {
 class NetlinkSocket {
  public:
   // `protocol`: NETLINK_ROUTE, NETLINK_NETFILTER or NETLINK_GENERIC. The socket belongs to the network namespace of
-  // the calling thread. Errors: kIo.
-  static Result<NetlinkSocket> open(int protocol);
+  // its first request.
+  explicit NetlinkSocket(int protocol) : protocol_(protocol) {}
 
   // Errors: kNotFound, kConflict (it exists), kIo; `what` begins the sentence.
   Status request(Message message, std::string_view what);
@@ -80,8 +80,8 @@ class NetlinkSocket {
  private:
   template <class Take>
   Status exchange(std::vector<Message> messages, std::string_view what, Take take);
-  explicit NetlinkSocket(os::FileHandle socket) : socket_(std::move(socket)) {}
 
+  int protocol_;
   os::FileHandle socket_;
   uint32_t sequence_ = 0;
 };

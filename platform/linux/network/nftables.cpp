@@ -412,11 +412,9 @@ Message new_counter(Family family, const std::string& counter, uint64_t packets)
   return message;
 }
 
-uint64_t counted_packets(Family family, const std::string& counter) {
-  auto socket = NetlinkSocket::open(NETLINK_NETFILTER);
-  if (!socket.ok()) return 0;
+uint64_t counted_packets(NetlinkSocket& socket, Family family, const std::string& counter) {
   return network::counted_packets(
-      socket->list(counter_message(NFT_MSG_GETOBJ, 0, family, counter)).value_or(""));
+      socket.list(counter_message(NFT_MSG_GETOBJ, 0, family, counter)).value_or(""));
 }
 
 Message new_chain(Family family, const std::string& chain, const Hook& hook) {
@@ -448,10 +446,9 @@ Message delete_rules(Family family, const std::string& chain) {
   return message;
 }
 
-Status commit(std::vector<Message> messages, std::string_view what) {
+Status commit(NetlinkSocket& socket, std::vector<Message> messages, std::string_view what) {
   messages.insert(messages.begin(), boundary(NFNL_MSG_BATCH_BEGIN));
   messages.push_back(boundary(NFNL_MSG_BATCH_END));
-  ES_TRY(NetlinkSocket socket, NetlinkSocket::open(NETLINK_NETFILTER));
   return socket.request(std::move(messages), what);
 }
 

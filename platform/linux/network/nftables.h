@@ -120,7 +120,7 @@ Message new_table(Family family);
 Message delete_table(Family family);
 Message new_counter(Family family, const std::string& counter, uint64_t packets);
 // Returns 0 if there is none.
-uint64_t counted_packets(Family family, const std::string& counter);
+uint64_t counted_packets(NetlinkSocket& socket, Family family, const std::string& counter);
 Message new_chain(Family family, const std::string& chain, const Hook& hook);
 // For rules that go to it. No effect if it exists.
 Message new_chain(Family family, const std::string& chain);
@@ -129,6 +129,7 @@ Message delete_chain(Family family, const std::string& chain);
 Message delete_rules(Family family, const std::string& chain);
 
 // Sends the messages as one batch. Errors: kIo; `what` begins the sentence.
-Status commit(std::vector<Message> messages, std::string_view what);
+// Keep the socket (NETLINK_NETFILTER) open: close() waits some 15 ms until the kernel has freed old rules.
+Status commit(NetlinkSocket& socket, std::vector<Message> messages, std::string_view what);
 
 }  // namespace es::network::nft

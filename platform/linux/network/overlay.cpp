@@ -148,7 +148,7 @@ Status Overlay::settle() {
     open();
   if (std::exchange(drops_unknown_, false)) forget_unknown_routes();
   // An address may have moved from one task to another. What is gone already is no error.
-  if (!removals_.empty()) static_cast<void>(change_routes(std::exchange(removals_, {}), "").ok());
+  if (!removals_.empty()) static_cast<void>(routes_.request(std::exchange(removals_, {}), "").ok());
   settle_return_paths();
   add_routes();
   settle_encryption();
@@ -166,7 +166,7 @@ void Overlay::add_routes() {
     if (const wire::Endpoint* const task = known_.task(id)) add_routes(*task, messages);
   }
   if (!messages.empty())
-    note(change_routes(std::move(messages), "cannot route to tasks on other nodes"));
+    note(routes_.request(std::move(messages), "cannot route to tasks on other nodes"));
 }
 
 void Overlay::add_place(const wire::NodePlace& place, std::vector<Message>& messages) {
@@ -203,7 +203,7 @@ void Overlay::settle_return_paths() {
     if (!std::exchange(has_return_rules_, false)) return;
     remove_return_rules();
     for (const auto& [id, place] : places_)
-      static_cast<void>(change_routes(remove_return_route(place.address), "").ok());
+      static_cast<void>(routes_.request(remove_return_route(place.address), "").ok());
     return;
   }
   has_return_rules_ = true;
@@ -212,12 +212,12 @@ void Overlay::settle_return_paths() {
     const auto place = places_.find(id);
     if (device_ == 0 || place == places_.end() || place->second.address == 0) continue;
     routes.push_back(add_return_route(device_, place->second.address));
-    const Status added = change_routes(add_return_rule(place->second.address),
-                                       "cannot route to the clients of published ports");
+    const Status added = routes_.request(add_return_rule(place->second.address),
+                                         "cannot route to the clients of published ports");
     if (!added.ok() && added.error().code != Errc::kConflict) note(added);
   }
   if (!routes.empty())
-    note(change_routes(std::move(routes), "cannot route to the clients of published ports"));
+    note(routes_.request(std::move(routes), "cannot route to the clients of published ports"));
 }
 
 void Overlay::settle_encryption() {
@@ -275,23 +275,23 @@ void Overlay::open() {
   if (os::read_small_file(mark_).value_or("") != mark) close();
   mtu_ = mtu;
   if (if_nametoindex(kOverlayDevice) == 0)
-    note(change_routes(create_tunnel(tunnel), "cannot create the device of the overlay network"));
+    note(routes_.request(create_tunnel(tunnel), "cannot create the device of the overlay network"));
   device_ = static_cast<int>(if_nametoindex(kOverlayDevice));
   if (device_ == 0) return;
   static_cast<void>(os::write_file_atomically(mark_, mark, 0644).ok());
   note(prepare_device(kOverlayDevice, has_ipv6_));
-  note(change_routes(bring_up(device_), "cannot start the overlay network"));
+  note(routes_.request(bring_up(device_), "cannot start the overlay network"));
   if (has_ipv6_)
-    note(change_routes(add_ipv6_loopback(device_), "cannot start the overlay network"));
+    note(routes_.request(add_ipv6_loopback(device_), "cannot start the overlay network"));
   for (const IpAddress& address : addresses_of(here_.address, here_.ipv6_prefix))
-    note(change_routes(add_address(device_, address), "cannot start the overlay network"));
+    note(routes_.request(add_address(device_, address), "cannot start the overlay network"));
 }
 
 void Overlay::close() {
   unlink(mark_.c_str());
   if (if_nametoindex(kOverlayDevice) != 0)
-    note(change_routes(delete_device(kOverlayDevice),
-                       "cannot remove the device of the overlay network"));
+    note(routes_.request(delete_device(kOverlayDevice),
+                         "cannot remove the device of the overlay network"));
   device_ = 0;
   mtu_ = kUsualMtu;
   if (ranges_.empty()) opened_.reset();

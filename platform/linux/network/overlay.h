@@ -76,6 +76,7 @@ class Overlay {
   std::map<NetworkId, wire::NetworkRange> ranges_;
   std::map<NodeId, wire::NodePlace> places_;  // of other nodes
   wire::NodePlace here_;
+  NetlinkSocket routes_{NETLINK_ROUTE};
   EncryptedTunnel encrypted_;
   std::set<ServiceId> keeping_;   // the source addresses of their clients
   bool has_return_rules_ = true;  // perhaps of an earlier daemon

@@ -211,7 +211,7 @@ Message add_ipv6_loopback(int device) {
 }
 
 Status change_routes(std::vector<Message> messages, std::string_view what) {
-  ES_TRY(NetlinkSocket socket, NetlinkSocket::open(NETLINK_ROUTE));
+  NetlinkSocket socket(NETLINK_ROUTE);
   return socket.request(std::move(messages), what);
 }
 
@@ -227,14 +227,14 @@ std::vector<IpRange> routes_through(const std::string& device) {
     for (const IpRange& range : route_destinations(answers)) ranges.push_back(range);
   };
   const uint32_t index = if_nametoindex(device.c_str());
-  auto socket = NetlinkSocket::open(NETLINK_ROUTE);
-  if (index == 0 || !socket.ok()) return ranges;
+  NetlinkSocket socket(NETLINK_ROUTE);
+  if (index == 0) return ranges;
   for (const Family family : kFamilies) {
     rtmsg header{};
     header.rtm_family = static_cast<unsigned char>(family);
     Message message(RTM_GETROUTE, NLM_F_DUMP, header);
     message.add_number(RTA_OIF, index);
-    static_cast<void>(socket->list(std::move(message), take).ok());
+    static_cast<void>(socket.list(std::move(message), take).ok());
   }
   return ranges;
 }

@@ -73,7 +73,7 @@ void forget_ipv6(wire::Endpoint& task) {
 
 Status TaskNetwork::set_up_outside(const std::string& name,
                                    const std::vector<NetworkAddress>& addresses) const {
-  ES_TRY(NetlinkSocket socket, NetlinkSocket::open(NETLINK_ROUTE));
+  NetlinkSocket socket(NETLINK_ROUTE);
   ES_TRY(const int device, index_of(name));
   ES_CHECK(prepare_device(name, has_ipv6_));
   std::vector<Message> messages;
@@ -94,7 +94,7 @@ std::span<const Family> TaskNetwork::families() const {
 }
 
 Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) const {
-  ES_TRY(NetlinkSocket socket, NetlinkSocket::open(NETLINK_ROUTE));
+  NetlinkSocket socket(NETLINK_ROUTE);
   ES_TRY(const int loopback, index_of(kLoopback));
   ES_TRY(const int device, index_of(kInner));
   std::vector<Message> messages;
@@ -222,17 +222,18 @@ Status TaskNetwork::install_rules() {
   installed_.reset();  // in case of an error
   StaleFlows stale = balancer_.take_stale();
   if (!has_table || !stale.tasks.empty())
-    has_datagrams_ = has_datagrams_ || std::ranges::any_of(families(), [](Family family) {
-                       return nft::counted_packets(family, kDatagrams) > 0;
+    has_datagrams_ = has_datagrams_ || std::ranges::any_of(families(), [this](Family family) {
+                       return nft::counted_packets(netfilter_, family, kDatagrams) > 0;
                      });
   rules.has_datagrams = has_datagrams_;
   if (!has_table)
-    ES_CHECK(install_firewall(rules, std::move(changes)));
+    ES_CHECK(install_firewall(netfilter_, rules, std::move(changes)));
   else
-    ES_CHECK(nft::commit(std::move(changes), "cannot change the firewall rules of tasks"));
+    ES_CHECK(
+        nft::commit(netfilter_, std::move(changes), "cannot change the firewall rules of tasks"));
   installed_ = std::move(rules);
   if (!has_datagrams_) stale.tasks.clear();
-  forget_flows(stale);
+  forget_flows(netfilter_, stale);
   return table_watch_.restart();
 }
 
@@ -266,7 +267,7 @@ void TaskNetwork::clean_up() {
   static_cast<void>(overlay_.settle().ok());
   last_rules_ = {};
   balancer_.changes();  // gives the ports back
-  remove_firewall();
+  remove_firewall(netfilter_);
   installed_.reset();
   static_cast<void>(table_watch_.restart().ok());
   static_cast<void>(tunnel_watch_.restart().ok());

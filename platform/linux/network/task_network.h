@@ -91,6 +91,7 @@ class TaskNetwork {
   const Log log_;
   const bool has_ipv6_;
   dns::NameServer names_;
+  NetlinkSocket netfilter_{NETLINK_NETFILTER};
   Overlay overlay_;
   Balancer balancer_;
   loop::Timer retry_;

@@ -35,7 +35,7 @@ void add_address(Message& message, const IpAddress& address) {
 }  // namespace
 
 Result<WireGuard> WireGuard::open(std::string device) {
-  ES_TRY(NetlinkSocket socket, NetlinkSocket::open(NETLINK_GENERIC));
+  NetlinkSocket socket(NETLINK_GENERIC);
   ES_TRY(const uint16_t family, find_family(socket));
   return WireGuard(std::move(device), std::move(socket), family);
 }

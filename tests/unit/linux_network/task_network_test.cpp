@@ -51,7 +51,7 @@ os::FileHandle stream_socket(Patience how = Patience::kOnePacket) {
 
 // Gives this address to the device eth0 of the present namespace.
 void claim(const char* address) {
-  auto socket = NetlinkSocket::open(NETLINK_ROUTE).value();
+  NetlinkSocket socket(NETLINK_ROUTE);
   const auto device = static_cast<int>(if_nametoindex("eth0"));
   REQUIRE(socket.request(add_address(device, *parse_ipv4(address)), "test").ok());
 }
@@ -145,7 +145,7 @@ class Wire {
   // One datagram, through the node.
   void send_from_outside(const char* from, const char* to) const {
     const Status sent = outside([&] {
-      auto route = NetlinkSocket::open(NETLINK_ROUTE).value();
+      NetlinkSocket route(NETLINK_ROUTE);
       const auto device = static_cast<int>(if_nametoindex("eth0"));
       REQUIRE(route.request(add_default_route(device, *parse_ipv4("192.0.2.1")), "test").ok());
       const os::FileHandle socket(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
@@ -181,7 +181,7 @@ class Wire {
 
  private:
   static void request(Message message) {
-    auto socket = NetlinkSocket::open(NETLINK_ROUTE).value();
+    NetlinkSocket socket(NETLINK_ROUTE);
     const Status done = socket.request(std::move(message), "test");
     REQUIRE_MESSAGE(done.ok(), done.error().message);
   }
@@ -230,7 +230,7 @@ TEST_CASE("nobody but its own node connects to a task without a network") {
   CHECK(can_connect("10.0.0.2"));
   wire.inside(second, [] { CHECK(is_refused("10.0.0.2")); });
   const Status tried = wire.outside([] {
-    auto socket = NetlinkSocket::open(NETLINK_ROUTE).value();
+    NetlinkSocket socket(NETLINK_ROUTE);
     const auto device = static_cast<int>(if_nametoindex("eth0"));
     REQUIRE(socket.request(add_default_route(device, *parse_ipv4("192.0.2.1")), "test").ok());
     CHECK(is_refused("10.0.0.2"));
@@ -487,6 +487,43 @@ TEST_CASE("nothing remains after the last task") {
   CHECK(std::system("test -z \"$(nft list ruleset)\"") == 0);
   CHECK(std::system("test -z \"$(ip -o link | grep es-)\"") == 0);
   CHECK(std::filesystem::is_empty(wire.folder() + "/tasks"));
+}
+
+TEST_CASE("a service with thousands of tasks") {
+  if (!can_make_networks()) return;
+  Wire wire;
+  const NetworkId front{{1, 1}};
+  const Subnet subnet = *parse_subnet("10.1.0.0/16");
+  std::vector<wire::NetworkFact> facts = {
+      wire::NetworkRange{front, subnet},
+      wire::ServiceEntry{{{3, 3}}, "web", {{front, {}, subnet.address + 2}}, {}}};
+  for (uint32_t i = 0; i < 3'000; ++i) {
+    facts.emplace_back(wire::Endpoint{
+        task_number(1 + i), {}, {{3, 3}}, 1, true, {{front, subnet.address + 3 + i, 16}}, {}});
+  }
+  REQUIRE(wire.tasks().update(facts, {}).ok());
+  CHECK(std::system(
+            "test $(nft list chain ip edgeswarm to-10.1.0.2 | grep -o ': 10.1' | wc -l) = 3000") ==
+        0);
+  KernelWatch table(wire.loop(), our_table(), [] {});
+  REQUIRE(table.restart().ok());
+
+  SUBCASE("the same facts again change nothing") {
+    CHECK(wire.tasks().update(facts, {}, wire::FactScope::kComplete).ok());
+    CHECK_FALSE(table.has_news());
+  }
+  SUBCASE("its rules also return after more changes than the kernel could report") {
+    const auto is_restored = [] {
+      return std::system(
+                 "nft get element ip edgeswarm echoes '{ 10.1.0.3 . 10.1.0.3 }' >/dev/null 2>&1") ==
+             0;
+    };
+    for (int i = 0; i < 2; ++i) {
+      REQUIRE(std::system("nft flush set ip edgeswarm echoes") == 0);
+      REQUIRE_FALSE(is_restored());
+      CHECK(wire.loop().run_until(wire.loop().now() + seconds(20), is_restored));
+    }
+  }
 }
 
 }  // namespace es::network
