@@ -7,12 +7,19 @@ Readable::Readable(Loop& loop, os::FileHandle file, std::function<void()> ready)
       ready_(std::move(ready)),
       handle_(loop.native(), this,
               [&](uv_loop_t* on, uv_poll_t* poll) { return uv_poll_init(on, poll, file_.get()); }) {
-  ES_ASSERT(uv_poll_start(handle_.get(), UV_READABLE, [](uv_poll_t* poll, int, int) noexcept {
-              tell_owner(poll, &Readable::on_ready);
-            }) == 0);
+  start();
 }
 
-void Readable::on_ready() {
+void Readable::start() {
+  ES_ASSERT(
+      uv_poll_start(handle_.get(), UV_READABLE, [](uv_poll_t* poll, int status, int) noexcept {
+        tell_owner(poll, &Readable::on_ready, status);
+      }) == 0);
+}
+
+void Readable::on_ready(int status) {
+  // libuv stops at an error. But a netlink socket reports an overrun as one, and works again after a read.
+  if (status < 0) start();
   const auto ready = ready_;  // the call may destroy this object
   ready();
 }

@@ -17,7 +17,8 @@ class Readable {
   Readable& operator=(const Readable&) = delete;
 
  private:
-  void on_ready();
+  void start();
+  void on_ready(int status);
 
   os::FileHandle file_;
   std::function<void()> ready_;
