@@ -62,6 +62,7 @@ void Agent::restore_network(Instant now, std::vector<FactRecord> records) {
   const bool has_containers = std::ranges::any_of(
       tasks_, [](const auto& task) { return owns_process(task.second.container); });
   offline_recall_ = now + (has_containers ? kOfflineRecallDelay : kOfflineStartDelay);
+  if (has_containers) effects_.emplace_back(facts_.recall_names());
 }
 
 void Agent::session_opened(uint64_t session) {
@@ -79,6 +80,7 @@ void Agent::session_opened(uint64_t session) {
 void Agent::session_closed() {
   session_ = 0;
   drop_partial_set();
+  facts_.save_all(effects_);  // the next daemon may find no leader
 }
 
 // Does not run a task again that has ended according to the log, even if this node lost its own

@@ -33,6 +33,8 @@ class FactBook {
   void restore(std::vector<FactRecord> records);
   // Returns what an earlier run has saved, if no leader has sent a complete set since.
   std::optional<UpdateNetwork> recall();
+  // The same for the name server alone, which cannot wait for a leader. Call it after restore().
+  UpdateNetwork recall_names() const { return {of_earlier_run_, {}, wire::FactScope::kForNames}; }
 
   // Returns what the network of the containers must hear now. A complete set counts when all of it has
   // arrived, and replaces all earlier facts.

@@ -302,6 +302,7 @@ class Firmware {
     SocketAddress address;  // for gossip
   };
   std::vector<Unheard> unheard_;
+  Instant unheard_until_ = kNever;
   LeaderLink link_;
   std::vector<wire::NodeBelief> beliefs_;  // from the leader of the session
   std::unique_ptr<Replica> replica_;       // managers only

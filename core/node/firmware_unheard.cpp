@@ -13,11 +13,15 @@
 
 namespace es::node {
 
+namespace {
+
+// Until a new leader has found the lost nodes itself. Others may be out of reach only for gossip.
+constexpr Duration kUnheardPatience = kUnknownGrace + seconds(10);
+
+}  // namespace
+
 void Firmware::note_unheard(Step& step, const agent::UpdateNetwork& update) {
-  if (update.scope == wire::FactScope::kChanges) return;
-  // From now on, the leader says which tasks run.
-  for (const Unheard& one : std::exchange(unheard_, {}))
-    step.out.add(agent::MarkNode{one.node, false});
+  if (update.scope == wire::FactScope::kComplete) unheard_until_ = step.now + kUnheardPatience;
   if (update.scope != wire::FactScope::kRecalled) return;
   for (const wire::NetworkFact& fact : update.facts) {
     const auto* place = std::get_if<wire::NodePlace>(&fact);
@@ -39,8 +43,13 @@ void Firmware::ask_unheard(Step& step) {
   pump_gossip(step);
 }
 
-// Gossip asks the managers only while it knows nobody else.
+// Call this now and then during a session.
 void Firmware::meet_leader(Step& step) {
+  if (step.now >= unheard_until_) {
+    for (const Unheard& one : std::exchange(unheard_, {}))
+      step.out.add(agent::MarkNode{one.node, false});
+  }
+  // Gossip asks the managers only while it knows nobody else.
   const wire::ManagerAddress& leader = *link_.leader();
   if (leader.node == membership_.node || gossip_.members().contains(leader.node)) return;
   gossip_.introduce(step.now, {leader.address.ip, options_.gossip_port});

@@ -111,6 +111,7 @@ enum class FactScope : uint8_t {
   kChanges,
   kComplete,  // all facts, from the leader
   kRecalled,  // all facts on the disk; the latest changes may be missing
+  kForNames,  // the same, but the kernel keeps the rules of the earlier daemon, which may be newer
 };
 
 inline FactId id_of(const NetworkFact& fact) {

@@ -6,6 +6,7 @@ sys.dont_write_bytecode = True
 from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
+from lib.tasks import inside
 from lib.waiting import expect, wait_for
 
 WORKERS = ("w1", "w2")
@@ -53,31 +54,58 @@ def offline(lab):
             lab.outside.ask(lab[name].ip, 8081).split()) == tasks)
 
 
-@suite.test("a board that does not come back after a power cut gets no connections")
-def one_stays_away(lab):
-    def answers():
-        return {lab.outside.ask(lab["w1"].ip, 8080) for _ in range(4)}
+def answers(lab):
+    return {lab.outside.ask(lab["w1"].ip, 8080) for _ in range(4)}
 
-    def wait_for_tasks(count):
-        wait_for(f"answers of {count} tasks, and no failure",
-                 lambda: len(found := answers()) == count and "" not in found)
-    for name in WORKERS:
+
+def wait_for_tasks(lab, count):
+    wait_for(f"answers of {count} tasks, and no failure",
+             lambda: len(found := answers(lab)) == count and "" not in found)
+
+
+def boot_only_w1(lab):
+    for name in ("m1", *WORKERS):
         lab[name].power_off()
     lab["w1"].power_on()
-    wait_for_tasks(1)
+    wait_for_tasks(lab, 1)
+
+
+@suite.test("a daemon that starts again without a manager answers queries for names at once")
+def names_at_once(lab):
+    board = lab["w1"]
+    board.kill_daemon()
+    board.start_daemon()
+    found = [line for task in board.task_ids() for line in inside(
+        board, {"ID": task}, "dig", "+short", "+tries=1", "+time=1", "@127.0.0.11", "web").split()]
+    expect("10.0.1.2" in found, "the virtual address", found)
+
+
+@suite.test("after a power cut, a board gets no connections until it is back")
+def one_stays_away(lab):
+    boot_only_w1(lab)
     lab["w2"].power_on()
-    wait_for_tasks(2)
+    wait_for_tasks(lab, 2)
 
 
 @suite.test("the manager returns to boards that have found each other without it")
 def manager_returns(lab):
-    before = {name: lab[name].task_ids() for name in WORKERS}
+    before = answers(lab)
     lab["m1"].power_on()
     lab.wait_ready(("m1", *WORKERS), 1)
     wait_for("gossip with the workers",
              lambda: lab["m1"].metric("edgeswarm_gossip_probes_total") > 0)
-    after = {name: lab[name].task_ids() for name in WORKERS}
-    expect(after == before, "the same tasks", after)
+    after = {task["ID"][:12] for task in lab["m1"].wait_running("web", len(WORKERS))}
+    expect(after == before == answers(lab), "the same tasks", after)
+
+
+@suite.test("a manager that returns does not lead connections to a board that is still away")
+def still_away(lab):
+    boot_only_w1(lab)
+    lab["m1"].power_on()
+    seen = set()
+    wait_for("the manager to miss w2", lambda: seen.update(answers(lab)) or
+             lab["m1"].nodes()["w2"]["Status"] == "Down")
+    expect("" not in seen, "no failure", seen)
 
 
 suite.run()

@@ -371,18 +371,22 @@ std::vector<std::string> TaskNetwork::obstacles() const {
 Status TaskNetwork::update(const std::vector<wire::NetworkFact>& facts,
                            const std::vector<wire::FactId>& removed, wire::FactScope scope) {
   if (scope == wire::FactScope::kComplete) overlay_.drop_unknown_routes();
-  if (has_ipv6_) return learn(facts, removed);
-  std::vector<wire::NetworkFact> known = facts;
-  for (wire::NetworkFact& fact : known) std::visit([](auto& one) { forget_ipv6(one); }, fact);
-  return learn(known, removed);
+  if (has_ipv6_) {
+    learn(facts, removed);
+  } else {
+    std::vector<wire::NetworkFact> known = facts;
+    for (wire::NetworkFact& fact : known) std::visit([](auto& one) { forget_ipv6(one); }, fact);
+    learn(known, removed);
+  }
+  if (scope == wire::FactScope::kForNames) return {};
+  has_heard_ = true;
+  return settle();
 }
 
-Status TaskNetwork::learn(const std::vector<wire::NetworkFact>& facts,
-                          const std::vector<wire::FactId>& removed) {
-  has_heard_ = true;
+void TaskNetwork::learn(const std::vector<wire::NetworkFact>& facts,
+                        const std::vector<wire::FactId>& removed) {
   balancer_.note(facts, removed);
   overlay_.learn(facts, removed, names_.update(facts, removed));
-  return settle();
 }
 
 }  // namespace es::network

@@ -66,8 +66,7 @@ class TaskNetwork {
                 wire::FactScope scope = wire::FactScope::kChanges);
 
  private:
-  Status learn(const std::vector<wire::NetworkFact>& facts,
-               const std::vector<wire::FactId>& removed);
+  void learn(const std::vector<wire::NetworkFact>& facts, const std::vector<wire::FactId>& removed);
   void remove_existing(TaskId task);
   Status serve_names(TaskId task, const NetworkNamespace& space);
   Rules wanted_rules();
