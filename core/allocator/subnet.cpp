@@ -29,17 +29,22 @@ bool overlap(const Subnet& a, const Subnet& b) {
 constexpr Subnet kReserved[] = {
     {0, 8}, {127u << 24, 8}, {169u << 24 | 254u << 16, 16}, {224u << 24, 3}};
 
-// The network of a node that overlaps with the subnet; empty: none. Somebody whose LAN has all of 10.0.0.0/8 uses
-// only some of it.
-std::string connected_range(const state::Draft& draft, const Subnet& subnet) {
+struct ConnectedRange {
+  Subnet subnet;
+  std::string hostname;
+};
+
+// A network of a node that overlaps with the subnet. Somebody who has a route to all of 10.0.0.0/8 uses only
+// some of it.
+std::optional<ConnectedRange> connected_range(const state::Draft& draft, const Subnet& subnet) {
   for (const state::Ref<Node>& node : draft.nodes()) {
     for (const std::string& text : node->description.connected_ranges) {
       const auto range = parse_subnet(text);
-      if (range && range->prefix_bits >= kLanPrefixBits && overlap(*range, subnet))
-        return "network " + text + " of node " + node->description.hostname;
+      if (range && range->prefix_bits > kPool.prefix_bits && overlap(*range, subnet))
+        return ConnectedRange{*range, node->description.hostname};
     }
   }
-  return {};
+  return std::nullopt;
 }
 
 // What is in the way; empty: nothing.
@@ -53,7 +58,8 @@ std::string obstacle(const state::Draft& draft, const Subnet& subnet) {
     if (address && subnet.contains(*address))
       return "the address of node " + node->description.hostname + " (" + node->address.ip + ")";
   }
-  if (const std::string range = connected_range(draft, subnet); !range.empty()) return range;
+  if (const auto range = connected_range(draft, subnet))
+    return "network " + range->subnet.to_string() + " of node " + range->hostname;
   for (const auto& [network, addresses] : draft.base().addresses()) {
     const auto next = addresses.lower_bound(subnet.address);
     if (next != addresses.end() && subnet.contains(next->first))
@@ -75,9 +81,7 @@ bool is_near_node(const state::Draft& draft, const Subnet& subnet) {
 
 Subnet choose_ingress(const state::Draft& draft) {
   Subnet range = Subnet::around(kPool.last(), kLanPrefixBits);
-  const auto is_taken = [&] {
-    return is_near_node(draft, range) || !connected_range(draft, range).empty();
-  };
+  const auto is_taken = [&] { return is_near_node(draft, range) || connected_range(draft, range); };
   while (is_taken() && range.address > kPool.address)
     range = Subnet::around(range.address - 1, kLanPrefixBits);
   return range;
@@ -105,7 +109,10 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
   for (uint32_t address = kFirst; address < kPool.last() - kStep; address += kStep) {
     if (used.contains(address)) continue;
     const Subnet candidate{address, kPrefixBits};
-    if (!is_near_node(draft, candidate) && obstacle(draft, candidate).empty()) return candidate;
+    if (const auto range = connected_range(draft, candidate))
+      address = Subnet::around(range->subnet.last(), kPrefixBits).address;
+    else if (!is_near_node(draft, candidate) && obstacle(draft, candidate).empty())
+      return candidate;
   }
   return Error{Errc::kLimit, "no range is left for another network in " + kPool.to_string() +
                                  "; choose one with --subnet"};

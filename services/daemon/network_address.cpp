@@ -5,11 +5,13 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 #include <set>
 #include <string_view>
 #include <vector>
 
+#include "core/base/big_endian.h"
 #include "core/model/ipv4.h"
 #include "core/model/ipv6.h"
 #include "core/model/limits.h"
@@ -26,9 +28,20 @@ namespace {
 struct LocalAddress {
   std::string interface;
   std::string ip;
+  std::string range;  // around it; empty: only itself
   bool loopback = false;
   bool v6 = false;
 };
+
+// The network behind an interface, with the address `ip`. Nearly all IPv6 networks have /64 ranges.
+std::string range_around(const std::string& ip, const sockaddr* mask) {
+  if (const auto bytes = parse_ipv6(ip))
+    return ipv6_range_text(read_big_endian(std::string_view(*bytes).substr(0, 8)));
+  const auto address = parse_ipv4(ip);
+  const auto bits = parse_ipv4(mask != nullptr ? linux_net::from_native(mask).ip : "");
+  if (!address || !bits || *bits == UINT32_MAX) return {};
+  return Subnet::around(*address, static_cast<uint32_t>(std::popcount(*bits))).to_string();
+}
 
 std::vector<LocalAddress> local_addresses() {
   ifaddrs* list = nullptr;
@@ -41,8 +54,8 @@ std::vector<LocalAddress> local_addresses() {
     const std::string ip = linux_net::from_native(one->ifa_addr).ip;
     // A link-local address needs a zone, which differs on each node
     if (ip.empty() || ip.starts_with("fe80:")) continue;
-    found.push_back({one->ifa_name, ip, (one->ifa_flags & IFF_LOOPBACK) != 0,
-                     one->ifa_addr->sa_family == AF_INET6});
+    found.push_back({one->ifa_name, ip, range_around(ip, one->ifa_netmask),
+                     (one->ifa_flags & IFF_LOOPBACK) != 0, one->ifa_addr->sa_family == AF_INET6});
   }
   return found;
 }
@@ -94,13 +107,14 @@ Status try_to_bind(const SocketAddress& address, int type) {
   return os::os_error("cannot listen on " + address.to_string());
 }
 
-// Not a default route, which VPNs also write as two halves, and not a single host: a VPN may add and
-// remove one for each of its peers. Nearly all IPv6 networks have /64 ranges.
-bool is_network(const network::IpRange& range) {
+// Empty for a default route, which VPNs also write as two halves, and for a single host: a VPN may add and
+// remove one for each of its peers.
+std::string routed_range(const network::IpRange& route) {
   constexpr uint64_t kLinkLocal = uint64_t{0xfe80} << 48;
-  if (range.first.family == network::Family::kIpv6)
-    return range.prefix_bits == 64 && range.first.prefix != kLinkLocal;
-  return range.prefix_bits >= 8 && range.prefix_bits < 32;
+  const auto& [first, bits] = route;
+  if (first.family == network::Family::kIpv6)
+    return bits == 64 && first.prefix != kLinkLocal ? ipv6_range_text(first.prefix) : "";
+  return bits >= 8 && bits < 32 ? Subnet{first.last, bits}.to_string() : "";
 }
 
 }  // namespace
@@ -155,24 +169,21 @@ SocketAddress present_address(const SocketAddress& known, const std::string& wis
 }
 
 std::vector<std::string> connected_ranges() {
+  std::set<std::string> ranges;
+  const auto add = [&](const std::string& range) {
+    if (!range.empty() && ranges.size() < kMaxConnectedRanges) ranges.insert(range);
+  };
   std::set<std::string> interfaces;
   for (const LocalAddress& address : local_addresses()) {
-    if (!address.loopback) interfaces.insert(address.interface);
+    if (address.loopback) continue;
+    add(address.range);  // first, because a VPN may have many routes
+    interfaces.insert(address.interface);
   }
-  std::set<network::IpRange> ranges;
   for (const std::string& interface : interfaces) {
-    for (const network::IpRange& range : network::routes_through(interface)) {
-      if (is_network(range)) ranges.insert(range);
-    }
+    for (const network::IpRange& route : network::routes_through(interface))
+      add(routed_range(route));
   }
-  std::vector<std::string> texts;
-  for (const auto& [first, prefix_bits] : ranges) {
-    if (texts.size() == kMaxConnectedRanges) break;
-    texts.push_back(first.family == network::Family::kIpv6
-                        ? ipv6_range_text(first.prefix)
-                        : Subnet{first.last, prefix_bits}.to_string());
-  }
-  return texts;
+  return {ranges.begin(), ranges.end()};
 }
 
 }  // namespace es::daemon

@@ -201,6 +201,11 @@ TEST_CASE("no network uses addresses like those of the nodes") {
   CHECK(choose_subnet(draft, {}).value().to_string() == "10.1.1.0/24");
   CHECK(choose_subnet(draft, parse_subnet("10.1.0.0/24")).error().message ==
         "subnet 10.1.0.0/24 overlaps with network 10.1.0.0/25 of node pi");
+
+  node.description.connected_ranges = {"10.0.0.0/9", "172.16.0.0/12"};
+  draft.put(node);
+  CHECK(choose_subnet(draft, {}).value().to_string() == "10.128.0.0/24");
+  CHECK_FALSE(choose_subnet(draft, parse_subnet("172.20.0.0/24")).ok());
 }
 
 TEST_CASE("a service keeps its ports, and gets no port of others") {
