@@ -8,7 +8,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
-from lib.tasks import addresses_of, ask_from
+from lib.tasks import addresses_of, ask_from, inside
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
@@ -80,8 +80,14 @@ def encrypted(lab):
     tasks = start(lab, "secret", "--opt", "encrypted")
     expect(not talk(lab, tasks), "nothing on the LAN", "the secret")
     board = lab["w1"]
+    for address, headers in zip(addresses_of(tasks["m1"]), (28, 48)):
+        for size in (1420 - headers, 5000):  # the largest packet, and one in pieces
+            said = inside(board, tasks["w1"], "busybox", "ping", "-c", "1", "-s", str(size), address)
+            expect("1 packets received" in said, f"{size} bytes from {address}", said)
     board.kill_daemon()
+    board.machine.run("ip", "link", "set", "edgeswarm-wg", "mtu", "1300")
     board.start_daemon()
+    wait_for("the MTU", lambda: "mtu 1420" in board.machine.run("ip", "link").stdout)
     expect(not talk(lab, tasks), "nothing on the LAN", "the secret")
 
 

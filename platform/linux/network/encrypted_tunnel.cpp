@@ -84,7 +84,7 @@ Status EncryptedTunnel::settle(WireGuard& device, Peer& peer) {
 Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
   may_exist_ = true;
   if (if_nametoindex(kEncryptedDevice) == 0)
-    ES_CHECK(change_routes(create_wireguard(kEncryptedDevice, mtu), kFailed));
+    ES_CHECK(change_routes(create_wireguard(kEncryptedDevice), kFailed));
   ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
   ES_CHECK(device.set_key(key_.view(), kEncryptedPort));
   ES_TRY(WireGuardKeys keys, device.keys());
@@ -92,6 +92,7 @@ Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
   for (auto& [node, peer] : peers_) peer.installed_key.clear();
   ES_CHECK(prepare_device(kEncryptedDevice, has_ipv6));
   const auto index = static_cast<int>(if_nametoindex(kEncryptedDevice));
+  ES_CHECK(change_routes(set_mtu(index, mtu), kFailed));
   ES_CHECK(change_routes(bring_up(index), kFailed));
   device_ = index;
   for (const auto& [node, peer] : peers_) changed_.insert(node);

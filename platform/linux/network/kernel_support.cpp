@@ -95,7 +95,7 @@ NetworkSupport try_networks() {
 Result<std::string> try_encrypted_networks(std::string_view private_key) {
   WireGuardKeys keys;
   const auto make_device = [&]() -> Status {
-    ES_CHECK(request(create_wireguard(kEncryptedDevice, kMtu)));
+    ES_CHECK(request(create_wireguard(kEncryptedDevice)));
     ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
     ES_CHECK(device.set_key(private_key, kEncryptedPort));
     ES_TRY(keys, device.keys());

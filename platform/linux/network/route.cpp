@@ -69,6 +69,14 @@ Message bring_up(int device) {
   return Message(RTM_NEWLINK, 0, link);
 }
 
+Message set_mtu(int device, uint32_t mtu) {
+  ifinfomsg link{};
+  link.ifi_index = device;
+  Message message(RTM_NEWLINK, 0, link);
+  message.add_number(IFLA_MTU, mtu);
+  return message;
+}
+
 Message add_address(int device, const IpAddress& address) {
   ifaddrmsg header{};
   header.ifa_family = static_cast<unsigned char>(address.family);
@@ -143,10 +151,9 @@ Message create_tunnel(const Tunnel& tunnel) {
   return message;
 }
 
-Message create_wireguard(const std::string& name, uint32_t mtu) {
+Message create_wireguard(const std::string& name) {
   Message message(RTM_NEWLINK, kCreateNew, ifinfomsg{});
   message.add_text(IFLA_IFNAME, name);
-  message.add_number(IFLA_MTU, mtu);
   message.add_nested(IFLA_LINKINFO, [&] { message.add_text(IFLA_INFO_KIND, "wireguard"); });
   return message;
 }

@@ -29,6 +29,7 @@ Message create_veth(const VethPair& pair);
 
 Message delete_device(const std::string& name);
 Message bring_up(int device);
+Message set_mtu(int device, uint32_t mtu);
 // For this address only, without a range.
 Message add_address(int device, const IpAddress& address);
 // The device needs not ask who has the address.
@@ -52,7 +53,7 @@ struct Tunnel {
 };
 Message create_tunnel(const Tunnel& tunnel);
 // A device that encrypts packets to other nodes (platform/linux/network/wireguard.h).
-Message create_wireguard(const std::string& name, uint32_t mtu);
+Message create_wireguard(const std::string& name);
 // The node with this MAC in the tunnel is at `address`.
 Message add_tunnel_end(int device, const Mac& mac, uint32_t address);
 Message remove_tunnel_end(int device, const Mac& mac, uint32_t address);
