@@ -42,8 +42,7 @@ def on_one_node(lab, name, tasks, bytes_each, image="busybox", restart="any"):
 
 
 def known_tasks(board):
-    lines = board.request("GET", "/metrics")[1].splitlines()
-    return next((int(line.split()[1]) for line in lines if line.startswith("edgeswarm_tasks ")), 0)
+    return int(board.metric("edgeswarm_tasks"))
 
 
 def log_sizes(lab):

@@ -191,8 +191,9 @@ def forged(lab):
         expect(sent[0]["stats64"]["tx"]["packets"] > 0, "packets on their way", sent)
         expect(packets() == before, "none of them in the network", packets() - before)
         # They would arrive without the rule.
-        board.machine.run("nft", "flush", "chain", "ip", "edgeswarm", "input")
-        outside.run("busybox", "ping", "-c", "1", "-W", "1", victim)
+        with board.frozen():
+            board.machine.run("nft", "flush", "chain", "ip", "edgeswarm", "input")
+            outside.run("busybox", "ping", "-c", "1", "-W", "1", victim)
         expect(packets() > before, "a packet without the rule", packets() - before)
     finally:
         outside.run("ip", "link", "del", "forged")

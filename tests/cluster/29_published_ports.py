@@ -145,8 +145,9 @@ def flushed(lab):
         return sorted(re.sub(r"map \{.*\}", "", line) for line in text.splitlines())
     before = rules()
     for command in (["flush", "ruleset"], ["flush", "chain", "ip", "edgeswarm", "forward"]):
-        board.machine.run("nft", *command)
-        expect(rules() != before, "a change", "none")
+        with board.frozen():
+            board.machine.run("nft", *command)
+            expect(rules() != before, "a change", "none")
         wait_for("the rules", lambda: rules() == before, 1)
     said = board.log_tail(200).count("somebody has changed the firewall rules")
     expect(said == 1, "one line in the log", said)
@@ -167,22 +168,26 @@ def page(machine, address, path=""):
                        check=False).stdout.replace("[::ffff:", "").replace("]", "").split()
 
 
-@suite.test("none of 10,000 new connections fails while tasks are taken away")
+@suite.test("none of 10,000 new connections fails while tasks move and are taken away")
 def drained(lab):
     program = build_connections(lab)
     start(lab, "web", 6, "--publish", "8080:80", "--mount",
           f"type=bind,source={program},target=/connections,readonly",
-          program=shell("trap exit TERM; /connections serve 80 & wait"))
+          "--stop-signal", "SIGKILL", "--restart-delay", "0s",
+          program=["busybox", "/connections", "serve", "80"])
     wait_for("the servers", lambda: all(
         lab.outside.run(program, "open", lab[name].ip, "8080", "0.1").split()[1:2] == ["0"]
         for name in NODES))
     logs = [tempfile.TemporaryFile("w+") for _ in NODES]
-    clients = [lab.lan.machine.start(program, "open", lab[name].ip, "8080", "10", "400", output=log)
+    clients = [lab.lan.machine.start(program, "open", lab[name].ip, "8080", "7", "400", output=log)
                for name, log in zip(NODES, logs)]
+    lab["m1"].es("node", "update", "--availability", "drain", "w1")
+    wait_for("the tasks to move", lambda: "w1" not in (now := lab["m1"].placement("web"))
+             and sum(now.values()) == 6)
     for replicas in (4, 2, 1):
         lab["m1"].es("service", "scale", "-d", f"web={replicas}")
         wait_for("the others to end", lambda replicas=replicas: sum(
-            len(lab[name].task_ids()) for name in NODES) == replicas)
+            len(lab[name].watched_tasks()) for name in NODES) == replicas)
     count = 0
     for client, log in zip(clients, logs):
         client.wait()

@@ -12,7 +12,7 @@ from lib.tasks import addresses_of, ask_from, inside, start_everywhere
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
-NODES = ("m1", "w1", "w2")
+NODES = ("m1", "w1", "w2", "w3")
 LAN = "fd88:"
 OUTSIDE = f"{LAN}:fe"
 

@@ -48,9 +48,11 @@ def prepare(lab):
     lab.form(managers=NODES[:1], workers=NODES[1:])
     lab["m1"].es("network", "create", "--ipv6", "back")
     lab["m1"].es("network", "create", "--ipv6", "front")
-    # With a published port, all nodes also have routes to the addresses in the ingress network.
+    # With a published port, all nodes also have routes to the addresses in the ingress network. These
+    # two are no way for datagrams of strangers: one is for TCP, the other for localhost.
     lab.victims = start_everywhere(lab, "db", "--network", "back", "--publish",
-                                   "published=8080,target=80,source=keep", *STAYS)
+                                   f"published={PORT},target={PORT},source=keep", "--publish",
+                                   f"127.0.0.1:{PORT}:{PORT}/udp", *STAYS)
     lab.strangers = [start_everywhere(lab, "web", "--network", "front", *STAYS),
                      start_everywhere(lab, "alone", *STAYS)]
     lab.log = open(os.path.join(lab.folder, "arrived"), "a")

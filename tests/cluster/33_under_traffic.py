@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Clients use a published port while daemons, the leader and other boards are lost."""
+"""Clients use a published port and a virtual address while daemons and boards are lost.
+
+EDGESWARM_BEFORE may name an older binary. The cluster then begins with it, and the first test upgrades it.
+"""
+import os
 import sys
 import time
 sys.dont_write_bytecode = True
@@ -7,6 +11,7 @@ sys.dont_write_bytecode = True
 from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
+from lib.tasks import inside, virtual_addresses
 from lib.traffic import Traffic
 from lib.waiting import expect, wait_for
 
@@ -15,12 +20,18 @@ NODES = MANAGERS + WORKERS
 
 
 def prepare(lab):
+    lab.new_binary = lab.binary
+    lab.binary = os.environ.get("EDGESWARM_BEFORE", lab.binary)
     manager = lab.form(MANAGERS, WORKERS)
+    manager.es("network", "create", "front")
     outside = Outside(lab)
     manager.es("service", "create", "-d", "--name", "web", "--replicas", "4", "--constraint",
-               "node.role==worker", "--publish", "8080:80",
-               *shell("trap exit TERM; httpd -f -p 80 -h /etc & wait"))
-    tasks = {task["ID"][:12] for task in manager.wait_running("web", 4)}
+               "node.role==worker", "--publish", "8080:8080", "--network", "front",
+               *shell("trap exit TERM; httpd -f -p 8080 -h /etc & wait"))
+    running, names = manager.wait_running("web", 4), manager.node_names()
+    tasks = {task["ID"][:12] for task in running}
+    client = next(task for task in running if names[task["NodeID"]] == "w1")
+    lab.inner = lab["w1"], client, virtual_addresses(manager, "web")[0]
     for name in NODES:
         page = f"http://{lab[name].ip}:8080/hostname"
         wait_for(f"each task through {name}", lambda page=page: tasks == {
@@ -32,9 +43,10 @@ suite = Suite(prepare)
 
 @suite.test("no connection fails while daemons are killed and start again")
 def daemons(lab):
-    with Traffic(lab, NODES) as traffic:
+    with Traffic(lab, NODES, lab.inner) as traffic:
         for name in NODES:
             lab[name].kill_daemon()
+            lab[name].binary = lab.new_binary
             lab[name].start_daemon()
             lab.wait_ready(NODES, len(MANAGERS))
         traffic.wait_for_successes(50)
@@ -46,7 +58,7 @@ def daemons(lab):
 def leader(lab):
     lost = lab.leader()
     others = [name for name in NODES if name != lost.name]
-    with Traffic(lab, others) as traffic:
+    with Traffic(lab, others, lab.inner) as traffic:
         lost.power_off()
         lab.wait_ready(others, len(MANAGERS) - 1)
         traffic.wait_for_successes(50)
@@ -58,7 +70,7 @@ def leader(lab):
 def board(lab):
     lab.leader().power_off()
     others = [name for name in NODES if lab[name].is_running and name != "w2"]
-    with Traffic(lab, others) as traffic:
+    with Traffic(lab, others, lab.inner) as traffic:
         lab["w2"].power_off()
         lost_at = time.monotonic()
         traffic.wait_for_successes(50)
@@ -66,6 +78,8 @@ def board(lab):
         before = traffic.failures()
         traffic.wait_for_successes(200)
     expect(traffic.failures() == before, "no more failures", traffic.failures())
+    found = inside(*lab.inner[:2], "dig", "+short", "@127.0.0.11", "tasks.web").split()
+    expect(len(found) == 2, "only the tasks on w1 by name", found)
     return f"{traffic.summary()}, none after {took:.0f} s"
 
 

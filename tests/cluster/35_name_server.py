@@ -63,7 +63,8 @@ def offline(lab):
         expect(run(lab, "getent", "hosts", "web1").endswith("web1"), "a service", "none")
         asked = time.monotonic()
         expect(run(lab, "getent", "ahostsv4", "example.org.") == "", "no address", "one")
-        run(lab, "env", "GODEBUG=netdns=go", "NO_PROXY=*", "docker", "-H", "tcp://example.org.:1", "ps")
+        said = run(lab, "sh", "-c", "GODEBUG=netdns=go NO_PROXY=* docker -H tcp://example.org.:1 ps 2>&1")
+        expect("server misbehaving" in said, "Go's words for the refusal", said)
         expect(time.monotonic() - asked < 20, "an answer", "a timeout")
 
 

@@ -4,9 +4,10 @@ import sys
 sys.dont_write_bytecode = True
 
 from lib.lan import SWITCH_ADDRESS
+from lib.outside import Outside
 from lib.programs import LISTENS
 from lib.suite import Suite
-from lib.tasks import address_of, ask_from, start_everywhere
+from lib.tasks import address_of, addresses_of, ask_from, start_everywhere
 from lib.waiting import expect, wait_for
 
 
@@ -26,6 +27,7 @@ def prepare(lab):
     board.kill_daemon()  # it would take ten seconds to notice the route
     board.start_daemon()
     lab.form(managers=("m1",), workers=("w1",))
+    lab.outside = Outside(lab)
     lab.before = settings(board)
     lab["m1"].es("network", "create", "--ipv6", "front")
     lab.tasks = start_everywhere(lab, "web", "--network", "front", "--publish",
@@ -37,8 +39,10 @@ suite = Suite(prepare)
 
 
 def wait_for_connection(lab):
-    wait_for("a connection between the nodes",
-             lambda: ask_from(lab["w1"], lab.tasks["w1"], address_of(lab.tasks["m1"])))
+    for address in addresses_of(lab.tasks["m1"])[:2]:
+        wait_for(f"a connection to {address}", lambda: ask_from(lab["w1"], lab.tasks["w1"], address))
+    wait_for("both tasks at the published port", lambda: all(
+        lab.outside.ask(lab["m1"].ip, 8080) for _ in lab.tasks))
 
 
 @suite.test("no network gets a range that a node reaches through a router")
@@ -65,7 +69,8 @@ def removed(lab):
     expect("somebody" not in board.log_tail(200), "no complaint so far", board.log_tail(200))
     for command in (f"ip route del {address_of(lab.tasks['m1'])}", "ip addr flush edgeswarm",
                     "ip link set edgeswarm down", "ip link del edgeswarm"):
-        shown(board, command)
+        with board.frozen():
+            shown(board, command)
         wait_for_connection(lab)
     said = board.log_tail(200).count("somebody has removed routes")
     expect(said == 1, "one line in the log", said)
@@ -76,7 +81,8 @@ def stale(lab):
     board = lab["w1"]
     lab["m1"].es("service", "create", "-d", "--name", "brief", "--network", "front", "--constraint",
                  "node.hostname==m1", *LISTENS)
-    route = f"ip route show {address_of(lab['m1'].wait_running('brief', 1)[0])}"
+    (task,) = lab["m1"].wait_running("brief", 1)
+    route = "ip route show {}; ip -6 route show {}".format(*addresses_of(task))
     wait_for("the route", lambda: shown(board, route))
     board.kill_daemon()
     lab["m1"].es("service", "rm", "brief")

@@ -95,7 +95,8 @@ static void open_connections(const char* ip, int port, double seconds, int per_s
   const struct linger reset = {1, 0};
   const double start = now();
   long count = 0, failed = 0;
-  while (now() < start + seconds) {
+  // With a rate, a busy machine takes longer, but opens as many.
+  while (per_second != 0 ? count + failed < seconds * per_second : now() < start + seconds) {
     const int client = socket(AF_INET, SOCK_STREAM, 0);
     setsockopt(client, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
     if (connect(client, (const struct sockaddr*)&address, sizeof address)) {

@@ -1,4 +1,5 @@
 """A Board: one machine of the cluster, its daemon, and ways to use it."""
+import contextlib
 import http.client
 import json
 import os
@@ -109,6 +110,18 @@ class Board:
         continue."""
         for pid in (self.pid, self._process.pid):
             os.kill(pid, signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def frozen(self):
+        """The daemon does nothing meanwhile. It has finished what it was doing."""
+        self.get("/version")
+        self.freeze_daemon()
+        wait_for("nsenter to stop, too", lambda: os.waitid(
+            os.P_PID, self._process.pid, os.WSTOPPED | os.WNOHANG), pause=0.005)
+        try:
+            yield
+        finally:
+            self.thaw_daemon()
 
     def stop_daemon(self):
         self.kill_daemon(signal.SIGTERM)
@@ -221,7 +234,9 @@ class Board:
         return [json.loads(line) for line in self.es(*words, "--format", "json").splitlines()]
 
     def metric(self, name):
-        return float(re.search(f"^{name} (.*)$", self.get("/metrics"), re.M)[1])
+        found = re.search(f"^{name} (.*)$", self.get("/metrics"), re.M)
+        expect(found, f"the metric {name}", "none")
+        return float(found[1])
 
     def nodes(self):
         return {node["Hostname"]: node for node in self.lines("node", "ls")}

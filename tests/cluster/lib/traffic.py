@@ -1,8 +1,8 @@
-"""Traffic: clients outside the cluster that fetch a page from port 8080 all the time."""
+"""Traffic: clients that fetch a page from port 8080 all the time."""
 import signal
 import tempfile
 
-from .tasks import stop
+from .tasks import enter, stop
 from .waiting import wait_for
 
 # Prints a line for each connection: "ok", or what went wrong.
@@ -21,12 +21,16 @@ while not stops:
 
 
 class Traffic:
-    """One client for each of these boards. Use it in a `with` statement."""
+    """Use it in a `with` statement. One client outside the cluster connects to each of the boards
+    `names`, and one in the task `inner`, a (board, task, address), to this address."""
 
-    def __init__(self, lab, names):
-        self._logs = [tempfile.NamedTemporaryFile("a") for _ in names]
+    def __init__(self, lab, names, inner):
+        self._logs = [tempfile.NamedTemporaryFile("a") for _ in (*names, inner)]
         self._programs = [lab.lan.machine.start("python3", "-c", CLIENT, lab[name].ip, output=log)
                           for name, log in zip(names, self._logs)]
+        board, task, address = inner
+        self._programs.append(board.machine.start(*enter(board, task), "python3", "-c", CLIENT, address,
+                                                  output=self._logs[-1]))
 
     def __enter__(self):
         self.wait_for_successes(10)
