@@ -15,10 +15,12 @@ from lib.connections import build_connections
 from lib.lab import Lab
 from lib.outside import Outside
 from lib.programs import STAYS, shell
+from lib.tasks import address_of, enter, stop, virtual_addresses
 from lib.waiting import wait_for
 
 MANAGER, SERVER, CLIENT = NODES = ("m1", "w1", "w2")
 SERVICES, REPLICAS = 200, 5
+UPDATES = 40  # of one measurement
 SAVED = 62  # seconds until a node has written what is new, and no longer keeps it twice
 SECONDS = "1"  # of each measurement
 
@@ -67,8 +69,8 @@ def measure_paths(lab, tool, rounds):
     task = manager.wait_running("server", 1)[0]
     server = place_of(lab[SERVER], task)
     client = place_of(lab[CLIENT], manager.wait_running("client", 1)[0])
-    address = task["NetworksAttachments"][0]["Addresses"][0].split("/")[0]
-    virtual = manager.get("/services/server")["Endpoint"]["VirtualIPs"][0]["Addr"].split("/")[0]
+    address = address_of(task)
+    virtual = virtual_addresses(manager, "server")[0]
 
     hosts = Place(lab[SERVER].machine), Place(lab[CLIENT].machine)
     for place in (server, hosts[0]):
@@ -145,6 +147,35 @@ def measure_delay(lab, rounds):
     row("task runs → every node leads to it", median(delays), "ms", 200)
 
 
+# Prints the time whenever the number of addresses of tasks.server changes.
+WATCHER = r"""
+import socket, time
+client, before = socket.socket(socket.AF_INET, socket.SOCK_DGRAM), None
+while True:
+    client.sendto(b"\0\1\1\0\0\1" + bytes(6) + b"\5tasks\6server\0\0\1\0\1", ("127.0.0.11", 53))
+    if (count := client.recv(512)[7]) != before:
+        print(time.time(), flush=True)
+    before = count
+    time.sleep(0.002)
+"""
+
+
+def measure_names(lab, rounds):
+    """From the command, which is earlier than the start or end of the task, until another node knows."""
+    manager, board = lab[MANAGER], lab[CLIENT]
+    watcher = board.machine.start(*enter(board, manager.running("client")[0]), "python3", "-c", WATCHER,
+                                  output=subprocess.PIPE)
+    watcher.stdout.readline()
+    delays = {2: [], 1: []}
+    for replicas in rounds * list(delays):
+        asked = time.time()
+        manager.es("service", "scale", "-d", f"server={replicas}")
+        delays[replicas].append((float(watcher.stdout.readline()) - asked) * 1000)
+    stop(watcher)
+    row("scale up → the name has the new task", median(delays[2]), "ms", 200)
+    row("scale down → the name no longer has it", median(delays[1]), "ms", 200)
+
+
 def measure_many(lab):
     """What a node with no task of a service pays for its endpoints and updates."""
     manager, board = lab[MANAGER], lab[CLIENT]
@@ -174,14 +205,28 @@ def measure_many(lab):
         (pss_mib(board.pid) - before) * 2**20 / (SERVICES * (REPLICAS - 1)), "B", 300)
     row("all memory of this node's daemon, PSS", pss_mib(board.pid), "MiB", digits=1)
     row("the same of the manager", pss_mib(manager.pid), "MiB", digits=1)
-    updates = 40
-    used = cpu_ns(board.pid)
-    for number in range(updates):
-        manager.es("service", "scale", "-d", f"many{number}={REPLICAS - 1}")
-    wait_for("the tasks to end", lambda: len(manager.running(f"many{updates - 1}")) < REPLICAS)
-    time.sleep(1)
-    row("processor time of the node for an update", (cpu_ns(board.pid) - used) / updates / 1e6, "ms",
-        1, digits=2)
+    measure_updates(manager, board)
+
+
+def measure_updates(manager, board):
+    """Each update takes a task away: the node changes its rules, and later removes the route."""
+    def spent(work):
+        begun, used = time.monotonic(), cpu_ns(board.pid)
+        work()
+        return time.monotonic() - begun, (cpu_ns(board.pid) - used) / 1e6
+
+    def update(first):
+        known = board.metric("edgeswarm_network_endpoints")
+        for number in range(first, first + UPDATES):
+            manager.es("service", "scale", "-d", f"many{number}={REPLICAS - 1}")
+        wait_for("the node to hear all of it",
+                 lambda: board.metric("edgeswarm_network_endpoints") == known - UPDATES, pause=2)
+    idle_s, idle_ms = spent(lambda: time.sleep(10))
+    rounds = [spent(lambda: update(first)) for first in range(0, SERVICES, UPDATES)]
+    row("processor time of the node for an update",
+        median([(ms - idle_ms * s / idle_s) / UPDATES for s, ms in rounds]), "ms", 1, digits=2)
+    row("the same with gossip and other idle work", median([ms / UPDATES for _, ms in rounds]), "ms",
+        digits=2)
 
 
 def main():
@@ -193,6 +238,7 @@ def main():
         measure_paths(lab, tool, rounds)
         measure_docker(lab, tool, rounds)
         measure_delay(lab, rounds)
+        measure_names(lab, rounds)
         measure_many(lab)
 
 
