@@ -141,8 +141,9 @@ void Dispatcher::note(const state::Altered<Node>& node) {
                     node.before->description.tunnel_key == node.after->description.tunnel_key;
   if (!same) moved_nodes_.insert(wire::FactId{node.object().id.bits});
   if (node.before && node.after &&
-      node.before->description.ipv6_networks != node.after->description.ipv6_networks)
-    changed_families_.insert(node.object().id);
+      (node.before->description.ipv6_networks != node.after->description.ipv6_networks ||
+       node.before->description.overlay_networks != node.after->description.overlay_networks))
+    changed_kernels_.insert(node.object().id);
 }
 
 void Dispatcher::note(const state::Altered<Task>& task) {
@@ -171,7 +172,13 @@ void Dispatcher::spread_facts(const state::Tables& tables) {
     for (const auto& task : tables.tasks_of_service(service))
       changed_facts_[wire::FactId{task->id.bits}].service = service;
   }
-  for (const NodeId node : std::exchange(changed_families_, {})) {
+  for (const NodeId node : std::exchange(changed_kernels_, {})) {
+    // Its session may have begun before the log had its new description.
+    if (const auto own = sessions_.find(node); own != sessions_.end()) {
+      for (const NetworkId network : own->second.networks)
+        own->second.changed_facts.merge(facts_about(tables, network));
+      dirty_facts_.insert(node);
+    }
     for (const auto& task : tables.tasks_of_node(node)) {
       Change& change = changed_facts_[wire::FactId{task->id.bits}];
       change.service = task->service_id;

@@ -77,7 +77,7 @@ class Dispatcher {
   std::map<NetworkId, std::set<NodeId>> followers_;
   // By fact, since the last flush
   std::map<wire::FactId, Change> changed_facts_;
-  std::set<NodeId> changed_families_;  // nodes that gained or lost IPv6
+  std::set<NodeId> changed_kernels_;  // they have gained or lost IPv6 or VXLAN
   // Services that have begun or ceased to publish ports since then
   std::set<ServiceId> opened_or_closed_;
   std::set<wire::FactId> moved_nodes_;  // all nodes with networks must know where these are

@@ -35,12 +35,18 @@ std::optional<wire::NetworkFact> service_fact(const std::set<NetworkId>& network
   return wire::NetworkFact(std::move(*entry));
 }
 
+bool lacks_tunnel(const state::Ref<Node>& node) {
+  return node && !node->description.overlay_networks;
+}
+
 std::optional<wire::NetworkFact> task_fact(const state::Tables& tables, NodeId node,
                                            const std::set<NetworkId>& networks,
                                            std::optional<wire::Endpoint> endpoint) {
   if (!endpoint) return std::nullopt;
   keep_within(networks, endpoint->addresses);
   const auto place = tables.node(endpoint->node);
+  if (endpoint->node != node && (lacks_tunnel(place) || lacks_tunnel(tables.node(node))))
+    return std::nullopt;
   if (place && !place->description.ipv6_networks) {
     for (NetworkAddress& one : endpoint->addresses) one.ipv6_prefix = 0;
   }

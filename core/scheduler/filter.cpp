@@ -62,7 +62,7 @@ std::string explain_platform(size_t count) { return on_nodes("unsupported platfo
 bool has_networks(const Request& request, const Candidate& candidate) {
   const NodeDescription& node = candidate.node->description;
   if (!has_own_network(*request.task.spec)) return true;
-  return node.task_networks && (node.overlay_networks || networks_of(*request.task.spec).empty());
+  return node.task_networks && (node.overlay_networks || !request.needs_tunnel);
 }
 std::string explain_networks(size_t count) {
   return on_nodes("kernel does not support the task's networks", count);

@@ -15,6 +15,7 @@ namespace es::scheduler {
 // A task that needs a node
 struct Request {
   const Task& task;
+  bool needs_tunnel = false;  // other nodes must reach it
   // One of its networks
   bool is_encrypted = false;
   bool has_ipv6 = false;

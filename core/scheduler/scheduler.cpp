@@ -144,7 +144,14 @@ class Round {
 
   Request request_for(const Task& task) const {
     Request request{task};
+    if (const Ref<Service> service = draft_.service(task.service_id);
+        service && service->spec.endpoint) {
+      request.needs_tunnel = draft_.count<Node>() > 1 &&
+                             std::ranges::count(service->spec.endpoint->ports,
+                                                PublishMode::kIngress, &PublishedPort::mode) > 0;
+    }
     for (const NetworkId id : networks_of(*task.spec)) {
+      request.needs_tunnel = true;
       const Ref<Network> network = draft_.find<Network>(id);
       if (!network) continue;
       request.is_encrypted = request.is_encrypted || network->spec.encrypted;
@@ -185,6 +192,13 @@ class Round {
 
 void Scheduler::notice(const state::Event& event) {
   std::visit([&](const auto& altered) { note(altered); }, event);
+}
+
+// Its ports change without new tasks.
+void Scheduler::note(const state::Altered<Service>& service) {
+  if (service.before && service.after &&
+      service.before->spec.endpoint != service.after->spec.endpoint)
+    review_ = true;
 }
 
 void Scheduler::note(const state::Altered<Task>& task) {

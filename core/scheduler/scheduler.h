@@ -40,6 +40,7 @@ class Scheduler {
   template <class T>
   void note(const state::Altered<T>&) {}
   void note(const state::Altered<Node>&) { review_ = true; }
+  void note(const state::Altered<Service>& service);
   void note(const state::Altered<Task>& task);
 
   Failures failures_;

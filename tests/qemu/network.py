@@ -8,11 +8,12 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
-from lib.tasks import addresses_of, ask_from, inside
+from lib.tasks import addresses_of, ask_from, inside, start_everywhere
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
 NODES = ("m1", "w1")
+NO_VXLAN = "/lib/modprobe.d/no-vxlan.conf"
 SECRET = "the cake is in the oven"
 SPEAKS = shell(f"trap exit TERM; nc -ll -p 80 -e echo {SECRET} & sleep 1d & wait")
 
@@ -64,6 +65,35 @@ def talk(lab, tasks):
                     lab[name], tasks[name], address) == SECRET)
         listener.kill()
         return "heard" in heard()
+
+
+def restart_daemons(lab):
+    for name in NODES:
+        lab[name].kill_daemon()
+        lab[name].start_daemon()
+
+
+@suite.test("without VXLAN, only the tasks that need it wait")
+def without_vxlan(lab):
+    manager = lab["m1"]
+    versions = {node["ID"]: node["Version"]["Index"] for node in manager.get("/nodes")}
+    with open(NO_VXLAN, "w") as file:
+        print("blacklist vxlan", file=file)
+    try:
+        manager.machine.run("rmmod", "vxlan")
+        restart_daemons(lab)
+        wait_for("the manager to know it", lambda: all(
+            node["Version"]["Index"] > versions[node["ID"]] for node in manager.get("/nodes")))
+        manager.es("service", "create", "-d", "--name", "mesh", "--publish", "8080:80", *SPEAKS)
+        start_everywhere(lab, "local", "--publish", "published=8081,target=80,mode=host", *SPEAKS)
+        wait_for("an answer", lambda: lab.outside.ask(lab["w1"].ip, 8081) == SECRET)
+        reason = manager.tasks("mesh")[0]["Status"].get("Err", "")
+        expect("kernel does not support the task's networks on 2 nodes" in reason, "a reason", reason)
+    finally:
+        os.remove(NO_VXLAN)
+        restart_daemons(lab)
+    for name in NODES:
+        wait_for(f"an answer from {name}", lambda: lab.outside.ask(lab[name].ip, 8080) == SECRET)
 
 
 @suite.test("tasks on two nodes reach each other, and the outside reaches them")

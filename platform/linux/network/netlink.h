@@ -67,7 +67,7 @@ class NetlinkSocket {
   // its first request.
   explicit NetlinkSocket(int protocol) : protocol_(protocol) {}
 
-  // Errors: kNotFound, kConflict (it exists), kIo; `what` begins the sentence.
+  // Errors: kNotFound, kConflict (it exists), kUnsupported, kIo; `what` begins the sentence.
   Status request(Message message, std::string_view what);
   // Sends all messages at once. Returns the first error. Errors: as request().
   Status request(std::vector<Message> messages, std::string_view what);

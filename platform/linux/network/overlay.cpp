@@ -274,8 +274,12 @@ void Overlay::open() {
       ipv4_text(here_.address) + " " + here_.ip + " " + std::to_string(mtu) + "\n";
   if (os::read_small_file(mark_).value_or("") != mark) close();
   mtu_ = mtu;
-  if (if_nametoindex(kOverlayDevice) == 0)
-    note(routes_.request(create_tunnel(tunnel), "cannot create the device of the overlay network"));
+  if (if_nametoindex(kOverlayDevice) == 0) {
+    const Status created =
+        routes_.request(create_tunnel(tunnel), "cannot create the device of the overlay network");
+    // Without VXLAN, the node still serves its own tasks. The daemon has said so at its start.
+    if (!created.ok() && created.error().code != Errc::kUnsupported) note(created);
+  }
   device_ = static_cast<int>(if_nametoindex(kOverlayDevice));
   if (device_ == 0) return;
   static_cast<void>(os::write_file_atomically(mark_, mark, 0644).ok());
