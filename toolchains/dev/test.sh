@@ -1,10 +1,10 @@
 # usage: ./dev test [PART[:PATTERN]]...
 #
-# Run tests. Without PART, or with `all`, run scenario, cluster and fresh (which includes unit). At the same time, at idle
-# priority, run sim, mutants, fuzz, products, qemu and check. Tests whose result depends only on their programs and files
-# (scenario, sim, mutants, fuzz) run again only after a change of these, or with ES_REPEAT=1. PATTERN selects programs,
-# scenario files or scripts of a part by name: unit:raft, scenario:election, cluster:01. Missing packages are installed
-# before the tests start.
+# Run tests. Without PART, or with `all`, run cluster, fresh (which includes unit) and qemu. At the same time, at idle
+# priority, run scenario, sim, mutants, fuzz, products and check. Tests whose result depends only on their programs and
+# files (scenario, sim, mutants, fuzz) run again only after a change of these, or with ES_REPEAT=1. PATTERN selects
+# programs, scenario files or scripts of a part by name: unit:raft, scenario:election, cluster:01. Missing packages are
+# installed before the tests start.
 #
 # `fresh` runs the first commands of the README on a bare Debian 12: the demo and the unit tests.
 #
@@ -16,16 +16,10 @@
 # The exit status is 1 if a test failed or, with ES_NO_SKIPS=1, if a test was skipped.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
-real_time=(scenario cluster)                 # they mostly wait for daemons and timers
-pure_work=(sim mutants fuzz products qemu check)  # they mostly compute
-parts=(unit "${real_time[@]}" fresh "${pure_work[@]}" asan tsan)
-run_all=0
+parts=(unit scenario cluster fresh sim mutants fuzz products qemu check asan tsan)
 case ${1:-all} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
-  all)
-    run_all=1
-    set -- "${real_time[@]}"
-    ;;
+  all) set -- ;;
 esac
 for part in "$@"; do
   [[ " ${parts[*]} " == *" ${part%%:*} "* ]] || die "unknown part '$part'; the parts are: ${parts[*]}"
@@ -160,11 +154,11 @@ run_scenarios() { # part, pattern
     for file in tests/scenario/"$kind"/*.txt; do
       [[ -f $file && $file == *"$2"* ]] && files+=("$file")
     done
-    [[ ${#files[@]} == 0 ]] || run_pure "$1" "$kind" 600 "$build/tests/scenario ${files[*]}" "$build/tests/scenario" "$kind" "${files[@]}"
+    [[ ${#files[@]} == 0 ]] || run_pure "$1" "$kind" 2400 "$build/tests/scenario ${files[*]}" "$build/tests/scenario" "$kind" "${files[@]}"
   done
 }
 
-part_check() { run_counted check rules 1800 tests/check/run; }
+part_check() { run_counted check rules 2400 tests/check/run; }
 
 part_unit() { build_or_fail unit dev && run_units unit "$1"; }
 
@@ -175,9 +169,9 @@ part_scenario() {
 part_sim() {
   build_or_fail sim dev simulate || return 0
   local program=build/dev/tests/simulate
-  run_pure sim seeds 1800 "$program" "$program" --seeds "${ES_SIM_SEEDS:-2000}" --jobs "$(nproc)"
-  run_pure sim nodes 600 "$program" "$program" --nodes "${ES_SIM_NODES:-300}"
-  run_pure sim raft-seeds 900 "$program" "$program" --raft --seeds "${ES_RAFT_SEEDS:-20000}"
+  run_pure sim seeds 4200 "$program" "$program" --seeds "${ES_SIM_SEEDS:-2000}" --jobs "$(nproc)"
+  run_pure sim nodes 1800 "$program" "$program" --nodes "${ES_SIM_NODES:-300}"
+  run_pure sim raft-seeds 1800 "$program" "$program" --raft --seeds "${ES_RAFT_SEEDS:-20000}"
 }
 
 # Checks that the tests detect the bugs that they are for.
@@ -224,6 +218,7 @@ product_tests() { # preset
 part_products() {
   local preset tests
   if [[ -z $1 || $1 == clang ]] && build_or_fail products clang; then record products clang 0 1 0 0; fi
+  [[ $1 != clang ]] || return 0
   build_or_fail products dev simulate || return 0 # for its traces
   for preset in x86_64 aarch64 armv7; do
     [[ $preset == *"$1"* ]] || continue
@@ -310,7 +305,7 @@ run_parts() {
     pattern=${part#"${part%%:*}"}
     started=$SECONDS
     "part_${part%%:*}" "${pattern#:}" || true
-    say "== ${part%%:*} took $((SECONDS - started)) s" | tee -a "$logs/times"
+    say "== $part took $((SECONDS - started)) s" | tee -a "$logs/times"
   done
 }
 
@@ -359,26 +354,39 @@ share_headers() {
     warn "cannot update linux-libc-dev; the build on the bare system takes longer"
 }
 
+# Tests with real daemons mostly wait, and all others compute. Lanes keep the processors busy with both, and are ordered
+# so that no two compile the same file: `fresh` fills the compiler cache with the product for x86-64 and the unit tests.
+run_all() {
+  rm -f "$logs/times" "$logs/fresh-debian-12.log"
+  share_headers
+  # A developer's build folder stays as it is. The bare system builds in the same way.
+  ES_WHOLE=$(sed -n 's/^ES_WHOLE:BOOL=//p' build/dev/CMakeCache.txt 2>/dev/null || say ON)
+  export ES_WHOLE
+  start_lane compilers 19 products:clang fuzz products:aarch64 products:armv7
+  if build_or_fail all dev edgeswarm judge simulate scenario; then
+    built=dev
+    source toolchains/dev/packages.bash
+    [[ $(id -u) != 0 ]] || fetch_tools
+    start_lane simulator 19 scenario check sim
+    # Each lane takes the next cluster script that no other one has begun.
+    ES_TAKEN=$(mktemp -d)
+    export ES_TAKEN
+    start_lane fresh-system 5 fresh cluster
+    start_lane clusters 0 cluster qemu
+    run_parts cluster
+    finish_lane fresh-system
+    run_skipped_units
+    start_lane after-fresh 19 mutants products:x86_64
+    for lane in clusters after-fresh simulator; do finish_lane "$lane"; done
+    rm -rf "$ES_TAKEN"
+  fi
+  finish_lane compilers
+  say "== all took $SECONDS s"
+}
+
 shopt -s extglob
 ./dev setup
-[[ $run_all == 0 ]] || { rm -f "$logs/times"; share_headers; }
-# The unit tests are built by `fresh`, while clusters wait for timers.
-if [[ $run_all == 1 ]] && build_or_fail all dev edgeswarm scenario judge; then
-  built=dev
-  rm -f "$logs/fresh-debian-12.log"
-  start_lane pure-work 19 "${pure_work[@]}"
-  # Both take the next script that the other one has not begun.
-  ES_TAKEN=$(mktemp -d)
-  export ES_TAKEN
-  start_lane fresh-system 5 fresh cluster
-  run_parts "$@"
-  finish_lane fresh-system
-  rm -rf "$ES_TAKEN"
-  run_skipped_units
-  finish_lane pure-work
-else
-  run_parts "$@"
-fi
+if [[ $# == 0 ]]; then run_all; else run_parts "$@"; fi
 
 if [[ $((total_passed + total_failed + total_skipped)) == 0 && -z ${ES_TAKEN:-} ]]; then
   total_failed=1
