@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-
 namespace es {
 
 constexpr uint32_t kNoCharacter = UINT32_MAX;

@@ -144,7 +144,8 @@ Json network_document(const Network& network) {
   out["Internal"] = network.spec.internal;
   Json range{{"Subnet", network.subnet.to_string()}};
   if (network.spec.ip_range) range["IPRange"] = network.spec.ip_range->to_string();
-  range["Gateway"] = ipv4_text(network.spec.gateway != 0 ? network.spec.gateway : network.subnet.address + 1);
+  range["Gateway"] =
+      ipv4_text(network.spec.gateway != 0 ? network.spec.gateway : network.subnet.address + 1);
   out["IPAM"]["Config"] = Json::array({std::move(range)});
   out["EnableIPv6"] = network.ipv6_prefix != 0;
   if (network.ipv6_prefix != 0)

@@ -98,8 +98,10 @@ std::string leak_in(const state::Tables& tables) {
       if (port.mode == PublishMode::kIngress) ports[key_of(port)] = id;
     }
   }
-  if (addresses != tables.addresses()) return "the addresses in use differ from those that objects have";
-  if (ports != tables.published_ports()) return "the ports in use differ from those that services have";
+  if (addresses != tables.addresses())
+    return "the addresses in use differ from those that objects have";
+  if (ports != tables.published_ports())
+    return "the ports in use differ from those that services have";
   return {};
 }
 
