@@ -7,6 +7,7 @@ option(ES_IN_PIECES "compile several files as one (modules.cmake)" ON)
 option(ES_WHOLE "compile each layer as one file (modules.cmake)" $ENV{ES_WHOLE})
 option(ES_COVERAGE "count executed lines" OFF)
 option(ES_PLANTED_BUGS "let ES_PLANTED_BUG switch on a planted bug (core/base/planted_bug.h)" OFF)
+set(ES_OPTIMIZE 1 CACHE STRING "as -O takes it; not for products")
 set(ES_DEBUG_INFO 1 CACHE STRING "1: names and lines; 2: variables too, for gdb, in half as much time again")
 set(ES_SANITIZE "" CACHE STRING "sanitizers, as -fsanitize= takes them; empty for none")
 
@@ -34,7 +35,7 @@ if(ES_PRODUCT)
   add_compile_definitions(NDEBUG _FORTIFY_SOURCE=2) # ES_ASSERT ignores NDEBUG; third parties use it
   add_link_options(-static -no-pie -Wl,--gc-sections -s)
 else()
-  add_compile_options(-O1 -g${ES_DEBUG_INFO})
+  add_compile_options(-O${ES_OPTIMIZE} -g${ES_DEBUG_INFO})
 endif()
 
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL arm)

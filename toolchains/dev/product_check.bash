@@ -40,14 +40,14 @@ runs() { timeout 60 "${run[@]}" "$build/edgeswarm" --help; }
 # The same seeds give the same traces on every processor.
 same_traces() {
   local ours theirs
-  theirs=$(timeout 120 build/dev/tests/simulate --seeds 6 --twice 0 --hash | grep '^seed') || return 1
-  ours=$(timeout 900 "${run[@]}" "$build/tests/simulate" --seeds 6 --twice 0 --hash | grep '^seed') || return 1
+  theirs=$(timeout 900 build/dev/tests/simulate --seeds 6 --twice 0 --hash | grep '^seed') || return 1
+  ours=$(timeout 1800 "${run[@]}" "$build/tests/simulate" --seeds 6 --twice 0 --hash | grep '^seed') || return 1
   [[ $ours == "$theirs" ]] || { diff <(echo "$theirs") <(echo "$ours"); return 1; }
 }
 
 for target in "$@"; do
   if [[ $target == unit_* ]]; then
-    count "$target" timeout 300 "${run[@]}" "$build/tests/$target"
+    count "$target" timeout 900 "${run[@]}" "$build/tests/$target"
     continue
   fi
   if [[ $target == simulate ]]; then

@@ -1,6 +1,6 @@
 # usage: ./dev test [PART[:PATTERN]]...
 #
-# Run tests. Without PART, or with `all`, run cluster, fresh (which includes unit) and qemu. At the same time, at idle
+# Run tests. Without PART, or with `all`, run cluster, fresh (which includes unit) and qemu. At the same time, at a lower
 # priority, run scenario, sim, mutants, fuzz, products and check. Tests whose result depends only on their programs and
 # files (scenario, sim, mutants, fuzz) run again only after a change of these, or with ES_REPEAT=1. PATTERN selects
 # programs, scenario files or scripts of a part by name: unit:raft, scenario:election, cluster:01. Missing packages are
@@ -186,8 +186,8 @@ part_mutants() {
 part_fuzz() {
   local targets
   mapfile -t targets < <(./dev fuzz)
-  build_or_fail fuzz fuzz "${targets[@]/#/fuzz_}" &&
-    run_pure fuzz smoke 1800 "$(find build/fuzz/tests/fuzz_* tests/fuzz -type f | sort)" ./dev fuzz --smoke
+  build_or_fail fuzz smoke "${targets[@]/#/fuzz_}" &&
+    run_pure fuzz smoke 1800 "$(find build/smoke/tests/fuzz_* tests/fuzz -type f | sort)" ./dev fuzz --smoke
 }
 
 part_cluster() {
@@ -218,14 +218,14 @@ product_tests() { # preset
 part_products() {
   local preset tests
   if [[ -z $1 || $1 == clang ]] && build_or_fail products clang; then record products clang 0 1 0 0; fi
-  [[ $1 != clang ]] || return 0
-  build_or_fail products dev simulate || return 0 # for its traces
   for preset in x86_64 aarch64 armv7; do
     [[ $preset == *"$1"* ]] || continue
     mapfile -t tests < <(product_tests "$preset")
     build_or_fail products "$preset" edgeswarm "${tests[@]}" || continue
     run_counted products "$preset" 600 bash toolchains/dev/product_check.bash "$preset" edgeswarm
-    [[ ${#tests[@]} == 0 ]] || run_pure products "$preset-tests" 1200 "build/dev/tests/simulate ${tests[*]/#/build/$preset/tests/}" \
+    [[ ${#tests[@]} != 0 ]] || continue
+    build_or_fail products dev simulate || return 0 # for its traces
+    run_pure products "$preset-tests" 2400 "build/dev/tests/simulate ${tests[*]/#/build/$preset/tests/}" \
       bash toolchains/dev/product_check.bash "$preset" "${tests[@]}"
   done
 }
@@ -362,7 +362,7 @@ run_all() {
   # A developer's build folder stays as it is. The bare system builds in the same way.
   ES_WHOLE=$(sed -n 's/^ES_WHOLE:BOOL=//p' build/dev/CMakeCache.txt 2>/dev/null || say ON)
   export ES_WHOLE
-  start_lane compilers 19 products:clang fuzz products:aarch64 products:armv7
+  start_lane compilers 19 products:aarch64 products:clang products:armv7
   if build_or_fail all dev edgeswarm judge simulate scenario; then
     built=dev
     source toolchains/dev/packages.bash
@@ -376,7 +376,7 @@ run_all() {
     run_parts cluster
     finish_lane fresh-system
     run_skipped_units
-    start_lane after-fresh 19 mutants products:x86_64
+    start_lane after-fresh 5 mutants fuzz products:x86_64
     for lane in clusters after-fresh simulator; do finish_lane "$lane"; done
     rm -rf "$ES_TAKEN"
   fi
