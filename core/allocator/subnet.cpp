@@ -80,11 +80,15 @@ bool is_near_node(const state::Draft& draft, const Subnet& subnet) {
 }  // namespace
 
 Subnet choose_ingress(const state::Draft& draft) {
-  Subnet range = Subnet::around(kPool.last(), kLanPrefixBits);
-  const auto is_taken = [&] { return is_near_node(draft, range) || connected_range(draft, range); };
-  while (is_taken() && range.address > kPool.address)
-    range = Subnet::around(range.address - 1, kLanPrefixBits);
-  return range;
+  const Subnet last = Subnet::around(kPool.last(), kLanPrefixBits);
+  std::optional<Subnet> routed;  // the best one if routes cover the whole pool
+  for (Subnet range = last; range.address > kPool.address;
+       range = Subnet::around(range.address - 1, kLanPrefixBits)) {
+    if (is_near_node(draft, range)) continue;
+    if (!connected_range(draft, range)) return range;
+    if (!routed) routed = range;
+  }
+  return routed.value_or(last);
 }
 
 Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& wished) {

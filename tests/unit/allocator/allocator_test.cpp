@@ -206,6 +206,11 @@ TEST_CASE("no network uses addresses like those of the nodes") {
   draft.put(node);
   CHECK(choose_subnet(draft, {}).value().to_string() == "10.128.0.0/24");
   CHECK_FALSE(choose_subnet(draft, parse_subnet("172.20.0.0/24")).ok());
+
+  node.description.connected_ranges = {"10.0.0.0/9", "10.128.0.0/9"};
+  draft.put(node);
+  CHECK(choose_ingress(draft).to_string() == "10.254.0.0/16");
+  CHECK(choose_subnet(draft, {}).error().code == Errc::kLimit);
 }
 
 TEST_CASE("a service keeps its ports, and gets no port of others") {
