@@ -233,7 +233,7 @@ part_products() {
 # Runs networks on the kernel of a board.
 part_qemu() {
   [[ $(id -u) == 0 ]] || { skip qemu "needs root to create the file system of the board"; return; }
-  run_counted qemu network 1800 ./dev qemu
+  build_or_fail qemu aarch64 edgeswarm && run_counted qemu network 1800 ./dev qemu
 }
 
 # Runs the first commands of the README on a system that has nothing but apt.
@@ -246,9 +246,9 @@ part_fresh() {
   run_counted fresh debian-12 2400 tests/fresh/run "${mirrors[@]}"
 }
 
-# The unit tests run in `fresh`. If that is not possible, they run here.
+# The unit tests run in `fresh`, on the last commit. If that is not possible, or files have changed since, they run here.
 run_skipped_units() {
-  grep -q '^== ./dev test unit' "$logs/fresh-debian-12.log" 2>/dev/null && return
+  grep -q '^== ./dev test unit' "$logs/fresh-debian-12.log" 2>/dev/null && [[ -z $(git status --porcelain) ]] && return
   built=
   run_parts unit
 }
