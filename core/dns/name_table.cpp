@@ -71,8 +71,9 @@ const NetworkAddress* common_address(const wire::Endpoint& endpoint,
 }  // namespace
 
 std::vector<wire::Endpoint> NameTable::update(const std::vector<wire::NetworkFact>& facts,
-                                              const std::vector<wire::FactId>& removed) {
-  is_ready_ = true;
+                                              const std::vector<wire::FactId>& removed,
+                                              wire::FactScope scope) {
+  is_ready_ = scope != wire::FactScope::kForNames;
   // An address may have moved from one task to another.
   for (const wire::FactId fact : removed) remove(fact);
   for (const wire::NetworkFact& fact : facts) {
@@ -205,11 +206,11 @@ std::optional<std::string> NameTable::respond(TaskId asker, std::string_view mes
 }
 
 std::optional<Answer> NameTable::answer(TaskId asker, const Query& query) {
-  // The daemon has just started, and nobody else knows these names.
-  if (!is_ready_ && looks_like_ours(query.name)) return Answer{Code::kServerFailure, {}, {}};
-  const auto known = endpoints_.find(asker);
-  if (known == endpoints_.end()) return std::nullopt;
-  auto found = find(known->addresses, query.name);
+  std::optional<Answer> found;
+  if (const wire::Endpoint* known = task(asker)) found = find(known->addresses, query.name);
+  // The daemon has just started, and other servers would say that the name does not exist.
+  if (!found && !is_ready_ && looks_like_ours(query.name))
+    return Answer{Code::kServerFailure, {}, {}};
   if (!found) return std::nullopt;
   // The name exists, but has no record of another type.
   const bool wants_ipv6 = query.type == kIpv6AddressType;

@@ -33,7 +33,8 @@ class NameTable {
 
   // Returns what was known of the tasks that these facts are about.
   std::vector<wire::Endpoint> update(const std::vector<wire::NetworkFact>& facts,
-                                     const std::vector<wire::FactId>& removed);
+                                     const std::vector<wire::FactId>& removed,
+                                     wire::FactScope scope = wire::FactScope::kChanges);
 
   // This node has lost the other one, or found it again. Returns the services with tasks there.
   std::set<ServiceId> mark_node(NodeId node, bool is_lost);
@@ -97,8 +98,8 @@ class NameTable {
   std::vector<Owner> owners_;                                      // by address
   std::vector<wire::Endpoint> replaced_;                           // by the present update
   std::set<NodeId> lost_nodes_;
-  uint64_t turn_ = 0;  // each answer begins with another task
-  bool is_ready_ = false;
+  uint64_t turn_ = 0;      // each answer begins with another task
+  bool is_ready_ = false;  // no name is missing
 };
 
 }  // namespace es::dns

@@ -49,8 +49,9 @@ class NameServer {
   ~NameServer();
 
   std::vector<wire::Endpoint> update(const std::vector<wire::NetworkFact>& facts,
-                                     const std::vector<wire::FactId>& removed) {
-    return names_.update(facts, removed);
+                                     const std::vector<wire::FactId>& removed,
+                                     wire::FactScope scope) {
+    return names_.update(facts, removed, scope);
   }
   std::set<ServiceId> mark_node(NodeId node, bool is_lost) {
     return names_.mark_node(node, is_lost);

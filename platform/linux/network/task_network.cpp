@@ -372,11 +372,11 @@ Status TaskNetwork::update(const std::vector<wire::NetworkFact>& facts,
                            const std::vector<wire::FactId>& removed, wire::FactScope scope) {
   if (scope == wire::FactScope::kComplete) overlay_.drop_unknown_routes();
   if (has_ipv6_) {
-    learn(facts, removed);
+    learn(facts, removed, scope);
   } else {
     std::vector<wire::NetworkFact> known = facts;
     for (wire::NetworkFact& fact : known) std::visit([](auto& one) { forget_ipv6(one); }, fact);
-    learn(known, removed);
+    learn(known, removed, scope);
   }
   if (scope == wire::FactScope::kForNames) return {};
   has_heard_ = true;
@@ -384,9 +384,9 @@ Status TaskNetwork::update(const std::vector<wire::NetworkFact>& facts,
 }
 
 void TaskNetwork::learn(const std::vector<wire::NetworkFact>& facts,
-                        const std::vector<wire::FactId>& removed) {
+                        const std::vector<wire::FactId>& removed, wire::FactScope scope) {
   balancer_.note(facts, removed);
-  overlay_.learn(facts, removed, names_.update(facts, removed));
+  overlay_.learn(facts, removed, names_.update(facts, removed, scope));
 }
 
 }  // namespace es::network

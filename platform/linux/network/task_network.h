@@ -66,7 +66,8 @@ class TaskNetwork {
                 wire::FactScope scope = wire::FactScope::kChanges);
 
  private:
-  void learn(const std::vector<wire::NetworkFact>& facts, const std::vector<wire::FactId>& removed);
+  void learn(const std::vector<wire::NetworkFact>& facts, const std::vector<wire::FactId>& removed,
+             wire::FactScope scope);
   void remove_existing(TaskId task);
   Status serve_names(TaskId task, const NetworkNamespace& space);
   Rules wanted_rules();

@@ -197,4 +197,11 @@ TEST_CASE("before the cluster has said anything, its names are not unknown") {
   CHECK(lookup(names, kFirst, "web") == "ask others");
 }
 
+TEST_CASE("names from the disk are found, and newer ones are not unknown") {
+  NameTable names = example();
+  names.update({}, {}, wire::FactScope::kForNames);
+  CHECK(lookup(names, kSecond, "db") == "10.2.0.4");
+  CHECK(lookup(names, kSecond, "newer") == "code 2");
+}
+
 }  // namespace es::dns
