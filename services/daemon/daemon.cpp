@@ -190,8 +190,10 @@ void Daemon::describe_networks() {
   if (!tasks.ok()) {
     warn("tasks on this node cannot have networks, except host and none: " + tasks.error().message);
   } else if (!overlay.ok()) {
-    warn("tasks on this node cannot be in overlay networks, because the kernel has no VXLAN: " +
-         overlay.error().message);
+    warn(
+        "this node cannot use overlay networks or the routing mesh, because the kernel has no "
+        "VXLAN: " +
+        overlay.error().message);
   }
 }
 
