@@ -5,7 +5,7 @@
 # Build the libFuzzer target tests/fuzz/TARGET.cpp with clang and the address and undefined behaviour sanitizers, and
 # run it for 60 s, or with the libFuzzer options ARGUMENT... Its corpus is in build/fuzz/corpus/TARGET. Without TARGET,
 # list all targets.
-#   --smoke      run each target for ES_FUZZ_SECONDS (default: 3), starting with the saved inputs; built with -O0
+#   --smoke      run each target for ES_FUZZ_SECONDS (default: 10), starting with the saved inputs; built with -O0
 #   --minimise   copy inputs that cover more code from the corpus to tests/fuzz/TARGET
 # If an input makes the target fail, it is saved as build/fuzz/TARGET-*.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
@@ -36,7 +36,7 @@ smoke() {
     [[ ! -d tests/fuzz/$target ]] || seeds+=("tests/fuzz/$target")
     # With seed 1, every smoke run of one build is the same.
     if timeout --kill-after=10 120 "build/smoke/tests/fuzz_$target" -seed=1 -max_len="$(max_len "$target")" -timeout=20 -rss_limit_mb=2048 \
-      -max_total_time="${ES_FUZZ_SECONDS:-3}" -artifact_prefix="build/fuzz/$target-" "${seeds[@]}" >"$log" 2>&1; then
+      -max_total_time="${ES_FUZZ_SECONDS:-10}" -artifact_prefix="build/fuzz/$target-" "${seeds[@]}" >"$log" 2>&1; then
       passed=$((passed + 1))
       say "ok     $target: $(grep -a '^Done' "$log" || true)"
     else
