@@ -104,7 +104,7 @@ def lan_range(lab):
     lab["w2"].start_daemon()
     wait_for("its return", lambda: "w2" in lab["m1"].node_names().values())
     answer = lab["m1"].call("network", "create", "--ipv6", "--subnet", f"{LAN}:/64", "clash").stderr
-    expect("w2" in answer or "m1" in answer or "w1" in answer, "a node with this range", answer)
+    expect(any(f"of node {name}" in answer for name in NODES), "a node with this range", answer)
 
 
 @suite.test("a task reaches the outside world, and its node keeps its way there")
