@@ -100,6 +100,22 @@ def strict(lab):
     expect("table inet mine drops" in said.stdout + said.stderr, "the table", said)
 
 
+@suite.test("a network that comes and goes leaves the rules of other services as they are")
+def smallest_change(lab):
+    def rules(chain):  # a rule that is written again gets another handle
+        return shown(lab["w1"], f"nft --handle list chain ip edgeswarm {chain}")
+
+    def everything():
+        return shown(lab["w1"], "nft list table ip edgeswarm")
+    before = everything(), rules("port-tcp-8080"), rules("guard")
+    lab["m1"].es("network", "create", "--subnet", "10.77.0.0/24", "visitor")
+    start_everywhere(lab, "visitor", "--network", "visitor", *LISTENS)
+    expect("10.77.0.0/24" in rules("forward"), "the new network", rules("forward"))
+    expect(rules("port-tcp-8080") == before[1], before[1], rules("port-tcp-8080"))
+    lab["m1"].es("service", "rm", "visitor")
+    wait_for("the earlier rules", lambda: (everything(), rules("port-tcp-8080"), rules("guard")) == before)
+
+
 @suite.test("after leave, the board has exactly its own rules, routes and devices")
 def leave(lab):
     board = lab["w1"]

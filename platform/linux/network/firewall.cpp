@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <iterator>
+#include <list>
 #include <string>
 #include <utility>
 
@@ -31,11 +32,26 @@ constexpr IpRange kIpv6Loopback(0);  // also has some addresses that nobody uses
 
 constexpr const char* kNodes = "nodes";  // nft::kAddresses
 
-// Our table for one family, which is written next.
+// The rules of a chain that the kernel calls at a hook.
+struct Chain {
+  Family family;
+  std::string name;
+  nft::Hook hook;
+  std::vector<Message> rules;
+
+  nft::Rule rule() const { return nft::Rule(family, name); }
+  void add(nft::Rule& rule) { rules.push_back(std::move(rule).take()); }
+};
+
+// These chains of our table for one family.
 struct Table {
   const Rules& rules;
   Family family;
-  std::vector<Message>& messages;
+  std::list<Chain> chains = {};
+
+  Chain& add_chain(const char* name, const nft::Hook& hook) {
+    return chains.emplace_back(Chain{family, name, hook, {}});
+  }
 
   std::vector<IpRange> own(const std::set<IpRange>& ranges) const {
     std::vector<IpRange> own;
@@ -45,22 +61,8 @@ struct Table {
   }
 };
 
-// Writes the rules of one chain.
-class Chain {
- public:
-  Chain(Table& table, const char* name, const nft::Hook& hook) : table_(table), name_(name) {
-    table_.messages.push_back(nft::new_chain(table_.family, name_, hook));
-  }
-  nft::Rule rule() const { return nft::Rule(table_.family, name_); }
-  void add(nft::Rule& rule) { table_.messages.push_back(std::move(rule).take()); }
-
- private:
-  Table& table_;
-  const std::string name_;
-};
-
 void add_forward(Table& table) {
-  Chain chain(table, "forward", {"filter", nft::Hook::kForward, kFilterPriority});
+  Chain& chain = table.add_chain("forward", {"filter", nft::Hook::kForward, kFilterPriority});
   const std::vector<IpRange> networks = table.own(table.rules.networks);
   // It would come from the address of this node, like the packets that other nodes accept.
   chain.add(
@@ -103,10 +105,8 @@ void add_forward(Table& table) {
 
 // Anybody on the LAN could otherwise send packets in the name of a task.
 void add_input(Table& table) {
-  Chain chain(table, "input", {"filter", nft::Hook::kInput, kFilterPriority});
+  Chain& chain = table.add_chain("input", {"filter", nft::Hook::kInput, kFilterPriority});
   if (table.family == Family::kIpv4) {  // the tunnel uses no other
-    table.messages.push_back(nft::new_set(table.family, kNodes, nft::kAddresses));
-    change_nodes({}, table.rules.nodes, table.messages);
     chain.add(chain.rule().from_any(kNodes).to_tunnel(kOverlayPort, kOverlayNumber).accept());
     chain.add(chain.rule().to_tunnel(kOverlayPort, kOverlayNumber).drop());
   }
@@ -119,9 +119,10 @@ void add_input(Table& table) {
 // kernel's table of connections, which is small on a board.
 void untrack_tunnel(Table& table) {
   if (table.family != Family::kIpv4) return;
-  Chain in(table, "tunnel_in", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
+  Chain& in =
+      table.add_chain("tunnel_in", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
   in.add(in.rule().to_tunnel(kOverlayPort, kOverlayNumber).untracked());
-  Chain out(table, "tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
+  Chain& out = table.add_chain("tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
   out.add(out.rule().to_tunnel(kOverlayPort, kOverlayNumber).untracked());
 }
 
@@ -136,19 +137,16 @@ void guard_loopback(Chain& guard) {
 
 void add_doors(Table& table) {
   const Family family = table.family;
-  table.messages.push_back(nft::new_set(family, kVirtualAddresses, nft::kAddressToChain));
-  table.messages.push_back(nft::new_set(family, kPublishedPorts, nft::kPortToChain));
-  table.messages.push_back(nft::new_set(family, kEchoes, nft::kAddressPairs));
-  table.messages.push_back(nft::new_counter(family, kDatagrams, table.rules.has_datagrams ? 1 : 0));
-  table.messages.push_back(nft::new_set(family, kPortsAtLocalhost, nft::kPortToChain));
   const IpRange here = family == Family::kIpv6 ? kIpv6Loopback : kLoopbackRange;
-  Chain inbound(table, "inbound", {"nat", nft::Hook::kPreRouting, kDestinationNatPriority});
+  Chain& inbound =
+      table.add_chain("inbound", {"nat", nft::Hook::kPreRouting, kDestinationNatPriority});
   inbound.add(inbound.rule().go_by_destination(kVirtualAddresses));
   inbound.add(inbound.rule().go_by_own_port(kPublishedPorts));
-  Chain from_node(table, "from_node", {"nat", nft::Hook::kOutput, kDestinationNatPriority});
+  Chain& from_node =
+      table.add_chain("from_node", {"nat", nft::Hook::kOutput, kDestinationNatPriority});
   from_node.add(from_node.rule().not_to_range(here).go_by_own_port(kPublishedPorts));
   from_node.add(from_node.rule().to_range(here).go_by_own_port(kPortsAtLocalhost));
-  Chain guard(table, "guard", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
+  Chain& guard = table.add_chain("guard", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
   if (family == Family::kIpv4) guard_loopback(guard);
   // A task could otherwise send packets in the name of others. The kernel has a setting for this
   // (rp_filter), which distributions change for all devices.
@@ -158,7 +156,8 @@ void add_doors(Table& table) {
 // Of connections from other nodes. IPv6 addresses of clients are not kept.
 void add_return_paths(Table& table) {
   if (table.family == Family::kIpv6 || !table.rules.keeps_sources) return;
-  Chain inbound(table, "return_paths", {"filter", nft::Hook::kPreRouting, nft::kBeforeRouting});
+  Chain& inbound =
+      table.add_chain("return_paths", {"filter", nft::Hook::kPreRouting, nft::kBeforeRouting});
   inbound.add(inbound.rule().from_device(kTaskDevicePrefix).has_mark(kReturnMark).pass_mark());
   // With each packet: a client may go on through another node.
   for (const IpRange& range : table.own(table.rules.ingress)) {
@@ -175,7 +174,8 @@ void add_return_paths(Table& table) {
                     .mark_with_sender(kReturnMark));
   }
   // The tunnel's own packets would inherit the mark, and go into the tunnel again.
-  Chain tunnel(table, "tunnel", {"filter", nft::Hook::kPostRouting, nft::kBeforeRouting});
+  Chain& tunnel =
+      table.add_chain("tunnel", {"filter", nft::Hook::kPostRouting, nft::kBeforeRouting});
   tunnel.add(
       tunnel.rule().to_device(kOverlayDevice).has_packet_mark(kReturnMark).clear_packet_mark());
 }
@@ -197,7 +197,7 @@ void keep_sources(Table& table, Chain& chain) {
 }
 
 void add_outbound(Table& table) {
-  Chain chain(table, "outbound", {"nat", nft::Hook::kPostRouting, kSourceNatPriority});
+  Chain& chain = table.add_chain("outbound", {"nat", nft::Hook::kPostRouting, kSourceNatPriority});
   chain.add(chain.rule().has_new_destination().of_protocol(IPPROTO_UDP).count(kDatagrams));
   chain.add(chain.rule().has_mark(kFromTask).masquerade());
   const IpRange here = table.family == Family::kIpv6 ? kIpv6Loopback : kLoopbackRange;
@@ -216,7 +216,38 @@ void add_outbound(Table& table) {
   }
 }
 
-}  // namespace
+std::list<Chain> chains_for(const Rules& rules, Family family) {
+  Table table{rules, family};
+  add_forward(table);
+  add_input(table);
+  untrack_tunnel(table);
+  add_doors(table);
+  add_outbound(table);
+  add_return_paths(table);
+  return std::move(table.chains);
+}
+
+// Writes only the chains that differ.
+void change_chains(std::list<Chain> before, std::list<Chain> after,
+                   std::vector<Message>& messages) {
+  for (Chain& chain : after) {
+    const auto old = std::ranges::find(before, chain.name, &Chain::name);
+    if (old == before.end()) {
+      messages.push_back(nft::new_chain(chain.family, chain.name, chain.hook));
+    } else {
+      const bool is_same =
+          std::ranges::equal(old->rules, chain.rules, {}, &Message::bytes, &Message::bytes);
+      before.erase(old);
+      if (is_same) continue;
+      messages.push_back(nft::delete_rules(chain.family, chain.name));
+    }
+    std::ranges::move(chain.rules, std::back_inserter(messages));
+  }
+  for (const Chain& gone : before) {
+    messages.push_back(nft::delete_rules(gone.family, gone.name));
+    messages.push_back(nft::delete_chain(gone.family, gone.name));
+  }
+}
 
 void change_nodes(const std::set<uint32_t>& before, const std::set<uint32_t>& after,
                   std::vector<Message>& messages) {
@@ -234,6 +265,29 @@ void change_nodes(const std::set<uint32_t>& before, const std::set<uint32_t>& af
   put_missing(after, before, nft::Elements::add_to(Family::kIpv4, kNodes));
 }
 
+void add_sets(const Rules& rules, Family family, std::vector<Message>& messages) {
+  messages.push_back(nft::new_set(family, kVirtualAddresses, nft::kAddressToChain));
+  messages.push_back(nft::new_set(family, kPublishedPorts, nft::kPortToChain));
+  messages.push_back(nft::new_set(family, kPortsAtLocalhost, nft::kPortToChain));
+  messages.push_back(nft::new_set(family, kEchoes, nft::kAddressPairs));
+  messages.push_back(nft::new_counter(family, kDatagrams, rules.has_datagrams ? 1 : 0));
+  if (family != Family::kIpv4) return;
+  messages.push_back(nft::new_set(family, kNodes, nft::kAddresses));
+  change_nodes({}, rules.nodes, messages);
+}
+
+}  // namespace
+
+void change_firewall(const Rules& before, const Rules& after, std::vector<Message>& messages) {
+  ES_ASSERT(before.has_ipv6 == after.has_ipv6);
+  change_nodes(before.nodes, after.nodes, messages);
+  if (before.has_same_chains(after)) return;
+  for (const Family family : kFamilies) {
+    if (family == Family::kIpv6 && !after.has_ipv6) break;
+    change_chains(chains_for(before, family), chains_for(after, family), messages);
+  }
+}
+
 std::set<std::string> tables_that_drop_forwarded() {
   NetlinkSocket socket(NETLINK_NETFILTER);
   constexpr uint16_t kListChains = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN;
@@ -249,13 +303,8 @@ Status install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<M
     messages.push_back(nft::new_table(family));
     messages.push_back(nft::delete_table(family));
     messages.push_back(nft::new_table(family));
-    Table table{rules, family, messages};
-    add_forward(table);
-    add_input(table);
-    untrack_tunnel(table);
-    add_doors(table);
-    add_outbound(table);
-    add_return_paths(table);
+    add_sets(rules, family, messages);
+    change_chains({}, chains_for(rules, family), messages);
   }
   std::ranges::move(doors, std::back_inserter(messages));
   return nft::commit(socket, std::move(messages), "cannot install the firewall rules for tasks");

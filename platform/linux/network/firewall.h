@@ -46,8 +46,7 @@ void remove_firewall(NetlinkSocket& socket);
 // them.
 std::set<std::string> tables_that_drop_forwarded();
 
-// Adds what changes in the tables when the nodes do.
-void change_nodes(const std::set<uint32_t>& before, const std::set<uint32_t>& after,
-                  std::vector<Message>& messages);
+// Adds the messages that change installed tables. Balancer's part stays as it is.
+void change_firewall(const Rules& before, const Rules& after, std::vector<Message>& messages);
 
 }  // namespace es::network

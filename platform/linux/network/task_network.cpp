@@ -214,10 +214,10 @@ Status TaskNetwork::install_rules() {
   }
   look_at_forwarding();
   Rules rules = wanted_rules();
-  const bool has_table = installed_ && installed_->has_same_chains(rules);
+  const bool has_table = installed_.has_value();
   if (!has_table) balancer_.forget_rules();
   std::vector<Message> changes = balancer_.changes();
-  if (has_table) change_nodes(installed_->nodes, rules.nodes, changes);
+  if (has_table) change_firewall(*installed_, rules, changes);
   if (has_table && changes.empty()) return {};
   installed_.reset();  // in case of an error
   StaleFlows stale = balancer_.take_stale();
