@@ -1,5 +1,6 @@
 #include "core/base/amount.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <string>
@@ -56,6 +57,36 @@ Result<int64_t> parse_size(std::string_view text) {
     return size_bytes ? Result<int64_t>(*size_bytes) : error;
   }
   return error;
+}
+
+Result<Duration> parse_duration(std::string_view text) {
+  struct Unit {
+    std::string_view name;
+    int64_t factor;
+  };
+  constexpr std::array kUnits{Unit{"ns", 1},
+                              Unit{"us", 1'000},
+                              Unit{"µs", 1'000},
+                              Unit{"ms", 1'000'000},
+                              Unit{"s", 1'000'000'000},
+                              Unit{"m", 60'000'000'000},
+                              Unit{"h", 3'600'000'000'000}};
+  const Error error =
+      invalid("must be a duration such as 10s or 1m30s (units: ns, us, ms, s, m, h)");
+  if (text == "0") return Duration{};
+  if (text.empty()) return error;
+  Duration sum;
+  while (!text.empty()) {
+    const auto number = read_decimal(text, 6);
+    if (!number) return error;
+    const std::string_view unit = number->rest.substr(0, number->rest.find_first_of(".0123456789"));
+    const auto* const found = std::ranges::find(kUnits, unit, &Unit::name);
+    if (found == kUnits.end()) return error;
+    const auto ns = multiply(*number, found->factor);
+    if (!ns || __builtin_add_overflow(sum.ns, *ns, &sum.ns)) return error;
+    text = number->rest.substr(unit.size());
+  }
+  return sum;
 }
 
 }  // namespace es

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "core/base/result.h"
+#include "core/base/time.h"
 
 namespace es {
 
@@ -27,5 +28,8 @@ std::optional<int64_t> multiply(const Decimal& number, int64_t factor);
 // "512m", "1GiB", "1.5g", "4096": powers of 1024, at most 6 digits after the point, rounded down to
 // a byte. Errors: kInvalid. The message describes a correct value.
 Result<int64_t> parse_size(std::string_view text);
+
+// "10s", "1m30s", "1.5h", "0": Go's notation; not negative. Errors: kInvalid.
+Result<Duration> parse_duration(std::string_view text);
 
 }  // namespace es

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/amount.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "services/api/documents.h"
@@ -280,13 +281,31 @@ void prune_next(const CallPtr& call, const std::shared_ptr<Pruning>& pruning) {
                        });
 }
 
+// The filter "until" is a time, or a duration before now.
+Result<std::optional<WallTime>> created_until(const Filters& filters, WallTime now) {
+  const std::vector<std::string>& values = filters.values("until");
+  if (values.empty()) return std::optional<WallTime>();
+  if (values.size() > 1) return invalid("more than one until filter specified");
+  if (const auto age = parse_duration(values[0]); age.ok())
+    return std::optional(WallTime{now.ns - age->ns});
+  if (const auto time = json::parse_timestamp(values[0]); time.ok()) return std::optional(*time);
+  return invalid("invalid filter 'until=" + shortened(values[0]) +
+                 "': must be a duration such as 24h, or a time such as 2026-12-24T18:00:00Z");
+}
+
 void prune_networks(const CallPtr& call) {
-  ES_REPLY_TRY(const Filters filters, call, Filters::parse(call->query("filters"), {"label"}));
+  ES_REPLY_TRY(const Filters filters, call,
+               Filters::parse(call->query("filters"), {"label", "label!", "until"}));
+  ES_REPLY_TRY(const auto until, call, created_until(filters, call->control.now()));
   const auto pruning = std::make_shared<Pruning>();
   const state::Tables& tables = *call->control.tables();
   for (const auto& [id, network] : tables.rows<Network>()) {
     const bool is_unused = !network->spec.ingress && tables.services_in(id).empty();
-    if (is_unused && fits(filters, facts_of(*network))) pruning->rest.push_back(network);
+    const bool is_kept =
+        (until && network->meta.created_at > *until) ||
+        (filters.has("label!") && filters.are_labels("label!", network->spec.labels));
+    if (is_unused && !is_kept && fits(filters, facts_of(*network)))
+      pruning->rest.push_back(network);
   }
   prune_next(call, pruning);
 }

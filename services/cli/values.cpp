@@ -1,7 +1,6 @@
 #include "services/cli/values.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <cstdlib>
 #include <optional>
@@ -14,11 +13,6 @@ namespace es::cli {
 namespace {
 
 constexpr size_t kMaxEnvFileBytes = 1 << 20;
-
-struct Unit {
-  std::string_view name;
-  int64_t factor;
-};
 
 template <class Number>
 Result<Number> parse_whole(std::string_view text, const char* expected) {
@@ -40,32 +34,6 @@ Result<int64_t> parse_cpus(std::string_view text) {
       number && number->rest.empty() ? multiply(*number, 1'000'000'000) : std::nullopt;
   if (!nano) return invalid("must be a number with at most 9 decimal places, for example 0.25");
   return *nano;
-}
-
-Result<Duration> parse_duration(std::string_view text) {
-  constexpr std::array kUnits{Unit{"ns", 1},
-                              Unit{"us", 1'000},
-                              Unit{"µs", 1'000},
-                              Unit{"ms", 1'000'000},
-                              Unit{"s", 1'000'000'000},
-                              Unit{"m", 60'000'000'000},
-                              Unit{"h", 3'600'000'000'000}};
-  const Error error =
-      invalid("must be a duration such as 10s or 1m30s (units: ns, us, ms, s, m, h)");
-  if (text == "0") return Duration{};
-  if (text.empty()) return error;
-  Duration sum;
-  while (!text.empty()) {
-    const auto number = read_decimal(text, 6);
-    if (!number) return error;
-    const std::string_view unit = number->rest.substr(0, number->rest.find_first_of(".0123456789"));
-    const auto* const found = std::ranges::find(kUnits, unit, &Unit::name);
-    if (found == kUnits.end()) return error;
-    const auto ns = multiply(*number, found->factor);
-    if (!ns || __builtin_add_overflow(sum.ns, *ns, &sum.ns)) return error;
-    text = number->rest.substr(unit.size());
-  }
-  return sum;
 }
 
 Result<uint64_t> parse_count(std::string_view text) {

@@ -13,11 +13,10 @@
 
 namespace es::cli {
 
+using es::parse_duration;
 using es::parse_size;
 // "0.25" -> 250,000,000 nano-CPUs; at most 9 digits after the point.
 Result<int64_t> parse_cpus(std::string_view text);
-// "10s", "1m30s", "1.5h", "0": Go's notation; not negative.
-Result<Duration> parse_duration(std::string_view text);
 Result<uint64_t> parse_count(std::string_view text);
 Result<int64_t> parse_integer(std::string_view text);
 // "true", "1", "false", "0" …, as Go's ParseBool.

@@ -88,6 +88,18 @@ def update(lab):
     wait_for("the address of the task",
              lambda: inside(board, task, "dig", "+short", "@127.0.0.11", "web") == "10.0.1.3")
     docker(lab, "network rm front")
+    said = board.call("service", "update", "-d", "--network-rm", "bakc", "web").stderr
+    expect("network bakc not found" in said, "our client to notice a wrong name, too", said)
+
+
+@suite.test("prune keeps networks that are in use, too young, or protected by a label")
+def prune(lab):
+    docker(lab, "network create -d overlay --label keep kept")
+    docker(lab, "network create -d overlay spare")
+    expect_refusal(lab, "network prune -f --filter until=noon", "must be a duration")
+    for wanted, removed in (("until=1h", []), ("label!=keep", ["spare"]), ("until=0s", ["kept"])):
+        said = docker(lab, f"network prune -f --filter {wanted}")
+        expect(said.splitlines()[1:] == removed, removed, said)
 
 
 @suite.test("ports and networks beyond the limits are refused, and all others are reserved")

@@ -10,7 +10,8 @@ Result<int> network_prune(Call& call) {
   std::vector<std::string> filters;
   bool force = false;
   Syntax syntax(call, {"network prune", "network prune --filter label=temporary"});
-  syntax.texts(filters, "filter", "label=KEY[=VALUE]", "Only networks with this label");
+  syntax.texts(filters, "filter", "FILTER",
+               "Only some networks: label=KEY[=VALUE], label!=KEY[=VALUE] or until=24h");
   syntax.flag(force, "f,force", "Accepted for Docker; there is no question");
   if (const auto code = syntax.parse()) return *code;
 

@@ -33,6 +33,9 @@ Result<int> service_update(Call& call) {
 
   Engine engine(call.socket_path);
   engine.name_flags([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
+  for (std::string* network : edits.values_of("--network-rm")) {
+    ES_TRY(*network, network_name(engine, *network));
+  }
   const auto edit = [&](Json& service) -> Status {
     ES_CHECK(use_network_names(engine, service["Spec"]));
     return edits.apply(service["Spec"]);

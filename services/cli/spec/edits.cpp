@@ -108,6 +108,14 @@ std::string SpecEdits::flag_of(const std::string& pointer) const {
   return flag;
 }
 
+std::vector<std::string*> SpecEdits::values_of(std::string_view flag) {
+  std::vector<std::string*> values;
+  for (Edit& edit : edits_) {
+    if (edit.flag == flag) values.push_back(&edit.text);
+  }
+  return values;
+}
+
 Status SpecEdits::apply(Json& spec) const {
   for (const Edit& edit : edits_) ES_CHECK(edit.apply(spec, edit.text));
   return {};

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "services/cli/spec/flag.h"
@@ -29,6 +30,8 @@ class SpecEdits {
   std::string flag_of(const std::string& pointer) const;
   // Returns an empty specification with the edits applied.
   const Json& of_nothing() const { return *scratch_; }
+  // Returns the values of a flag such as "--network-rm", to look them up and replace them.
+  std::vector<std::string*> values_of(std::string_view flag);
   // Applies the edits in the order of the tables, so removals come before additions. Errors:
   // kInvalid (an edit is not possible for this specification), kIo.
   Status apply(Json& spec) const;
