@@ -18,8 +18,8 @@ bool wants_to_run(const Task& task) { return task.desired_state <= TaskState::kC
 // here or in the tables, is not an observation of the present.
 bool has_ended_unseen(const LocalTask& local, const TaskStatus& logged) {
   if (local.container != Container::kNone || !wants_to_run(local.task)) return false;
-  return std::max(local.status.state, logged.state) >= TaskState::kRunning &&
-         !is_terminal(logged.state);
+  const bool has_run = local.status.state >= TaskState::kRunning || container_runs(logged);
+  return has_run && !is_terminal(logged.state);
 }
 
 bool may_start(const Task& task) {
@@ -99,6 +99,9 @@ void Agent::accept(WallTime wall, const Task& task) {
     const TaskState before = std::exchange(local.task.desired_state, task.desired_state);
     learn_end(local, task.status);
     if (has_ended_unseen(local, task.status)) fail_unseen(wall, local);
+    // An earlier daemon has seen it healthy.
+    if (local.container == Container::kRunning && task.status.state == TaskState::kRunning)
+      observe(wall, local, TaskState::kRunning, "started");
     follow(wall, local);
     // If there are no managers after a boot, the last order counts, to run or to stop.
     if (local.task.desired_state != before) save(local);
@@ -152,6 +155,9 @@ void Agent::follow(WallTime wall, LocalTask& local) {
     case Container::kPrepared:
       if (may_start(local.task)) start(wall, local);
       break;
+    case Container::kRunning:  // an earlier daemon may have begun to stop it
+      if (local.status.container.is_unhealthy) want_stopped(wall, local);
+      break;
     default:
       break;
   }
@@ -165,6 +171,7 @@ void Agent::want_stopped(WallTime wall, LocalTask& local) {
     case Container::kStarting:
     case Container::kRunning:
       local.container = Container::kStopping;
+      health_.stop(local.task.id);
       if (!ES_PLANTED(container_orphaned)) effects_.push_back(StopContainer{local.task.id});
       return;
     case Container::kPrepared:
@@ -209,6 +216,7 @@ void Agent::start(WallTime wall, LocalTask& local) {
   auto config =
       compose_container(local.task, prepared->second.image, prepared->second.rootfs, node_);
   prepared_.erase(prepared);
+  local.status.container.is_unhealthy = false;  // before a reboot
   observe(wall, local, TaskState::kStarting, "starting");
   if (!config.ok()) {
     local.container = Container::kExited;
@@ -240,18 +248,8 @@ void Agent::container_event(WallTime wall, TaskId id, const ports::ContainerEven
     local.reported = false;
     local.report_sequence = 0;
   }
-  if (const auto* started = std::get_if<ports::ContainerStarted>(&event)) {
-    // If the start crossed a stop, the stop was already sent, and the end will follow.
-    const bool runs = started->pid != 0;
-    if (local.container != Container::kStopping)
-      local.container = runs ? Container::kRunning : Container::kStarting;
-    // The container was starting when its task was reported as failed.
-    if (is_terminal(local.status.state)) return want_stopped(wall, local);
-    if (!runs) return follow(wall, local);
-    local.status.container.container_id = id.to_string();
-    local.status.container.pid = started->pid;
-    observe(wall, local, TaskState::kRunning, "started");
-    follow(wall, local);
+  if (const auto* container = std::get_if<ports::ContainerStarted>(&event)) {
+    started(wall, local, *container);
   } else if (const auto* failed = std::get_if<ports::ContainerStartFailed>(&event)) {
     local.container = Container::kExited;
     if (is_terminal(local.status.state)) return;  // as in exited()
@@ -262,7 +260,42 @@ void Agent::container_event(WallTime wall, TaskId id, const ports::ContainerEven
   }
 }
 
+void Agent::started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container) {
+  // If the start crossed a stop, the stop was already sent, and the end will follow.
+  const bool runs = container.pid != 0;
+  if (local.container != Container::kStopping)
+    local.container = runs ? Container::kRunning : Container::kStarting;
+  // The container was starting when its task was reported as failed.
+  if (is_terminal(local.status.state)) return want_stopped(wall, local);
+  if (!runs) return follow(wall, local);
+  local.status.container.container_id = local.task.id.to_string();
+  local.status.container.pid = container.pid;
+  if (container.health_check) {
+    if (local.container == Container::kRunning)
+      health_.watch(local.task.id, *container.health_check);
+    observe(wall, local, TaskState::kStarting, "waiting for the health check");
+  } else {
+    observe(wall, local, TaskState::kRunning, "started");
+  }
+  follow(wall, local);
+}
+
+void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
+  const std::optional<HealthState> state = health_.note(now, id, std::move(probe));
+  if (!state) return;
+  effects_.emplace_back(AnnounceHealth{id, *state});
+  LocalTask& local = tasks_.at(id);
+  if (state == HealthState::kHealthy) return observe(wall, local, TaskState::kRunning, "started");
+  // The task gets no new connections from now on. It fails only when its processes have ended,
+  // because it holds its slot and its reservations until then.
+  local.status.container.is_unhealthy = true;
+  observe(wall, local, local.status.state, "stopping the unhealthy container");
+  save(local);
+  want_stopped(wall, local);
+}
+
 void Agent::exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit) {
+  health_.stop(local.task.id);
   const bool was_stopped =
       std::exchange(local.container, Container::kExited) == Container::kStopping;
   // The reason for the end was already reported, and this is only how it was stopped
@@ -273,8 +306,10 @@ void Agent::exited(WallTime wall, LocalTask& local, const ports::ContainerExited
   const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
   if (!wants_to_run(local.task)) {
     observe(wall, local, TaskState::kShutdown, "shutdown");
-  } else if (
-      was_stopped) {  // forgotten, and assigned again before it ended; code 0 means no success
+  } else if (local.status.container.is_unhealthy) {
+    observe(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
+  } else if (was_stopped) {
+    // Forgotten, and assigned again before it ended; code 0 means no success
     observe(wall, local, TaskState::kFailed, "started",
             "task: stopped by the node, which had no record of it");
   } else if (exit.oom_killed && exit.exit_code != 0) {
@@ -311,6 +346,7 @@ void Agent::forget(TaskId id) {
     effects_.push_back(SaveTask{id, std::nullopt});
   }
   prepared_.erase(id);
+  health_.forget(id);
   const ServiceId service = local.task.service_id;
   tasks_.erase(known);
   specs_.release(service);
@@ -321,8 +357,9 @@ void Agent::release(TaskId id) { effects_.emplace_back(UnmountImage{id}); }
 
 Instant Agent::tick(Instant now, WallTime wall) {
   const Instant save_at = facts_.save(now, effects_);
+  const Instant next = std::min(save_at, health_.tick(now, effects_));
   // A leader is about to send the tasks that must run. If it does not, its session ends.
-  if (is_set_due()) return save_at;
+  if (is_set_due()) return next;
   if (now >= std::min(offline_recall_, offline_start_)) {
     offline_recall_ = kNever;
     if (auto update = facts_.recall()) effects_.push_back(std::move(*update));
@@ -336,7 +373,7 @@ Instant Agent::tick(Instant now, WallTime wall) {
       if (!local.of_earlier_run || !runs_once) follow(wall, local);
     }
   }
-  return std::min({offline_start_, offline_recall_, save_at});
+  return std::min({offline_start_, offline_recall_, next});
 }
 
 void Agent::stop_all(WallTime wall) {

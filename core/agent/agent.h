@@ -18,6 +18,7 @@
 
 #include "core/agent/effects.h"
 #include "core/agent/fact_book.h"
+#include "core/agent/health_checks.h"
 #include "core/agent/local_task.h"
 #include "core/agent/spec_pool.h"
 #include "core/base/time.h"
@@ -86,6 +87,7 @@ class Agent {
 
   void prepared(WallTime wall, TaskId task, Result<Prepared> outcome);
   void container_event(WallTime wall, TaskId task, const ports::ContainerEvent& event);
+  void probed(Instant now, WallTime wall, TaskId task, Probe probe);
 
   // Does everything that is due. Returns when to call it again.
   Instant tick(Instant now, WallTime wall);
@@ -106,6 +108,7 @@ class Agent {
   std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 
   const std::map<TaskId, LocalTask>& tasks() const { return tasks_; }
+  const HealthChecks& health() const { return health_; }
 
  private:
   // A leader has opened a session, but has not sent all tasks of this node yet.
@@ -122,6 +125,7 @@ class Agent {
   void forget(TaskId id);
   void release(TaskId id);
   void start(WallTime wall, LocalTask& local);
+  void started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
   void exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
   std::optional<std::string> admission_refusal(const Task& task) const;
   void observe(WallTime wall, LocalTask& local, TaskState state, std::string message,
@@ -145,6 +149,7 @@ class Agent {
   std::set<TaskId> named_;
   std::vector<Task> gathered_;  // in order of arrival
   size_t gathered_bytes_ = 0;
+  HealthChecks health_;
   FactBook facts_;  // about networks
   uint64_t report_sequence_ = 0;
   Instant offline_start_ = kNever;   // of tasks

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/agent/health_checks.h"
 #include "core/model/placeholders.h"
 
 namespace es::agent {
@@ -141,6 +142,7 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
     config.network = ports::NetworkMode::kNone;
   ES_TRY(config.log_bytes, wanted_log_bytes(task.spec->log_driver.value_or(LogDriver{})));
   config.labels = spec.labels;
+  config.health_check = effective_check(spec.health_check, image);
   return config;
 }
 

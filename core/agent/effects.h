@@ -37,6 +37,15 @@ struct StartContainer {
 struct StopContainer {
   TaskId task;
 };
+// Run its health check once; answered by Agent::probed.
+struct ProbeContainer {
+  TaskId task;
+};
+// For clients that watch events; no answer.
+struct AnnounceHealth {
+  TaskId task;
+  HealthState state;
+};
 // Delete the container's files; no answer.
 struct RemoveContainer {
   TaskId task;
@@ -67,6 +76,6 @@ struct MarkNode {
 };
 
 using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
-                            RemoveContainer, SaveTask, SaveFact>;
+                            RemoveContainer, SaveTask, SaveFact, ProbeContainer, AnnounceHealth>;
 
 }  // namespace es::agent

@@ -122,6 +122,8 @@ class Driver final : public ports::Transport::Listener {
   void carry_out(agent::StartContainer& effect);
   void carry_out(agent::StopContainer& effect);
   void carry_out(agent::RemoveContainer& effect);
+  void carry_out(agent::ProbeContainer& effect);
+  void carry_out(agent::AnnounceHealth&) {}  // the host sees every effect
 
   Ports ports_;
   Prng prng_;

@@ -171,6 +171,12 @@ void Driver::carry_out(agent::MarkNode& effect) {
   ports_.runtime.mark_node(effect.node, effect.is_lost);
 }
 
+void Driver::carry_out(agent::ProbeContainer& effect) {
+  ports_.runtime.probe(effect.task, [this, alive = alive_, task = effect.task](Probe probe) {
+    if (*alive) handle(node::ContainerProbed{task, std::move(probe)});
+  });
+}
+
 void Driver::carry_out(agent::StartContainer& effect) {
   ports_.runtime.start(std::move(effect.config));
 }

@@ -9,6 +9,8 @@
 
 #include "core/base/fields.h"
 #include "core/base/time.h"
+#include "core/model/feature_level.h"
+#include "core/model/health.h"
 #include "core/model/meta.h"
 #include "core/model/mount.h"
 
@@ -24,14 +26,6 @@ struct Ulimit {
                       field(3, "Hard", &Ulimit::hard));
   }
   bool operator==(const Ulimit&) const = default;
-};
-
-// Health checks do not run yet. {"NONE"} turns off the health check of the image.
-struct HealthCheck {
-  std::vector<std::string> test;
-
-  static constexpr auto fields() { return field_list(field(1, "Test", &HealthCheck::test)); }
-  bool operator==(const HealthCheck&) const = default;
 };
 
 // For names outside the cluster. Empty lists: as on the node.
@@ -95,9 +89,10 @@ struct ContainerSpec {
   bool operator==(const ContainerSpec&) const = default;
 };
 
-// True if the image's own health check is off, too.
-inline bool is_health_check_off(const ContainerSpec& container) {
-  return container.health_check && container.health_check->test == std::vector<std::string>{"NONE"};
+// A node with a lower feature level would ignore settings of the container.
+inline uint32_t level_to_run(const ContainerSpec& container) {
+  const bool is_checked = container.health_check && container.health_check->has_command();
+  return is_checked ? 3 : kFirstFeatureLevel;
 }
 
 }  // namespace es

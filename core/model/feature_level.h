@@ -12,6 +12,7 @@
 namespace es {
 
 constexpr uint32_t kFirstFeatureLevel = 1;
-constexpr uint32_t kFeatureLevel = 2;  // of this version; 2: networks
+// Of this version. 2: networks; 3: health checks
+constexpr uint32_t kFeatureLevel = 3;
 
 }  // namespace es

@@ -61,11 +61,13 @@ struct ContainerStatus {
   int64_t pid = 0;
   int64_t exit_code = 0;
   bool oom_killed = false;
+  bool is_unhealthy = false;  // so its node stops it
 
   static constexpr auto fields() {
     using C = ContainerStatus;
     return field_list(field(1, "ContainerID", &C::container_id), field(2, "PID", &C::pid),
-                      field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed));
+                      field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed),
+                      field(5, "Unhealthy", &C::is_unhealthy, since(3)));
   }
   bool operator==(const ContainerStatus&) const = default;
 };
@@ -85,6 +87,12 @@ struct TaskStatus {
   }
   bool operator==(const TaskStatus&) const = default;
 };
+
+// A container with a health check already runs while its task is starting.
+inline bool container_runs(const TaskStatus& status) {
+  return status.state == TaskState::kRunning ||
+         (status.state == TaskState::kStarting && status.container.pid != 0);
+}
 
 struct Task {
   TaskId id;

@@ -101,8 +101,8 @@ using Effect =
                  AnswerRead, SignCertificate, MakeSigningRequest, InstallCertificate, Disconnect,
                  UseGossipKeys, ForgetCluster, Log, agent::UpdateNetwork, agent::MarkNode,
                  agent::MountImage, agent::UnmountImage, agent::StartContainer,
-                 agent::StopContainer, agent::RemoveContainer, ReopenStore, SeekManagers,
-                 DrawSecret, CloseTransport>;
+                 agent::StopContainer, agent::RemoveContainer, agent::ProbeContainer,
+                 agent::AnnounceHealth, ReopenStore, SeekManagers, DrawSecret, CloseTransport>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

@@ -79,6 +79,10 @@ struct TaskPrepared {
   TaskId task;
   Result<agent::Prepared> outcome;
 };
+struct ContainerProbed {
+  TaskId task;
+  Probe probe;
+};
 struct ContainerChanged {
   TaskId task;
   ports::ContainerEvent event;
@@ -133,7 +137,8 @@ using EventBody =
                  TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
                  SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested,
                  Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,
-                 CertificateInstalled, PeerRefused, BulkLost, AssignmentsUnsent, CommandUnsent>;
+                 CertificateInstalled, PeerRefused, BulkLost, AssignmentsUnsent, CommandUnsent,
+                 ContainerProbed>;
 
 struct Event {
   Instant now;

@@ -180,6 +180,7 @@ class Firmware {
   void on(Step& step, const Persisted& event);
   void on(Step& step, const TaskPrepared& event);
   void on(Step& step, const ContainerChanged& event);
+  void on(Step& step, const ContainerProbed& event);
   void on(Step& step, const ClientCommand& event);
   void on(Step& step, const ClientRead& event);
   void on(Step& step, const CertificateSigned& event);

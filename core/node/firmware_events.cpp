@@ -117,6 +117,10 @@ void Firmware::on(Step& step, const TaskPrepared& event) {
   agent_.prepared(step.wall, event.task, event.outcome);
 }
 
+void Firmware::on(Step& step, const ContainerProbed& event) {
+  agent_.probed(step.now, step.wall, event.task, event.probe);
+}
+
 void Firmware::on(Step& step, const ContainerChanged& event) {
   agent_.container_event(step.wall, event.task, event.event);
 }

@@ -51,7 +51,9 @@ void Leader::work_reports(Step& step, state::Draft& draft) {
       if (!task) continue;
       const TaskStatus seen = recorded(*task, told, step.wall);
       if (seen.state < task->status.state || seen == task->status) continue;
-      if (seen.state == task->status.state && !rewordings_.take(step.now, from)) continue;
+      const bool is_news = seen.state > task->status.state ||
+                           (seen.container.is_unhealthy && !task->status.container.is_unhealthy);
+      if (!is_news && !rewordings_.take(step.now, from)) continue;
       Task observed = *task;
       observed.status = seen;
       draft.put(std::move(observed));

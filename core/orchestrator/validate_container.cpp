@@ -119,8 +119,9 @@ Status validate_sysctl(std::string name, bool on_host_network) {
 }
 
 // The kernel ends a text at a zero byte.
+bool has_zero(const std::string& text) { return text.find('\0') != text.npos; }
+
 Status validate_texts(const ContainerSpec& container) {
-  const auto has_zero = [](const std::string& text) { return text.find('\0') != text.npos; };
   for (const auto* texts : {&container.command, &container.args, &container.env}) {
     if (std::ranges::any_of(*texts, has_zero))
       return invalid("ContainerSpec: a command, argument or variable contains a zero byte");
@@ -159,6 +160,24 @@ Status validate_process(const ContainerSpec& container) {
   return {};
 }
 
+Status validate_health_check(const HealthCheck& check) {
+  if (!check.test.empty() && check.test[0] != "NONE" && !check.has_command())
+    return invalid("ContainerSpec: a health check must be NONE, or CMD or CMD-SHELL and a command");
+  if (std::ranges::any_of(check.test, has_zero))
+    return invalid("ContainerSpec: the health check contains a zero byte");
+  for (const auto& [name, value] : {std::pair("Interval", check.interval),
+                                    {"Timeout", check.timeout},
+                                    {"StartPeriod", check.start_period},
+                                    {"StartInterval", check.start_interval}}) {
+    const std::string what = "ContainerSpec: " + std::string(name) + " in HealthConfig";
+    if (value.ns != 0 && value < milliseconds(1)) return invalid(what + " cannot be less than 1ms");
+    ES_CHECK(check_duration(what, value));
+  }
+  if (check.retries < 0)
+    return invalid("ContainerSpec: Retries in HealthConfig cannot be negative");
+  return {};
+}
+
 }  // namespace
 
 Status validate_container(const ContainerSpec& container, bool on_host_network) {
@@ -176,6 +195,7 @@ Status validate_container(const ContainerSpec& container, bool on_host_network) 
   }
   ES_CHECK(validate_process(container));
   ES_CHECK(validate_texts(container));
+  if (container.health_check) ES_CHECK(validate_health_check(*container.health_check));
   for (const auto& [name, value] : container.sysctls)
     ES_CHECK(validate_sysctl(name, on_host_network));
   return check_duration("ContainerSpec: stop-grace-period",

@@ -10,6 +10,7 @@
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
+#include "core/model/health.h"
 #include "core/model/meta.h"
 #include "core/model/platform.h"
 
@@ -24,7 +25,8 @@ struct ImageConfig {
   std::string stop_signal;
   std::vector<std::string> exposed_ports;
   std::vector<std::string> volumes;
-  bool has_health_check = false;
+  HealthCheck health_check;
+  std::vector<std::string> shell;  // empty: /bin/sh -c
   Labels labels;
 };
 

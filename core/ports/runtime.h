@@ -56,10 +56,13 @@ struct ContainerConfig {
   std::vector<NetworkAddress> addresses;  // not empty for kOwn
   int64_t log_bytes = kLogBytesMax;       // how much of its newest output to keep; 0: none
   Labels labels;
+  std::optional<HealthCheck> health_check;  // its test begins with "CMD"
 };
 
 struct ContainerStarted {
   int64_t pid = 0;  // 0: adopted while it starts; another event follows
+  // That of its configuration, without the test. Also for an adopted container.
+  std::optional<HealthCheck> health_check = {};
 };
 struct ContainerStartFailed {
   std::string reason;  // one sentence, with the runtime's message
@@ -93,6 +96,9 @@ class Runtime {
   // Sends the stop signal and, after the grace period, SIGKILL. The answer is ContainerExited. No
   // effect for an unknown task.
   virtual void stop(TaskId task) = 0;
+  // Runs the health check once, inside the container. Calls `done` on the loop's thread, possibly at
+  // once.
+  virtual void probe(TaskId task, std::function<void(Probe)> done) = 0;
   // Deletes the remains of an exited container (bundle, cgroup, logs).
   virtual void remove(TaskId task) = 0;
 

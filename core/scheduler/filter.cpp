@@ -59,6 +59,11 @@ bool runs_image(const Request& request, const Candidate& candidate) {
 }
 std::string explain_platform(size_t count) { return on_nodes("unsupported platform", count); }
 
+bool is_new_enough(const Request& request, const Candidate& candidate) {
+  return candidate.node->feature_level >= level_to_run(request.task.spec->container);
+}
+std::string explain_version(size_t count) { return on_nodes("edgeswarm needs an update", count); }
+
 bool has_networks(const Request& request, const Candidate& candidate) {
   const NodeDescription& node = candidate.node->description;
   if (!has_own_network(*request.task.spec)) return true;
@@ -114,6 +119,7 @@ const std::array<Filter, kFilterCount> kFilters = {{
     {has_resources, explain_resources},
     {meets_constraints, explain_constraints},
     {runs_image, explain_platform},
+    {is_new_enough, explain_version},
     {has_networks, explain_networks},
     {can_encrypt, explain_encryption},
     {has_ipv6, explain_ipv6},

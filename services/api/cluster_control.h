@@ -131,6 +131,8 @@ class ClusterControl {
   virtual std::vector<Task> local_tasks() const = 0;  // the agent's, on workers and managers
   // Returns the status that this node has observed since it started, for one of its own tasks.
   virtual std::optional<TaskStatus> seen_here(TaskId task) const = 0;
+  // Null if the container of this node's task has no health check. Do not keep the pointer.
+  virtual const Health* health(TaskId) const { return nullptr; }
   // What this node has heard of the networks of its tasks, also on workers.
   virtual std::vector<Network> local_networks() const { return {}; }
   virtual WallTime now() const = 0;

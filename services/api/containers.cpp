@@ -20,14 +20,20 @@ namespace es::api {
 namespace {
 
 std::string_view container_state(const Task& task) {
-  if (task.status.state == TaskState::kRunning) return "running";
+  if (container_runs(task.status)) return "running";
   return is_terminal(task.status.state) ? "exited" : "created";
 }
 
-// "Up 5 minutes", "Exited (0) 3 days ago", "Created"
-std::string status_text(const Task& task, WallTime now) {
+std::string health_suffix(const Health* health) {
+  if (health == nullptr) return {};
+  const std::string state(to_string(health->state));
+  return (health->state == HealthState::kStarting ? " (health: " : " (") + state + ")";
+}
+
+// "Up 5 minutes (healthy)", "Exited (0) 3 days ago", "Created"
+std::string status_text(const Task& task, const Health* health, WallTime now) {
   const std::string age = json::human_duration(now - task.status.timestamp);
-  if (task.status.state == TaskState::kRunning) return "Up " + age;
+  if (container_runs(task.status)) return "Up " + age + health_suffix(health);
   if (!is_terminal(task.status.state)) return "Created";
   return "Exited (" + std::to_string(task.status.container.exit_code) + ") " + age + " ago";
 }
@@ -90,7 +96,7 @@ Json container_summary(const ClusterControl& control, const Task& task) {
           {"Ports", std::move(ports)},
           {"Labels", json::write(container_labels(task))},
           {"State", container_state(task)},
-          {"Status", status_text(task, control.now())},
+          {"Status", status_text(task, control.health(task.id), control.now())},
           {"HostConfig", Json::object()},
           {"NetworkSettings", {{"Networks", network_settings(control, task)["Networks"]}}},
           {"Mounts", Json::array()}};
@@ -98,18 +104,21 @@ Json container_summary(const ClusterControl& control, const Task& task) {
 
 void list_containers(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
-               Filters::parse(call->query("filters"), {"id", "name", "label", "status"}));
+               Filters::parse(call->query("filters"), {"id", "name", "label", "status", "health"}));
   const bool shows_all = call->flag("all") || filters.has("status");
   std::vector<Task> tasks = call->control.local_tasks();
   std::ranges::stable_sort(tasks, std::ranges::greater(),
                            [](const Task& task) { return task.meta.created_at; });
   Json list = Json::array();
   for (const Task& task : tasks) {
-    const bool fits = (shows_all || task.status.state == TaskState::kRunning) &&
-                      filters.is_any_prefix("id", task.id.to_string()) &&
-                      filters.is_any_prefix("name", container_name(task)) &&
-                      filters.is_any("status", container_state(task)) &&
-                      filters.are_labels("label", container_labels(task));
+    const Health* health = call->control.health(task.id);
+    const bool fits =
+        (shows_all || container_runs(task.status)) &&
+        filters.is_any_prefix("id", task.id.to_string()) &&
+        filters.is_any_prefix("name", container_name(task)) &&
+        filters.is_any("status", container_state(task)) &&
+        filters.is_any("health", health != nullptr ? to_string(health->state) : "none") &&
+        filters.are_labels("label", container_labels(task));
     if (fits) list.push_back(container_summary(call->control, task));
   }
   call->reply(list);
@@ -123,6 +132,25 @@ std::optional<Task> find_container(const ClusterControl& control, std::string_vi
   return std::nullopt;
 }
 
+Json state_document(const Task& task, const Health* health) {
+  const TaskStatus& status = task.status;
+  const std::string since = json::rfc3339(status.timestamp);
+  const std::string never = json::rfc3339({});
+  Json state{{"Status", container_state(task)},
+             {"Running", container_runs(status)},
+             {"Paused", false},
+             {"Restarting", false},
+             {"OOMKilled", status.container.oom_killed},
+             {"Dead", false},
+             {"Pid", status.container.pid},
+             {"ExitCode", status.container.exit_code},
+             {"Error", status.err},
+             {"StartedAt", container_runs(status) ? since : never},
+             {"FinishedAt", is_terminal(status.state) ? since : never}};
+  if (health != nullptr) state["Health"] = json::write(*health);
+  return state;
+}
+
 void inspect_container(const CallPtr& call) {
   const auto task = find_container(call->control, call->argument(0));
   if (!task) {
@@ -132,25 +160,11 @@ void inspect_container(const CallPtr& call) {
                   "of this node)"));
   }
   const ContainerSpec& container = task->spec->container;
-  const bool is_running = task->status.state == TaskState::kRunning;
-  const std::string since = json::rfc3339(task->status.timestamp);
-  const std::string never = json::rfc3339({});
   call->reply({{"Id", task->id.to_string()},
                {"Created", json::rfc3339(task->meta.created_at)},
                {"Path", ""},
                {"Args", Json::array()},
-               {"State",
-                {{"Status", container_state(*task)},
-                 {"Running", is_running},
-                 {"Paused", false},
-                 {"Restarting", false},
-                 {"OOMKilled", task->status.container.oom_killed},
-                 {"Dead", false},
-                 {"Pid", task->status.container.pid},
-                 {"ExitCode", task->status.container.exit_code},
-                 {"Error", task->status.err},
-                 {"StartedAt", is_running ? since : never},
-                 {"FinishedAt", is_terminal(task->status.state) ? since : never}}},
+               {"State", state_document(*task, call->control.health(task->id))},
                {"Image", container.image},
                {"Name", "/" + container_name(*task)},
                {"RestartCount", 0},
@@ -164,6 +178,7 @@ void inspect_container(const CallPtr& call) {
                  {"Tty", container.tty},
                  {"OpenStdin", container.open_stdin},
                  {"Env", json::write(container.env)},
+                 {"Healthcheck", json::write(container.health_check)},
                  {"Cmd", json::write(container.args)},
                  {"Image", container.image},
                  {"WorkingDir", container.dir},

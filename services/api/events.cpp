@@ -44,7 +44,10 @@ bool has_image(const Filters& filters, const DockerEvent& event) {
 }
 
 bool fits(const Filters& filters, const DockerEvent& event) {
-  return filters.is_any("type", event.type) && filters.is_any("event", event.action) &&
+  // "health_status" matches "health_status: healthy".
+  const bool has_action = filters.is_any("event", event.action) ||
+                          filters.is_any("event", event.action.substr(0, event.action.find(':')));
+  return filters.is_any("type", event.type) && has_action &&
          filters.is_any("scope", scope_of(event)) &&
          filters.are_labels("label", event.attributes) && has_image(filters, event) &&
          std::all_of(kEventFilters.begin(), kEventFilters.begin() + kActorFilters,

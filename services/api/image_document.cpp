@@ -31,6 +31,7 @@ Json config_document(const ports::ImageConfig& config) {
            {"Labels", json::write(config.labels)}};
   if (!config.exposed_ports.empty()) out["ExposedPorts"] = set_document(config.exposed_ports);
   if (!config.volumes.empty()) out["Volumes"] = set_document(config.volumes);
+  if (config.health_check != HealthCheck{}) out["Healthcheck"] = json::write(config.health_check);
   if (!config.stop_signal.empty()) out["StopSignal"] = config.stop_signal;
   return out;
 }

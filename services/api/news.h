@@ -18,11 +18,14 @@ namespace es::api {
 struct BeliefsChanged {};
 
 // With Docker's names.
-enum class ContainerStep : uint8_t { kCreated, kStarted, kEnded, kRemoved };
+enum class ContainerStep : uint8_t { kCreated, kStarted, kEnded, kRemoved, kHealthy, kUnhealthy };
 constexpr auto enum_names(ContainerStep) {
-  return std::array{
-      EnumName{ContainerStep::kCreated, "create"}, EnumName{ContainerStep::kStarted, "start"},
-      EnumName{ContainerStep::kEnded, "die"}, EnumName{ContainerStep::kRemoved, "destroy"}};
+  return std::array{EnumName{ContainerStep::kCreated, "create"},
+                    EnumName{ContainerStep::kStarted, "start"},
+                    EnumName{ContainerStep::kEnded, "die"},
+                    EnumName{ContainerStep::kRemoved, "destroy"},
+                    EnumName{ContainerStep::kHealthy, "health_status: healthy"},
+                    EnumName{ContainerStep::kUnhealthy, "health_status: unhealthy"}};
 }
 
 // A change of a container on this node. The container's ID is that of its task.

@@ -51,11 +51,6 @@ Status check_only_values(const ServiceSpec& spec) {
     return Error{Errc::kUnsupported,
                  "TaskTemplate.ContainerSpec.Isolation: only the default isolation is supported"};
   }
-  if (container.health_check && !container.health_check->test.empty() &&
-      !is_health_check_off(container)) {
-    return Error{Errc::kUnsupported,
-                 "TaskTemplate.ContainerSpec.Healthcheck: health checks are not supported yet"};
-  }
   return {};
 }
 

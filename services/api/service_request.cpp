@@ -70,8 +70,6 @@ std::vector<std::string> image_warnings(const ports::Images& images, const Servi
   const auto image = images.find(container.image);
   if (!image) return {};
   std::vector<std::string> warnings;
-  if (image->config.has_health_check && !is_health_check_off(container))
-    warnings.push_back("the HEALTHCHECK of image " + container.image + " is ignored");
   std::vector<std::string> volumes = image->config.volumes;
   std::erase_if(volumes, [&](const std::string& volume) {
     return std::ranges::any_of(container.mounts,

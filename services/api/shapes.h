@@ -199,11 +199,13 @@ struct Shape<UpdateConfig> {
 };
 
 template <>
-struct Shape<HealthCheck> {
-  static constexpr const char* kWhy = "health checks are not supported yet";
-  static constexpr std::array kRefused{Refused{"Interval", kWhy}, Refused{"Timeout", kWhy},
-                                       Refused{"Retries", kWhy}, Refused{"StartPeriod", kWhy},
-                                       Refused{"StartInterval", kWhy}};
+struct Shape<Health> {
+  static constexpr std::array<std::string_view, 3> kAlways{"Status", "FailingStreak", "Log"};
+};
+
+template <>
+struct Shape<Probe> {
+  static constexpr std::array<std::string_view, 2> kAlways{"ExitCode", "Output"};
 };
 
 template <>
@@ -271,6 +273,7 @@ struct Shape<Service> {
 template <>
 struct Shape<ContainerStatus> {
   static constexpr std::array<std::string_view, 3> kAlways{"ContainerID", "PID", "ExitCode"};
+  static constexpr std::array<std::string_view, 1> kHidden{"Unhealthy"};
 };
 
 template <>

@@ -91,7 +91,7 @@ struct TaskCounts {
 TaskCounts count_tasks(const ClusterControl& control) {
   TaskCounts counts;
   for (const Task& task : control.local_tasks()) {
-    if (task.status.state == TaskState::kRunning)
+    if (container_runs(task.status))
       ++counts.running;
     else if (is_terminal(task.status.state))
       ++counts.ended;

@@ -85,6 +85,17 @@ std::string mount_lines(const Json& mounts) {
   return out.empty() ? "" : "Mounts:\n" + out;
 }
 
+std::string health_lines(const Json& check) {
+  std::string lines = optional_line(1, "Test", joined(value_at(check, "/Test")));
+  for (const char* pointer : {"/Interval", "/Timeout", "/StartPeriod", "/StartInterval"}) {
+    if (number_at(check, pointer) != 0)
+      lines += pretty_line(1, pointer + 1, duration_at(check, pointer));
+  }
+  if (const int64_t retries = number_at(check, "/Retries"); retries != 0)
+    lines += pretty_line(1, "Retries", std::to_string(retries));
+  return lines.empty() ? "" : "Healthcheck:\n" + lines;
+}
+
 std::string container_lines(const Json& container) {
   const Json& init = value_at(container, "/Init");
   return "ContainerSpec:\n" + pretty_line(1, "Image", text_at(container, "/Image")) +
@@ -96,7 +107,8 @@ std::string container_lines(const Json& container) {
          optional_line(1, "Hostname", text_at(container, "/Hostname")) +
          (init.is_boolean() ? pretty_line(1, "Init", init.get<bool>() ? "true" : "false") : "") +
          pretty_line(1, "Stop Grace Period", duration_at(container, "/StopGracePeriod")) +
-         mount_lines(value_at(container, "/Mounts"));
+         mount_lines(value_at(container, "/Mounts")) +
+         health_lines(value_at(container, "/Healthcheck"));
 }
 
 std::string resource_lines(const std::string& title, const Json& resources) {

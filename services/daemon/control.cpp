@@ -189,6 +189,11 @@ std::vector<Task> Control::local_tasks() const {
   return tasks;
 }
 
+const Health* Control::health(TaskId task) const {
+  const Member* member = daemon_.member();
+  return member == nullptr ? nullptr : member->node().agent().health().find(task);
+}
+
 std::optional<TaskStatus> Control::seen_here(TaskId task) const {
   const Member* member = daemon_.member();
   if (member == nullptr) return std::nullopt;

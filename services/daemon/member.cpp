@@ -89,6 +89,9 @@ void Member::carrying_out(const node::Effect& effect) {
     tell_of_container(api::ContainerStep::kCreated, start->config.task);
   } else if (const auto* removal = std::get_if<agent::RemoveContainer>(&effect)) {
     tell_of_container(api::ContainerStep::kRemoved, removal->task);
+  } else if (const auto* health = std::get_if<agent::AnnounceHealth>(&effect)) {
+    using enum api::ContainerStep;
+    tell_of_container(health->state == HealthState::kHealthy ? kHealthy : kUnhealthy, health->task);
   }
 }
 

@@ -9,6 +9,20 @@ namespace es::images {
 
 namespace {
 
+// Ignores members of a wrong type: earlier versions have loaded such images.
+HealthCheck read_health_check(const json::Json& check) {
+  const auto number = [&](const char* name) {
+    const json::Json& value = member(check, name);
+    return value.is_number_integer() ? value.get<int64_t>() : 0;
+  };
+  return {.test = texts_member(check, "Test").value_or({}),
+          .interval = {number("Interval")},
+          .timeout = {number("Timeout")},
+          .start_period = {number("StartPeriod")},
+          .start_interval = {number("StartInterval")},
+          .retries = number("Retries")};
+}
+
 Result<ports::ImageConfig> read_run_config(const json::Json& config) {
   ports::ImageConfig out;
   ES_TRY(out.env, texts_member(config, "Env"));
@@ -22,12 +36,12 @@ Result<ports::ImageConfig> read_run_config(const json::Json& config) {
   ES_TRY(out.exposed_ports, names_member(config, "ExposedPorts"));
   ES_TRY(out.volumes, names_member(config, "Volumes"));
   ES_TRY(out.labels, text_map_member(config, "Labels"));
-  const auto health_test = texts_member(member(config, "Healthcheck"), "Test");
-  out.has_health_check =
-      health_test.ok() && !health_test->empty() && health_test->front() != "NONE";
+  out.health_check = read_health_check(member(config, "Healthcheck"));
+  out.shell = words_member(config, "Shell").value_or({});
   // The configuration stays in memory, and each start of a task merges it with the service's.
-  for (const size_t count : {out.env.size(), out.entrypoint.size(), out.command.size(),
-                             out.exposed_ports.size(), out.volumes.size(), out.labels.size()}) {
+  for (const size_t count :
+       {out.env.size(), out.entrypoint.size(), out.command.size(), out.exposed_ports.size(),
+        out.volumes.size(), out.labels.size(), out.health_check.test.size(), out.shell.size()}) {
     if (count > kConfigMembersMax) {
       return Error{Errc::kLimit,
                    "more than " + std::to_string(kConfigMembersMax) +

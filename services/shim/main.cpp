@@ -1,10 +1,11 @@
 // edgeswarm-shim: the monitor of one task. It is the parent of the container, keeps its output, and
-// writes down how it ended. It does not need the daemon, never kills, and ends with the container.
+// writes down how it ended. It does not need the daemon, never kills the container, and ends with it.
 // docs/formats/shim.md is its manual.
 
 #include "services/shim/init.h"
 #include "services/shim/line_stream.h"
 #include "services/shim/options.h"
+#include "services/shim/probe.h"
 #include "services/shim/records.h"
 #include "services/shim/runtime_call.h"
 #include "services/shim/segmented_log.h"
@@ -59,6 +60,7 @@ int run(char** argv, char** envp) {
     return argv[1] == nullptr || argv[2] == nullptr ? 2 : be_init(argv + 2, envp);
   Options options;
   if (!parse_options(argv, options)) return 2;
+  if (options.probe_ms != 0) return run_probe(options, envp);
   if (close_on_exec(kTaskDirectory) != 0 || close_on_exec(kLogDirectory) != 0 ||
       close_on_exec(kStartingPipe) != 0 ||
       (options.has_terminal && close_on_exec(kConsoleSocket) != 0)) {

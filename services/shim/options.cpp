@@ -17,6 +17,13 @@ bool parse_bounded(Bytes text, size_t min, size_t max, size_t& out) {
 }
 
 bool parse_option(Bytes text, Options& out) {
+  if (const Bytes value = after_prefix(text, bytes_of("--probe-ms=")); value.data) {
+    return parse_bounded(value, 1, kProbeMsMax, out.probe_ms);
+  }
+  if (const Bytes value = after_prefix(text, bytes_of("--probe-pid-file=")); value.data) {
+    out.probe_pid_file = value.data;
+    return true;
+  }
   if (const Bytes value = after_prefix(text, bytes_of("--segment-bytes=")); value.data) {
     return parse_bounded(value, kSegmentBytesMin, kSegmentBytesMax, out.segment_bytes);
   }

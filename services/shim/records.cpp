@@ -99,9 +99,9 @@ int64_t read_oom_kills(const char* path) {
   return 0;
 }
 
-int read_pid(int directory) {
+int read_pid(int directory, const char* name) {
   char buffer[32];
-  return static_cast<int>(parse_number(read_file(directory, "pid", buffer)));
+  return static_cast<int>(parse_number(read_file(directory, name, buffer)));
 }
 
 }  // namespace es::shim

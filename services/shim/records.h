@@ -33,6 +33,6 @@ void write_exit_record(int directory, const Exit& exit);
 int64_t read_oom_kills(const char* path);
 
 // Returns the process id that the runtime wrote, or -1.
-int read_pid(int directory);
+int read_pid(int directory, const char* name);
 
 }  // namespace es::shim

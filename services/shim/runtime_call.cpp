@@ -17,17 +17,6 @@ bool hide_mount(const char* path) {
          unmount_lazily(path) == 0;
 }
 
-[[noreturn]] void become_runtime(const Options& options, char** envp, int output_end,
-                                 int error_end) {
-  unblock_child_signals();
-  duplicate(output_end, 1);
-  duplicate(error_end, 2);
-  if (options.hidden_mount != nullptr && !hide_mount(options.hidden_mount))
-    exit_process(kCannotHideMount);
-  execute(options.runtime[0], options.runtime, envp);
-  exit_process(kCannotExecute);
-}
-
 void describe_failure(const Options& options, int wait_status, int errors, Reason& reason) {
   if (wait_status == kCannotHideMount << 8) {
     reason.add("cannot hide ");
@@ -54,6 +43,16 @@ void describe_failure(const Options& options, int wait_status, int errors, Reaso
 
 }  // namespace
 
+void become_runtime(const Options& options, char** envp, int output_end, int error_end) {
+  unblock_child_signals();
+  duplicate(output_end, 1);
+  duplicate(error_end, 2);
+  if (options.hidden_mount != nullptr && !hide_mount(options.hidden_mount))
+    exit_process(kCannotHideMount);
+  execute(options.runtime[0], options.runtime, envp);
+  exit_process(kCannotExecute);
+}
+
 int run_runtime(const Options& options, char** envp, int output_end, int error_end, int errors,
                 Reason& reason) {
   const int child = fork();
@@ -70,7 +69,7 @@ int run_runtime(const Options& options, char** envp, int output_end, int error_e
     describe_failure(options, status, errors, reason);
     return -1;
   }
-  const int pid = read_pid(kTaskDirectory);
+  const int pid = read_pid(kTaskDirectory, "pid");
   if (pid <= 0) reason.add("the container runtime did not write a process ID");
   return pid;
 }

@@ -7,6 +7,10 @@
 
 namespace es::shim {
 
+// Replaces this process, a new child, with the runtime.
+[[noreturn]] void become_runtime(const Options& options, char** envp, int output_end,
+                                 int error_end);
+
 // Returns the container's process id, or 0 or less if it does not run. In that case, `reason`
 // contains the error, usually what the runtime wrote to its standard error, which is read from
 // `errors`. Always closes `output_end` and `error_end`.

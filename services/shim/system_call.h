@@ -138,6 +138,15 @@ inline long poll(pollfd* fds, unsigned count) {
   return n;
 }
 
+// Returns 0 if the time runs out. The kernel subtracts the time that has passed from `rest`.
+inline long poll(pollfd* fds, unsigned count, __kernel_old_timespec& rest) {
+  long n;
+  do n = raw_call(__NR_ppoll, address(fds), count, address(&rest), 0);
+  while (n == -EINTR);
+  return n;
+}
+
+inline void lead_session() { raw_call(__NR_setsid); }
 inline long become_subreaper() { return raw_call(__NR_prctl, PR_SET_CHILD_SUBREAPER, 1); }
 inline long set_name(const char* name) { return raw_call(__NR_prctl, PR_SET_NAME, address(name)); }
 inline long unshare_mounts() { return raw_call(__NR_unshare, CLONE_NEWNS); }

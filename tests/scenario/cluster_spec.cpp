@@ -132,11 +132,22 @@ Status take_networks(Line& line, ServiceSpec& spec) {
   return {};
 }
 
-}  // namespace
-
-Error not_yet(const std::string& what) {
-  return {Errc::kUnsupported, "not yet supported: " + what};
+Status take_health(Line& line, std::optional<HealthCheck>& out) {
+  HealthCheck check = out.value_or(HealthCheck{});
+  ES_TRY(const auto command, line.option("health"));
+  if (command == "none")
+    check.test = {"NONE"};
+  else if (command)
+    check.test = {"CMD-SHELL", *command};
+  ES_CHECK(take(line, "health.interval", check.interval, parse_duration));
+  ES_CHECK(take(line, "health.start_period", check.start_period, parse_duration));
+  ES_CHECK(take(line, "health.start_interval", check.start_interval, parse_duration));
+  ES_CHECK(take(line, "health.retries", check.retries, as_count));
+  if (check != HealthCheck{}) out = std::move(check);
+  return {};
 }
+
+}  // namespace
 
 Status take_mode(Line& line, ServiceMode& mode) {
   ES_TRY(const auto name, line.option("mode"));
@@ -171,8 +182,8 @@ Status take_mode(Line& line, ServiceMode& mode) {
 }
 
 Status take_service_options(Line& line, ServiceSpec& spec) {
-  if (!line.options("health").empty()) return not_yet("health");
   TaskSpec& task = spec.task.own();
+  ES_CHECK(take_health(line, task.container.health_check));
   ES_CHECK(take(line, "image", task.container.image, as_text));
   ES_CHECK(take(line, "stop_grace", task.container.stop_grace_period, parse_duration));
   ES_CHECK(take_mode(line, spec.mode));
@@ -189,6 +200,27 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
     ES_TRY(const int64_t bytes, parse_size(*padding));
     task.container.env = {"PADDING=" + std::string(static_cast<size_t>(bytes), 'x')};
   }
+  return {};
+}
+
+Status take_fate(Line& line, sim::Behaviour& behaviour) {
+  ES_CHECK(take(line, "exits", behaviour.exits_with, as_count));
+  ES_TRY(const auto healthy, line.option("healthy"));
+  std::vector<std::string> delays = line.options("after");
+  if (delays.size() > (healthy && behaviour.exits_with ? 2u : 1u))
+    return invalid("'after' is given too often");
+  if (delays.empty()) delays = {"0"};
+  ES_TRY(behaviour.exits_after, parse_duration(delays.front()));
+  if (!healthy) return {};
+  ES_TRY(behaviour.healthy_from, parse_duration(delays.back()));
+  ES_TRY(const bool is_healthy, parse_switch(*healthy, "yes", "no"));
+  ES_CHECK(take(line, "sickens", behaviour.healthy_until, parse_duration));
+  if (!is_healthy) behaviour.healthy_until = Duration{};
+  // The first probe that counts gives the verdict.
+  behaviour.health_check = {.test = {"CMD", "check"},
+                            .interval = seconds(1),
+                            .start_period = std::max(behaviour.healthy_from, milliseconds(1)),
+                            .retries = 1};
   return {};
 }
 

@@ -265,16 +265,7 @@ Status ClusterStory::runtime(Line& line) {
   } else if (starts) {
     ES_TRY(behaviour.starts_after, parse_duration(*starts));
   }
-  if (!line.options("healthy").empty()) return not_yet("healthy");
-  ES_TRY(const auto exits, line.option("exits"));
-  ES_TRY(const auto after, line.option("after"));
-  if (exits) {
-    ES_TRY(const uint64_t code, parse_number(*exits));
-    behaviour.exits_with = static_cast<int64_t>(code);
-  }
-  if (after) {
-    ES_TRY(behaviour.exits_after, parse_duration(*after));
-  }
+  ES_CHECK(take_fate(line, behaviour));
   ES_TRY(const auto stops, line.option("stops"));
   if (stops) {
     ES_TRY(behaviour.stops_after, parse_duration(*stops));

@@ -7,6 +7,7 @@ namespace es::sim {
 namespace {
 
 constexpr Duration kPrepareTime = milliseconds(5);
+constexpr Duration kProbeTime = milliseconds(5);
 
 ports::ContainerExited exit_event(int64_t code) {
   ports::ContainerExited exited;
@@ -24,6 +25,9 @@ std::optional<ports::Image> ScriptedImages::find(const std::string& reference) c
   ports::Image image;
   image.id = reference;
   image.config.command = {"run"};
+  const auto& scripts = runtime_.script().by_image;
+  if (const auto script = scripts.find(reference); script != scripts.end())
+    image.config.health_check = script->second.health_check;
   return image;
 }
 
@@ -49,6 +53,7 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
   hold(state, false);
   state = {};
   state.behaviour = prepared_[config.task];
+  state.health_check = config.health_check;
   state.run = next_run_++;
   state.reserved = config.resources.reservations;
   hold(state, true);
@@ -64,7 +69,9 @@ void ScriptedRuntime::started(TaskId task, uint64_t run) {
     found->second.held_back = true;
     return;
   }
-  found->second.last = ports::ContainerStarted{.pid = static_cast<int64_t>(run)};
+  found->second.last =
+      ports::ContainerStarted{static_cast<int64_t>(run), found->second.health_check};
+  found->second.started_at = schedule_.now();
   ++started_total_;
   script_.started.push_back(task);
   if (found->second.behaviour.exits_with) {
@@ -72,7 +79,20 @@ void ScriptedRuntime::started(TaskId task, uint64_t run) {
         found->second.behaviour.exits_after,
         [this, task, run, code = *found->second.behaviour.exits_with] { exited(task, run, code); });
   }
-  if (listener_) listener_(task, ports::ContainerStarted{.pid = static_cast<int64_t>(run)});
+  if (listener_) listener_(task, *found->second.last);
+}
+
+void ScriptedRuntime::probe(TaskId task, std::function<void(Probe)> done) {
+  schedule_.after(kProbeTime, [this, task, done = std::move(done)] {
+    bool passes = runs(task);
+    if (passes) {
+      const ContainerState& state = containers_.at(task);
+      const Duration age = schedule_.now() - state.started_at;
+      const auto& until = state.behaviour.healthy_until;
+      passes = age >= state.behaviour.healthy_from && (!until || age < *until);
+    }
+    done({{}, {}, passes ? 0 : 1, {}});
+  });
 }
 
 void ScriptedRuntime::exited(TaskId task, uint64_t run, int64_t code) {

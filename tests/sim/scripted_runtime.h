@@ -21,6 +21,10 @@ struct Behaviour {
   std::optional<int64_t> exits_with;                         // nothing: runs for ever
   Duration exits_after;                                      // counted from the start
   Duration stops_after = milliseconds(20);                   // counted from the call of stop()
+  HealthCheck health_check;                                  // of the image
+  // Probes succeed in this time, counted from the start
+  Duration healthy_from;
+  std::optional<Duration> healthy_until;
   // Not empty: the image cannot be prepared, for this reason
   std::string rejects;
   // Only each n-th task of the image follows this script
@@ -44,6 +48,7 @@ class ScriptedRuntime final : public ports::Runtime {
   Result<std::vector<ports::AdoptedContainer>> adopt() override;
   void start(ports::ContainerConfig config) override;
   void stop(TaskId task) override;
+  void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
   void update_network(const std::vector<wire::NetworkFact>& facts,
                       const std::vector<wire::FactId>& removed, wire::FactScope scope) override;
@@ -52,6 +57,8 @@ class ScriptedRuntime final : public ports::Runtime {
   // Prepares the image for the task, and decides what its container will do.
   void prepare(TaskId task, const std::string& image,
                std::function<void(Result<std::string>)> done);
+
+  const Script& script() const { return script_; }
 
   // The container dies by itself. Returns false if it does not run.
   bool kill(TaskId task, int64_t exit_code);
@@ -80,6 +87,8 @@ class ScriptedRuntime final : public ports::Runtime {
   struct ContainerState {
     Behaviour behaviour;
     std::optional<ports::ContainerEvent> last;
+    std::optional<HealthCheck> health_check;
+    Instant started_at;
     uint64_t run = 0;  // distinguishes it from an earlier container of the same task
     Resources reserved;
     bool holds = false;      // its reservation counts in reserved()

@@ -216,8 +216,13 @@ std::string Storm::refused_at_rest() {
 
 StormResult Storm::run() {
   Behaviour crash;
-  crash.exits_with = 1;
-  crash.exits_after = milliseconds(700);
+  if (plan_.seed % 4 == 0) {  // it hangs instead
+    crash.health_check = {.test = {"CMD", "check"}, .interval = milliseconds(500), .retries = 1};
+    crash.healthy_until = milliseconds(700);
+  } else {
+    crash.exits_with = 1;
+    crash.exits_after = milliseconds(700);
+  }
   cluster_.world().script.by_image["crash"] = crash;
   Behaviour once;
   once.exits_with = 0;

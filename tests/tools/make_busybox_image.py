@@ -103,6 +103,7 @@ def main():
     parser.add_argument("--name", default="busybox:latest")
     parser.add_argument("--format", choices=["oci", "docker"], default="oci")
     parser.add_argument("--compress", choices=["none", "gzip"], default="gzip", help="of the layer")
+    parser.add_argument("--config", default="{}", help="more settings of the image, in JSON")
     options = parser.parse_args()
     name = options.name if ":" in options.name.rpartition("/")[2] else options.name + ":latest"
 
@@ -114,7 +115,7 @@ def main():
     config = to_json({
         "created": CREATED,
         **platform,
-        "config": {"Env": ["PATH=/bin:/usr/bin"], "Cmd": ["sh"]},
+        "config": {"Env": ["PATH=/bin:/usr/bin"], "Cmd": ["sh"], **json.loads(options.config)},
         "rootfs": {"type": "layers", "diff_ids": [digest(tar)]},
         "history": [{"created": CREATED, "created_by": "make_busybox_image.py"}],
     })

@@ -4,6 +4,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "platform/linux/cgroup/limits.h"
@@ -56,6 +57,17 @@ BundleFacts facts_of(const BundleContext& context, const TaskDirectory& director
   return facts;
 }
 
+// Completes the command line of a shim.
+std::vector<std::string> with_engine(const BundleContext& context, std::vector<std::string> command,
+                                     const std::vector<std::string>& engine) {
+  const std::string& hidden = context.cgroups.host().hidden_mount;
+  if (!hidden.empty() && context.engine.kind == Engine::Kind::kCrun)
+    command.push_back("--hide-mount=" + hidden);
+  command.push_back("--");
+  command.insert(command.end(), engine.begin(), engine.end());
+  return command;
+}
+
 }  // namespace
 
 BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::Tree& cgroups,
@@ -98,6 +110,11 @@ Result<std::vector<std::string>> write_bundle(const BundleContext& context,
       directory.write("resolv.conf", resolver_file(config, host_file("/etc/resolv.conf")), 0644));
   if (!config.dns.servers.empty())
     ES_CHECK(directory.write(kNameServersFile, name_server_lines(config.dns), 0644));
+  if (config.health_check) {
+    ES_TRY(const std::string probe, write_oci_probe(config, facts));
+    ES_CHECK(directory.write("probe.json", probe, 0600));
+    ES_CHECK(directory.write("health", write_health(*config.health_check), 0600));
+  }
   ES_CHECK(directory.write("config.json", oci_config, 0600));  // the environment may hold secrets
   return std::move(facts.capabilities);
 }
@@ -112,9 +129,6 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
       "--segments=" + std::to_string(segments)};
   const std::string oom_events = context.cgroups.oom_events_file(directory.name());
   if (!oom_events.empty()) command.push_back("--oom-events=" + oom_events);
-  const std::string& hidden = context.cgroups.host().hidden_mount;
-  if (!hidden.empty() && context.engine.kind == Engine::Kind::kCrun)
-    command.push_back("--hide-mount=" + hidden);
   if (config.tty)
     command.push_back("--terminal");
   else if (config.open_stdin)
@@ -122,12 +136,22 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
   for (const Mount& mount : config.mounts) {
     if (mount.type == MountType::kBind) command.push_back("--source=" + mount.source);
   }
-  command.push_back("--");
-  for (std::string& word : run_command(context.engine, engine_state_directory(options),
-                                       directory.path(), directory.name(), config.tty)) {
-    command.push_back(std::move(word));
-  }
-  return command;
+  return with_engine(context, std::move(command),
+                     run_command(context.engine, engine_state_directory(options), directory.path(),
+                                 directory.name(), config.tty));
+}
+
+std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
+                                       Duration timeout) {
+  // A probe of an earlier daemon may still run.
+  const std::string pid_file = "probe-" + std::to_string(getpid());
+  const int64_t timeout_ms = std::clamp(timeout, milliseconds(1), hours(24)).ms();
+  return with_engine(context,
+                     {"edgeswarm-probe", "--probe-ms=" + std::to_string(timeout_ms),
+                      "--probe-pid-file=" + pid_file},
+                     exec_command(context.engine, engine_state_directory(context.options),
+                                  directory.path() + "/probe.json",
+                                  directory.path() + "/" + pid_file, directory.name()));
 }
 
 }  // namespace es::runtime

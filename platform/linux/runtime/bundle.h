@@ -43,5 +43,8 @@ Result<std::vector<std::string>> write_bundle(const BundleContext& context,
 // The shim's command line for this container.
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,
                                       const ports::ContainerConfig& config);
+// The same for one probe of its health check, which can run for at most a day.
+std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
+                                       Duration timeout);
 
 }  // namespace es::runtime

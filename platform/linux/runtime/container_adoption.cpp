@@ -77,7 +77,7 @@ ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& direc
   RunningContainer& container = watch(directory, task, stop, shim_pid, std::move(shim_process));
   // It is still starting: a later event reports the process id.
   if (!container.resume()) container.expect_start({}, options_.start_timeout);
-  return ports::ContainerStarted{container.pid()};
+  return ports::ContainerStarted{container.pid(), read_health(directory.path())};
 }
 
 // For a container that no shim watches: it has ended, or this ends it.

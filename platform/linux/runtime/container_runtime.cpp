@@ -18,6 +18,7 @@
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
 #include "platform/linux/runtime/log_space.h"
@@ -316,6 +317,25 @@ void ContainerRuntime::stop_now(TaskId task) {
   draining_.erase(task);
   const auto found = containers_.find(task);
   if (found != containers_.end()) found->second->stop();
+}
+
+void ContainerRuntime::probe(TaskId task, std::function<void(Probe)> done) {
+  const auto fail = [&](std::string why) {
+    done({os::wall_now(), os::wall_now(), -1, std::move(why)});
+  };
+  const TaskDirectory directory(options_, task);
+  const std::optional<HealthCheck> check = read_health(directory.path());
+  if (!check) return fail("cannot read the health check in " + directory.path());
+  const auto running = probes_.emplace(probes_.end());
+  const Status started =
+      running->start(loop_, shim_.path(), probe_command(context_, directory, check->timeout),
+                     directory, [this, running, done](Probe result) {
+                       probes_.erase(running);
+                       done(std::move(result));
+                     });
+  if (started.ok()) return;
+  probes_.erase(running);
+  fail(started.error().message);
 }
 
 void ContainerRuntime::remove(TaskId task) {

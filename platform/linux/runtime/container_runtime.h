@@ -5,6 +5,8 @@
 // running, and the next runtime adopts them.
 
 #include <deque>
+#include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,6 +20,7 @@
 #include "platform/linux/network/task_network.h"
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/engine.h"
+#include "platform/linux/runtime/running_probe.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/shim_program.h"
 
@@ -36,6 +39,7 @@ class ContainerRuntime final : public ports::Runtime {
   Result<std::vector<ports::AdoptedContainer>> adopt() override;
   void start(ports::ContainerConfig config) override;
   void stop(TaskId task) override;
+  void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
   void update_network(const std::vector<wire::NetworkFact>& facts,
                       const std::vector<wire::FactId>& removed, wire::FactScope scope) override;
@@ -97,6 +101,7 @@ class ContainerRuntime final : public ports::Runtime {
   std::vector<std::pair<TaskId, ports::ContainerEvent>> undelivered_;
   std::map<TaskId, std::unique_ptr<RunningContainer>> containers_;  // those with a shim
   std::map<std::string, int> busy_cgroups_;                         // name -> remaining tries
+  std::list<RunningProbe> probes_;  // the agent requests one at a time for each task
   std::set<TaskId> removed_early_;  // to be removed when they have ended
   loop::Timer work_timer_;
   loop::Timer cgroup_timer_;

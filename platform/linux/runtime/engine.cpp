@@ -23,6 +23,13 @@ Engine::Kind kind_of(const std::string& path) {
 
 bool executable(const std::string& path) { return access(path.c_str(), X_OK) == 0; }
 
+std::vector<std::string> engine_command(const Engine& engine, const std::string& state_directory) {
+  std::vector<std::string> command = {engine.path};
+  if (engine.kind == Engine::Kind::kCrun) command.push_back("--cgroup-manager=cgroupfs");
+  command.insert(command.end(), {"--root", state_directory});
+  return command;
+}
+
 }  // namespace
 
 Result<Engine> find_engine(const std::string& configured) {
@@ -44,15 +51,19 @@ Result<Engine> find_engine(const std::string& configured) {
 std::vector<std::string> run_command(const Engine& engine, const std::string& state_directory,
                                      const std::string& bundle, const std::string& name,
                                      bool has_terminal) {
-  std::vector<std::string> command = {engine.path};
-  if (engine.kind == Engine::Kind::kCrun) command.push_back("--cgroup-manager=cgroupfs");
-  for (const std::string& word :
-       {std::string("--root"), state_directory, std::string("run"), std::string("--detach"),
-        std::string("--bundle"), bundle, std::string("--pid-file"), bundle + "/pid"}) {
-    command.push_back(word);
-  }
+  std::vector<std::string> command = engine_command(engine, state_directory);
+  command.insert(command.end(),
+                 {"run", "--detach", "--bundle", bundle, "--pid-file", bundle + "/pid"});
   if (has_terminal) command.insert(command.end(), {"--console-socket", bundle + "/console"});
   command.push_back(name);
+  return command;
+}
+
+std::vector<std::string> exec_command(const Engine& engine, const std::string& state_directory,
+                                      const std::string& process_file, const std::string& pid_file,
+                                      const std::string& name) {
+  std::vector<std::string> command = engine_command(engine, state_directory);
+  command.insert(command.end(), {"exec", "--process", process_file, "--pid-file", pid_file, name});
   return command;
 }
 

@@ -30,6 +30,11 @@ std::vector<std::string> run_command(const Engine& engine, const std::string& st
                                      const std::string& bundle, const std::string& name,
                                      bool has_terminal);
 
+// The command line that runs another process in a container, and ends with its exit code.
+std::vector<std::string> exec_command(const Engine& engine, const std::string& state_directory,
+                                      const std::string& process_file, const std::string& pid_file,
+                                      const std::string& name);
+
 // Runs `engine --version` and returns the version, such as "1.8.1"; "" if there is none. Blocks
 // until the engine has ended.
 std::string ask_version(const Engine& engine);

@@ -57,14 +57,11 @@ void write_rlimits(JsonWriter& out, const std::vector<Ulimit>& ulimits) {
   out.end_array();
 }
 
-Status write_process(JsonWriter& out, const ports::ContainerConfig& config,
-                     const BundleFacts& facts) {
-  out.key("process");
+void write_process(JsonWriter& out, const ports::ContainerConfig& config, const BundleFacts& facts,
+                   const std::vector<std::string>& args, bool has_terminal) {
   out.begin_object();
-  out.member("terminal", config.tty);
+  out.member("terminal", has_terminal);
   write_user(out, facts.user);
-  std::vector<std::string> args = config.args;
-  if (config.init) args.insert(args.begin(), {kInitPath, "--"});
   out.member_texts("args", args);
   out.member_texts("env", with_home(config.env, facts.user.home));
   out.member("cwd", config.dir.empty() ? "/" : config.dir);
@@ -78,7 +75,6 @@ Status write_process(JsonWriter& out, const ports::ContainerConfig& config,
   out.member("oomScoreAdj", config.oom_score_adj);
   out.member("noNewPrivileges", false);
   out.end_object();
-  return {};
 }
 
 // Docker's list. The runtimes add the terminals, and allow mknod for all devices.
@@ -206,6 +202,14 @@ void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const Bu
   out.end_object();
 }
 
+Result<std::string> valid_text(const JsonWriter& out) {
+  if (out.invalid_text()) {
+    return invalid("text for a container must be UTF-8 without zero bytes: \"" +
+                   out.invalid_text()->substr(0, 64) + "\"");
+  }
+  return out.bytes();
+}
+
 }  // namespace
 
 Result<std::string> write_oci_config(const ports::ContainerConfig& config,
@@ -218,7 +222,10 @@ Result<std::string> write_oci_config(const ports::ContainerConfig& config,
   JsonWriter out;
   out.begin_object();
   out.member("ociVersion", "1.0.2");
-  ES_CHECK(write_process(out, config, facts));
+  std::vector<std::string> args = config.args;
+  if (config.init) args.insert(args.begin(), {kInitPath, "--"});
+  out.key("process");
+  write_process(out, config, facts, args, config.tty);
   out.key("root");
   out.begin_object();
   out.member("path", config.rootfs);
@@ -234,11 +241,15 @@ Result<std::string> write_oci_config(const ports::ContainerConfig& config,
     out.end_object();
   }
   out.end_object();
-  if (out.invalid_text()) {
-    return invalid("text for a container must be UTF-8 without zero bytes: \"" +
-                   out.invalid_text()->substr(0, 64) + "\"");
-  }
-  return out.bytes();
+  return valid_text(out);
+}
+
+Result<std::string> write_oci_probe(const ports::ContainerConfig& config,
+                                    const BundleFacts& facts) {
+  const std::vector<std::string>& test = config.health_check->test;
+  JsonWriter out;
+  write_process(out, config, facts, {test.begin() + 1, test.end()}, false);
+  return valid_text(out);
 }
 
 }  // namespace es::runtime

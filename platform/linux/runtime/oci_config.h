@@ -40,6 +40,10 @@ constexpr const char* kInitPath = "/sbin/docker-init";
 Result<std::string> write_oci_config(const ports::ContainerConfig& config,
                                      const BundleFacts& facts);
 
+// The process of the health check, with the user, environment and capabilities of the container.
+// Pre: it has a check. Errors: kInvalid.
+Result<std::string> write_oci_probe(const ports::ContainerConfig& config, const BundleFacts& facts);
+
 // The folder on this node for a mount of type volume. Errors: kInvalid for a name that Docker
 // refuses.
 Result<std::string> volume_path(const std::string& volumes_directory, const std::string& name);

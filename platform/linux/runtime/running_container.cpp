@@ -65,7 +65,7 @@ void RunningContainer::look_at_records() {
   }
   start_timer_.cancel();
   const bool stop_now = std::exchange(stop_asked_, false);
-  listener_(ports::ContainerStarted{pid_});
+  listener_(ports::ContainerStarted{pid_, read_health(directory_.path())});
   if (stop_now) stop();
 }
 

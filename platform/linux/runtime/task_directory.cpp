@@ -88,8 +88,9 @@ Status TaskDirectory::write(const char* name, std::string_view bytes, unsigned m
 
 void TaskDirectory::shrink() const {
   static_cast<void>(os::remove_tree(engine_state_path_).ok());
-  for (const char* name : {"config.json", "hostname", "hosts", "resolv.conf", "docker-init",
-                           "console", "stop", "shim", "pid", "exit.tmp", kNameServersFile})
+  for (const char* name :
+       {"config.json", "hostname", "hosts", "resolv.conf", "docker-init", "console", "stop", "shim",
+        "pid", "exit.tmp", "health", "probe.json", kNameServersFile})
     unlink((path_ + "/" + name).c_str());
 }
 

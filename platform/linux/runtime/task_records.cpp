@@ -12,6 +12,12 @@ namespace {
 
 constexpr size_t kRecordBytesMax = 4096;
 
+constexpr std::pair<const char*, Duration HealthCheck::*> kHealthDurations[] = {
+    {"interval_ns", &HealthCheck::interval},
+    {"timeout_ns", &HealthCheck::timeout},
+    {"start_period_ns", &HealthCheck::start_period},
+    {"start_interval_ns", &HealthCheck::start_interval}};
+
 int64_t number(const RecordLines& lines, std::string_view key) {
   const auto found = lines.find(key);
   if (found == lines.end()) return 0;
@@ -80,6 +86,22 @@ StopRecord parse_stop(std::string_view text) {
     stop.grace_period = nanoseconds(std::max<int64_t>(number(lines, "grace_period_ns"), 0));
   }
   return stop;
+}
+
+std::string write_health(const HealthCheck& check) {
+  std::string text = "retries " + std::to_string(check.retries) + "\n";
+  for (const auto& [key, member] : kHealthDurations)
+    text += std::string(key) + " " + std::to_string((check.*member).ns) + "\n";
+  return text;
+}
+
+std::optional<HealthCheck> read_health(const std::string& task_directory) {
+  const RecordLines lines = read_record(task_directory + "/health");
+  if (lines.empty()) return std::nullopt;
+  HealthCheck check;
+  check.retries = number(lines, "retries");
+  for (const auto& [key, member] : kHealthDurations) (check.*member).ns = number(lines, key);
+  return check;
 }
 
 }  // namespace es::runtime

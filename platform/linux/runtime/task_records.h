@@ -37,4 +37,8 @@ struct StopRecord {
 std::string write_stop(const StopRecord& stop);
 StopRecord parse_stop(std::string_view text);
 
+// The numbers of the health check, without its test. Returns nothing if the task has none.
+std::string write_health(const HealthCheck& check);
+std::optional<HealthCheck> read_health(const std::string& task_directory);
+
 }  // namespace es::runtime

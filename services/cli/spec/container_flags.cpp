@@ -100,15 +100,6 @@ constexpr std::array kContainerFlags{
              [](Json& spec, const std::string& text) {
                return move_capability(spec, text, "CapabilityDrop", "CapabilityAdd");
              }},
-    SpecFlag{"no-healthcheck", "", "Ignore the image's HEALTHCHECK",
-             [](Json& spec, const std::string& text) -> Status {
-               ES_TRY(const bool is_off, parse_bool(text));
-               if (is_off)
-                 container(spec)["Healthcheck"] = Json{{"Test", Json::array({"NONE"})}};
-               else if (container(spec).contains("Healthcheck"))
-                 container(spec).erase("Healthcheck");
-               return {};
-             }},
     // Options belong to a driver, so a new driver starts without options.
     SpecFlag{"log-driver", "DRIVER",
              "Log driver: json-file, or none to keep no output (default json-file)",

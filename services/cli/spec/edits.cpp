@@ -1,5 +1,7 @@
 #include "services/cli/spec/edits.h"
 
+#include <algorithm>
+
 #include "services/cli/document.h"
 #include "services/cli/image_name.h"
 #include "services/cli/values.h"
@@ -41,6 +43,9 @@ SpecEdits::~SpecEdits() = default;
 void SpecEdits::declare(Syntax& syntax, const SpecFlag& flag) {
   const auto take = [this, name = long_name(flag.names),
                      apply = flag.apply](const std::string& text) -> Status {
+    const auto sets_health = [](const Edit& edit) { return edit.flag.starts_with("--health-"); };
+    if (name == "--no-healthcheck" && std::ranges::any_of(edits_, sets_health))
+      return invalid("cannot be combined with the --health-* options");
     ES_CHECK(apply(*scratch_, text));
     edits_.push_back({name, apply, text});
     return {};
@@ -52,8 +57,8 @@ void SpecEdits::declare(Syntax& syntax, const SpecFlag& flag) {
 }
 
 void SpecEdits::declare_common(Syntax& syntax, bool is_update) {
-  for (const auto& table :
-       {container_flags(), resource_flags(), scheduling_flags(), update_config_flags()}) {
+  for (const auto& table : {container_flags(), health_flags(), resource_flags(), scheduling_flags(),
+                            update_config_flags()}) {
     for (SpecFlag flag : table) {
       // An update keeps every setting that no flag changes, so its help shows no defaults.
       if (is_update) flag.help = flag.help.substr(0, flag.help.rfind(" (default"));

@@ -44,6 +44,7 @@ struct LaterFlag {
 };
 
 std::span<const SpecFlag> container_flags();
+std::span<const SpecFlag> health_flags();
 std::span<const SpecFlag> resource_flags();
 std::span<const SpecFlag> scheduling_flags();  // replicas, placement, restarts
 std::span<const SpecFlag> update_config_flags();

@@ -8,29 +8,19 @@ namespace {
 
 constexpr std::string_view kSecrets = "secrets are not supported yet; use --env or --mount";
 constexpr std::string_view kConfigs = "configs are not supported yet; use --env or --mount";
-constexpr std::string_view kHealth = "health checks are not supported yet";
 constexpr std::string_view kWindows = "not supported: applies only to Windows containers";
 
 constexpr std::array kCreateLater{
     LaterFlag{"secret", kSecrets},
     LaterFlag{"config", kConfigs},
-    LaterFlag{"health-cmd", kHealth},
-    LaterFlag{"health-interval", kHealth},
-    LaterFlag{"health-retries", kHealth},
-    LaterFlag{"health-start-interval", kHealth},
-    LaterFlag{"health-start-period", kHealth},
-    LaterFlag{"health-timeout", kHealth},
     LaterFlag{"credential-spec", kWindows},
     LaterFlag{"isolation", kWindows},
 };
 
 constexpr std::array kUpdateLater{
-    LaterFlag{"secret-add", kSecrets},         LaterFlag{"secret-rm", kSecrets},
-    LaterFlag{"config-add", kConfigs},         LaterFlag{"config-rm", kConfigs},
-    LaterFlag{"health-cmd", kHealth},          LaterFlag{"health-interval", kHealth},
-    LaterFlag{"health-retries", kHealth},      LaterFlag{"health-start-interval", kHealth},
-    LaterFlag{"health-start-period", kHealth}, LaterFlag{"health-timeout", kHealth},
-    LaterFlag{"credential-spec", kWindows},    LaterFlag{"isolation", kWindows},
+    LaterFlag{"secret-add", kSecrets},      LaterFlag{"secret-rm", kSecrets},
+    LaterFlag{"config-add", kConfigs},      LaterFlag{"config-rm", kConfigs},
+    LaterFlag{"credential-spec", kWindows}, LaterFlag{"isolation", kWindows},
 };
 
 }  // namespace

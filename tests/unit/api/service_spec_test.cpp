@@ -87,19 +87,16 @@ TEST_CASE("missing settings have Docker's defaults") {
 TEST_CASE("settings of an image that edgeswarm ignores give one warning") {
   FakeImages images;
   images.images.push_back(busybox_image());
-  images.images[0].config.has_health_check = true;
   images.images[0].config.volumes = {"/data", "/logs", "/run"};
   ServiceSpec spec;
   spec.task.own().container.image = "busybox";
   spec.task.own().container.mounts = {{.source = "/srv", .target = "/data"}};
   CHECK(image_warnings(images, nullptr, spec) ==
         std::vector<std::string>{
-            "the HEALTHCHECK of image busybox is ignored",
             "the VOLUME /logs and 1 more of image busybox is ignored: data there is lost when the "
             "task ends; use a bind mount to keep it"});
   CHECK(image_warnings(images, &spec, spec).empty());
   images.images[0].config.volumes = {"/data"};
-  spec.task.own().container.health_check = HealthCheck{{"NONE"}};
   CHECK(image_warnings(images, nullptr, spec).empty());
   spec.task.own().container.image = "elsewhere";
   CHECK(image_warnings(images, nullptr, spec).empty());
@@ -175,13 +172,8 @@ TEST_CASE("refused settings give a clear error") {
        "TaskTemplate.Runtime: only the runtime \"container\" is supported"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Isolation":"hyperv"}}})", Errc::kUnsupported,
        "TaskTemplate.ContainerSpec.Isolation: only the default isolation is supported"},
-      {R"({"TaskTemplate":{"ContainerSpec":{"Healthcheck":{"Interval":1}}}})", Errc::kUnsupported,
-       "TaskTemplate.ContainerSpec.Healthcheck.Interval: health checks are not supported yet"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Secrets":[{"SecretID":"a"}]}}})", Errc::kUnsupported,
        "TaskTemplate.ContainerSpec.Secrets: secrets are not supported yet"},
-      {R"({"TaskTemplate":{"ContainerSpec":{"Healthcheck":{"Test":["CMD","x"]}}}})",
-       Errc::kUnsupported,
-       "TaskTemplate.ContainerSpec.Healthcheck: health checks are not supported yet"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Type":"volume","Source":"v","Target":"/v"}]}}})",
        Errc::kUnsupported,
        "TaskTemplate.ContainerSpec.Mounts[0]: mounts of type volume are not supported yet; use "

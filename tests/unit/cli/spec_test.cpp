@@ -107,6 +107,8 @@ TEST_CASE("each flag of create sets one field") {
        R"({"TaskTemplate":{"ContainerSpec":{"Labels":{"x":"y"},"Hosts":["10.0.0.5 db"],"Groups":["audio"]}}})"},
       {{"--generic-resource", "gpu=1", "--generic-resource", "sdr=1", "--generic-resource=gpu=2"},
        R"({"TaskTemplate":{"Resources":{"Reservations":{"GenericResources":[{"DiscreteResourceSpec":{"Kind":"gpu","Value":2}},{"DiscreteResourceSpec":{"Kind":"sdr","Value":1}}]}}}})"},
+      {{"--health-cmd", "a b", "--health-interval", "1ms", "--health-retries", "2"},
+       R"({"TaskTemplate":{"ContainerSpec":{"Healthcheck":{"Test":["CMD-SHELL","a b"],"Interval":1000000,"Retries":2}}}})"},
       {{"--no-healthcheck"},
        R"({"TaskTemplate":{"ContainerSpec":{"Healthcheck":{"Test":["NONE"]}}}})"},
       {{"--log-opt", "max-size=1m", "--log-driver", "json-file", "--log-opt", "max-file=2"},
@@ -173,7 +175,8 @@ TEST_CASE("errors name the flag, and come before any request to the daemon") {
       {{"-p", "published=80", "busybox"},
        "--publish: \"published=80\": the target port is missing: add target=PORT"},
       {{"--secret", "s"}, "--secret: secrets are not supported yet; use --env or --mount"},
-      {{"--health-cmd", "true"}, "--health-cmd: health checks are not supported yet"},
+      {{"--health-cmd", "true", "--no-healthcheck"},
+       "--no-healthcheck: \"true\": cannot be combined with the --health-* options"},
       {{"-H", "tcp://1.2.3.4"}, "-H: \"tcp://1.2.3.4\": must be unix://PATH"},
   };
   for (const Case& one : cases) {

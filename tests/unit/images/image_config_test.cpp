@@ -21,7 +21,7 @@ TEST_CASE("an image has a health check unless its test is empty or says NONE") {
             R"({"architecture":"arm64","os":"linux","rootfs":{"diff_ids":[]},"config":{"Healthcheck":)") +
         one.health_check + "}}");
     REQUIRE(image.ok());
-    CHECK(image->config.has_health_check == one.has);
+    CHECK(image->config.health_check.has_command() == one.has);
   }
 }
 

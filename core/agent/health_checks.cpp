@@ -1,0 +1,106 @@
+#include "core/agent/health_checks.h"
+
+#include <algorithm>
+
+#include "core/model/limits.h"
+
+namespace es::agent {
+
+namespace {
+
+constexpr size_t kProbesKept = 5;
+constexpr int64_t kDefaultRetries = 3;
+
+}  // namespace
+
+std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_service,
+                                           const ports::ImageConfig& image) {
+  HealthCheck check = of_service.value_or(HealthCheck{});
+  if (check.test.empty()) check.test = image.health_check.test;
+  if (!check.has_command()) return std::nullopt;
+  if (std::exchange(check.test[0], "CMD") == "CMD-SHELL") {
+    const auto shell =
+        image.shell.empty() ? std::vector<std::string>{"/bin/sh", "-c"} : image.shell;
+    check.test.insert(check.test.begin() + 1, shell.begin(), shell.end());
+  }
+  // Nobody has validated the numbers of the image.
+  const auto fill = [&](Duration HealthCheck::*member, Duration usual) {
+    Duration& value = check.*member;
+    if (value.ns == 0) value = std::min(image.health_check.*member, kLongestDuration);
+    if (value < milliseconds(1)) value = usual;
+  };
+  fill(&HealthCheck::interval, seconds(30));
+  fill(&HealthCheck::timeout, seconds(30));
+  fill(&HealthCheck::start_period, {});
+  fill(&HealthCheck::start_interval, seconds(5));
+  if (check.retries == 0) check.retries = image.health_check.retries;
+  if (check.retries <= 0) check.retries = kDefaultRetries;
+  return check;
+}
+
+void HealthChecks::watch(TaskId task, HealthCheck check) {
+  forget(task);
+  watched_.emplace(task, Watched{std::move(check)});
+  begun_.insert(task);
+}
+
+void HealthChecks::stop(TaskId task) {
+  const Health* health = find(task);
+  if (health != nullptr && health->state != HealthState::kUnhealthy) forget(task);
+}
+
+void HealthChecks::forget(TaskId task) {
+  const auto watched = watched_.extract(task);
+  if (!watched) return;
+  begun_.erase(task);
+  waiting_.erase({watched.mapped().due, task});
+  probed_.erase(task);
+}
+
+void HealthChecks::schedule(Instant now, TaskId task, Watched& watched) {
+  watched.due = watched.is_starting(now)
+                    ? std::min(now + watched.check.start_interval, watched.start_period_end)
+                    : now + watched.check.interval;
+  waiting_.emplace(watched.due, task);
+}
+
+Instant HealthChecks::tick(Instant now, std::vector<Effect>& effects) {
+  for (const TaskId task : begun_) {
+    Watched& watched = watched_.at(task);
+    watched.start_period_end = now + watched.check.start_period;
+    schedule(now, task, watched);
+  }
+  begun_.clear();
+  while (!waiting_.empty()) {
+    const auto [due, task] = *waiting_.begin();
+    if (due > now) return due;
+    waiting_.erase(waiting_.begin());
+    probed_.insert(task);
+    effects.emplace_back(ProbeContainer{task});
+  }
+  return kNever;
+}
+
+std::optional<HealthState> HealthChecks::note(Instant now, TaskId task, Probe probe) {
+  if (probed_.erase(task) == 0) return std::nullopt;
+  Watched& watched = watched_.at(task);
+  Health& health = watched.health;
+  const HealthState before = health.state;
+  if (probe.exit_code == 0) {
+    health.state = HealthState::kHealthy;
+    health.failing_streak = 0;
+  } else if (!watched.is_starting(watched.due)) {
+    if (++health.failing_streak >= watched.check.retries) health.state = HealthState::kUnhealthy;
+  }
+  if (health.log.size() == kProbesKept) health.log.erase(health.log.begin());
+  health.log.push_back(std::move(probe));
+  if (health.state != HealthState::kUnhealthy) schedule(now, task, watched);
+  return health.state == before ? std::nullopt : std::optional(health.state);
+}
+
+const Health* HealthChecks::find(TaskId task) const {
+  const auto watched = watched_.find(task);
+  return watched == watched_.end() ? nullptr : &watched->second.health;
+}
+
+}  // namespace es::agent

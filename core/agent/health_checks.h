@@ -1,0 +1,57 @@
+#pragma once
+// HealthChecks: decides when the containers of a node are probed, and what the results mean. The
+// rules are Docker's (docs/decisions/0014).
+
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "core/agent/effects.h"
+#include "core/model/health.h"
+
+namespace es::agent {
+
+// Fills in what the service leaves open, from the image and then from the defaults. The test of the
+// result begins with "CMD". Returns nothing if the container has no check.
+std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_service,
+                                           const ports::ImageConfig& image);
+
+class HealthChecks {
+ public:
+  // The container runs. Its start period begins with the next tick().
+  void watch(TaskId task, HealthCheck check);
+  // Requests no more probes. Keeps the log only if it explains why the task has failed.
+  void stop(TaskId task);
+  void forget(TaskId task);
+
+  // Requests the probes that are due. Returns when to call it again.
+  Instant tick(Instant now, std::vector<Effect>& effects);
+  // Returns the new state if the probe changes it.
+  std::optional<HealthState> note(Instant now, TaskId task, Probe probe);
+
+  // Null without a check. Valid until the next change.
+  const Health* find(TaskId task) const;
+
+ private:
+  struct Watched {
+    HealthCheck check;
+    Health health = {};
+    Instant start_period_end = kNever;
+    Instant due = kNever;  // of the next probe, or of the one that runs
+
+    bool is_starting(Instant at) const {
+      return health.state == HealthState::kStarting && at < start_period_end;
+    }
+  };
+
+  void schedule(Instant now, TaskId task, Watched& watched);
+
+  std::map<TaskId, Watched> watched_;
+  std::set<TaskId> begun_;  // since the last tick
+  std::set<std::pair<Instant, TaskId>> waiting_;
+  std::set<TaskId> probed_;  // whose results are missing
+};
+
+}  // namespace es::agent

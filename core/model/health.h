@@ -1,0 +1,74 @@
+#pragma once
+// Health: a command that tells whether a container works, and its results. One run of the command is
+// a probe.
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/time.h"
+
+namespace es {
+
+// In a service, empty and zero members mean "as in the image"; there, they mean Docker's default.
+struct HealthCheck {
+  // {"CMD", program, argument…}, {"CMD-SHELL", line}, or {"NONE"} for no check
+  std::vector<std::string> test;
+  Duration interval = {};  // from the end of a probe to the next one
+  Duration timeout = {};
+  Duration start_period = {};    // failures do not count this long, or until the first success
+  Duration start_interval = {};  // the interval during that time
+  int64_t retries = 0;           // this many failures in a row make the container unhealthy
+
+  static constexpr auto fields() {
+    using H = HealthCheck;
+    return field_list(field(1, "Test", &H::test), field(2, "Interval", &H::interval, since(3)),
+                      field(3, "Timeout", &H::timeout, since(3)),
+                      field(4, "StartPeriod", &H::start_period, since(3)),
+                      field(5, "StartInterval", &H::start_interval, since(3)),
+                      field(6, "Retries", &H::retries, since(3)));
+  }
+  bool operator==(const HealthCheck&) const = default;
+
+  bool has_command() const {
+    return test.size() > 1 && (test[0] == "CMD" || test[0] == "CMD-SHELL");
+  }
+};
+
+struct Probe {
+  WallTime start;
+  WallTime end;
+  int64_t exit_code = 0;  // 0: success; -1: it timed out, or could not run
+  std::string output;     // the first KiB
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Start", &Probe::start), field(2, "End", &Probe::end),
+                      field(3, "ExitCode", &Probe::exit_code), field(4, "Output", &Probe::output));
+  }
+  bool operator==(const Probe&) const = default;
+};
+
+enum class HealthState : uint8_t { kStarting, kHealthy, kUnhealthy };
+constexpr auto enum_names(HealthState) {
+  using enum HealthState;
+  return std::array{EnumName{kStarting, "starting"}, EnumName{kHealthy, "healthy"},
+                    EnumName{kUnhealthy, "unhealthy"}};
+}
+
+// Only in the memory of the container's node.
+struct Health {
+  HealthState state = HealthState::kStarting;
+  int64_t failing_streak = 0;
+  std::vector<Probe> log;  // the last five, oldest first
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Status", &Health::state),
+                      field(2, "FailingStreak", &Health::failing_streak),
+                      field(3, "Log", &Health::log));
+  }
+  bool operator==(const Health&) const = default;
+};
+
+}  // namespace es

@@ -1,0 +1,79 @@
+// When containers are probed, and what the results mean.
+
+#include "core/agent/health_checks.h"
+
+#include <string>
+
+#include "doctest/doctest.h"
+
+namespace es::agent {
+
+namespace {
+
+constexpr TaskId kChecked{{0, 1}};
+
+// Answers the probes with `results` ('+': success), each after a second. Returns the second of each
+// probe, and each change of the state.
+std::string story_of(const HealthCheck& check, std::string_view results) {
+  HealthChecks checks;
+  checks.watch(kChecked, check);
+  std::vector<Effect> effects;
+  std::string story;
+  Instant now{0};
+  for (const char result : results) {
+    now = checks.tick(now, effects);
+    if (now == kNever) break;
+    CHECK(checks.tick(now, effects) == kNever);  // one probe at a time
+    CHECK(std::exchange(effects, {}).size() == 1);
+    story += " " + std::to_string(now.ns / seconds(1).ns);
+    now = now + seconds(1);
+    const auto state = checks.note(now, kChecked, {{}, {}, result == '+' ? 0 : 1, {}});
+    if (state) story += " " + std::string(to_string(*state));
+    CHECK(checks.find(kChecked)->log.size() <= 5);
+  }
+  return story;
+}
+
+}  // namespace
+
+TEST_CASE("only failures in a row make a container unhealthy, and then the probes end") {
+  const HealthCheck check{.test = {}, .interval = seconds(9), .retries = 2};
+  CHECK(story_of(check, "+-+-+--+") == " 9 healthy 19 29 39 49 59 69 unhealthy");
+  CHECK(story_of(check, "--") == " 9 19 unhealthy");
+}
+
+TEST_CASE("the start period ends after its time, or with the first success") {
+  const HealthCheck check{.test = {},
+                          .interval = seconds(9),
+                          .start_period = seconds(10),
+                          .start_interval = seconds(3),
+                          .retries = 1};
+  CHECK(story_of(check, "----") == " 3 7 10 unhealthy");
+  CHECK(story_of(check, "+-") == " 3 healthy 13 unhealthy");
+}
+
+TEST_CASE("the result of a probe does not count after the container was asked to stop") {
+  HealthChecks checks;
+  std::vector<Effect> effects;
+  checks.watch(kChecked, {.test = {}, .retries = 1});
+  checks.tick(Instant{0}, effects);
+  REQUIRE(effects.size() == 1);
+  checks.stop(kChecked);
+  CHECK(!checks.note(Instant{1}, kChecked, {{}, {}, 1, {}}));
+  CHECK(checks.tick(Instant{1}, effects) == kNever);
+}
+
+TEST_CASE("a service overrides single settings of the image's health check") {
+  ports::ImageConfig image;
+  CHECK(!effective_check(HealthCheck{.test = {}, .retries = 1}, image));
+  image.health_check = {
+      .test = {"CMD-SHELL", "a b"}, .interval = seconds(2), .timeout = {-1}, .retries = 7};
+  CHECK(effective_check(HealthCheck{.test = {}, .retries = 1}, image) ==
+        HealthCheck{{"CMD", "/bin/sh", "-c", "a b"}, seconds(2), seconds(30), {}, seconds(5), 1});
+  image.shell = {"bash", "-ec"};
+  CHECK(effective_check({}, image)->test == std::vector<std::string>{"CMD", "bash", "-ec", "a b"});
+  CHECK(effective_check(HealthCheck{{"CMD", "c"}}, image)->retries == 7);
+  CHECK(!effective_check(HealthCheck{{"NONE"}}, image));
+}
+
+}  // namespace es::agent
