@@ -36,7 +36,7 @@ class DockerEngines:
                               f"unix://{home}/socket", "--storage-driver", "vfs", output=log)
         for number in self.machines:
             wait_for("a Docker engine",
-                     lambda number=number: self.docker(number, "info", check=False), 30)
+                     lambda number=number: self.docker(number, "network", "ls", check=False), 30)
         return self
 
     def __exit__(self, *_):

@@ -168,6 +168,8 @@ def measure_names(lab, rounds):
     watcher.stdout.readline()
     delays = {2: [], 1: []}
     for replicas in rounds * list(delays):
+        # A new task would wait for the end of the one before it in its slot.
+        wait_for("the earlier change", lambda: len(manager.tasks("server")) == 3 - replicas)
         asked = time.time()
         manager.es("service", "scale", "-d", f"server={replicas}")
         delays[replicas].append((float(watcher.stdout.readline()) - asked) * 1000)
