@@ -73,6 +73,9 @@ void add_forward(Table& table) {
     chain.add(chain.rule().from_device(plain_tunnel).from_range(range).drop());
     chain.add(chain.rule().to_device(plain_tunnel).to_range(range).drop());
   }
+  // Most packets end here, before the rules of each network.
+  for (const char* device : {kTaskDevicePrefix, kOverlayDevice})
+    chain.add(chain.rule().to_device(device).established().accept());
   // No task has this address any more, or it is the virtual address of a service without a running task.
   // The packet would leave the cluster, perhaps in clear.
   for (const IpRange& range : networks) {
