@@ -295,6 +295,7 @@ void Firmware::save_starts() {
 void Firmware::acknowledge_assignments(Step& step) {
   if (!owes_ack_ || (writes_.is_full() && !writes_.is_suspended())) return;
   owes_ack_ = false;
+  late_ack_bytes_ = 0;
   const wire::AssignmentsAck ack = agent_.assignments_ack();
   acknowledged_assignments_ = ack.sequence;
   step.send(*link_.leader(), ack);
@@ -332,6 +333,7 @@ void Firmware::pump_agent(Step& step) {
   if (link_.check_due(step.now)) {
     wire::SessionCheck check = agent_.session_check();
     check.assignment_sequence = acknowledged_assignments_;
+    late_ack_bytes_ = 0;
     step.send(*link_.leader(), check);
     meet_leader(step);
   }

@@ -354,6 +354,7 @@ class Firmware {
   const Instant started_;
   bool owes_ack_ = false;  // assignments arrived that are not acknowledged yet
   uint64_t acknowledged_assignments_ = 0;
+  size_t late_ack_bytes_ = 0;  // of those whose acknowledgement goes with the next session check
   uint64_t session_incarnation_ = 0;  // of the leader's process that opened the session; 0: unknown
   // Address of another board with that leader's identity, until the leader was told
   std::optional<SocketAddress> another_start_;

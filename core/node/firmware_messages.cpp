@@ -4,6 +4,7 @@
 
 #include "core/base/overloaded.h"
 #include "core/node/firmware.h"
+#include "core/wire/codec.h"
 
 namespace es::node {
 
@@ -207,7 +208,11 @@ void Firmware::receive_assignments(Step& step, NodeId from, const wire::Assignme
     agent_.session_closed();
     return link_.reopen(step.now);
   }
-  if (message.session == link_.session()) owes_ack_ = true;
+  if (message.session != link_.session()) return;
+  const bool has_tasks = message.complete || !message.put.empty() || !message.removed.empty();
+  if (!has_tasks) late_ack_bytes_ += wire::encoded_size(message);
+  owes_ack_ = owes_ack_ || has_tasks || late_ack_bytes_ > wire::kLateAckBytes;
+  if (!owes_ack_) acknowledged_assignments_ = message.sequence;
 }
 
 void Firmware::receive_session_check(Step& step, const PeerIdentity& from,
@@ -223,6 +228,8 @@ void Firmware::receive_session_check(Step& step, const PeerIdentity& from,
 void Firmware::receive_session_state(Step& step, NodeId from, const wire::SessionState& message) {
   if (!follows(from) || link_.session() == 0) return;  // it is already being opened again
   link_.answered();
+  // After a broken connection, the leader sends nothing until it has an acknowledgement.
+  owes_ack_ = owes_ack_ || late_ack_bytes_ > 0;
   if (agent_.is_whole(message)) return;
   agent_.session_closed();
   link_.reopen(step.now);

@@ -2,6 +2,7 @@
 // Messages between an agent and the dispatcher on the leader. A session belongs to one leader's
 // term. A new leader opens new sessions; the session number identifies late messages from old ones.
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -126,6 +127,10 @@ struct AssignmentsAck {
   }
   bool operator==(const AssignmentsAck&) const = default;
 };
+
+// All nodes of a network hear of each change in it. They leave the acknowledgement of such facts to
+// their next SessionCheck, up to this size in total.
+constexpr size_t kLateAckBytes = 4 << 10;
 
 struct TaskObservation {
   TaskId task;

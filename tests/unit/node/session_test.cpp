@@ -104,6 +104,30 @@ TEST_CASE(
   CHECK(worker.registers_within(seconds(1)) > 0);
 }
 
+TEST_CASE("facts about networks are acknowledged when there are many, or when the leader asks") {
+  Worker worker;
+  worker.open(kSession);
+  wire::Assignments change;
+  change.session = kSession;
+  change.sequence = 1;
+  change.complete = true;
+  worker.hear(change);
+  change.complete = false;
+  worker.acks.clear();
+  const auto remove_facts = [&](size_t count) {
+    ++change.sequence;
+    change.removed_facts.assign(count, wire::FactId{{0, 1}});
+    worker.hear(change);
+  };
+  remove_facts(150);
+  CHECK(worker.acks.empty());
+  remove_facts(150);
+  remove_facts(1);
+  CHECK(worker.acks == std::vector{wire::AssignmentsAck{kSession, 3}});
+  worker.hear(wire::SessionState{kSession, 4, false});
+  CHECK(worker.acks.back() == wire::AssignmentsAck{kSession, 4});
+}
+
 TEST_CASE("the role and the log change in one batch") {
   Worker worker;
   worker.promote(kSession);
