@@ -72,6 +72,7 @@ inline int process_id() { return static_cast<int>(raw_call(__NR_getpid)); }
 inline long execute(const char* path, char** argv, char** envp) {
   return raw_call(__NR_execve, address(path), address(argv), address(envp));
 }
+constexpr int kNoHang = 1;  // WNOHANG
 // `pid` -1: any child.
 inline long wait_for(int pid, int& status, int flags) {
   long n;
@@ -82,7 +83,6 @@ inline long wait_for(int pid, int& status, int flags) {
 
 // Reaps all children that have ended. True if `pid` was one of them; `status` is its wait status.
 inline bool collect_children(int pid, int& status) {
-  constexpr int kNoHang = 1;  // WNOHANG
   bool found = false;
   int child_status = 0;
   for (long child; (child = wait_for(-1, child_status, kNoHang)) > 0;) {
@@ -146,6 +146,7 @@ inline long poll(pollfd* fds, unsigned count, __kernel_old_timespec& rest) {
   return n;
 }
 
+inline int group_of(int pid) { return static_cast<int>(raw_call(__NR_getpgid, pid)); }
 inline void lead_session() { raw_call(__NR_setsid); }
 inline long become_subreaper() { return raw_call(__NR_prctl, PR_SET_CHILD_SUBREAPER, 1); }
 inline long set_name(const char* name) { return raw_call(__NR_prctl, PR_SET_NAME, address(name)); }

@@ -135,6 +135,13 @@ def hangs(lab):
         expect(probe["ExitCode"] == -1 and "exceeded timeout" in probe["Output"], "a timeout", probe)
 
 
+@suite.test("what a probe has left in the background ends with it")
+def background(lab):
+    once = ("--health-interval", "1h", "--health-start-period", "1h", "--health-start-interval", "100ms")
+    for name in start_everywhere(lab, "messy", "--health-cmd", "sleep 778 &", *once, *STAYS):
+        wait_for("its end", lambda: not processes_like(lab[name], "sleep 778"))
+
+
 @suite.test("output without an end is cut off, and so is its probe")
 def floods(lab):
     for name, task in create_everywhere(lab, "loud", *checked("yes", "--health-timeout", "1s",

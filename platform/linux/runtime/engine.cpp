@@ -63,7 +63,8 @@ std::vector<std::string> exec_command(const Engine& engine, const std::string& s
                                       const std::string& process_file, const std::string& pid_file,
                                       const std::string& name) {
   std::vector<std::string> command = engine_command(engine, state_directory);
-  command.insert(command.end(), {"exec", "--process", process_file, "--pid-file", pid_file, name});
+  command.insert(command.end(),
+                 {"exec", "--detach", "--process", process_file, "--pid-file", pid_file, name});
   return command;
 }
 

@@ -30,7 +30,7 @@ std::vector<std::string> run_command(const Engine& engine, const std::string& st
                                      const std::string& bundle, const std::string& name,
                                      bool has_terminal);
 
-// The command line that runs another process in a container, and ends with its exit code.
+// The command line that starts another process in a container and then ends.
 std::vector<std::string> exec_command(const Engine& engine, const std::string& state_directory,
                                       const std::string& process_file, const std::string& pid_file,
                                       const std::string& name);
