@@ -69,10 +69,10 @@ void FactBook::note(const UpdateNetwork& update) {
     const auto known = place_of(id);
     if (known == known_.end() || known->first != id) continue;
     known_.erase(known);
-    unsaved_[id] = std::nullopt;
+    unsaved_.emplace_back(id, 0);
   }
   for (const wire::NetworkFact& fact : update.facts) {
-    std::string record = wire::encode(FactRecord{fact});
+    const std::string record = wire::encode(FactRecord{fact});
     const wire::FactId id = wire::id_of(fact);
     const std::pair now(id, hash_of(record));
     const auto known = place_of(id);
@@ -81,7 +81,8 @@ void FactBook::note(const UpdateNetwork& update) {
       *known = now;
     else
       known_.insert(known, now);
-    unsaved_[id] = std::move(record);
+    unsaved_.emplace_back(id, record.size());
+    unsaved_records_ += record;
   }
 }
 
@@ -98,15 +99,23 @@ std::optional<UpdateNetwork> FactBook::forget_all() {
 Instant FactBook::save(Instant now, std::vector<Effect>& effects) {
   if (unsaved_.empty()) return kNever;
   if (save_at_ == kNever) save_at_ = now + kFactSaveDelay;
-  if (now < save_at_) return save_at_;
+  if (now < save_at_ && unsaved_records_.size() < kUnsavedFactBytesMax) return save_at_;
   save_all(effects);
   return kNever;
 }
 
 void FactBook::save_all(std::vector<Effect>& effects) {
   save_at_ = kNever;
-  for (auto& [id, record] : std::exchange(unsaved_, {}))
-    effects.push_back(SaveFact{id, std::move(record)});
+  const std::string records = std::exchange(unsaved_records_, {});
+  std::map<wire::FactId, std::string_view> latest;
+  size_t at = 0;
+  for (const auto& [id, size] : std::exchange(unsaved_, {})) {
+    latest[id] = std::string_view(records).substr(at, size);
+    at += size;
+  }
+  for (const auto& [id, record] : latest)
+    effects.push_back(
+        SaveFact{id, record.empty() ? std::nullopt : std::optional<std::string>(record)});
 }
 
 }  // namespace es::agent

@@ -18,6 +18,8 @@ namespace es::agent {
 
 // SD cards wear out, so changes are written together with the next record of a task, or after this time.
 constexpr Duration kFactSaveDelay = seconds(60);
+// Or when they take this much memory: some 10,000 changes.
+constexpr size_t kUnsavedFactBytesMax = 1 << 20;
 
 // On disk under the name "network/<id>".
 struct FactRecord {
@@ -56,7 +58,10 @@ class FactBook {
 
   // Each with a hash of its record, in order. There may be thousands.
   std::vector<std::pair<wire::FactId, uint64_t>> known_;
-  std::map<wire::FactId, std::optional<std::string>> unsaved_;  // records; empty: remove it
+  // Changes in their order, with the sizes of their records; 0: a removal. The records are in one block.
+  // Single ones would lie between the facts that stay, and the system would never get their memory back.
+  std::vector<std::pair<wire::FactId, size_t>> unsaved_;
+  std::string unsaved_records_;
   Instant save_at_ = kNever;
   std::vector<wire::NetworkFact> of_earlier_run_;
   std::map<wire::FactId, wire::NetworkFact> partial_set_;

@@ -5,6 +5,7 @@
 #include "platform/linux/crypto/authority.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/daemon/daemon.h"
@@ -261,6 +262,7 @@ void Daemon::watch_network() {
         present_address(membership.address, membership.advertise, listen_);
     if (present != membership.address) member_->driver().handle(node::AddressChanged{present});
     member_->report_network(runtime_->network().refused_ports(), connected_ranges());
+    os::release_free_memory();  // here, because a timer of its own would wake the board again
     address_watch_->after(kAddressWatch);
   });
   address_watch_->after(kAddressWatch);

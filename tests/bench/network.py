@@ -21,7 +21,7 @@ from lib.waiting import wait_for
 MANAGER, SERVER, CLIENT = NODES = ("m1", "w1", "w2")
 SERVICES, REPLICAS = 200, 5
 UPDATES = 40  # of one measurement
-SAVED = 62  # seconds until a node has written what is new, and no longer keeps it twice
+SAVED = 72  # seconds until a node has written what is new, and no longer keeps it twice
 SECONDS = "1"  # of each measurement
 
 

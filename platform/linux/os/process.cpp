@@ -1,5 +1,6 @@
 #include "platform/linux/os/process.h"
 
+#include <malloc.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -20,5 +21,7 @@ void raise_descriptor_limit(size_t wanted) {
   limit.rlim_cur = std::clamp<rlim_t>(wanted, limit.rlim_cur, limit.rlim_max);
   setrlimit(RLIMIT_NOFILE, &limit);
 }
+
+void release_free_memory() { malloc_trim(0); }
 
 }  // namespace es::os
