@@ -261,7 +261,7 @@ uint32_t Balancer::add_targets(const Door& door, Family family, const std::vecto
   const bool has_ports = door.virtual_address == 0;
   const uint32_t rule_map = ++last_rule_map_;
   messages.push_back(nft::new_rule_map(
-      family, has_ports ? nft::kNumberToTarget : nft::kNumberToAddress, rule_map));
+      family, has_ports ? nft::kNumberToTarget : nft::kNumberToAddress, rule_map, targets.size()));
   // The kernel begins with the first one after each change. It must not always be the same task, and
   // not the same on all nodes.
   const auto count = static_cast<uint32_t>(targets.size());

@@ -83,8 +83,12 @@ Message new_set(Family family, const std::string& set, const SetKind& kind) {
   return new_set(family, set, kind, 0, 0);
 }
 
-Message new_rule_map(Family family, const SetKind& kind, uint32_t number) {
-  return new_set(family, kRuleMap, kind, NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, number);
+Message new_rule_map(Family family, const SetKind& kind, uint32_t number, size_t size) {
+  Message message = new_set(family, kRuleMap, kind, NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, number);
+  // The kernel then uses a small hash table that cannot grow.
+  message.add_nested(NFTA_SET_DESC,
+                     [&] { add_u32(message, NFTA_SET_DESC_SIZE, static_cast<uint32_t>(size)); });
+  return message;
 }
 
 Elements::Elements(uint16_t type, Family family, const std::string& set, uint32_t number)

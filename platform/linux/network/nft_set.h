@@ -32,7 +32,7 @@ std::string number_bytes(uint32_t number);
 
 Message new_set(Family family, const std::string& set, const SetKind& kind);
 // A map that only one rule of the same batch uses. `number`: not 0, and different in each batch.
-Message new_rule_map(Family family, const SetKind& kind, uint32_t number);
+Message new_rule_map(Family family, const SetKind& kind, uint32_t number, size_t size);
 constexpr const char* kRuleMap = "__map%d";  // the name of all such maps
 
 // Adds or removes elements. One message has room for some 1,000 of them.
