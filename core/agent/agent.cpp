@@ -214,7 +214,7 @@ void Agent::start(WallTime wall, LocalTask& local) {
   const auto prepared = prepared_.find(local.task.id);
   ES_ASSERT(prepared != prepared_.end());
   auto config =
-      compose_container(local.task, prepared->second.image, prepared->second.rootfs, node_);
+      compose_container(local.task, prepared->second.image, prepared->second.rootfs, node_, files_);
   prepared_.erase(prepared);
   local.status.container.is_unhealthy = false;  // before a reboot
   observe(wall, local, TaskState::kStarting, "starting");
@@ -384,6 +384,7 @@ void Agent::stop_all(WallTime wall) {
     ids.push_back(id);
   }
   for (const TaskId id : ids) forget(id);
+  files_.forget_all(effects_);
   if (auto update = facts_.forget_all()) effects_.push_back(std::move(*update));
   facts_.save_all(effects_);
 }

@@ -18,6 +18,7 @@
 
 #include "core/agent/effects.h"
 #include "core/agent/fact_book.h"
+#include "core/agent/file_book.h"
 #include "core/agent/health_checks.h"
 #include "core/agent/local_task.h"
 #include "core/agent/spec_pool.h"
@@ -62,6 +63,7 @@ class Agent {
                const std::vector<ports::AdoptedContainer>& containers);
   // The same for facts about networks.
   void restore_network(Instant now, std::vector<FactRecord> records);
+  void restore_files(std::vector<StoredFile> records) { files_.restore(std::move(records)); }
 
   void describe(NodeDescription node) { node_ = std::move(node); }
 
@@ -109,6 +111,7 @@ class Agent {
 
   const std::map<TaskId, LocalTask>& tasks() const { return tasks_; }
   const HealthChecks& health() const { return health_; }
+  const FileBook& files() const { return files_; }
 
  private:
   // A leader has opened a session, but has not sent all tasks of this node yet.
@@ -150,6 +153,7 @@ class Agent {
   std::vector<Task> gathered_;  // in order of arrival
   size_t gathered_bytes_ = 0;
   HealthChecks health_;
+  FileBook files_;
   FactBook facts_;  // about networks
   uint64_t report_sequence_ = 0;
   Instant offline_start_ = kNever;   // of tasks

@@ -23,6 +23,7 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
       std::erase_if(gathered_, [&](const Task& task) { return task.id == id; });
   }
   if (auto update = facts_.learn(assignments)) effects_.push_back(std::move(*update));
+  files_.learn(assignments, effects_);
   if (assignments.complete) return gather(wall, assignments);
   for (const Task& task : assignments.put) accept(wall, task);
   return true;
@@ -69,6 +70,7 @@ void Agent::forget_unnamed() {
 void Agent::drop_partial_set() {
   named_.clear();
   facts_.drop_partial_set();
+  files_.drop_partial_set();
   gathered_.clear();
   gathered_bytes_ = 0;
   specs_.prune();

@@ -103,9 +103,11 @@ Result<ports::Image> usable_image(const ports::Images& images, const std::string
 }
 
 Result<ports::ContainerConfig> compose_container(const Task& task, const ports::ImageConfig& image,
-                                                 std::string rootfs, const NodeDescription& node) {
+                                                 std::string rootfs, const NodeDescription& node,
+                                                 const FileBook& files) {
   ContainerSpec spec = task.spec->container;
-  ES_CHECK(replace_placeholders(spec, values_of(task, node)));
+  const PlaceholderValues values = values_of(task, node);
+  ES_CHECK(replace_placeholders(spec, values));
   ports::ContainerConfig config;
   config.task = task.id;
   config.rootfs = std::move(rootfs);
@@ -123,6 +125,7 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
   config.hosts = spec.hosts;
   config.dns = spec.dns.value_or(DnsConfig{});
   config.mounts = spec.mounts;
+  ES_TRY(config.files, files.files_for(spec, values));
   config.read_only = spec.read_only;
   config.tty = spec.tty;
   config.open_stdin = spec.open_stdin;

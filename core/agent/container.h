@@ -2,6 +2,7 @@
 // Builds the configuration of a container from its task and image. The image supplies the settings
 // that the specification leaves open, then the node.
 
+#include "core/agent/file_book.h"
 #include "core/base/result.h"
 #include "core/model/node.h"
 #include "core/model/platform.h"
@@ -20,8 +21,9 @@ Result<ports::Image> usable_image(const ports::Images& images, const std::string
 // only the command. Variables replace those of the image with the same name. The host name is the
 // service's; otherwise, with the node's network, it is the node's, and else the start of the task's
 // id. Placeholders get their values for this task. Errors: kInvalid if there is no command to run,
-// or if a placeholder has no value.
+// or if a placeholder has no value; those of FileBook::files_for().
 Result<ports::ContainerConfig> compose_container(const Task& task, const ports::ImageConfig& image,
-                                                 std::string rootfs, const NodeDescription& node);
+                                                 std::string rootfs, const NodeDescription& node,
+                                                 const FileBook& files = {});
 
 }  // namespace es::agent

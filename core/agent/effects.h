@@ -15,7 +15,7 @@
 namespace es::agent {
 
 // What a task needs on its node is acquired before its container starts, and released after the
-// container is gone (docs/checklists/need.md). So far, this is only a root file system.
+// container is gone (docs/checklists/need.md).
 
 // Find the image and mount a root file system; answered by Agent::prepared.
 struct MountImage {
@@ -62,6 +62,12 @@ struct SaveFact {
   std::optional<std::string> record;
 };
 
+// The same for a secret or config.
+struct SaveFile {
+  FileId file;
+  std::optional<std::string> record;
+};
+
 // Tell the network of the containers what changed; no answer.
 struct UpdateNetwork {
   std::vector<wire::NetworkFact> facts;
@@ -75,7 +81,8 @@ struct MarkNode {
   bool is_lost = false;
 };
 
-using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
-                            RemoveContainer, SaveTask, SaveFact, ProbeContainer, AnnounceHealth>;
+using Effect =
+    std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
+                 RemoveContainer, SaveTask, SaveFact, SaveFile, ProbeContainer, AnnounceHealth>;
 
 }  // namespace es::agent

@@ -26,6 +26,13 @@ std::optional<Decimal> read_decimal(std::string_view text, size_t max_fraction_d
   return digits == 0 ? std::nullopt : std::optional(number);
 }
 
+std::optional<uint32_t> read_owner_id(std::string_view text) {
+  if (text.empty()) return 0;
+  const auto number = read_decimal(text, 0);
+  if (!number || !number->rest.empty() || number->whole >= UINT32_MAX) return std::nullopt;
+  return static_cast<uint32_t>(number->whole);
+}
+
 std::optional<int64_t> multiply(const Decimal& number, int64_t factor) {
   int64_t whole = 0;
   int64_t part = 0;

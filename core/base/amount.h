@@ -22,6 +22,9 @@ struct Decimal {
 // range.
 std::optional<Decimal> read_decimal(std::string_view text, size_t max_fraction_digits);
 
+// Reads a user or group ID; an empty text is 0. Returns nothing for any other text.
+std::optional<uint32_t> read_owner_id(std::string_view text);
+
 // Returns number * factor, rounded down, or nothing if that is above 2^63-1.
 std::optional<int64_t> multiply(const Decimal& number, int64_t factor);
 

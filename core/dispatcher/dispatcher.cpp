@@ -27,7 +27,13 @@ Task slim(const Task& task) {
 // Adds the labels that the container's placeholders read. The tables do not store them for each
 // task.
 Task with_service_labels(const state::Tables& tables, Task task) {
-  if (!reads_service_labels(task.spec->container)) return task;
+  const auto reads = [&](const FileUse& use) {
+    const auto file = tables.file(use.id);
+    return file && reads_service_labels(file->spec);
+  };
+  const ContainerSpec& container = task.spec->container;
+  if (!reads_service_labels(container) && std::ranges::none_of(files_of(container), reads))
+    return task;
   if (const auto service = tables.service(task.service_id))
     task.service_labels = service->spec.labels;
   return task;
@@ -40,6 +46,25 @@ std::vector<TaskId> gone_from(const state::Tables& tables, NodeId node, const Se
     if (!task || task->node_id != node) gone.push_back(id);
   }
   return gone;
+}
+
+// A node has a secret or config only while one of its tasks needs it. Returns false if there is no
+// room for the rest.
+bool send_files(const state::Tables& tables, const std::vector<state::Ref<Task>>& tasks,
+                Session& session, SessionFlush& flush) {
+  std::set<FileId> needed;
+  for (const auto& task : tasks) {
+    if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
+    for (const FileUse& use : files_of(task->spec->container)) needed.insert(use.id);
+  }
+  for (const FileId id : std::set(session.known_files)) {
+    if (!needed.contains(id) && !flush.remove(id)) return false;
+  }
+  for (const FileId id : needed) {
+    const auto file = tables.file(id);
+    if (file && !session.known_files.contains(id) && !flush.put(*file)) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -163,7 +188,8 @@ void Dispatcher::note(const state::Altered<Task>& task) {
                     task.before->status.state >= TaskState::kAssigned;
   // The end of a task may also be the node's end in a network.
   const bool left = endpoint_of(task.before) && !endpoint_of(task.after);
-  if (!same || left) dirty_.insert(object.node_id);
+  const bool frees_files = is_terminal(object.status.state) && has_files(object.spec->container);
+  if (!same || left || frees_files) dirty_.insert(object.node_id);
 }
 
 // Finds the sessions that may have to hear of the changes.
@@ -296,8 +322,10 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   // A task can reach others from its first moment.
   follow_networks(tables, node, session);
   if (!send_facts(tables, node, session, flush)) return;
+  const std::vector<state::Ref<Task>> tasks = tables.tasks_of_node(node);
+  if (!send_files(tables, tasks, session, flush)) return;
   std::vector<state::Ref<Task>> news;
-  for (const auto& task : tables.tasks_of_node(node)) {
+  for (const auto& task : tasks) {
     // Not assigned yet: a global task has its node before the scheduler has confirmed it.
     if (task->status.state < TaskState::kAssigned) continue;
     const auto sent = session.sent.find(task->id);

@@ -68,6 +68,24 @@ bool SessionFlush::put(wire::NetworkFact fact) {
   return true;
 }
 
+bool SessionFlush::remove(FileId file) {
+  if (!make_room(kRemovalBytes)) return false;
+  session_.known_files.erase(file);
+  next_.removed_files.push_back(file);
+  bytes_ += kRemovalBytes;
+  return true;
+}
+
+bool SessionFlush::put(const StoredFile& file) {
+  const FileSpec& spec = file.spec;
+  const size_t bytes = kRemovalBytes + spec.name.size() + spec.data.size();
+  if (!make_room(bytes)) return false;
+  session_.known_files.insert(file.id);
+  next_.files.push_back({file.id, {}, {spec.kind, spec.name, {}, spec.data, spec.is_template}});
+  bytes_ += bytes;
+  return true;
+}
+
 void SessionFlush::finish() {
   if (!session_.is_complete || bytes_ > 0) send(true);
 }

@@ -43,6 +43,7 @@ struct Session {
   uint64_t report_sequence = 0;  // of the last report that arrived
   // Tasks that the agent knows, with the desired states that were sent
   std::map<TaskId, TaskState> sent;
+  std::set<FileId> known_files;
   // Networks of the node's tasks, what the agent knows about them, and what may have changed
   std::set<NetworkId> networks;
   std::set<wire::FactId> known_facts;
@@ -72,6 +73,8 @@ class SessionFlush {
   [[nodiscard]] bool put(Task task);
   [[nodiscard]] bool remove(wire::FactId fact);
   [[nodiscard]] bool put(wire::NetworkFact fact);
+  [[nodiscard]] bool remove(FileId file);
+  [[nodiscard]] bool put(const StoredFile& file);
   // Call this when everything was added.
   void finish();
 

@@ -13,6 +13,7 @@
 #include "core/model/health.h"
 #include "core/model/meta.h"
 #include "core/model/mount.h"
+#include "core/model/stored_file.h"
 
 namespace es {
 
@@ -69,6 +70,8 @@ struct ContainerSpec {
   std::optional<HealthCheck> health_check;
   std::optional<DnsConfig> dns;
   std::string isolation;  // "default", or empty
+  std::vector<FileReference<FileKind::kSecret>> secrets;
+  std::vector<FileReference<FileKind::kConfig>> configs;
 
   static constexpr auto fields() {
     using C = ContainerSpec;
@@ -84,15 +87,29 @@ struct ContainerSpec {
         field(18, "Sysctls", &C::sysctls), field(19, "CapabilityAdd", &C::capability_add),
         field(20, "CapabilityDrop", &C::capability_drop), field(21, "Ulimits", &C::ulimits),
         field(22, "OomScoreAdj", &C::oom_score_adj), field(23, "Healthcheck", &C::health_check),
-        field(24, "DNSConfig", &C::dns), field(25, "Isolation", &C::isolation));
+        field(24, "DNSConfig", &C::dns), field(25, "Isolation", &C::isolation),
+        field(26, "Secrets", &C::secrets, since(3)), field(27, "Configs", &C::configs, since(3)));
   }
   bool operator==(const ContainerSpec&) const = default;
 };
 
+inline std::vector<FileUse> files_of(const ContainerSpec& container) {
+  std::vector<FileUse> uses;
+  for (const auto& one : container.secrets)
+    uses.push_back({FileKind::kSecret, one.id, one.name, one.target});
+  for (const auto& one : container.configs)
+    uses.push_back({FileKind::kConfig, one.id, one.name, one.target});
+  return uses;
+}
+
+inline bool has_files(const ContainerSpec& container) {
+  return !container.secrets.empty() || !container.configs.empty();
+}
+
 // A node with a lower feature level would ignore settings of the container.
 inline uint32_t level_to_run(const ContainerSpec& container) {
   const bool is_checked = container.health_check && container.health_check->has_command();
-  return is_checked ? 3 : kFirstFeatureLevel;
+  return is_checked || has_files(container) ? 3 : kFirstFeatureLevel;
 }
 
 }  // namespace es

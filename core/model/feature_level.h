@@ -12,7 +12,7 @@
 namespace es {
 
 constexpr uint32_t kFirstFeatureLevel = 1;
-// Of this version. 2: networks; 3: health checks
+// Of this version. 2: networks; 3: health checks, secrets and configs
 constexpr uint32_t kFeatureLevel = 3;
 
 }  // namespace es

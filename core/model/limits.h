@@ -21,6 +21,11 @@ constexpr size_t kMaxTasksOfNode = 2'000;
 constexpr size_t kMaxNetworksOfCluster = 1'024;
 constexpr size_t kMaxPortsOfCluster = 2'048;
 
+// Secrets and configs together. Their sizes count towards state::kMaxStateBytes.
+constexpr size_t kMaxFilesOfCluster = 1'024;
+// All secrets and configs of one task, which has its own copies in memory.
+constexpr size_t kMaxFileBytesOfTask = 8 << 20;
+
 // Published ports that a node reports as used by another program. It does not report more.
 constexpr size_t kMaxRefusedPorts = 32;
 // The same for the networks that it has routes to.

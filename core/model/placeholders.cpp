@@ -43,11 +43,12 @@ std::string text_of(const Labels& labels) {
   return "map[" + text + "]";
 }
 
-// Replaces the placeholders in one setting. Errors: kInvalid.
+// Replaces the placeholders in one setting, or with `call`, in one file. Errors: kInvalid.
 class Replacement {
  public:
-  Replacement(std::string_view text, const PlaceholderValues& values, size_t room_bytes)
-      : rest_(text), values_(values), room_bytes_(room_bytes) {}
+  Replacement(std::string_view text, const PlaceholderValues& values, size_t room_bytes,
+              const TemplateFunction* call = nullptr)
+      : rest_(text), values_(values), room_bytes_(room_bytes), call_(call) {}
 
   Result<std::string> run();
 
@@ -78,6 +79,7 @@ class Replacement {
   std::string_view placeholder_;  // the text from the start of the current placeholder
   const PlaceholderValues& values_;
   size_t room_bytes_;
+  const TemplateFunction* call_;
 };
 
 Result<std::string> Replacement::run() {
@@ -124,6 +126,10 @@ Result<std::string> Replacement::expression(int depth) {
   const std::string_view name = take_name();
   if (name == "index") return label(depth);
   if (name == "join") return joined(depth);
+  if (call_ != nullptr && (name == "secret" || name == "config" || name == "env")) {
+    ES_TRY(const std::string argument, operand(depth));
+    return (*call_)(name, argument);
+  }
   rest_ = from;
   return operand(depth);
 }
@@ -168,6 +174,7 @@ Result<std::string> Replacement::field() {
   const std::string key(name.substr(kLabels.size() + 1));
   // Go would look for a field in the label's text.
   if (key.empty() || key.find('.') != std::string::npos) return unknown();
+  if (values_.has_any_label) return std::string();
   const auto found = values_.service_labels.find(key);
   if (found == values_.service_labels.end())
     return invalid(shown() + ": the service does not have this label");
@@ -199,6 +206,8 @@ Result<std::string> Replacement::joined(int depth) {
 
 Status Replacement::append(std::string& out, std::string_view text) const {
   if (out.size() + text.size() > room_bytes_) {
+    if (call_ != nullptr)
+      return invalid("the result would have more than " + std::to_string(room_bytes_) + " bytes");
     return invalid("the settings of the container that have placeholders would have more than " +
                    std::to_string(kMaxExpandedBytes) + " bytes in total");
   }
@@ -256,6 +265,23 @@ Status replace_placeholders(ContainerSpec& container, const PlaceholderValues& v
     ES_CHECK(replace_in(mount.target, 0, "Mounts", values, room_bytes));
   }
   return {};
+}
+
+Result<std::string> expand_template(std::string_view text, const PlaceholderValues& values,
+                                    const TemplateFunction& call) {
+  return Replacement(text, values, kMaxExpandedFileBytes, &call).run();
+}
+
+Status check_template(std::string_view text) {
+  PlaceholderValues values;
+  values.has_any_label = true;
+  const auto expanded = expand_template(
+      text, values, [](std::string_view, const std::string&) { return std::string(); });
+  return expanded.ok() ? Status() : expanded.error();
+}
+
+bool reads_service_labels(const FileSpec& file) {
+  return file.is_template && file.data.find(kLabels) != std::string::npos;
 }
 
 bool reads_service_labels(const ContainerSpec& container) {

@@ -9,10 +9,14 @@
 //   {{"{{"}}  {{- .Task.Slot -}}                       text, and without the white space around it
 //
 // Docker Swarm replaces them in the same settings: environment, host name, sources and targets of
-// mounts.
+// mounts. Secrets and configs that are templates also have
+//
+//   {{secret "target"}}  {{config "target"}}  {{env "NAME"}}   another file or a variable of the task
 
 #include <cstddef>
+#include <functional>
 #include <string>
+#include <string_view>
 
 #include "core/base/result.h"
 #include "core/model/container_spec.h"
@@ -22,6 +26,7 @@ namespace es {
 
 // Limits the total size of a container's settings with placeholders, after their replacement.
 constexpr size_t kMaxExpandedBytes = 512 << 10;
+constexpr size_t kMaxExpandedFileBytes = 2 << 20;
 constexpr int kMaxPlaceholderDepth = 8;  // nested parentheses
 
 struct PlaceholderValues {
@@ -35,12 +40,25 @@ struct PlaceholderValues {
   std::string task_id;            // .Task.ID
   std::string task_name;          // .Task.Name: "web.1.<id>"
   std::string task_slot;          // .Task.Slot; the node's id for tasks of a global service
+  bool has_any_label = false;     // the service is not known yet
 };
 
 // Errors: kInvalid, in one sentence that names the setting and the placeholder.
 Status replace_placeholders(ContainerSpec& container, const PlaceholderValues& values);
 
-// Returns false if the container does not need `service_labels`.
+// Returns the value of `secret`, `config` or `env` with this argument.
+using TemplateFunction =
+    std::function<Result<std::string>(std::string_view name, const std::string& argument)>;
+
+// Returns the content of a secret or config for one task. Errors: kInvalid, which quotes the
+// placeholder; those of `call`.
+Result<std::string> expand_template(std::string_view text, const PlaceholderValues& values,
+                                    const TemplateFunction& call);
+// Finds the errors that every task would have.
+Status check_template(std::string_view text);
+
+// Returns false if the container or the file does not need `service_labels`.
+bool reads_service_labels(const FileSpec& file);
 bool reads_service_labels(const ContainerSpec& container);
 
 }  // namespace es

@@ -14,13 +14,15 @@ constexpr std::string_view kTaskFactPrefix = "task/";
 constexpr const char* kStartsFact = "starts";
 
 constexpr std::string_view kNetworkFactPrefix = "network/";
+constexpr std::string_view kFileFactPrefix = "file/";
 
 // Returns the records that this version can read.
-std::vector<agent::FactRecord> network_facts_on(const ports::Loaded& loaded) {
-  std::vector<agent::FactRecord> records;
-  for (auto fact = loaded.facts.lower_bound(std::string(kNetworkFactPrefix));
-       fact != loaded.facts.end() && fact->first.starts_with(kNetworkFactPrefix); ++fact) {
-    auto record = wire::decode<agent::FactRecord>(fact->second);
+template <class Record>
+std::vector<Record> records_on(const ports::Loaded& loaded, std::string_view prefix) {
+  std::vector<Record> records;
+  for (auto fact = loaded.facts.lower_bound(std::string(prefix));
+       fact != loaded.facts.end() && fact->first.starts_with(prefix); ++fact) {
+    auto record = wire::decode<Record>(fact->second);
     if (record.ok()) records.push_back(std::move(record).value());
   }
   return records;
@@ -157,7 +159,8 @@ Result<std::unique_ptr<Firmware>> Firmware::start(
     records.push_back(std::move(record));
   }
   node->agent_.restore(now, wall, std::move(records), containers);
-  node->agent_.restore_network(now, network_facts_on(loaded));
+  node->agent_.restore_network(now, records_on<agent::FactRecord>(loaded, kNetworkFactPrefix));
+  node->agent_.restore_files(records_on<StoredFile>(loaded, kFileFactPrefix));
   node->forget_removed();
   node->gossip_.join(now, node->gossip_seeds());
   return node;
@@ -309,6 +312,10 @@ void Firmware::pump_agent(Step& step) {
                           },
                           [&](agent::SaveFact& save) {
                             batch.facts[std::string(kNetworkFactPrefix) + save.fact.to_string()] =
+                                std::move(save.record);
+                          },
+                          [&](agent::SaveFile& save) {
+                            batch.facts[std::string(kFileFactPrefix) + save.file.to_string()] =
                                 std::move(save.record);
                           },
                           [&](agent::UpdateNetwork& update) {

@@ -100,11 +100,44 @@ struct RemoveNetwork {
   bool operator==(const RemoveNetwork&) const = default;
 };
 
+struct CreateFile {
+  static constexpr uint32_t kSince = StoredFile::kSince;
+
+  FileSpec spec;
+
+  static constexpr auto fields() { return field_list(field(1, "Spec", &CreateFile::spec)); }
+  bool operator==(const CreateFile&) const = default;
+};
+
+struct LabelFile {
+  static constexpr uint32_t kSince = StoredFile::kSince;
+
+  FileId id;
+  Version version;
+  Labels labels;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "ID", &LabelFile::id), field(2, "Version", &LabelFile::version),
+                      field(3, "Labels", &LabelFile::labels));
+  }
+  bool operator==(const LabelFile&) const = default;
+};
+
+struct RemoveFile {
+  static constexpr uint32_t kSince = StoredFile::kSince;
+
+  FileId id;
+
+  static constexpr auto fields() { return field_list(field(1, "ID", &RemoveFile::id)); }
+  bool operator==(const RemoveFile&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_PLANTED_BUGS
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateSample>;
+using LaterCommands =
+    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, CreateSample>;
 #else
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork>;
+using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile>;
 #endif
 
 using Command =
@@ -148,5 +181,6 @@ Result<CommandAnswer> execute(const Command& command, state::Draft& draft,
 // kInvalid, kUnsupported.
 Status validate(const ServiceSpec& spec);
 Status validate(const NetworkSpec& spec);
+Status validate(const FileSpec& spec);
 
 }  // namespace es::orchestrator

@@ -8,6 +8,7 @@
 #include "core/model/limits.h"
 #include "core/model/removed_nodes.h"
 #include "core/orchestrator/command.h"
+#include "core/orchestrator/file_rules.h"
 #include "core/orchestrator/size.h"
 #include "core/orchestrator/slot.h"
 #include "core/orchestrator/validate.h"
@@ -98,6 +99,8 @@ size_t written_bytes(ServiceSpec spec) {
   return wire::encoded_size(spec);
 }
 
+size_t written_bytes(const FileSpec& spec) { return wire::encoded_size(spec); }
+
 template <class Spec>
 Status take_room(const CommandContext& context, const Spec& before, const Spec& after) {
   return take_room(
@@ -144,6 +147,7 @@ Status check_networks(const Draft& draft, const ServiceSpec& spec) {
 Outcome run(const CreateService& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(validate(command.spec));
   ES_CHECK(check_networks(draft, command.spec));
+  ES_CHECK(check_files(draft, command.spec.task->container));
   if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
   for (const Ref<Service>& other : draft.services()) {
     const bool is_taken = equal_in_any_case(other->spec.name, command.spec.name);
@@ -174,6 +178,7 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
   if (!before.previous_spec)
     return precondition("service " + before.spec.name + " does not have a previous spec");
   ES_CHECK(check_room(draft, before.id, *before.previous_spec));
+  ES_CHECK(check_files(draft, before.previous_spec->task->container));
   if (before.previous_spec->endpoint)
     ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
   Service after = before;
@@ -191,12 +196,6 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
   CommandAnswer answer{before.id.to_string(), warnings_about(*after.spec.task, draft)};
   draft.put(std::move(after));
   return answer;
-}
-
-// Returns true if the update may go back to the previous spec by itself.
-bool may_roll_back(const Service& service) {
-  return is_in_state(service, UpdateState::kUpdating) && service.previous_spec &&
-         service.spec.update && service.spec.update->failure_action == FailureAction::kRollback;
 }
 
 // Continues a paused update, like Docker.
@@ -239,6 +238,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   if (!same_mode(command.spec.mode, before->spec.mode))
     return unsupported("service mode change is not allowed");
   ES_CHECK(check_networks(draft, command.spec));
+  ES_CHECK(check_files(draft, command.spec.task->container));
   if (command.spec.endpoint)
     ES_CHECK(allocator::check_ports(draft, command.id, *command.spec.endpoint));
   ES_CHECK(check_room(draft, command.id, command.spec));
@@ -375,6 +375,36 @@ Outcome run(const RemoveNetwork& command, Draft& draft, const CommandContext&) {
   }
   draft.remove<Network>(command.id);
   return CommandAnswer{id, {}};
+}
+
+Outcome run(const CreateFile& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(validate(command.spec));
+  ES_CHECK(check_new_file(draft, command.spec));
+  ES_CHECK(take_room(context, FileSpec{}, command.spec));
+  const FileId id = FileId::draw(context.prng);
+  draft.put(StoredFile{id, {}, command.spec});
+  return CommandAnswer{id.to_string(), {}};
+}
+
+Outcome run(const LabelFile& command, Draft& draft, const CommandContext& context) {
+  const Ref<StoredFile> before = draft.find<StoredFile>(command.id);
+  if (!before) return not_found("secret or config " + command.id.to_string() + " not found");
+  if (!is_current(draft, before, command.version)) return out_of_sequence();
+  StoredFile after = *before;
+  after.spec.labels = command.labels;
+  ES_CHECK(validate(after.spec));
+  ES_CHECK(take_room(context, before->spec, after.spec));
+  // Each `stack deploy` sends the same labels again. That must not write the content to all disks.
+  draft.put(std::move(after));
+  return CommandAnswer{command.id.to_string(), {}};
+}
+
+Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
+  const Ref<StoredFile> file = draft.find<StoredFile>(command.id);
+  if (!file) return not_found("secret or config " + command.id.to_string() + " not found");
+  ES_CHECK(check_unused(draft, *file));
+  draft.remove<StoredFile>(command.id);
+  return CommandAnswer{command.id.to_string(), {}};
 }
 
 #ifdef ES_PLANTED_BUGS

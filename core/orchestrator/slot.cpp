@@ -64,4 +64,9 @@ Task new_task(Round& round, const Service& service, const SlotKey& slot, TaskSta
   return task;
 }
 
+bool may_roll_back(const Service& service) {
+  return is_in_state(service, UpdateState::kUpdating) && service.previous_spec &&
+         service.spec.update && service.spec.update->failure_action == FailureAction::kRollback;
+}
+
 }  // namespace es::orchestrator

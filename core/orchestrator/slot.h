@@ -39,4 +39,7 @@ bool is_older(const Task& a, const Task& b);
 // scheduler's confirmation.
 Task new_task(Round& round, const Service& service, const SlotKey& slot, TaskState desired);
 
+// Returns true if the update may go back to the previous spec by itself.
+bool may_roll_back(const Service& service);
+
 }  // namespace es::orchestrator

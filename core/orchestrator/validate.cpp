@@ -56,6 +56,13 @@ bool is_alphanumeric(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
+// Letters and digits, and between them also the characters of `inner`. Pre: not empty.
+bool is_word(std::string_view name, std::string_view inner) {
+  const auto fits = [&](char c) { return is_alphanumeric(c) || inner.find(c) != inner.npos; };
+  return is_alphanumeric(name.front()) && is_alphanumeric(name.back()) &&
+         std::ranges::all_of(name, fits);
+}
+
 struct Count {
   size_t is;
   size_t at_most;
@@ -75,11 +82,7 @@ Status check_counts(const char* of, std::initializer_list<Count> counts) {
 Status validate_name(const std::string& name) {
   if (name.empty()) return invalid("meta: name must be provided");
   if (name.size() > kMaxNameLength) return invalid("meta: name must be 63 characters or fewer");
-  const bool plain = std::all_of(name.begin(), name.end(),
-                                 [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; });
-  if (!plain || !is_alphanumeric(name.front()) || !is_alphanumeric(name.back())) {
-    return invalid("name must be valid as a DNS name component");
-  }
+  if (!is_word(name, "-_")) return invalid("name must be valid as a DNS name component");
   return {};
 }
 
@@ -270,6 +273,8 @@ Status validate_sizes(const ServiceSpec& spec) {
        {container.command.size(), kMaxTexts, "words in its command"},
        {container.args.size(), kMaxTexts, "arguments"},
        {container.mounts.size(), kMaxMounts, "mounts"},
+       {container.secrets.size(), kMaxMounts, "secrets"},
+       {container.configs.size(), kMaxMounts, "configs"},
        {container.hosts.size(), kMaxTexts, "hosts"},
        {container.groups.size(), kMaxSettings, "groups"},
        {container.dns ? container.dns->servers.size() : 0, kMaxSettings, "name servers"},
@@ -332,6 +337,25 @@ Status validate(const NetworkSpec& spec) {
   }
   ES_CHECK(validate_range(spec));
   return check_size("the network's specification", wire::encoded_size(spec));
+}
+
+Status validate(const FileSpec& spec) {
+  constexpr size_t kMaxFileNameLength = 64;
+  if (spec.kind > FileKind::kConfig) return invalid("unknown kind of file");
+  const std::string kind(to_string(spec.kind));
+  if (spec.name.empty()) return invalid("name must be provided");
+  if (spec.name.size() > kMaxFileNameLength || !is_word(spec.name, "-_.")) {
+    return invalid(
+        "invalid name, only 64 [a-zA-Z0-9-_.] characters allowed, and the start and end character "
+        "must be [a-zA-Z0-9]");
+  }
+  const size_t limit_bytes = (spec.kind == FileKind::kSecret ? 500 : 1'000) << 10;
+  if (spec.data.empty() || spec.data.size() >= limit_bytes)
+    return invalid(kind + " data must be larger than 0 and less than " +
+                   std::to_string(limit_bytes) + " bytes");
+  ES_CHECK(check_counts(("a " + kind).c_str(), {{spec.labels.size(), kMaxLabels, "labels"}}));
+  ES_CHECK(check_size("the list of labels", wire::encoded_size(spec) - spec.data.size()));
+  return spec.is_template ? check_template(spec.data) : Status();
 }
 
 Status validate(const ClusterSpec& spec) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/amount.h"
 #include "core/base/ascii.h"
 #include "core/base/utf8.h"
 #include "core/model/address.h"
@@ -160,6 +161,20 @@ Status validate_process(const ContainerSpec& container) {
   return {};
 }
 
+Status validate_target(const FileUse& use) {
+  const auto wrong = [&](const std::string& what) {
+    return invalid(file_title(use.kind, shortened(use.name)) + ": " + what);
+  };
+  const std::string path = use.target.path_of(use.kind) + "/";
+  const auto has = [&](std::string_view part) { return path.find(part) != std::string::npos; };
+  if (path.ends_with("//") || path.ends_with("/./") || has("/../") || has_zero(path))
+    return wrong("the target must be the name or path of a file, without \"..\"");
+  if (!read_owner_id(use.target.uid) || !read_owner_id(use.target.gid))
+    return wrong("uid and gid must be numbers");
+  if (use.target.mode > 0777) return wrong("the mode must be between 0 and 0777");
+  return {};
+}
+
 Status validate_health_check(const HealthCheck& check) {
   if (!check.test.empty() && check.test[0] != "NONE" && !check.has_command())
     return invalid("ContainerSpec: a health check must be NONE, or CMD or CMD-SHELL and a command");
@@ -186,12 +201,18 @@ Status validate_container(const ContainerSpec& container, bool on_host_network) 
     return invalid("ContainerSpec: \"" + shortened(container.image) +
                    "\" is not a valid repository/tag");
   }
-  std::set<std::string_view> targets;
+  std::set<std::string> targets;
   for (const Mount& mount : container.mounts) {
     ES_CHECK(validate_mount(mount));
     if (!targets.insert(mount.target).second) {
       return invalid("ContainerSpec: duplicate mount point: " + shortened(mount.target));
     }
+  }
+  for (const FileUse& use : files_of(container)) {
+    ES_CHECK(validate_target(use));
+    if (!targets.insert(use.target.path_of(use.kind)).second)
+      return invalid(file_title(use.kind, shortened(use.name)) + " has a conflicting target: '" +
+                     shortened(use.target.name) + "'");
   }
   ES_CHECK(validate_process(container));
   ES_CHECK(validate_texts(container));

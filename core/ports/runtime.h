@@ -26,6 +26,15 @@ enum class NetworkMode : uint8_t {
   kOwn,   // an interface with the container's addresses
 };
 
+// A secret or config. The container can only read it, and it is never written to a disk.
+struct ContainerFile {
+  std::string path;  // absolute, in the container
+  std::string data;
+  uint32_t uid = 0;
+  uint32_t gid = 0;
+  uint32_t mode = 0;
+};
+
 // Everything that is needed to create one container. Defaults are already filled in.
 struct ContainerConfig {
   TaskId task;
@@ -39,6 +48,7 @@ struct ContainerConfig {
   std::vector<std::string> hosts;  // additional lines of /etc/hosts
   DnsConfig dns;
   std::vector<Mount> mounts;
+  std::vector<ContainerFile> files;
   bool read_only = false;
   bool tty = false;         // standard input, output and errors are a terminal
   bool open_stdin = false;  // standard input waits for ever; false: it is at its end

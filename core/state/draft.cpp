@@ -117,6 +117,7 @@ std::vector<Ref<T>> Draft::all() const {
 
 template std::vector<Ref<Node>> Draft::all<Node>() const;
 template std::vector<Ref<Network>> Draft::all<Network>() const;
+template std::vector<Ref<StoredFile>> Draft::all<StoredFile>() const;
 template std::vector<Ref<Service>> Draft::all<Service>() const;
 template std::vector<Ref<Task>> Draft::all<Task>() const;
 

@@ -10,6 +10,7 @@
 #include "core/model/network.h"
 #include "core/model/node.h"
 #include "core/model/service.h"
+#include "core/model/stored_file.h"
 #include "core/model/task.h"
 #ifdef ES_PLANTED_BUGS
 #include "core/state/sample.h"
@@ -23,9 +24,9 @@ struct Kinds {};
 // Kinds that are newer than the first version. The order defines the numbers on the wire and on
 // disk. Add new kinds at the end.
 #ifdef ES_PLANTED_BUGS
-using LaterObjects = Kinds<Network, Sample>;
+using LaterObjects = Kinds<Network, StoredFile, Sample>;
 #else
-using LaterObjects = Kinds<Network>;
+using LaterObjects = Kinds<Network, StoredFile>;
 #endif
 
 // Target<First..., Each<Kind>...> for all kinds of the list.

@@ -41,6 +41,7 @@ class Tables {
   Ref<Node> node(NodeId id) const { return find_row<Node>(rows<Node>(), id); }
   Ref<Service> service(ServiceId id) const { return find_row<Service>(rows<Service>(), id); }
   Ref<Task> task(TaskId id) const { return find_row<Task>(rows<Task>(), id); }
+  Ref<StoredFile> file(FileId id) const { return find_row<StoredFile>(rows<StoredFile>(), id); }
 
   template <class T>
   const Rows<T>& rows() const {

@@ -103,13 +103,17 @@ struct Assignments {
   std::vector<TaskId> removed;
   std::vector<NetworkFact> facts = {};
   std::vector<FactId> removed_facts = {};
+  // Those of its tasks that have not ended. They come before the tasks, without labels.
+  std::vector<StoredFile> files = {};
+  std::vector<FileId> removed_files = {};
 
   static constexpr auto fields() {
     using A = Assignments;
     return field_list(field(1, "Session", &A::session), field(2, "Sequence", &A::sequence),
                       field(3, "Complete", &A::complete), field(4, "Put", &A::put),
                       field(5, "Removed", &A::removed), field(6, "More", &A::more),
-                      field(7, "Facts", &A::facts), field(8, "RemovedFacts", &A::removed_facts));
+                      field(7, "Facts", &A::facts), field(8, "RemovedFacts", &A::removed_facts),
+                      field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files));
   }
   bool operator==(const Assignments&) const = default;
 };

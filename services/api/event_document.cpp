@@ -73,6 +73,15 @@ std::optional<DockerEvent> describe(const state::Altered<Network>& change) {
                      change.at};
 }
 
+std::optional<DockerEvent> describe(const state::Altered<StoredFile>& change) {
+  const StoredFile& file = change.object();
+  return DockerEvent{std::string(to_string(file.spec.kind)),
+                     action_of(change),
+                     file.id.to_string(),
+                     {{"name", file.spec.name}},
+                     change.at};
+}
+
 template <class T>
 std::optional<DockerEvent> describe(const state::Altered<T>&) {
   return std::nullopt;

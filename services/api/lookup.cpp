@@ -61,6 +61,23 @@ Result<state::Ref<Network>> find_network(const state::Tables& tables, const std:
   return only("network", text, with_prefix<Network>(tables.rows<Network>(), text));
 }
 
+Result<state::Ref<StoredFile>> find_file(const state::Tables& tables, FileKind kind,
+                                         const std::string& text) {
+  auto found = with_prefix<StoredFile>(tables.rows<StoredFile>(), text);
+  std::erase_if(found, [&](const auto& file) { return file->spec.kind != kind; });
+  const bool is_whole_id = text.size() == kIdLength && !found.empty();
+  if (auto named = is_whole_id ? nullptr : file_named(tables, kind, text)) return named;
+  return only(std::string(to_string(kind)), text, std::move(found));
+}
+
+state::Ref<StoredFile> file_named(const state::Tables& tables, FileKind kind,
+                                  const std::string& name) {
+  for (const auto& [id, file] : tables.rows<StoredFile>()) {
+    if (file->spec.kind == kind && file->spec.name == name) return file;
+  }
+  return nullptr;
+}
+
 Result<state::Ref<Task>> find_task(const state::Tables& tables, const std::string& text) {
   if (auto task = with_id<Task>(tables.rows<Task>(), text)) return task;
   return only("task", text, with_prefix<Task>(tables.rows<Task>(), text));

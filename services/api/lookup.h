@@ -13,6 +13,11 @@ namespace es::api {
 Result<state::Ref<Node>> find_node(const state::Tables& tables, const std::string& text);
 Result<state::Ref<Service>> find_service(const state::Tables& tables, const std::string& text);
 Result<state::Ref<Network>> find_network(const state::Tables& tables, const std::string& text);
+Result<state::Ref<StoredFile>> find_file(const state::Tables& tables, FileKind kind,
+                                         const std::string& text);
+// Returns null if there is none.
+state::Ref<StoredFile> file_named(const state::Tables& tables, FileKind kind,
+                                  const std::string& name);
 // Only by ID or a prefix of it.
 Result<state::Ref<Task>> find_task(const state::Tables& tables, const std::string& text);
 

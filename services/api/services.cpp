@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "services/api/documents.h"
+#include "services/api/files.h"
 #include "services/api/filters.h"
 #include "services/api/list_answer.h"
 #include "services/api/lookup.h"
@@ -84,6 +85,7 @@ void create_service(const CallPtr& call) {
   json::UnknownNames unknown;
   ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
   complete_service_spec(call->control.images(), nullptr, spec);
+  resolve_files(*call->control.tables(), spec);
   const Status resolved = resolve_networks(*call->control.tables(), spec);
   if (!resolved.ok()) return call->fail(resolved.error());
   if (spec.name.empty()) spec.name = make_service_name(call->control);
@@ -132,6 +134,7 @@ void update_service(const CallPtr& call) {
   ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
   complete_service_spec(call->control.images(), &service->spec, spec);
   keep_port_settings(service->spec, body, spec);
+  resolve_files(*call->control.tables(), spec);
   const Status resolved = resolve_networks(*call->control.tables(), spec);
   if (!resolved.ok()) return call->fail(resolved.error());
   const Status valid = rollback.empty() ? orchestrator::validate(spec) : Status();

@@ -209,13 +209,16 @@ struct Shape<Probe> {
 };
 
 template <>
+struct Shape<FileTarget> {
+  static constexpr std::array<std::string_view, 3> kAlways{"Name", "UID", "GID"};
+};
+
+template <>
 struct Shape<ContainerSpec> {
   static constexpr std::array<std::string_view, 1> kAlways{"Image"};
   static constexpr std::array kRefused{
       Refused{"Privileges",
-              "credential specs, SELinux, seccomp and AppArmor profiles are not supported yet"},
-      Refused{"Secrets", "secrets are not supported yet"},
-      Refused{"Configs", "configs are not supported yet"}};
+              "credential specs, SELinux, seccomp and AppArmor profiles are not supported yet"}};
 };
 
 template <>

@@ -16,8 +16,6 @@ void reply_no_volumes(const CallPtr& call) {
 }
 
 constexpr std::array kUnsupportedRoutes{
-    Route{"GET", "/secrets", Access::kFresh, reply_empty_list},
-    Route{"GET", "/configs", Access::kFresh, reply_empty_list},
     Route{"GET", "/volumes", Access::kAnyone, reply_no_volumes},
     Route{"GET", "/plugins", Access::kAnyone, reply_empty_list},
 };
@@ -35,8 +33,6 @@ constexpr std::string_view kOnlyTasks =
 constexpr std::array kAbsent{
     Absent{"/containers/{}", "No such container: ", kOnlyTasks, "DELETE"},
     Absent{"/exec/{}/json", "No such exec instance: ", ""},
-    Absent{"/secrets/{}", "secret ", " not found"},
-    Absent{"/configs/{}", "config ", " not found"},
     Absent{"/volumes/{}", "get ", ": no such volume"},
     Absent{"/plugins/{}/json", "plugin ", " not found"},
     Absent{"/plugins/{}", "plugin ", " not found", "DELETE"},
@@ -60,8 +56,6 @@ constexpr std::array kUnsupported{
                 "edgeswarm runs containers only as tasks of services; list them with `docker "
                 "service ps` or "
                 "`docker node ps`"},
-    Unsupported{"/secrets/{...}", "secrets are not supported yet"},
-    Unsupported{"/configs/{...}", "configs are not supported yet"},
     Unsupported{"/volumes/{...}",
                 "volumes are not supported yet; use a mount of type bind or tmpfs"},
     Unsupported{

@@ -50,7 +50,7 @@ constexpr std::string_view kEvents =
 constexpr std::string_view kAutolock = "autolock is not supported yet";
 constexpr std::string_view kInfo = "use `edgeswarm info`";
 constexpr std::string_view kStacks =
-    "stacks are not supported yet; create each service with `edgeswarm service create`";
+    "not supported yet; use `docker stack deploy` with the daemon's socket";
 
 // `docker image X` and `docker container X` are mostly the same as `docker X`, and are not listed
 // again.
@@ -119,12 +119,6 @@ constexpr std::array kDockerCommands{
     DockerCommand{"compose", kStacks},
     DockerCommand{"network connect", "use `edgeswarm service update --network-add`"},
     DockerCommand{"network disconnect", "use `edgeswarm service update --network-rm`"},
-    DockerCommand{
-        "secret",
-        "secrets are not supported yet; use `edgeswarm service create` with --env or --mount"},
-    DockerCommand{
-        "config",
-        "configs are not supported yet; use `edgeswarm service create` with --env or --mount"},
     DockerCommand{"volume",
                   "volumes are not supported yet; use `edgeswarm service create --mount` of type "
                   "bind or tmpfs"},

@@ -25,6 +25,8 @@ struct Command {
   // kFailed.
   Result<int> (*run)(Call& call);
   bool is_client = true;  // it sends requests to the daemon, so it has the flags -H and --run-dir
+
+  std::string group() const { return std::string(name.substr(0, name.find(' '))); }  // "node"
 };
 
 struct Call {

@@ -1,7 +1,5 @@
 #include "services/cli/mount_text.h"
 
-#include <charconv>
-
 #include "core/base/ascii.h"
 #include "services/cli/values.h"
 #include "services/json/json.h"
@@ -11,16 +9,6 @@ namespace es::cli {
 namespace {
 
 using json::Json;
-
-// "1777" or "0755": octal, as for chmod.
-Result<uint32_t> parse_mode(std::string_view text) {
-  uint32_t mode = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), mode, 8);
-  if (text.empty() || code != std::errc() || end != text.data() + text.size() || mode > 07777) {
-    return invalid("tmpfs-mode must be an octal number, for example 1777");
-  }
-  return mode;
-}
 
 Status read_flag(const KeyValue& field, Json& out) {
   const auto value = field.has_value ? parse_bool(field.value) : Result<bool>(true);
@@ -58,7 +46,7 @@ Status read_field(const KeyValue& field, Json& mount) {
   } else if (field.key == "tmpfs-size") {
     ES_TRY(mount["TmpfsOptions"]["SizeBytes"], parse_size(field.value));
   } else if (field.key == "tmpfs-mode") {
-    ES_TRY(mount["TmpfsOptions"]["Mode"], parse_mode(field.value));
+    ES_TRY(mount["TmpfsOptions"]["Mode"], parse_mode(field));
   } else if (field.key != "consistency") {  // only for Docker Desktop
     const bool is_dockers = field.key.starts_with("volume-") || field.key.starts_with("bind-") ||
                             field.key == "image-subpath";

@@ -85,6 +85,13 @@ std::string mount_lines(const Json& mounts) {
   return out.empty() ? "" : "Mounts:\n" + out;
 }
 
+std::string file_lines(const std::string& title, const Json& files, const char* name_pointer) {
+  std::string lines;
+  for (const Json& file : files)
+    lines += pretty_line(1, text_at(file, "/File/Name"), text_at(file, name_pointer));
+  return lines.empty() ? "" : title + ":\n" + lines;
+}
+
 std::string health_lines(const Json& check) {
   std::string lines = optional_line(1, "Test", joined(value_at(check, "/Test")));
   for (const char* pointer : {"/Interval", "/Timeout", "/StartPeriod", "/StartInterval"}) {
@@ -108,6 +115,8 @@ std::string container_lines(const Json& container) {
          (init.is_boolean() ? pretty_line(1, "Init", init.get<bool>() ? "true" : "false") : "") +
          pretty_line(1, "Stop Grace Period", duration_at(container, "/StopGracePeriod")) +
          mount_lines(value_at(container, "/Mounts")) +
+         file_lines("Secrets", value_at(container, "/Secrets"), "/SecretName") +
+         file_lines("Configs", value_at(container, "/Configs"), "/ConfigName") +
          health_lines(value_at(container, "/Healthcheck"));
 }
 

@@ -103,6 +103,25 @@ KeyValue split_key_value(std::string_view text) {
   return {std::string(text.substr(0, equals)), std::string(text.substr(equals + 1)), true};
 }
 
+std::map<std::string, std::string> key_values(const std::vector<std::string>& texts) {
+  std::map<std::string, std::string> values;
+  for (const std::string& text : texts) {
+    const KeyValue pair = split_key_value(text);
+    values[pair.key] = pair.value;
+  }
+  return values;
+}
+
+Result<uint32_t> parse_mode(const KeyValue& field) {
+  const std::string& text = field.value;
+  uint32_t mode = 0;
+  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), mode, 8);
+  if (text.empty() || code != std::errc() || end != text.data() + text.size() || mode > 07777) {
+    return invalid(field.key + " must be an octal number, for example 0750");
+  }
+  return mode;
+}
+
 std::string resolve_env(const std::string& text) {
   const char* const value =
       text.find('=') == std::string::npos ? std::getenv(text.c_str()) : nullptr;

@@ -3,6 +3,7 @@
 // errors are kInvalid, and describe a correct value.
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,6 +36,11 @@ struct KeyValue {
   bool has_value = false;  // the text has a '='
 };
 KeyValue split_key_value(std::string_view text);
+
+// For flags such as --label. The last value of a key counts.
+std::map<std::string, std::string> key_values(const std::vector<std::string>& texts);
+// "mode=1777" or "mode=0755": octal, as for chmod.
+Result<uint32_t> parse_mode(const KeyValue& field);
 
 // Reads a file of environment variables. A line is "KEY=value", "KEY" to copy the variable from
 // this process, or a comment that starts with '#'. Errors: kInvalid (a name with white space),

@@ -6,7 +6,7 @@
 //   static constexpr std::array kAlways{"Labels"};       fields to write even if they are empty
 //   static constexpr std::array kHidden{"SpecVersion"};  fields that are neither written nor read
 //   static constexpr std::array kIgnored{"Consistency"}; members to accept and ignore
-//   static constexpr std::array kRefused{Refused{"Secrets", "secrets are not supported yet"}};
+//   static constexpr std::array kRefused{Refused{"PluginSpec", "plugins are not supported"}};
 //                                                        Docker's members that are not supported:
 //                                                        refused unless they are harmless
 //   static constexpr bool kFlat = true;                  write the members into the surrounding

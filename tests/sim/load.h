@@ -97,6 +97,7 @@ class Load {
                  Done done);
   void change_cluster(size_t client, Board& manager, Done done);
   void join_network(Board& manager, ServiceSpec& spec);
+  void use_secrets(Board& manager, ServiceSpec& spec);
   ServiceSpec draw_spec(const std::string& name, size_t big_bytes);
   // Puts the next write number into the labels and returns it.
   std::string number(Labels& labels);

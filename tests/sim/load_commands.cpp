@@ -151,12 +151,25 @@ void Load::join_network(Board& manager, ServiceSpec& spec) {
     spec.endpoint = EndpointSpec{{}, {{{}, PortProtocol::kTcp, 80, 0, PublishMode::kIngress}}};
 }
 
+void Load::use_secrets(Board& manager, ServiceSpec& spec) {
+  const auto& secrets = manager.node()->tables()->rows<StoredFile>();
+  for (const auto& [id, secret] : secrets) {
+    if (prng_.chance(1, 8))
+      spec.task.own().container.secrets.push_back(
+          {{secret->spec.name, {}, {}}, id, secret->spec.name});
+  }
+  if (secrets.size() >= 2) return;
+  const FileSpec wanted{FileKind::kSecret, "k" + std::to_string(secrets.size()), {}, "hush"};
+  manager.command(orchestrator::CreateFile{wanted}, [](const auto&) {});
+}
+
 void Load::create_service(size_t client, Board& manager, size_t big_bytes, Done done) {
   const std::string name = "s" + std::to_string(prng_.below(2 * options_.max_services));
   // Big services test storage only, so they have no tasks.
   const bool burst = big_bytes > options_.big_bytes_max;
   ServiceSpec spec = draw_spec(burst ? "big" + std::to_string(client) : name, big_bytes);
   join_network(manager, spec);
+  use_secrets(manager, spec);
   if (burst) {
     spec.mode = {};
     spec.mode.replicated = ReplicatedMode{0};

@@ -83,6 +83,16 @@ std::string wrong_facts_of(const Board& board, const state::Tables& tables) {
   return "board " + board.name() + " has wrong facts about networks:" + difference;
 }
 
+bool has_just_its_secrets(const Board& board, const state::Tables& tables) {
+  std::set<FileId> needed;
+  for (const auto& task : tables.tasks_of_node(board.id())) {
+    if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
+    for (const auto& secret : task->spec->container.secrets) needed.insert(secret.id);
+  }
+  return std::ranges::equal(needed, board.node()->agent().files().files(), {}, {},
+                            [](const auto& file) { return file.first; });
+}
+
 // Each address and port is freed with its owner: the allocator counts exactly those that objects have.
 std::string leak_in(const state::Tables& tables) {
   state::Addresses addresses;
@@ -121,6 +131,8 @@ std::string unrest_of(const Board& board, const Board& leader) {
                                  node->manager ? node->manager->raft_id : 0)) {
     return "board " + board.name() + " is not in raft yet";
   }
+  if (!has_just_its_secrets(board, *leader.node()->tables()))
+    return "board " + board.name() + " has other secrets than its tasks need";
   return wrong_facts_of(board, *leader.node()->tables());
 }
 

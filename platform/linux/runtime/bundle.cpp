@@ -12,6 +12,7 @@
 #include "platform/linux/os/folder.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/container_files.h"
+#include "platform/linux/runtime/given_files.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/oci_config.h"
 #include "platform/linux/runtime/user_database.h"
@@ -110,6 +111,7 @@ Result<std::vector<std::string>> write_bundle(const BundleContext& context,
       directory.write("resolv.conf", resolver_file(config, host_file("/etc/resolv.conf")), 0644));
   if (!config.dns.servers.empty())
     ES_CHECK(directory.write(kNameServersFile, name_server_lines(config.dns), 0644));
+  ES_CHECK(write_given_files(directory.path(), config.files));
   if (config.health_check) {
     ES_TRY(const std::string probe, write_oci_probe(config, facts));
     ES_CHECK(directory.write("probe.json", probe, 0600));

@@ -21,6 +21,7 @@
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
+#include "platform/linux/runtime/given_files.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/running_container.h"
 
@@ -195,7 +196,9 @@ void ContainerRuntime::launch(const ports::ContainerConfig& config) {
 
 Status ContainerRuntime::try_launch(const ports::ContainerConfig& config) {
   const Status launched = try_launch_in_network(config);
-  if (!launched.ok()) network_.remove(config.task);
+  if (launched.ok()) return {};
+  network_.remove(config.task);
+  remove_given_files(TaskDirectory(options_, config.task).path());
   return launched;
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "platform/linux/runtime/given_files.h"
+
 namespace es::runtime {
 
 namespace {
@@ -101,6 +103,10 @@ Result<std::string> volume_path(const std::string& volumes_directory, const std:
 Status write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                     const BundleFacts& facts) {
   std::vector<Mount> mounts = config.mounts;
+  for (size_t i = 0; i < config.files.size(); ++i)
+    mounts.push_back({.source = given_file_path(facts.directory, i),
+                      .target = config.files[i].path,
+                      .read_only = true});
   const auto depth = [](const Mount& mount) {
     return std::count(mount.target.begin(), mount.target.end(), '/');
   };

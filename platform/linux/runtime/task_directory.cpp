@@ -15,6 +15,7 @@
 #include "platform/linux/os/folder.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/runtime/given_files.h"
 
 namespace es::runtime {
 
@@ -87,6 +88,7 @@ Status TaskDirectory::write(const char* name, std::string_view bytes, unsigned m
 }
 
 void TaskDirectory::shrink() const {
+  remove_given_files(path_);
   static_cast<void>(os::remove_tree(engine_state_path_).ok());
   for (const char* name :
        {"config.json", "hostname", "hosts", "resolv.conf", "docker-init", "console", "stop", "shim",
@@ -95,6 +97,7 @@ void TaskDirectory::shrink() const {
 }
 
 void TaskDirectory::remove() const {
+  remove_given_files(path_);
   // The next start of the daemon handles files that remain.
   for (const std::string& path : {engine_state_path_, log_path_, path_})
     static_cast<void>(os::remove_tree(path).ok());

@@ -35,7 +35,14 @@ Result<int> network_create(Call& call);
 Result<int> network_ls(Call& call);
 Result<int> network_inspect(Call& call);
 Result<int> network_prune(Call& call);
-Result<int> network_rm(Call& call);
+
+// For secrets and configs
+Result<int> file_create(Call& call);
+Result<int> file_ls(Call& call);
+
+// For any kind of object that needs no flags of its own. "secret rm" uses /secrets.
+Result<int> object_inspect(Call& call);
+Result<int> object_rm(Call& call);
 
 Result<int> image_load(Call& call);
 Result<int> image_ls(Call& call);

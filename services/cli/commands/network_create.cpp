@@ -37,15 +37,9 @@ Result<int> network_create(Call& call) {
             {"Driver", driver},
             {"Attachable", attachable},
             {"Internal", internal},
-            {"EnableIPv6", ipv6}};
-  for (const std::string& option : options) {
-    const KeyValue pair = split_key_value(option);
-    body["Options"][pair.key] = pair.value;
-  }
-  for (const std::string& label : labels) {
-    const KeyValue pair = split_key_value(label);
-    body["Labels"][pair.key] = pair.value;
-  }
+            {"EnableIPv6", ipv6},
+            {"Options", key_values(options)},
+            {"Labels", key_values(labels)}};
   Json range = Json::object();
   if (!ip_range.empty()) range["IPRange"] = ip_range;
   if (!gateway.empty()) range["Gateway"] = gateway;

@@ -65,6 +65,8 @@ void SpecEdits::declare_common(Syntax& syntax, bool is_update) {
       declare(syntax, flag);
     }
   }
+  for (const char* name : {"credential-spec", "isolation"})
+    syntax.refuse(name, "not supported: applies only to Windows containers");
 }
 
 void SpecEdits::declare_create(Syntax& syntax) {
@@ -79,7 +81,6 @@ void SpecEdits::declare_create(Syntax& syntax) {
     declare(syntax, {names, flag.word, "Add " + std::string(flag.noun) + std::string(flag.add_note),
                      flag.add});
   }
-  for (const LaterFlag& flag : later_create_flags()) syntax.refuse(flag.names, flag.why);
 }
 
 void SpecEdits::declare_update(Syntax& syntax) {
@@ -99,7 +100,6 @@ void SpecEdits::declare_update(Syntax& syntax) {
             {name + "-add", flag.word,
              "Add or change " + std::string(flag.noun) + std::string(flag.add_note), flag.add});
   }
-  for (const LaterFlag& flag : later_update_flags()) syntax.refuse(flag.names, flag.why);
 }
 
 std::string SpecEdits::flag_of(const std::string& pointer) const {

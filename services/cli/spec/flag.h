@@ -37,20 +37,12 @@ struct SpecListFlag {
   std::string_view add_note = {};  // for the -add flag's help: ", for example nofile=1024:4096"
 };
 
-// A Docker flag that is not supported.
-struct LaterFlag {
-  std::string_view names;
-  std::string_view why;
-};
-
 std::span<const SpecFlag> container_flags();
 std::span<const SpecFlag> health_flags();
 std::span<const SpecFlag> resource_flags();
 std::span<const SpecFlag> scheduling_flags();  // replicas, placement, restarts
 std::span<const SpecFlag> update_config_flags();
 std::span<const SpecListFlag> list_flags();
-std::span<const LaterFlag> later_create_flags();
-std::span<const LaterFlag> later_update_flags();
 
 Status set_mode(Json& spec, const std::string& text);  // --mode
 

@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "core/model/address.h"
+#include "services/cli/file_text.h"
 #include "services/cli/mount_text.h"
 #include "services/cli/port_text.h"
 #include "services/cli/spec/flag.h"
@@ -114,6 +115,17 @@ Status add_mount(Json& spec, const std::string& text) {
   ES_TRY(Json mount, parse_mount(text));
   const std::string target = mount["Target"];
   replace_in(container(spec)["Mounts"], has_member("Target", target), std::move(mount));
+  return {};
+}
+
+// Replaces a secret or config with the same target.
+Status add_file(Json& list, const char* name_member, const std::string& text) {
+  ES_TRY(const Json file, parse_file_reference(text, name_member));
+  const std::string target = file["File"]["Name"];
+  replace_in(
+      list,
+      [&](const Json& element) { return element.value("/File/Name"_json_pointer, "") == target; },
+      file);
   return {};
 }
 
@@ -296,6 +308,24 @@ constexpr std::array kListFlags{
                    return {};
                  },
                  ", for example type=bind,source=/srv,target=/data,readonly"},
+    SpecListFlag{"secret", 0, "SECRET", "a secret", "NAME",
+                 [](Json& spec, const std::string& text) {
+                   return add_file(container(spec)["Secrets"], "SecretName", text);
+                 },
+                 [](Json& spec, const std::string& name) -> Status {
+                   remove_from(container(spec)["Secrets"], has_member("SecretName", name));
+                   return {};
+                 },
+                 ": its name, or for example source=key2,target=key,uid=33,mode=0400"},
+    SpecListFlag{"config", 0, "CONFIG", "a config", "NAME",
+                 [](Json& spec, const std::string& text) {
+                   return add_file(container(spec)["Configs"], "ConfigName", text);
+                 },
+                 [](Json& spec, const std::string& name) -> Status {
+                   remove_from(container(spec)["Configs"], has_member("ConfigName", name));
+                   return {};
+                 },
+                 ": its name, or for example source=site,target=/etc/site.conf"},
     SpecListFlag{"network", 0, "NAME", "a network", "NAME", add_network,
                  [](Json& spec, const std::string& name) -> Status {
                    remove_from(spec["TaskTemplate"]["Networks"], has_member("Target", name));

@@ -3,6 +3,7 @@ import os
 import signal
 
 from .namespaces import children_of
+from .waiting import wait_for
 
 
 def start_everywhere(lab, name, *words):
@@ -46,3 +47,15 @@ def stop(program, how=signal.SIGKILL):
     for pid in children_of(program.pid):
         os.kill(pid, how)
     program.wait()
+
+
+def output_of(client, *words):
+    """Runs a job with `board.es` or `board.docker`, and returns its lines. `words` follow `service create`."""
+    board = client.__self__
+    job = client("service", "create", "-d", "--mode", "replicated-job", "--restart-condition", "none", *words)
+    (status,) = wait_for("the end of the job", lambda: [
+        task["Status"] for task in board.tasks(job)
+        if task["Status"]["State"] in ("complete", "failed", "rejected")])
+    lines = board.call("service", "logs", "--raw", job).stdout.splitlines()
+    board.es("service", "rm", job)
+    return lines + ([status["Err"]] if "Err" in status else [])

@@ -172,8 +172,8 @@ TEST_CASE("refused settings give a clear error") {
        "TaskTemplate.Runtime: only the runtime \"container\" is supported"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Isolation":"hyperv"}}})", Errc::kUnsupported,
        "TaskTemplate.ContainerSpec.Isolation: only the default isolation is supported"},
-      {R"({"TaskTemplate":{"ContainerSpec":{"Secrets":[{"SecretID":"a"}]}}})", Errc::kUnsupported,
-       "TaskTemplate.ContainerSpec.Secrets: secrets are not supported yet"},
+      {R"({"TaskTemplate":{"ContainerSpec":{"Secrets":[{"SecretID":"a"}]}}})", Errc::kInvalid,
+       "TaskTemplate.ContainerSpec.Secrets[0].SecretID: expected an ID of 25 characters"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Type":"volume","Source":"v","Target":"/v"}]}}})",
        Errc::kUnsupported,
        "TaskTemplate.ContainerSpec.Mounts[0]: mounts of type volume are not supported yet; use "

@@ -230,8 +230,8 @@ TEST_CASE("networks, and objects that edgeswarm does not have") {
             .size() == 1);
   CHECK(it.ask("GET", "/networks/host?scope=swarm")->json()["Scope"] == "swarm");
   CHECK(it.ask("GET", "/networks/other?scope=swarm")->message() == "network other not found");
-  for (const std::string target : {"/secrets/create", "/configs/create", "/volumes/create",
-                                   "/containers/create", "/containers/x/exec", "/build"}) {
+  for (const std::string target :
+       {"/volumes/create", "/containers/create", "/containers/x/exec", "/build"}) {
     CAPTURE(target);
     CHECK(it.ask("POST", target, "{}")->status == 501);
   }

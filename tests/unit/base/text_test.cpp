@@ -66,6 +66,11 @@ TEST_CASE("base64 (RFC 4648 section 10)") {
   CHECK(base64("foo") == "Zm9v");
   CHECK(base64("foobar") == "Zm9vYmFy");
   CHECK(base64("\xff\xfe\xfd") == "//79");
+  for (const char* bytes : {"", "f", "fo", "foo", "foobar", "\xff\xfe\xfd"})
+    CHECK(from_base64(base64(bytes)) == bytes);
+  CHECK(from_base64("Zm9v\r\nYg==\n") == "foob");
+  for (const char* text : {"Z", "Zg", "Zg=", "Z===", "====", "Zg==Zg==", "Zm 9v", "Zm9-"})
+    CHECK(!from_base64(text));
 }
 
 }  // namespace es

@@ -474,7 +474,7 @@ TEST_CASE(
   CHECK(advice_on("container logs web") == "use `edgeswarm service logs`");
   CHECK(advice_on("image pull busybox") == advice_on("pull busybox"));
   CHECK(advice_on("stack deploy -c x.yml x") ==
-        "stacks are not supported yet; create each service with `edgeswarm service create`");
+        "not supported yet; use `docker stack deploy` with the daemon's socket");
   CHECK(advice_on("container ls") ==
         "containers run only as tasks of services; list them with `edgeswarm node ps`");
 }
@@ -484,7 +484,7 @@ TEST_CASE("every Docker command gets a hint that names existing commands") {
   std::istringstream all(
       "run exec ps build pull push images login logout search builder buildx compose container "
       "context manifest "
-      "plugin system trust volume config secret stack swarm attach commit cp create diff events "
+      "plugin system trust volume stack swarm attach commit cp create diff events "
       "export history import "
       "inspect kill load logs pause port rename restart rm rmi save start stats stop tag top "
       "unpause update wait");

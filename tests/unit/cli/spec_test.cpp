@@ -174,7 +174,8 @@ TEST_CASE("errors name the flag, and come before any request to the daemon") {
        "--publish: \"80-82:80-81\": the two ranges must have the same length"},
       {{"-p", "published=80", "busybox"},
        "--publish: \"published=80\": the target port is missing: add target=PORT"},
-      {{"--secret", "s"}, "--secret: secrets are not supported yet; use --env or --mount"},
+      {{"--secret", "target=t"}, "--secret: \"target=t\": source is required"},
+      {{"--isolation", "x"}, "--isolation: not supported: applies only to Windows containers"},
       {{"--health-cmd", "true", "--no-healthcheck"},
        "--no-healthcheck: \"true\": cannot be combined with the --health-* options"},
       {{"-H", "tcp://1.2.3.4"}, "-H: \"tcp://1.2.3.4\": must be unix://PATH"},
@@ -266,7 +267,7 @@ TEST_CASE("mounts") {
           {"type=volume,target=/d,volume-driver=nfs",
            "the mount option volume-driver is not supported yet"},
           {"type=tmpfs,target=/d,tmpfs-mode=99",
-           "tmpfs-mode must be an octal number, for example 1777"},
+           "tmpfs-mode must be an octal number, for example 0750"},
           {"", "invalid field '' must be a key=value pair"},
       }) {
     CAPTURE(one.text);

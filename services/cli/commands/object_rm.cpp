@@ -6,15 +6,17 @@
 
 namespace es::cli {
 
-Result<int> network_rm(Call& call) {
+Result<int> object_rm(Call& call) {
+  const std::string kind = call.command.group();
+  const std::string example = kind + " rm backend";
   std::vector<std::string> names;
-  Syntax syntax(call, {"network rm backend"});
+  Syntax syntax(call, {example});
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   Engine engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(engine.remove("/networks/" + path_part(name)));
+    ES_CHECK(engine.remove("/" + kind + "s/" + path_part(name)));
     call.console.out(name + "\n");
     return {};
   });

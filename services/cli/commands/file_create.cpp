@@ -1,0 +1,40 @@
+#include <unistd.h>
+
+#include "core/base/base64.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/document.h"
+#include "services/cli/engine.h"
+#include "services/cli/syntax.h"
+#include "services/cli/values.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<int> file_create(Call& call) {
+  const std::string kind = call.command.group();
+  const std::string example = kind + " create backend ./backend.txt";
+  std::vector<std::string> labels;
+  std::string template_driver;
+  std::vector<std::string> words;
+  Syntax syntax(call, {example});
+  syntax.texts(labels, "l,label", "KEY=VALUE", "Add a label");
+  syntax.text(template_driver, "template-driver", "DRIVER",
+              "\"golang\": replace placeholders such as {{.Task.Slot}} for each task");
+  syntax.arguments(words, 2, 2);
+  if (const auto code = syntax.parse()) return *code;
+
+  constexpr size_t kTooLarge = 1 << 20;  // the daemon refuses this, and names its limit
+  ES_TRY(const std::string data, words[1] == "-"
+                                     ? os::read_rest(STDIN_FILENO, "standard input", kTooLarge)
+                                     : os::read_small_file(words[1], kTooLarge));
+  const Json body{{"Name", words[0]},
+                  {"Labels", key_values(labels)},
+                  {"Data", base64(data)},
+                  {"Templating", {{"Name", template_driver}}}};
+  ES_TRY(const Json answer, Engine(call.socket_path).post("/" + kind + "s/create", body));
+  call.console.out(text_at(answer, "/ID") + "\n");
+  return kDone;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,28 @@
+#include "services/cli/call_options.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/engine.h"
+#include "services/cli/inspect.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<int> object_inspect(Call& call) {
+  const std::string kind = call.command.group();
+  const std::string example = kind + " inspect --format '{{.CreatedAt}}' backend";
+  InspectOptions options;
+  std::vector<std::string> names;
+  Syntax syntax(call, {example});
+  options.declare(syntax, false);
+  syntax.arguments(names, 1, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+
+  Engine engine(call.socket_path);
+  std::vector<Json> objects;
+  for (const std::string& name : names) {
+    ES_TRY(objects.emplace_back(), engine.get("/" + kind + "s/" + path_part(name)));
+  }
+  ES_CHECK(print_documents(call.console, objects, options.format));
+  return kDone;
+}
+
+}  // namespace es::cli

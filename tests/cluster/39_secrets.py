@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+"""Tasks read secrets and configs, which no disk has in clear. m1 has crun, and w1 has runc."""
+import base64
+import hashlib
+import os
+import shutil
+import subprocess
+import sys
+import time
+sys.dont_write_bytecode = True
+
+from lib.outside import Outside
+from lib.programs import STAYS, shell
+from lib.suite import Suite
+from lib.tasks import output_of
+from lib.tidy import tidy
+from lib.waiting import expect, wait_for
+
+PASSWORD = "pw-" + os.urandom(12).hex()
+TELLS = shell("trap exit TERM; nc -ll -p 80 -e cat /run/secrets/password & sleep 1d & wait")
+
+
+def prepare(lab):
+    lab.board("m1")
+    lab.board("w1", "--runtime", shutil.which("runc"))
+    lab.form(managers=("m1",), workers=("w1", "w2"))
+    lab.outside = Outside(lab)
+    lab["m1"].docker("secret", "create", "-l", "tier=db", "password", "-", input=PASSWORD)
+    lab["m1"].es("config", "create", "site", "-", input="listen 80\n")
+
+
+suite = Suite(prepare, before_each=tidy)
+
+
+def on(node):
+    return ("--constraint", f"node.hostname=={node}")
+
+
+def in_memory(board, text):
+    with open(f"/proc/{board.pid}/maps") as maps, open(f"/proc/{board.pid}/mem", "rb", 0) as memory:
+        for addresses, rights, *_ in map(str.split, maps):
+            first, end = (int(one, 16) for one in addresses.split("-"))
+            if rights == "rw-p" and end - first < 2**27:
+                if text.encode() in os.pread(memory.fileno(), end - first, first):
+                    return True
+    return False
+
+
+@suite.test("a task sees them read-only, at their targets, with their owners and modes")
+def targets(lab):
+    for client, node in ((lab["m1"].docker, "m1"), (lab["m1"].es, "w1")):
+        lines = output_of(
+            client, *on(node), "--read-only", "--secret", "password", "--config", "site",
+            "--secret", "source=password,target=/etc/app/key,uid=12,gid=34,mode=0640",
+            *shell("for f in /run/secrets/password /etc/app/key /site; do "
+                   "echo $(stat -c '%u:%g %a' $f) $(cat $f); echo >$f || chmod 0 $f || continue; exit 1; done; "
+                   "grep -cE 'password (tmpfs .*noswap|ramfs)' /proc/mounts"))
+        expect(lines == [f"0:0 444 {PASSWORD}", f"12:34 640 {PASSWORD}", "0:0 444 listen 80", "1"],
+               "three files in memory", lines)
+
+
+@suite.test("the largest files arrive unchanged")
+def largest(lab):
+    sums = []
+    for kind, size in (("secret", 500 * 1024), ("config", 1000 * 1024)):
+        path, data = os.path.join(lab.folder, kind), os.urandom(size)
+        with open(path, "wb") as file:
+            file.write(data)
+        said = lab["m1"].call(kind, "create", "large", path).stderr
+        expect(f"less than {size} bytes" in said, "the limit", said)
+        os.truncate(path, size - 1)
+        lab["m1"].es(kind, "create", "large", path)
+        sums.append(hashlib.md5(data[:-1]).hexdigest())
+    lines = output_of(lab["m1"].es, *on("w1"), "--secret", "large", "--config", "large",
+                      "busybox", "md5sum", "/run/secrets/large", "/large")
+    expect([line.split()[0] for line in lines] == sums, sums, lines)
+
+
+@suite.test("a template reads its task, labels, variables and other files")
+def templates(lab):
+    manager = lab["m1"]
+    manager.docker("config", "create", "--template-driver", "golang", "filled", "-", input=
+                   '{{.Node.Hostname}} {{.Service.Labels.rack}} {{env "A"}} {{secret "key"}} {{config "site"}}')
+    words = (*on("w1"), "-l", "rack=7", "-e", "A=b", "--config", "site", "--config", "filled",
+             "busybox", "cat", "/filled")
+    lines = output_of(manager.docker, "--secret", "src=password,target=key", *words)
+    expect(lines == [f"w1 7 b {PASSWORD} listen 80"], "all values", lines)
+    lines = output_of(manager.docker, *words)
+    expect("by a target that the service does not have" in lines[0], "no foreign secret", lines)
+
+
+@suite.test("a secret is only on the nodes that need it, never in clear on a disk, and gone with its task")
+def confined(lab):
+    manager = lab["m1"]
+    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "--secret", "password", *STAYS)
+    manager.wait_running("db", 1)
+    expect(in_memory(lab["w1"], PASSWORD) and not in_memory(lab["w2"], PASSWORD), "it only on w1", "otherwise")
+    forms = (PASSWORD, base64.b64encode(PASSWORD.encode()).decode())
+    # From outside of the boards, only their disks are visible.
+    found = subprocess.run(["grep", "-rlF", "\n".join(forms), *(one.folder for one in lab.boards.values())],
+                           capture_output=True, text=True, check=False).stdout
+    expect(found == "", "no file with the secret", found)
+    shown = str([manager.get(path) for path in ("/secrets", "/secrets/password", "/configs", "/tasks")])
+    expect(not any(form in shown for form in forms), "no secret in the API", "one")
+    as_config = manager.request("GET", "/configs/" + manager.get("/secrets/password")["ID"])
+    expect(as_config[0] == 404, "no config with the ID of a secret", as_config)
+    manager.es("node", "update", "--availability", "drain", "w1")
+    wait_for("the end of its file system", lambda: not any("/files" in one for one in lab["w1"].mounts()))
+
+
+@suite.test("both clients list and show them, and only labels can change")
+def show(lab):
+    manager = lab["m1"]
+    for client in (manager.docker, manager.es):
+        names = client("secret", "ls", "-f", "label=tier", "--format", "{{.Name}}")
+        expect(names == "password", "one secret", names)
+        expect("bGlzdGVuIDgwCg==" in client("config", "inspect", "site"), "the content", "none")
+    secret = manager.get("/secrets/password")
+    path = f"/secrets/password/update?version={secret['Version']['Index']}"
+    for change, status in (({"Data": "eA=="}, 400), ({"Name": "other"}, 400), ({}, 200),
+                           ({"Labels": {"a": "b"}}, 200), ({}, 500)):
+        answer = manager.request("POST", path, {**secret["Spec"], **change})
+        expect(answer[0] == status, f"{status} for {change}", answer)
+    events = manager.docker("events", "--since", "1", "--until", str(time.time()), "-f", "secret=password",
+                            "--format", "{{.Action}}").split()
+    expect(events == ["create", "update"], "two events", events)
+
+
+@suite.test("bad names, references and templates are refused")
+def refusals(lab):
+    create = "service create -d {} busybox".format
+    for line, content, reason in (
+            ("secret create PASSWORD -", "x", "secret password already exists"),
+            ("secret create a/b -", "x", "invalid name"),
+            (f"config create {'n' * 65} -", "x", "invalid name"),
+            ("secret create empty -", "", "larger than 0"),
+            ("config create --template-driver golang t -", "{{.Bogus}}", "unknown placeholder {{.Bogus}}"),
+            ("config create --template-driver jinja t -", "x", 'must be "golang"'),
+            (create("--secret site"), "", "secret not found: site"),
+            (create("--secret src=password,target=../x"), "", 'without ".."'),
+            (create("--secret src=password,uid=www"), "", "must be numbers"),
+            (create("--secret src=password,mode=4755"), "", "between 0 and 0777"),
+            (create("--secret src=password,target=/site --config site"), "", "conflicting target")):
+        said = lab["m1"].call(*line.split(), input=content).stderr
+        expect(reason in said, reason, said)
+
+
+@suite.test("an update rotates a secret, and its task has it after a power cut without the manager")
+def rotation(lab):
+    manager = lab["m1"]
+
+    def wait_for_answer(text):
+        wait_for(text, lambda: lab.outside.ask(lab["w1"].ip, 8080) == text)
+    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "-p", "8080:80", "--secret", "password", *TELLS)
+    wait_for_answer(PASSWORD)
+    said = manager.docker("secret", "rm", "password", check=False).stderr
+    expect("secret 'password' is in use by the following service: db" in said, "its user", said)
+    old = "password"
+    for client, new in ((manager.docker, "second"), (manager.es, "third")):
+        client("secret", "create", new, "-", input=new)
+        client("service", "update", "-d", "--secret-rm", old, "--secret-add", f"src={new},target=password", "db")
+        wait_for_answer(new)
+        client("secret", "rm", old)
+        old = new
+    said = manager.call("service", "rollback", "-d", "db").stderr
+    expect("secret not found: second" in said, "no rollback to a removed secret", said)
+    output_of(manager.es, *on("w1"), "busybox", "true")  # its end is reported when everything is on disk
+    for name in ("m1", "w1"):
+        lab[name].power_off()
+    lab["w1"].power_on()
+    wait_for_answer("third")
+
+
+suite.run()
