@@ -5,6 +5,7 @@
 
 #include "core/agent/health_checks.h"
 #include "core/model/placeholders.h"
+#include "core/model/volume.h"
 
 namespace es::agent {
 
@@ -60,6 +61,38 @@ std::vector<std::string> command_line(const ContainerSpec& spec, const ports::Im
   const std::vector<std::string>& rest = image_decides ? image.command : spec.args;
   line.insert(line.end(), rest.begin(), rest.end());
   return line;
+}
+
+// "/a/b" for "a//b/./".
+std::string plain_path(const std::string& path) {
+  std::string plain = "/" + path + "/";
+  for (const std::string_view extra : {"/./", "//"}) {
+    for (size_t at = 0; (at = plain.find(extra, at)) != std::string::npos;)
+      plain.erase(at, extra.size() - 1);
+  }
+  plain.pop_back();
+  return plain;
+}
+
+// Each VOLUME of the image gets an anonymous volume, unless the service mounts something there.
+std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
+                             const ports::ImageConfig& image) {
+  std::vector<Mount> mounts = spec.mounts;
+  std::set<std::string> targets{""};  // the root
+  for (const Mount& mount : mounts) targets.insert(plain_path(mount.target));
+  for (const FileUse& use : files_of(spec))
+    targets.insert(plain_path(use.target.path_of(use.kind)));
+  for (const std::string& path : image.volumes) {
+    if (const auto [target, is_new] = targets.insert(plain_path(path)); is_new)
+      mounts.push_back({MountType::kVolume, {}, *target});
+  }
+  size_t count = 0;
+  for (Mount& mount : mounts) {
+    if (!mount.is_volume() || !mount.source.empty()) continue;
+    mount.source = anonymous_volume(task, count++);
+    mount.volume.labels[kAnonymousLabel] = "";
+  }
+  return mounts;
 }
 
 ports::NetworkMode network_of(const TaskSpec& spec) {
@@ -124,7 +157,7 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
   config.groups = spec.groups;
   config.hosts = spec.hosts;
   config.dns = spec.dns.value_or(DnsConfig{});
-  config.mounts = spec.mounts;
+  config.mounts = mounts_of(task.id, spec, image);
   ES_TRY(config.files, files.files_for(spec, values));
   config.read_only = spec.read_only;
   config.tty = spec.tty;
@@ -147,6 +180,17 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
   config.labels = spec.labels;
   config.health_check = effective_check(spec.health_check, image);
   return config;
+}
+
+std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node) {
+  ContainerSpec spec;
+  spec.mounts = task.spec->container.mounts;
+  std::vector<std::string> names;
+  if (!replace_placeholders(spec, values_of(task, node)).ok()) return names;
+  for (Mount& mount : spec.mounts) {
+    if (mount.is_volume() && !mount.source.empty()) names.push_back(std::move(mount.source));
+  }
+  return names;
 }
 
 }  // namespace es::agent

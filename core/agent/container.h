@@ -26,4 +26,7 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
                                                  std::string rootfs, const NodeDescription& node,
                                                  const FileBook& files = {});
 
+// The volumes that the task mounts by name, with the values of their placeholders.
+std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node);
+
 }  // namespace es::agent

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/ascii.h"
 #include "core/base/planted_bug.h"
 #include "core/identity/packed_address.h"
 #include "core/model/limits.h"
@@ -16,10 +17,6 @@ constexpr int64_t kMaxNanoCpus = int64_t{100'000} * 1'000'000'000;
 constexpr int64_t kMaxBytes = int64_t{1} << 50;
 constexpr int64_t kMaxCount = int64_t{1} << 40;
 constexpr size_t kTunnelKeyBytes = 32;  // Curve25519
-
-bool is_alphanumeric(char c) {
-  return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
 
 bool is_name_part(std::string_view part) {
   if (part.empty() || part.size() > kMaxHostnameLabelBytes) return false;

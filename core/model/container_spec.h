@@ -2,6 +2,7 @@
 // ContainerSpec: the settings of a task's container, with Docker's fields. If a list is empty, the
 // image's setting applies.
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -109,7 +110,8 @@ inline bool has_files(const ContainerSpec& container) {
 // A node with a lower feature level would ignore settings of the container.
 inline uint32_t level_to_run(const ContainerSpec& container) {
   const bool is_checked = container.health_check && container.health_check->has_command();
-  return is_checked || has_files(container) ? 3 : kFirstFeatureLevel;
+  const bool has_volumes = std::ranges::any_of(container.mounts, &Mount::is_volume);
+  return is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel;
 }
 
 }  // namespace es

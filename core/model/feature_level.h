@@ -12,7 +12,7 @@
 namespace es {
 
 constexpr uint32_t kFirstFeatureLevel = 1;
-// Of this version. 2: networks; 3: health checks, secrets and configs
+// Of this version. 2: networks; 3: health checks, secrets, configs and volumes
 constexpr uint32_t kFeatureLevel = 3;
 
 }  // namespace es

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "core/base/fields.h"
+#include "core/model/meta.h"
 
 namespace es {
 
@@ -35,23 +36,53 @@ constexpr auto enum_names(MountPropagation) {
 
 constexpr uint32_t kDefaultTmpfsMode = 01777;
 
+struct VolumeDriver {
+  std::string name;
+  Labels options;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Name", &VolumeDriver::name),
+                      field(2, "Options", &VolumeDriver::options));
+  }
+  bool operator==(const VolumeDriver&) const = default;
+};
+
+// Labels and driver count only on a node that does not have the volume yet.
+struct VolumeOptions {
+  bool no_copy = false;  // an empty volume does not get the files that the image has at the target
+  Labels labels;
+  VolumeDriver driver;
+
+  static constexpr auto fields() {
+    using V = VolumeOptions;
+    return field_list(field(1, "NoCopy", &V::no_copy), field(2, "Labels", &V::labels),
+                      field(3, "DriverConfig", &V::driver));
+  }
+  bool operator==(const VolumeOptions&) const = default;
+};
+
 struct Mount {
   MountType type = MountType::kBind;
-  std::string source;  // bind: a path that must exist on the node; volume: its name; tmpfs: empty
+  // bind: a path that must exist on the node; volume: its name, or empty for an anonymous one
+  std::string source;
   std::string target;  // absolute path in the container
   bool read_only = false;
   std::optional<MountPropagation> propagation = {};  // bind only; default: rprivate
   int64_t tmpfs_size_bytes = 0;             // tmpfs only; 0: half of the memory, as the kernel does
   std::optional<uint32_t> tmpfs_mode = {};  // tmpfs only; default: kDefaultTmpfsMode
+  VolumeOptions volume = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Type", &Mount::type), field(2, "Source", &Mount::source),
                       field(3, "Target", &Mount::target), field(4, "ReadOnly", &Mount::read_only),
                       field(5, "Propagation", &Mount::propagation),
                       field(6, "TmpfsSizeBytes", &Mount::tmpfs_size_bytes),
-                      field(7, "TmpfsMode", &Mount::tmpfs_mode));
+                      field(7, "TmpfsMode", &Mount::tmpfs_mode),
+                      field(8, "VolumeOptions", &Mount::volume, since(3)));
   }
   bool operator==(const Mount&) const = default;
+
+  bool is_volume() const { return type == MountType::kVolume; }
 };
 
 }  // namespace es

@@ -263,6 +263,10 @@ Status replace_placeholders(ContainerSpec& container, const PlaceholderValues& v
   for (Mount& mount : container.mounts) {
     ES_CHECK(replace_in(mount.source, 0, "Mounts", values, room_bytes));
     ES_CHECK(replace_in(mount.target, 0, "Mounts", values, room_bytes));
+    for (Labels* settings : {&mount.volume.labels, &mount.volume.driver.options}) {
+      for (auto& [key, value] : *settings)
+        ES_CHECK(replace_in(value, 0, "Mounts", values, room_bytes));
+    }
   }
   return {};
 }
@@ -288,9 +292,13 @@ bool reads_service_labels(const ContainerSpec& container) {
   const auto reads = [](const std::string& text) {
     return text.find(kLabels) != std::string::npos;
   };
+  const auto any_reads = [&](const Labels& settings) {
+    return std::ranges::any_of(settings, reads, &Labels::value_type::second);
+  };
   return reads(container.hostname) || std::ranges::any_of(container.env, reads) ||
          std::ranges::any_of(container.mounts, [&](const Mount& mount) {
-           return reads(mount.source) || reads(mount.target);
+           return reads(mount.source) || reads(mount.target) || any_reads(mount.volume.labels) ||
+                  any_reads(mount.volume.driver.options);
          });
 }
 

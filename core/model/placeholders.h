@@ -9,7 +9,7 @@
 //   {{"{{"}}  {{- .Task.Slot -}}                       text, and without the white space around it
 //
 // Docker Swarm replaces them in the same settings: environment, host name, sources and targets of
-// mounts. Secrets and configs that are templates also have
+// mounts, labels and options of volumes. Secrets and configs that are templates also have
 //
 //   {{secret "target"}}  {{config "target"}}  {{env "NAME"}}   another file or a variable of the task
 

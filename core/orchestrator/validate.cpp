@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "core/model/limits.h"
@@ -50,10 +51,6 @@ Status check_longest(const std::string& what, Duration value) {
   if (value <= kLongestDuration) return {};
   return invalid(what + " cannot be " + std::to_string(value.ns) + " ns; the limit is " +
                  std::to_string(kLongestDuration.ns) + " ns (100 years)");
-}
-
-bool is_alphanumeric(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
 // Letters and digits, and between them also the characters of `inner`. Pre: not empty.

@@ -13,6 +13,7 @@
 #include "core/model/capability.h"
 #include "core/model/image_reference.h"
 #include "core/model/signal_name.h"
+#include "core/model/volume.h"
 #include "core/orchestrator/validate.h"
 
 namespace es::orchestrator {
@@ -50,7 +51,9 @@ Status validate_mount(const Mount& mount) {
     case MountType::kVolume:
       if (mount.source.find('/') != std::string::npos)
         return wrong("the source of a volume must be its name, not a path");
-      break;
+      ES_CHECK(check_volume_driver(mount.volume.driver.name));
+      return check_volume({mount.source.empty() ? "anonymous" : mount.source, mount.volume.labels,
+                           mount.volume.driver.options});
     case MountType::kTmpfs:
       if (!mount.source.empty()) return wrong("a tmpfs cannot have a source");
       if (mount.tmpfs_size_bytes < 0) return wrong("the size of a tmpfs cannot be negative");

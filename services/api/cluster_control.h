@@ -21,6 +21,7 @@
 #include "core/orchestrator/command.h"
 #include "core/ports/board.h"
 #include "core/ports/images.h"
+#include "core/ports/volumes.h"
 #include "core/state/tables.h"
 #include "core/wire/log_stream.h"
 #include "services/api/news.h"
@@ -172,6 +173,9 @@ class ClusterControl {
   // --- images of this node
   virtual ports::Images& images() = 0;
   virtual std::unique_ptr<ImageLoad> load_image(ImageLoad::Events events) = 0;
+
+  // Null if the daemon could not open its runtime. Do not keep the pointer.
+  virtual ports::Volumes* volumes() { return nullptr; }
 };
 
 }  // namespace es::api

@@ -16,8 +16,8 @@ const std::vector<Route>& all_routes() {
     std::vector<Route> routes;
     for (const auto part :
          {system_routes(), swarm_routes(), node_routes(), service_routes(), task_routes(),
-          log_routes(), event_routes(), network_routes(), file_routes(), container_routes(),
-          image_routes(), edgeswarm_routes(), unsupported_routes()}) {
+          log_routes(), event_routes(), network_routes(), file_routes(), volume_routes(),
+          container_routes(), image_routes(), edgeswarm_routes(), unsupported_routes()}) {
       routes.insert(routes.end(), part.begin(), part.end());
     }
     return routes;

@@ -95,4 +95,20 @@ bool Filters::are_labels(std::string_view key, const Labels& labels) const {
   });
 }
 
+bool Filters::is_any_part(std::string_view key, std::string_view text) const {
+  const auto is_part = [&](const std::string& part) { return text.find(part) != text.npos; };
+  return !has(key) || std::ranges::any_of(values(key), is_part);
+}
+
+Result<std::optional<bool>> Filters::flag(std::string_view key) const {
+  std::optional<bool> wanted;
+  for (const std::string& value : values(key)) {
+    if (value != "true" && value != "false" && value != "1" && value != "0")
+      return invalid("invalid filter '" + std::string(key) + "=" + shortened(value) +
+                     "': must be true or false");
+    wanted = value == "true" || value == "1";
+  }
+  return wanted;
+}
+
 }  // namespace es::api

@@ -4,6 +4,7 @@
 
 #include <initializer_list>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,8 +31,15 @@ class Filters {
   // True if the key is not set, or if the text is one of its values, or begins with one.
   bool is_any(std::string_view key, std::string_view text) const;
   bool is_any_prefix(std::string_view key, std::string_view text) const;
+  bool is_any_part(std::string_view key, std::string_view text) const;  // takes linear time
   // True if the labels match all values, which are "name" or "name=value".
   bool are_labels(std::string_view key, const Labels& labels) const;
+  // True if "label!" is set, and the labels match it.
+  bool excludes(const Labels& labels) const {
+    return has("label!") && are_labels("label!", labels);
+  }
+  // Returns nothing if the key is not set. Errors: kInvalid.
+  Result<std::optional<bool>> flag(std::string_view key) const;
 
   // Replaces the values of a key, for example names by ids.
   void set(std::string_view key, std::vector<std::string> values);

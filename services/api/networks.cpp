@@ -156,32 +156,17 @@ Json network_document(const Network& network) {
   return out;
 }
 
-// Docker matches any part of the name.
 bool fits(const Filters& filters, const NetworkFacts& facts) {
-  bool has_name = !filters.has("name");
-  for (const std::string& part : filters.values("name"))
-    has_name = has_name || facts.name.find(part) != std::string::npos;
-  return has_name && filters.is_any_prefix("id", facts.id) &&
+  return filters.is_any_part("name", facts.name) && filters.is_any_prefix("id", facts.id) &&
          filters.is_any("driver", facts.driver) && filters.is_any("scope", facts.scope) &&
          filters.is_any("type", facts.type) && filters.are_labels("label", facts.labels);
-}
-
-// Only networks that no service uses, or only the others. Nothing: all of them.
-Result<std::optional<bool>> wants_dangling(const Filters& filters) {
-  std::optional<bool> wanted;
-  for (const std::string& value : filters.values("dangling")) {
-    if (value != "true" && value != "false" && value != "1" && value != "0")
-      return invalid("invalid filter 'dangling=" + shortened(value) + "': must be true or false");
-    wanted = value == "true" || value == "1";
-  }
-  return wanted;
 }
 
 void list_networks(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"),
                               {"name", "id", "driver", "scope", "type", "label", "dangling"}));
-  ES_REPLY_TRY(const std::optional<bool> dangling, call, wants_dangling(filters));
+  ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
   Json list = Json::array();
   for (const Predefined& network : kPredefined) {
     if (!dangling.value_or(false) && fits(filters, facts_of(network)))
@@ -302,8 +287,7 @@ void prune_networks(const CallPtr& call) {
   for (const auto& [id, network] : tables.rows<Network>()) {
     const bool is_unused = !network->spec.ingress && tables.services_in(id).empty();
     const bool is_kept =
-        (until && network->meta.created_at > *until) ||
-        (filters.has("label!") && filters.are_labels("label!", network->spec.labels));
+        (until && network->meta.created_at > *until) || filters.excludes(network->spec.labels);
     if (is_unused && !is_kept && fits(filters, facts_of(*network)))
       pruning->rest.push_back(network);
   }

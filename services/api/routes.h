@@ -16,6 +16,7 @@ std::span<const Route> log_routes();
 std::span<const Route> event_routes();
 std::span<const Route> network_routes();
 std::span<const Route> file_routes();  // secrets and configs
+std::span<const Route> volume_routes();
 std::span<const Route> container_routes();
 std::span<const Route> image_routes();
 std::span<const Route> edgeswarm_routes();

@@ -63,25 +63,4 @@ std::vector<std::string> setting_warnings(const ServiceSpec* previous, const Ser
   return warnings;
 }
 
-std::vector<std::string> image_warnings(const ports::Images& images, const ServiceSpec* previous,
-                                        const ServiceSpec& spec) {
-  const ContainerSpec& container = spec.task->container;
-  if (previous != nullptr && previous->task->container.image == container.image) return {};
-  const auto image = images.find(container.image);
-  if (!image) return {};
-  std::vector<std::string> warnings;
-  std::vector<std::string> volumes = image->config.volumes;
-  std::erase_if(volumes, [&](const std::string& volume) {
-    return std::ranges::any_of(container.mounts,
-                               [&](const Mount& mount) { return mount.target == volume; });
-  });
-  if (volumes.empty()) return warnings;
-  const std::string more =
-      volumes.size() == 1 ? "" : " and " + std::to_string(volumes.size() - 1) + " more";
-  warnings.push_back(
-      "the VOLUME " + volumes.front() + more + " of image " + container.image +
-      " is ignored: data there is lost when the task ends; use a bind mount to keep it");
-  return warnings;
-}
-
 }  // namespace es::api

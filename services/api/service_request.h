@@ -27,9 +27,4 @@ void complete_service_spec(const ports::Images& images, const ServiceSpec* previ
 // previous specification had the same setting.
 std::vector<std::string> setting_warnings(const ServiceSpec* previous, const ServiceSpec& spec);
 
-// Returns one sentence for each declaration of the image that edgeswarm ignores. Returns none if
-// the service had this image before, or this node does not have the image.
-std::vector<std::string> image_warnings(const ports::Images& images, const ServiceSpec* previous,
-                                        const ServiceSpec& spec);
-
 }  // namespace es::api

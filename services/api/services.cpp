@@ -69,14 +69,12 @@ Json warnings_document(std::vector<std::string> warnings, const CommandAnswer& a
 }
 
 // `previous` is null for a new service.
-std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames& unknown,
-                                     const ServiceSpec* previous, const ServiceSpec& spec) {
+std::vector<std::string> warnings_of(const json::UnknownNames& unknown, const ServiceSpec* previous,
+                                     const ServiceSpec& spec) {
   std::vector<std::string> warnings;
   for (const std::string& name : unknown)
     warnings.push_back("the unknown field \"" + name + "\" is ignored");
   std::ranges::move(setting_warnings(previous, spec), std::back_inserter(warnings));
-  std::ranges::move(image_warnings(call.control.images(), previous, spec),
-                    std::back_inserter(warnings));
   return warnings;
 }
 
@@ -92,7 +90,7 @@ void create_service(const CallPtr& call) {
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  auto warnings = warnings_of(*call, unknown, nullptr, spec);
+  auto warnings = warnings_of(unknown, nullptr, spec);
   call->control.submit(
       orchestrator::CreateService{std::move(spec)},
       Call::then<CommandAnswer>(call, [call, warnings =
@@ -139,7 +137,7 @@ void update_service(const CallPtr& call) {
   if (!resolved.ok()) return call->fail(resolved.error());
   const Status valid = rollback.empty() ? orchestrator::validate(spec) : Status();
   if (!valid.ok()) return call->fail(valid.error());
-  auto warnings = warnings_of(*call, unknown, &service->spec, spec);
+  auto warnings = warnings_of(unknown, &service->spec, spec);
   call->control.submit(
       orchestrator::UpdateService{service->id, version, std::move(spec), !rollback.empty()},
       Call::then<CommandAnswer>(

@@ -15,6 +15,7 @@ api::MountForm Shape<Mount>::to_form(const Mount& mount) {
   form.source = mount.source;
   form.target = mount.target;
   form.read_only = mount.read_only;
+  form.volume = mount.volume;
   if (mount.propagation) form.bind = api::BindOptionsForm{mount.propagation};
   if (mount.tmpfs_size_bytes != 0 || mount.tmpfs_mode) {
     form.tmpfs = api::TmpfsOptionsForm{mount.tmpfs_size_bytes, mount.tmpfs_mode.value_or(0)};
@@ -24,18 +25,20 @@ api::MountForm Shape<Mount>::to_form(const Mount& mount) {
 
 Result<Mount> Shape<Mount>::from_form(api::MountForm form) {
   Mount mount;
-  if (form.type == to_string(MountType::kVolume) || form.type == "npipe" ||
-      form.type == "cluster" || form.type == "image") {
-    return Error{Errc::kUnsupported,
-                 "mounts of type " + form.type + " are not supported yet; use bind or tmpfs"};
+  if (form.type == "npipe" || form.type == "cluster" || form.type == "image") {
+    return Error{Errc::kUnsupported, "mounts of type " + form.type +
+                                         " are not supported yet; use bind, volume or tmpfs"};
   }
   if (form.type.empty() || !from_string(form.type, mount.type)) {
-    return invalid("the mount type must be bind or tmpfs");
+    return invalid("the mount type must be bind, volume or tmpfs");
   }
   if (form.bind && mount.type != MountType::kBind)
     return invalid("BindOptions require a mount of type bind");
   if (form.tmpfs && mount.type != MountType::kTmpfs)
     return invalid("TmpfsOptions require a mount of type tmpfs");
+  if (form.volume != VolumeOptions{} && !mount.is_volume())
+    return invalid("VolumeOptions require a mount of type volume");
+  mount.volume = std::move(form.volume);
   mount.source = std::move(form.source);
   mount.target = std::move(form.target);
   mount.read_only = form.read_only;

@@ -42,11 +42,13 @@ struct MountForm {
   bool read_only = false;
   std::optional<BindOptionsForm> bind;
   std::optional<TmpfsOptionsForm> tmpfs;
+  VolumeOptions volume;
   static constexpr auto fields() {
     using M = MountForm;
     return field_list(field(1, "Type", &M::type), field(2, "Source", &M::source),
                       field(3, "Target", &M::target), field(4, "ReadOnly", &M::read_only),
-                      field(5, "BindOptions", &M::bind), field(6, "TmpfsOptions", &M::tmpfs));
+                      field(5, "BindOptions", &M::bind), field(6, "TmpfsOptions", &M::tmpfs),
+                      field(7, "VolumeOptions", &M::volume));
   }
   bool operator==(const MountForm&) const = default;
 };
@@ -142,11 +144,15 @@ struct Shape<api::TmpfsOptionsForm> {
 };
 
 template <>
+struct Shape<VolumeOptions> {
+  static constexpr std::array kRefused{Refused{"Subpath", "not supported yet"}};
+};
+
+template <>
 struct Shape<api::MountForm> {
   // Only for Docker Desktop
   static constexpr std::array<std::string_view, 1> kIgnored{"Consistency"};
   static constexpr std::array kRefused{
-      Refused{"VolumeOptions", "volumes are not supported yet; use a mount of type bind or tmpfs"},
       Refused{"ImageOptions", "image mounts are not supported yet"},
       Refused{"ClusterOptions", "cluster volumes are not supported yet"}};
 };

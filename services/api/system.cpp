@@ -103,7 +103,7 @@ void put_engine(Json& out, const DaemonFacts& facts, const ports::BoardFacts& bo
   const std::string runtime = facts.runtime.substr(0, facts.runtime.find(' '));
   out["Driver"] = facts.storage_driver;
   out["DriverStatus"] = Json::array();
-  out["Plugins"] = Json{{"Volume", Json::array()},
+  out["Plugins"] = Json{{"Volume", Json::array({kVolumeDriver})},
                         {"Network", Json::array({"bridge", "host", "null", "overlay"})},
                         {"Authorization", nullptr},
                         {"Log", Json(kLogDrivers)}};

@@ -9,14 +9,10 @@ namespace es::api {
 
 namespace {
 
-// Clients request these lists first, and continue if they are empty.
+// Clients request this list first, and continue if it is empty.
 void reply_empty_list(const CallPtr& call) { call->reply(Json::array()); }
-void reply_no_volumes(const CallPtr& call) {
-  call->reply({{"Volumes", Json::array()}, {"Warnings", nullptr}});
-}
 
 constexpr std::array kUnsupportedRoutes{
-    Route{"GET", "/volumes", Access::kAnyone, reply_no_volumes},
     Route{"GET", "/plugins", Access::kAnyone, reply_empty_list},
 };
 
@@ -33,7 +29,6 @@ constexpr std::string_view kOnlyTasks =
 constexpr std::array kAbsent{
     Absent{"/containers/{}", "No such container: ", kOnlyTasks, "DELETE"},
     Absent{"/exec/{}/json", "No such exec instance: ", ""},
-    Absent{"/volumes/{}", "get ", ": no such volume"},
     Absent{"/plugins/{}/json", "plugin ", " not found"},
     Absent{"/plugins/{}", "plugin ", " not found", "DELETE"},
 };
@@ -57,7 +52,7 @@ constexpr std::array kUnsupported{
                 "service ps` or "
                 "`docker node ps`"},
     Unsupported{"/volumes/{...}",
-                "volumes are not supported yet; use a mount of type bind or tmpfs"},
+                "only cluster volumes can be updated, and they are not supported"},
     Unsupported{
         "/networks/{...}",
         "edgeswarm connects only tasks of services; use `docker service update --network-add`"},

@@ -119,9 +119,6 @@ constexpr std::array kDockerCommands{
     DockerCommand{"compose", kStacks},
     DockerCommand{"network connect", "use `edgeswarm service update --network-add`"},
     DockerCommand{"network disconnect", "use `edgeswarm service update --network-rm`"},
-    DockerCommand{"volume",
-                  "volumes are not supported yet; use `edgeswarm service create --mount` of type "
-                  "bind or tmpfs"},
     DockerCommand{"plugin", "plugins are not supported"},
     DockerCommand{"context", "select a daemon with -H or $EDGESWARM_HOST"},
     DockerCommand{"events", kEvents},

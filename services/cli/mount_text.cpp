@@ -26,6 +26,7 @@ bool is_one_of(std::string_view text, std::initializer_list<std::string_view> na
 
 Status read_field(const KeyValue& field, Json& mount) {
   if (is_one_of(field.key, {"readonly", "ro"})) return read_flag(field, mount["ReadOnly"]);
+  if (field.key == "volume-nocopy") return read_flag(field, mount["VolumeOptions"]["NoCopy"]);
   if (!field.has_value)
     return invalid("invalid field '" + field.key + "' must be a key=value pair");
   if (field.key == "type") {
@@ -43,6 +44,12 @@ Status read_field(const KeyValue& field, Json& mount) {
           "bind-propagation must be rprivate, private, rshared, shared, rslave or slave");
     }
     mount["BindOptions"]["Propagation"] = field.value;
+  } else if (field.key == "volume-driver") {
+    mount["VolumeOptions"]["DriverConfig"]["Name"] = field.value;
+  } else if (field.key == "volume-opt") {
+    mount["VolumeOptions"]["DriverConfig"]["Options"].update(key_values({field.value}));
+  } else if (field.key == "volume-label") {
+    mount["VolumeOptions"]["Labels"].update(key_values({field.value}));
   } else if (field.key == "tmpfs-size") {
     ES_TRY(mount["TmpfsOptions"]["SizeBytes"], parse_size(field.value));
   } else if (field.key == "tmpfs-mode") {
@@ -65,10 +72,9 @@ Status check(const Json& mount) {
     return invalid("source is required when type=bind");
   if (type == "tmpfs" && mount.contains("Source"))
     return invalid("source cannot be used when type=tmpfs");
-  if (type != "bind" && mount.contains("BindOptions"))
-    return invalid("cannot mix 'bind-*' options with mount type '" + type + "'");
-  if (type != "tmpfs" && mount.contains("TmpfsOptions")) {
-    return invalid("cannot mix 'tmpfs-*' options with mount type '" + type + "'");
+  for (const std::string kind : {"Bind", "Tmpfs", "Volume"}) {
+    if (type != lowered(kind) && mount.contains(kind + "Options"))
+      return invalid("cannot mix '" + lowered(kind) + "-*' options with mount type '" + type + "'");
   }
   return {};
 }

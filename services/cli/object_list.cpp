@@ -1,6 +1,7 @@
 #include "services/cli/object_list.h"
 
 #include "services/cli/call_options.h"
+#include "services/cli/document.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -24,7 +25,12 @@ Result<int> list_objects(
     listing.rows.push_back(row_of(object));
     return {};
   };
-  ES_CHECK(engine.for_each(target, add));
+  if (kind == "volume") {  // the only list that Docker wraps in an object
+    ES_TRY(const Json answer, engine.get(target));
+    for (const Json& volume : value_at(answer, "/Volumes")) ES_CHECK(add(volume));
+  } else {
+    ES_CHECK(engine.for_each(target, add));
+  }
   listing.sort_by("Name");
   if (options.quiet)
     call.console.out(listing.ids());

@@ -352,6 +352,7 @@ void Control::join(api::JoinOptions options, api::Done<void> done) {
 void Control::leave(bool force, api::Done<void> done) { daemon_.leave(force, std::move(done)); }
 
 ports::Images& Control::images() { return daemon_.images(); }
+ports::Volumes* Control::volumes() { return daemon_.volumes(); }
 
 std::unique_ptr<api::ImageLoad> Control::load_image(api::ImageLoad::Events events) {
   return std::make_unique<Load>(

@@ -48,6 +48,7 @@ class Control final : public api::ClusterControl {
   void leave(bool force, api::Done<void> done) override;
 
   ports::Images& images() override;
+  ports::Volumes* volumes() override;
   std::unique_ptr<api::ImageLoad> load_image(api::ImageLoad::Events events) override;
 
  private:

@@ -66,6 +66,7 @@ class Daemon {
   std::string runtime_name() const;
   // Null if the daemon could not open its runtime.
   const network::TaskNetwork* network() const { return runtime_ ? &runtime_->network() : nullptr; }
+  ports::Volumes* volumes() { return runtime_ ? &runtime_->volumes() : nullptr; }
 
   api::Watchers<api::News>& watchers() { return watchers_; }
 

@@ -23,20 +23,13 @@ namespace {
 
 std::string host_file(const std::string& path) { return os::read_small_file(path).value_or(""); }
 
-// The messages are Docker's. This creates the folder of a volume, but never the source of a bind
-// mount. The shim checks whether that source exists.
-Status prepare_sources(const ports::ContainerConfig& config, const std::string& volumes_directory) {
+// The message is Docker's. The shim checks whether the source exists.
+Status check_sources(const ports::ContainerConfig& config) {
   for (const Mount& mount : config.mounts) {
-    if (mount.type == MountType::kBind) {
-      if (mount.source.empty() || mount.source[0] != '/') {
-        return invalid(
-            "invalid mount config for type \"bind\": the source must be an absolute path: \"" +
-            mount.source + "\"");
-      }
-    } else if (mount.type == MountType::kVolume) {
-      ES_TRY(const std::string path, volume_path(volumes_directory, mount.source));
-      ES_CHECK(os::make_folders(path, 0755));
-    }
+    if (mount.type != MountType::kBind || mount.source.starts_with('/')) continue;
+    return invalid(
+        "invalid mount config for type \"bind\": the source must be an absolute path: \"" +
+        mount.source + "\"");
   }
   return {};
 }
@@ -46,7 +39,6 @@ BundleFacts facts_of(const BundleContext& context, const TaskDirectory& director
   BundleFacts facts;
   facts.directory = directory.path();
   facts.machine = context.machine;
-  facts.volumes_directory = context.options.volumes_directory;
   facts.cgroup_path = context.cgroups.task_path(directory.name());
   facts.cgroup_v2 = host.layout == cgroup::Layout::kV2;
   facts.memory_controller = host.has("memory");
@@ -100,7 +92,7 @@ Result<std::vector<std::string>> write_bundle(const BundleContext& context,
   ES_TRY(facts.capabilities, resolve_capabilities(config.capability_add, config.capability_drop,
                                                   context.bounding_capabilities));
   facts.seccomp_program = context.seccomp_cache.find(facts.capabilities);
-  ES_CHECK(prepare_sources(config, facts.volumes_directory));
+  ES_CHECK(check_sources(config));
   ES_TRY(const std::string oci_config, write_oci_config(config, facts));
 
   ES_CHECK(directory.write("stop", write_stop(stop), 0600));

@@ -53,6 +53,7 @@ Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
 
 Result<ports::ContainerEvent> ContainerRuntime::adopt_one(TaskId task) {
   const TaskDirectory directory(options_, task);
+  volumes_.adopt(task, read_volumes(directory.path()));
   ES_TRY(os::FileHandle lock, directory.lock());
   // The shim is about to end, or it hangs in the kernel and its start was given up.
   if (!lock && read_exit(directory.path())) return bury(task);

@@ -35,6 +35,7 @@ constexpr Duration kCgroupRetry = milliseconds(100);
 constexpr int kCgroupTries = 100;
 constexpr int kRemainsPauseMs = 1;
 constexpr int kRemainsTries = 100;
+constexpr const char* kStoppedEarly = "the task was stopped before it started";
 
 // The runtime identifies processes by descriptors, because process numbers may be reused.
 Status check_kernel() {
@@ -130,6 +131,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
             return os::read_small_file(os::exists(own) ? own : "/etc/resolv.conf").value_or("");
           },
           [this](std::string_view sentence) { log(sentence); }, options_.has_ipv6),
+      volumes_(loop, options_.volumes_directory),
       work_timer_(loop, [this] { work(); }),
       cgroup_timer_(loop, [this] {
         for (const auto& [name, tries] : std::exchange(busy_cgroups_, {}))
@@ -152,6 +154,8 @@ void ContainerRuntime::emit_later(TaskId task, ports::ContainerEvent event) {
 }
 
 void ContainerRuntime::start(ports::ContainerConfig config) {
+  if (std::ranges::any_of(config.mounts, &Mount::is_volume))
+    return attach_volumes(std::move(config));
   if (waiting_.size() >= options_.queued_starts) {
     emit_later(config.task, ports::ContainerStartFailed{
                                 "too many containers are waiting to start on this node"});
@@ -159,6 +163,23 @@ void ContainerRuntime::start(ports::ContainerConfig config) {
   }
   waiting_.push_back(std::move(config));
   work_timer_.after({});
+}
+
+// Even a stop waits for the result, because the root file system must stay until it is copied.
+void ContainerRuntime::attach_volumes(ports::ContainerConfig config) {
+  const auto held = std::make_shared<ports::ContainerConfig>(std::move(config));
+  const TaskId task = held->task;
+  attaching_[task] = false;
+  volumes_.attach(
+      task, held->mounts, held->rootfs, [this, task, held](Result<std::vector<Mount>> mounts) {
+        const auto waiting = attaching_.extract(task);
+        if (!waiting) return;  // removed
+        if (waiting.mapped() || !mounts.ok())
+          return emit_later(task, ports::ContainerStartFailed{
+                                      mounts.ok() ? kStoppedEarly : mounts.error().message});
+        held->mounts = std::move(mounts).value();
+        start(std::move(*held));
+      });
 }
 
 // Delivers the events of earlier calls, then starts waiting containers.
@@ -218,6 +239,8 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   }
   ES_TRY(const std::vector<std::string> capabilities,
          write_bundle(context_, directory, config, stop, std::move(network)));
+  if (const auto used = volumes_.uses().find(config.task); used != volumes_.uses().end())
+    ES_CHECK(directory.write("volumes", write_volumes(used->second), 0600));
   ES_TRY(ShimFiles opened, open_shim_files(directory, config.tty));
   std::vector<int> given;
   for (const os::FileHandle& file : opened.given) given.push_back(file.get());
@@ -302,7 +325,9 @@ void ContainerRuntime::clear_ended(TaskId task) {
 
 void ContainerRuntime::stop(TaskId task) {
   if (cancel_waiting(task)) {
-    emit_later(task, ports::ContainerStartFailed{"the task was stopped before it started"});
+    emit_later(task, ports::ContainerStartFailed{kStoppedEarly});
+  } else if (attaching_.contains(task)) {
+    attaching_[task] = true;
   } else if (containers_.contains(task)) {
     if (!network_.gets_connections(task)) return stop_now(task);
     // New connections go to other tasks as soon as all nodes know that this one stops.
@@ -343,6 +368,7 @@ void ContainerRuntime::probe(TaskId task, std::function<void(Probe)> done) {
 
 void ContainerRuntime::remove(TaskId task) {
   cancel_waiting(task);
+  attaching_.erase(task);
   const TaskDirectory directory(options_, task);
   if (containers_.contains(task)) {
     removed_early_.insert(task);
@@ -350,6 +376,7 @@ void ContainerRuntime::remove(TaskId task) {
     return;
   }
   directory.remove();
+  volumes_.release(task);
   network_.remove(task);
   remove_cgroup(directory.name(), kCgroupTries);
 }

@@ -23,6 +23,7 @@
 #include "platform/linux/runtime/running_probe.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/shim_program.h"
+#include "platform/linux/volumes/local_volumes.h"
 
 namespace es::runtime {
 
@@ -47,6 +48,7 @@ class ContainerRuntime final : public ports::Runtime {
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
   const network::TaskNetwork& network() const { return network_; }
+  ports::Volumes& volumes() { return volumes_; }
 
   // The program that creates the containers: "crun" or "runc".
   std::string_view engine_name() const { return name_of(engine_.kind); }
@@ -61,6 +63,7 @@ class ContainerRuntime final : public ports::Runtime {
   void warn(std::string_view sentence) const;
   // Tells the listener in the next iteration of the loop, never from inside a call of the port.
   void emit_later(TaskId task, ports::ContainerEvent event);
+  void attach_volumes(ports::ContainerConfig config);
   void work();
   size_t starts_that_count() const;
   bool cancel_waiting(TaskId task);
@@ -88,6 +91,9 @@ class ContainerRuntime final : public ports::Runtime {
   ShimProgram shim_;
   BundleContext context_;
   network::TaskNetwork network_;
+  volumes::LocalVolumes volumes_;
+  // Containers that wait for their volumes; true: they were asked to stop meanwhile
+  std::map<TaskId, bool> attaching_;
   Listener listener_;
   std::deque<ports::ContainerConfig> waiting_;  // at most options_.queued_starts
   struct Start {

@@ -17,7 +17,6 @@ struct BundleFacts {
   std::string machine;    // from uname(2)
   ContainerUser user;
   std::vector<std::string> capabilities;  // resolved, "CAP_…"
-  std::string volumes_directory;          // absolute; a volume's files are in <name>/_data
   std::string network_namespace;          // path of a prepared one; empty: see config.network
   std::string cgroup_path;
   bool cgroup_v2 = false;
@@ -43,9 +42,5 @@ Result<std::string> write_oci_config(const ports::ContainerConfig& config,
 // The process of the health check, with the user, environment and capabilities of the container.
 // Pre: it has a check. Errors: kInvalid.
 Result<std::string> write_oci_probe(const ports::ContainerConfig& config, const BundleFacts& facts);
-
-// The folder on this node for a mount of type volume. Errors: kInvalid for a name that Docker
-// refuses.
-Result<std::string> volume_path(const std::string& volumes_directory, const std::string& name);
 
 }  // namespace es::runtime

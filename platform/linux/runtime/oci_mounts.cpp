@@ -51,7 +51,7 @@ bool leaves_the_root(const std::string& target) {
          target.find("/../") != std::string::npos;
 }
 
-Status write_asked(JsonWriter& out, const Mount& mount, const BundleFacts& facts) {
+Status write_asked(JsonWriter& out, const Mount& mount) {
   if (mount.target.empty() || mount.target[0] != '/' || mount.target == "/" ||
       leaves_the_root(mount.target)) {
     return invalid("invalid mount target \"" + mount.target +
@@ -73,32 +73,13 @@ Status write_asked(JsonWriter& out, const Mount& mount, const BundleFacts& facts
                  mount.read_only ? "ro" : "rw"};
       write_mount(out, "bind", mount.source, mount.target, options);
       return {};
-    case MountType::kVolume: {
-      ES_TRY(const std::string source, volume_path(facts.volumes_directory, mount.source));
-      options = {"rbind", "rprivate", mount.read_only ? "ro" : "rw"};
-      write_mount(out, "bind", source, mount.target, options);
-      return {};
-    }
+    case MountType::kVolume:  // has become a bind mount
+      break;
   }
   return invalid("unknown mount type");
 }
 
 }  // namespace
-
-Result<std::string> volume_path(const std::string& volumes_directory, const std::string& name) {
-  const auto plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-  };
-  const bool good = name.size() >= 2 && name.size() <= 255 && plain(name[0]) &&
-                    std::all_of(name.begin(), name.end(), [&](char c) {
-                      return plain(c) || c == '_' || c == '.' || c == '-';
-                    });
-  if (!good) {
-    return invalid("invalid volume name \"" + name +
-                   "\": only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed");
-  }
-  return volumes_directory + "/" + name + "/_data";
-}
 
 Status write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                     const BundleFacts& facts) {
@@ -115,7 +96,7 @@ Status write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
   out.key("mounts");
   out.begin_array();
   write_docker_mounts(out, config, facts);
-  for (const Mount& mount : mounts) ES_CHECK(write_asked(out, mount, facts));
+  for (const Mount& mount : mounts) ES_CHECK(write_asked(out, mount));
   out.end_array();
   return {};
 }

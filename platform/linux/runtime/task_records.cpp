@@ -104,4 +104,18 @@ std::optional<HealthCheck> read_health(const std::string& task_directory) {
   return check;
 }
 
+std::string write_volumes(const std::vector<std::string>& names) {
+  std::string text;
+  for (size_t i = 0; i < names.size(); ++i) text += std::to_string(i) + " " + names[i] + "\n";
+  return text;
+}
+
+std::vector<std::string> read_volumes(const std::string& task_directory) {
+  constexpr size_t kBytesMax = 1 << 20;
+  const std::string text = os::read_small_file(task_directory + "/volumes", kBytesMax).value_or("");
+  std::vector<std::string> names;
+  for (auto& [number, name] : parse_record(text)) names.push_back(std::move(name));
+  return names;
+}
+
 }  // namespace es::runtime

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/result.h"
 #include "core/base/time.h"
@@ -40,5 +41,9 @@ StopRecord parse_stop(std::string_view text);
 // The numbers of the health check, without its test. Returns nothing if the task has none.
 std::string write_health(const HealthCheck& check);
 std::optional<HealthCheck> read_health(const std::string& task_directory);
+
+// The names of the volumes that the container mounts.
+std::string write_volumes(const std::vector<std::string>& names);
+std::vector<std::string> read_volumes(const std::string& task_directory);
 
 }  // namespace es::runtime

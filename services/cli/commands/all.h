@@ -36,6 +36,10 @@ Result<int> network_ls(Call& call);
 Result<int> network_inspect(Call& call);
 Result<int> network_prune(Call& call);
 
+Result<int> volume_create(Call& call);
+Result<int> volume_ls(Call& call);
+Result<int> volume_prune(Call& call);
+
 // For secrets and configs
 Result<int> file_create(Call& call);
 Result<int> file_ls(Call& call);

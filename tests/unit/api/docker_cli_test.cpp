@@ -157,8 +157,8 @@ TEST_CASE("docker: services") {
   check_fails(server, "service create -d --name web busybox",
               "name conflicts with an existing object");
   check_fails(server, "service create -d -p 80:80/sctp busybox", "tcp, udp");
-  check_fails(server, "service create -d --mount type=volume,src=v,dst=/v busybox",
-              "mounts of type volume are not supported yet");
+  check_fails(server, "service create -d --mount type=cluster,src=v,dst=/v busybox",
+              "mounts of type cluster are not supported yet");
   const auto unknown = server.docker("service create -d --network other busybox");
   CHECK(unknown.code != 0);
   // Docker 20.10's client (Debian 12) has the second wording for the same answer.

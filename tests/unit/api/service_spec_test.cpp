@@ -84,24 +84,6 @@ TEST_CASE("missing settings have Docker's defaults") {
   CHECK(read_text(R"({"Mode":{"Global":{}}})")->mode.global.has_value());
 }
 
-TEST_CASE("settings of an image that edgeswarm ignores give one warning") {
-  FakeImages images;
-  images.images.push_back(busybox_image());
-  images.images[0].config.volumes = {"/data", "/logs", "/run"};
-  ServiceSpec spec;
-  spec.task.own().container.image = "busybox";
-  spec.task.own().container.mounts = {{.source = "/srv", .target = "/data"}};
-  CHECK(image_warnings(images, nullptr, spec) ==
-        std::vector<std::string>{
-            "the VOLUME /logs and 1 more of image busybox is ignored: data there is lost when the "
-            "task ends; use a bind mount to keep it"});
-  CHECK(image_warnings(images, &spec, spec).empty());
-  images.images[0].config.volumes = {"/data"};
-  CHECK(image_warnings(images, nullptr, spec).empty());
-  spec.task.own().container.image = "elsewhere";
-  CHECK(image_warnings(images, nullptr, spec).empty());
-}
-
 TEST_CASE("settings with a limited effect give one warning") {
   ServiceSpec spec;
   CHECK(setting_warnings(nullptr, spec).empty());
@@ -174,12 +156,12 @@ TEST_CASE("refused settings give a clear error") {
        "TaskTemplate.ContainerSpec.Isolation: only the default isolation is supported"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Secrets":[{"SecretID":"a"}]}}})", Errc::kInvalid,
        "TaskTemplate.ContainerSpec.Secrets[0].SecretID: expected an ID of 25 characters"},
-      {R"({"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Type":"volume","Source":"v","Target":"/v"}]}}})",
+      {R"({"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Type":"cluster","Source":"v","Target":"/v"}]}}})",
        Errc::kUnsupported,
-       "TaskTemplate.ContainerSpec.Mounts[0]: mounts of type volume are not supported yet; use "
-       "bind or tmpfs"},
+       "TaskTemplate.ContainerSpec.Mounts[0]: mounts of type cluster are not supported yet; use "
+       "bind, volume or tmpfs"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Target":"/v"}]}}})", Errc::kInvalid,
-       "TaskTemplate.ContainerSpec.Mounts[0]: the mount type must be bind or tmpfs"},
+       "TaskTemplate.ContainerSpec.Mounts[0]: the mount type must be bind, volume or tmpfs"},
       {R"({"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Type":"tmpfs","BindOptions":{"Propagation":"rslave"}}]}}})",
        Errc::kInvalid,
        "TaskTemplate.ContainerSpec.Mounts[0]: BindOptions require a mount of type bind"},

@@ -230,8 +230,7 @@ TEST_CASE("networks, and objects that edgeswarm does not have") {
             .size() == 1);
   CHECK(it.ask("GET", "/networks/host?scope=swarm")->json()["Scope"] == "swarm");
   CHECK(it.ask("GET", "/networks/other?scope=swarm")->message() == "network other not found");
-  for (const std::string target :
-       {"/volumes/create", "/containers/create", "/containers/x/exec", "/build"}) {
+  for (const std::string target : {"/containers/create", "/containers/x/exec", "/build"}) {
     CAPTURE(target);
     CHECK(it.ask("POST", target, "{}")->status == 501);
   }
@@ -263,7 +262,7 @@ TEST_CASE("every route of Docker's API has an answer") {
        "edgeswarm runs containers only as tasks of services; list them with `docker service ps` or "
        "`docker node ps`"},
       {"PUT", "/containers/x/archive /volumes/x", 501,
-       "volumes are not supported yet; use a mount of type bind or tmpfs"},
+       "only cluster volumes can be updated, and they are not supported"},
       {"POST", "/exec/x/start /exec/x/resize", 501,
        "running commands in containers is not supported yet"},
       {"POST", "/networks/x/connect /networks/x/disconnect", 501,

@@ -393,8 +393,7 @@ TEST_CASE("errors name the flag, not the field of the API") {
   const auto refused = [&](const std::string& mount) {
     return cluster.run({"service", "create", "-d", "--mount", mount, "busybox"}).err;
   };
-  CHECK(refused("type=volume,source=v,target=/v") ==
-        "edgeswarm: --mount: mounts of type volume are not supported yet; use bind or tmpfs\n");
+  CHECK(refused("type=volume,source={{.Bad,target=/v") == "edgeswarm: --mount: {{.Bad has no }}\n");
   CHECK(refused("type=bind,source=v,target=/v") ==
         "edgeswarm: mount \"/v\": the source of a bind mount must be an absolute path\n");
   const char* const kTooMany = "9223372036854775808";
@@ -484,7 +483,7 @@ TEST_CASE("every Docker command gets a hint that names existing commands") {
   std::istringstream all(
       "run exec ps build pull push images login logout search builder buildx compose container "
       "context manifest "
-      "plugin system trust volume stack swarm attach commit cp create diff events "
+      "plugin system trust stack swarm attach commit cp create diff events "
       "export history import "
       "inspect kill load logs pause port rename restart rm rmi save start stats stop tag top "
       "unpause update wait");

@@ -116,7 +116,6 @@ BundleFacts facts() {
   BundleFacts result;
   result.directory = "/run/t";
   result.machine = "aarch64";
-  result.volumes_directory = "/volumes";
   result.cgroup_path = "/edgeswarm/t";
   return result;
 }

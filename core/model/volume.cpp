@@ -1,0 +1,69 @@
+#include "core/model/volume.h"
+
+#include <algorithm>
+#include <array>
+
+#include "core/base/ascii.h"
+#include "core/base/utf8.h"
+
+namespace es {
+
+namespace {
+
+constexpr size_t kMaxVolumeNameBytes = 255;  // it is the name of a folder
+constexpr size_t kMaxVolumeSettingBytes = 8 << 10;
+
+Status check_bind(const Volume& volume) {
+  if (!volume.option("device").starts_with('/'))
+    return invalid("a volume with o=bind needs the option device with an absolute path");
+  const auto has = [&](const char* flag) { return volume.has_flag(flag); };
+  const auto known = std::ranges::count_if(std::array{"bind", "rbind", "ro", "rw"}, has);
+  if (known == std::ranges::count(volume.option("o"), ',') + 1) return {};
+  return Error{Errc::kUnsupported, "a volume with o=bind supports only the flags ro and rw"};
+}
+
+}  // namespace
+
+std::string Volume::option(const std::string& key) const {
+  const auto found = options.find(key);
+  return found == options.end() ? std::string() : found->second;
+}
+
+bool Volume::has_flag(const std::string& flag) const {
+  return ("," + option("o") + ",").find("," + flag + ",") != std::string::npos;
+}
+
+Status check_volume_name(const std::string& name) {
+  const auto fits = [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; };
+  if (name.size() >= 2 && name.size() <= kMaxVolumeNameBytes && is_alphanumeric(name[0]) &&
+      std::ranges::all_of(name, fits))
+    return {};
+  return invalid("invalid volume name \"" + shortened(name) +
+                 "\": use 2 to 255 characters of [a-zA-Z0-9][a-zA-Z0-9_.-]");
+}
+
+Status check_volume_driver(const std::string& driver) {
+  if (driver.empty() || driver == kVolumeDriver) return {};
+  return Error{Errc::kUnsupported,
+               "the volume driver " + shortened(driver) + " is not supported; use local"};
+}
+
+Status check_volume(const Volume& volume) {
+  ES_CHECK(check_volume_name(volume.name));
+  size_t bytes = 0;
+  for (const auto& [key, value] : volume.labels) bytes += key.size() + value.size();
+  for (const auto& [key, value] : volume.options) {
+    if (key != "type" && key != "device" && key != "o")
+      return invalid("invalid volume option \"" + shortened(key) + "\": use type, device and o");
+    bytes += value.size();
+  }
+  if (bytes > kMaxVolumeSettingBytes)
+    return invalid("the labels and options of a volume can have at most 8 KiB");
+  if (volume.is_bind()) return check_bind(volume);
+  if (volume.options.empty() || volume.is_tmpfs()) return {};
+  return Error{Errc::kUnsupported, "volumes of type \"" + shortened(volume.option("type")) +
+                                       "\" are not supported yet; mount the file system on the "
+                                       "node, and use type=none, o=bind and device=PATH"};
+}
+
+}  // namespace es

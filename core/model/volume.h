@@ -1,0 +1,48 @@
+#pragma once
+// Volume: a folder with a name, on one node, that outlives the tasks that mount it. The cluster's log
+// knows nothing of it (docs/decisions/0016).
+
+#include <cstddef>
+#include <string>
+
+#include "core/base/fields.h"
+#include "core/base/id.h"
+#include "core/base/result.h"
+#include "core/model/meta.h"
+
+namespace es {
+
+constexpr const char* kVolumeDriver = "local";
+// Of a volume that nobody has given a name. `volume prune` removes only these, unless it is told otherwise.
+constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
+
+struct Volume {
+  std::string name;
+  Labels labels;
+  Labels options;  // "type", "device" and "o", as for mount(8); empty: a folder on the data disk
+  WallTime created_at = {};
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Name", &Volume::name), field(2, "Labels", &Volume::labels),
+                      field(3, "Options", &Volume::options),
+                      field(4, "CreatedAt", &Volume::created_at));
+  }
+  bool operator==(const Volume&) const = default;
+
+  std::string option(const std::string& key) const;  // empty if it is not set
+  bool has_flag(const std::string& flag) const;      // in the option "o"
+  bool is_bind() const { return has_flag("bind") || has_flag("rbind"); }
+  bool is_tmpfs() const { return !is_bind() && option("type") == "tmpfs"; }
+};
+
+// The anonymous volumes of a task are numbered from 0.
+inline std::string anonymous_volume(TaskId task, size_t number) {
+  return task.to_string() + "-" + std::to_string(number);
+}
+
+// Errors: kInvalid, kUnsupported.
+Status check_volume_name(const std::string& name);
+Status check_volume_driver(const std::string& driver);
+Status check_volume(const Volume& volume);
+
+}  // namespace es

@@ -1,0 +1,36 @@
+#pragma once
+// Volumes: the volumes of this node, for its clients. All functions call `done` later, on the loop's
+// thread. Errors of all: kIo; kLimit if too many requests wait.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "core/model/volume.h"
+
+namespace es::ports {
+
+class Volumes {
+ public:
+  template <class T>
+  using Done = std::function<void(Result<T>)>;
+
+  virtual ~Volumes() = default;
+
+  virtual void list(Done<std::vector<Volume>> done) = 0;  // by name
+  // Errors: kNotFound.
+  virtual void find(std::string name, Done<Volume> done) = 0;
+  // Returns an existing volume with this name unchanged. Errors: kInvalid, kUnsupported, kLimit.
+  virtual void create(Volume volume, Done<Volume> done) = 0;
+  // Returns about how many bytes it has freed. Pre: no task uses them. Errors: kNotFound.
+  virtual void remove(std::vector<std::string> names, Done<uint64_t> done) = 0;
+
+  // The volumes of each container that has existed since the boot, until it is removed.
+  virtual const std::map<TaskId, std::vector<std::string>>& uses() const = 0;
+  virtual std::string data_path(const std::string& name) const = 0;
+};
+
+}  // namespace es::ports

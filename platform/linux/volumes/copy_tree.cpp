@@ -1,0 +1,125 @@
+#include "platform/linux/volumes/copy_tree.h"
+
+#include <fcntl.h>
+#include <linux/limits.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "platform/linux/os/folder.h"
+#include "platform/linux/os/open_inside.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::volumes {
+
+namespace {
+
+constexpr int kRead = O_RDONLY | O_NOFOLLOW | O_CLOEXEC;
+constexpr size_t kHardLinksMax = 1'024;  // files beyond these become separate copies
+
+// As far as the target's file system supports them.
+void copy_extended_attributes(int from, int to) {
+  if (flistxattr(from, nullptr, 0) <= 0) return;
+  std::string names(XATTR_LIST_MAX, '\0');
+  std::string value(XATTR_SIZE_MAX, '\0');
+  const ssize_t length = flistxattr(from, names.data(), names.size());
+  for (const char* name = names.data(); name - names.data() < length;
+       name += std::strlen(name) + 1) {
+    const ssize_t size = fgetxattr(from, name, value.data(), value.size());
+    if (size >= 0) fsetxattr(to, name, value.data(), static_cast<size_t>(size), 0);
+  }
+}
+
+// These return false after an error, and errno says why.
+bool copy_file(int from, int to, const char* name) {
+  const os::FileHandle source(openat(from, name, kRead));
+  const os::FileHandle target(openat(to, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!source || !target) return false;
+  for (;;) {
+    const ssize_t sent = sendfile(target.get(), source.get(), nullptr, 1 << 20);
+    if (sent == 0) return copy_attributes(source.get(), target.get()).ok();
+    if (sent < 0 && errno != EINTR) return false;
+  }
+}
+
+bool copy_link_or_pipe(int from, int to, const char* name, const struct stat& facts) {
+  std::string target(PATH_MAX, '\0');
+  const bool is_made =
+      S_ISLNK(facts.st_mode)
+          ? readlinkat(from, name, target.data(), target.size()) > 0 &&
+                symlinkat(target.c_str(), to, name) == 0
+          : mkfifoat(to, name, 0600) == 0 && fchmodat(to, name, facts.st_mode & 0777, 0) == 0;
+  return is_made && fchownat(to, name, facts.st_uid, facts.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+class TreeCopy {
+ public:
+  explicit TreeCopy(int top) : top_(top) {}
+
+  // `path`: of `to` below the top, empty or with a slash at its end.
+  Status folder(int from, int to, const std::string& path, size_t depth) {
+    if (depth > os::kDepthMax) return Error{Errc::kLimit, "its folders are nested too deeply"};
+    os::FolderReader names(os::FileHandle(openat(from, ".", kRead)));
+    while (const dirent* one = names ? names.next() : nullptr)
+      ES_CHECK(entry(from, to, one->d_name, path + one->d_name, depth));
+    return errno == 0 ? Status() : os::os_error("cannot read ./" + path);
+  }
+
+ private:
+  Status entry(int from, int to, const char* name, const std::string& path, size_t depth) {
+    const auto checked = [&](bool is_done) {
+      return is_done ? Status() : os::os_error("cannot copy " + path);
+    };
+    struct stat facts {};
+    ES_CHECK(checked(fstatat(from, name, &facts, AT_SYMLINK_NOFOLLOW) == 0));
+    if (S_ISREG(facts.st_mode))
+      return checked(link_again(to, name, path, facts) || copy_file(from, to, name));
+    if (S_ISLNK(facts.st_mode) || S_ISFIFO(facts.st_mode))
+      return checked(copy_link_or_pipe(from, to, name, facts));
+    if (!S_ISDIR(facts.st_mode)) return {};
+    ES_CHECK(checked(mkdirat(to, name, 0700) == 0));
+    const os::FileHandle source(openat(from, name, kRead | O_DIRECTORY));
+    const os::FileHandle target(openat(to, name, kRead | O_DIRECTORY));
+    ES_CHECK(checked(source && target));
+    ES_CHECK(folder(source.get(), target.get(), path + "/", depth + 1));
+    return copy_attributes(source.get(), target.get());
+  }
+
+  // Returns false if the file has not been copied under another name.
+  bool link_again(int to, const char* name, const std::string& path, const struct stat& facts) {
+    if (facts.st_nlink < 2) return false;
+    const std::pair file(facts.st_dev, facts.st_ino);
+    if (const auto first = copied_.find(file); first != copied_.end())
+      return linkat(top_, first->second.c_str(), to, name, 0) == 0;
+    if (copied_.size() < kHardLinksMax && path.size() < PATH_MAX) copied_.emplace(file, path);
+    return false;
+  }
+
+  const int top_;
+  std::map<std::pair<dev_t, ino_t>, std::string> copied_;
+};
+
+}  // namespace
+
+Status copy_tree(int from, int to) { return TreeCopy(to).folder(from, to, "", 0); }
+
+// The owner comes first: a change of it clears set-user-ID bits and file capabilities.
+Status copy_attributes(int from, int to) {
+  struct stat facts {};
+  if (fstat(from, &facts) != 0 || fchown(to, facts.st_uid, facts.st_gid) != 0 ||
+      fchmod(to, facts.st_mode & 07777) != 0)
+    return os::os_error("cannot copy the owner and mode of a file");
+  copy_extended_attributes(from, to);
+  const timespec times[] = {facts.st_atim, facts.st_mtim};
+  futimens(to, times);
+  return {};
+}
+
+}  // namespace es::volumes

@@ -1,0 +1,16 @@
+#pragma once
+// copy_tree: like "cp -a", but safe if the source is hostile.
+
+#include "core/base/result.h"
+
+namespace es::volumes {
+
+// Copies the content of the open folder `from` into the empty one `to`, with owners, modes, times,
+// extended attributes and hard links. Never follows a link, and leaves out devices and sockets.
+// Pre: nobody else can change either tree. Errors: kIo; kLimit below os::kDepthMax folders.
+Status copy_tree(int from, int to);
+
+// Copies the owner, mode, times and extended attributes of one open file. Errors: kIo.
+Status copy_attributes(int from, int to);
+
+}  // namespace es::volumes

@@ -1,0 +1,220 @@
+#include "platform/linux/volumes/volume_store.h"
+
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+
+#include "core/base/utf8.h"
+#include "core/wire/codec.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/folder.h"
+#include "platform/linux/os/open_inside.h"
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/remove_tree.h"
+#include "platform/linux/os/wall_clock.h"
+#include "platform/linux/volumes/copy_tree.h"
+
+namespace es::volumes {
+
+namespace {
+
+Result<os::FileHandle> open_folder(const std::string& path) {
+  return os::open_file(path, O_RDONLY | O_DIRECTORY);
+}
+
+bool is_empty(int folder) {
+  os::FolderReader names(os::FileHandle(openat(folder, ".", O_RDONLY | O_CLOEXEC)));
+  return names && names.next() == nullptr && errno == 0;
+}
+
+uint64_t free_bytes(const std::string& path) {
+  struct statvfs space {};
+  statvfs(path.c_str(), &space);
+  return uint64_t{space.f_bfree} * space.f_frsize;
+}
+
+dev_t device_of(const std::string& path) {
+  struct stat facts {};
+  stat(path.c_str(), &facts);
+  return facts.st_dev;
+}
+
+// Returns a mount without a path, which ends with its descriptor. `options`: as for mount(8).
+Result<os::FileHandle> new_tmpfs(const std::string& options) {
+  constexpr std::pair<std::string_view, unsigned> kFlags[] = {{"nosuid", MOUNT_ATTR_NOSUID},
+                                                              {"nodev", MOUNT_ATTR_NODEV},
+                                                              {"noexec", MOUNT_ATTR_NOEXEC},
+                                                              {"noatime", MOUNT_ATTR_NOATIME},
+                                                              {"exec", 0},
+                                                              {"ro", 0},
+                                                              {"", 0}};  // attach() handles "ro"
+  const os::FileHandle context(fsopen("tmpfs", FSOPEN_CLOEXEC));
+  unsigned flags = 0;
+  for (size_t at = 0; context && at < options.size();) {
+    const std::string option = options.substr(at, options.find(',', at) - at);
+    at += option.size() + 1;
+    const auto* flag = std::ranges::find(kFlags, option, [](const auto& one) { return one.first; });
+    const std::string key = option.substr(0, option.find('='));
+    const char* value = key == option ? nullptr : &option[key.size() + 1];
+    if (flag != std::end(kFlags))
+      flags |= flag->second;
+    else if (fsconfig(context.get(), value != nullptr ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG,
+                      key.c_str(), value, 0) != 0)
+      return invalid("invalid option for a tmpfs: " + shortened(option));
+  }
+  const bool is_made =
+      context && fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0;
+  os::FileHandle mounted(is_made ? fsmount(context.get(), FSMOUNT_CLOEXEC, flags) : -1);
+  if (!mounted) return os::os_error("cannot create a tmpfs");
+  return mounted;
+}
+
+}  // namespace
+
+std::vector<std::string> VolumeStore::names() const {
+  std::vector<std::string> found;
+  os::FolderReader folder(directory_);
+  while (const dirent* one = folder && found.size() < kVolumesMax ? folder.next() : nullptr) {
+    if (one->d_name[0] != '.') found.emplace_back(one->d_name);
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
+Result<std::vector<Volume>> VolumeStore::list() const {
+  std::vector<Volume> volumes;
+  for (const std::string& name : names()) {
+    if (os::exists(data_path(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
+  }
+  return volumes;
+}
+
+Result<Volume> VolumeStore::find(const std::string& name) const {
+  if (!check_volume_name(name).ok() || !os::exists(data_path(name)))
+    return not_found("get " + shortened(name) + ": no such volume");
+  const std::string record = folder_of(name) + "/volume";
+  if (!os::exists(record)) return Volume{name, {}, {}};  // somebody has copied it here from Docker
+  ES_TRY(const std::string bytes, os::read_small_file(record));
+  auto volume = wire::decode<Volume>(bytes);
+  if (!volume.ok())
+    return corrupt(record + " is damaged; remove this file to use the volume without its options");
+  volume->name = name;
+  return volume;
+}
+
+Result<std::string> VolumeStore::empty_scratch() const {
+  std::string scratch = directory_ + "/.scratch";
+  ES_CHECK(os::make_folders(directory_, 0700));
+  ES_CHECK(os::remove_tree(scratch));
+  ES_CHECK(os::make_folders(scratch, 0700));
+  return scratch;
+}
+
+Result<Volume> VolumeStore::create(Volume volume) const {
+  ES_CHECK(check_volume(volume));
+  if (os::exists(data_path(volume.name))) return find(volume.name);
+  if (names().size() >= kVolumesMax) {
+    return Error{Errc::kLimit, "this node has reached its limit of " + std::to_string(kVolumesMax) +
+                                   " volumes; remove unused ones with `volume prune`"};
+  }
+  if (volume.is_tmpfs()) {
+    ES_TRY([[maybe_unused]] const auto trial, new_tmpfs(volume.option("o")));
+  }
+  volume.created_at = os::wall_now();
+  ES_TRY(const std::string scratch, empty_scratch());
+  const std::string data = scratch + "/_data";
+  if (mkdir(data.c_str(), 0700) != 0 || chmod(data.c_str(), 0755) != 0)
+    return os::os_error("cannot create " + data);
+  ES_CHECK(os::write_file_atomically(scratch + "/volume", wire::encode(volume), 0600));
+  ES_CHECK(os::rename_durably(scratch, folder_of(volume.name)));
+  return volume;
+}
+
+Result<uint64_t> VolumeStore::remove(const std::string& name) const {
+  if (auto found = find(name); !found.ok() && found.error().code == Errc::kNotFound)
+    return found.error();
+  const uint64_t before = free_bytes(directory_);
+  umount2(data_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);  // a tmpfs
+  // Creates nothing, so that it works on a full disk.
+  const std::string scratch = directory_ + "/.scratch";
+  ES_CHECK(os::remove_tree(scratch));
+  ES_CHECK(os::rename_durably(folder_of(name), scratch));
+  ES_CHECK(os::remove_tree(scratch));
+  return std::max(free_bytes(directory_), before) - before;
+}
+
+Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const {
+  ES_TRY(const Volume volume,
+         create({mount.source, mount.volume.labels, mount.volume.driver.options}));
+  mount.type = MountType::kBind;
+  mount.source = volume.is_bind() ? volume.option("device") : data_path(volume.name);
+  mount.read_only = mount.read_only || volume.has_flag("ro");
+  if (volume.is_bind())
+    return mount;  // perhaps on a file server that hangs: only the shim looks there
+  ES_TRY(const os::FileHandle root, open_folder(rootfs));
+  os::FileHandle source;
+  if (!mount.volume.no_copy) {
+    source = os::open_inside(root.get(), "./" + mount.target, O_RDONLY | O_DIRECTORY,
+                             os::Links::kFollowed);
+    if (!source && errno != ENOENT)
+      return os::os_error("cannot open " + mount.target + " in the image");
+  }
+  ES_CHECK(volume.is_tmpfs() ? mount_memory(volume, source.get())
+                             : fill(volume.name, source.get()));
+  return mount;
+}
+
+// `source`: a folder of an image, or -1. The copy is made where no task can see it, because another
+// one may have mounted the volume already.
+Status VolumeStore::fill(const std::string& name, int source) const {
+  ES_CHECK(move_seed(name));
+  ES_TRY(const os::FileHandle data, open_folder(data_path(name)));
+  if (source < 0 || !is_empty(data.get())) return {};
+  ES_CHECK(copy_attributes(source, data.get()));
+  if (is_empty(source)) return {};
+  ES_TRY(const std::string scratch, empty_scratch());
+  ES_TRY(const os::FileHandle copy, open_folder(scratch));
+  if (Status copied = copy_tree(source, copy.get()); !copied.ok()) {
+    static_cast<void>(os::remove_tree(scratch).ok());  // the disk may be full
+    return copied;
+  }
+  if (syncfs(copy.get()) != 0) return os::os_error("cannot sync " + scratch);
+  ES_CHECK(os::rename_durably(scratch, folder_of(name) + "/seed"));
+  return move_seed(name);
+}
+
+// Also completes what an earlier daemon has begun. Never replaces a file of a task.
+Status VolumeStore::move_seed(const std::string& name) const {
+  const std::string seed = folder_of(name) + "/seed";
+  if (!os::exists(seed)) return {};
+  ES_TRY(const os::FileHandle data, open_folder(data_path(name)));
+  os::FolderReader files(seed);
+  while (const dirent* one = files ? files.next() : nullptr) {
+    if (renameat2(files.descriptor(), one->d_name, data.get(), one->d_name, RENAME_NOREPLACE) !=
+            0 &&
+        errno != EEXIST)
+      break;
+  }
+  if (errno != 0 || fsync(data.get()) != 0) return os::os_error("cannot move the files of " + seed);
+  return os::remove_tree(seed);
+}
+
+// It stays until the volume is removed, or the node restarts.
+Status VolumeStore::mount_memory(const Volume& volume, int source) const {
+  const std::string data = data_path(volume.name);
+  if (device_of(data) != device_of(folder_of(volume.name))) return {};
+  ES_TRY(const os::FileHandle memory, new_tmpfs(volume.option("o")));
+  if (source >= 0) ES_CHECK(copy_tree(source, memory.get()));
+  if (move_mount(memory.get(), "", AT_FDCWD, data.c_str(), MOVE_MOUNT_F_EMPTY_PATH) != 0)
+    return os::os_error("cannot mount a tmpfs at " + data);
+  return {};
+}
+
+}  // namespace es::volumes

@@ -1,0 +1,52 @@
+#pragma once
+// VolumeStore: the volumes on the data disk. Its functions block, and only one thread may use them.
+// After a power cut, a volume exists or not, and has all files of its image or none.
+//
+//   <name>/volume    the encoded Volume
+//   <name>/_data/    what tasks see
+//   <name>/seed/     a complete copy from an image, while it is moved into _data
+//   .scratch/        whatever is being created or removed
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/base/result.h"
+#include "core/model/mount.h"
+#include "core/model/volume.h"
+
+namespace es::volumes {
+
+constexpr size_t kVolumesMax = 4'096;
+
+// For the errors, see core/ports/volumes.h.
+class VolumeStore {
+ public:
+  // `directory`: absolute; created with the first volume.
+  explicit VolumeStore(std::string directory) : directory_(std::move(directory)) {}
+
+  Result<std::vector<Volume>> list() const;
+  Result<Volume> find(const std::string& name) const;
+  Result<Volume> create(Volume volume) const;
+  Result<uint64_t> remove(const std::string& name) const;
+
+  // Creates the volume of the mount if necessary, and fills an empty one from `rootfs`, in which
+  // nothing may run yet. Returns the bind mount that gives it to a container.
+  Result<Mount> attach(Mount mount, const std::string& rootfs) const;
+
+  // Any thread may call this.
+  std::string data_path(const std::string& name) const { return folder_of(name) + "/_data"; }
+
+ private:
+  std::string folder_of(const std::string& name) const { return directory_ + "/" + name; }
+  std::vector<std::string> names() const;
+  Result<std::string> empty_scratch() const;
+  Status fill(const std::string& name, int source) const;
+  Status move_seed(const std::string& name) const;
+  Status mount_memory(const Volume& volume, int source) const;
+
+  const std::string directory_;
+};
+
+}  // namespace es::volumes

@@ -1,0 +1,33 @@
+#include "services/cli/commands/all.h"
+#include "services/cli/document.h"
+#include "services/cli/engine.h"
+#include "services/cli/syntax.h"
+#include "services/cli/values.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<int> volume_create(Call& call) {
+  std::string driver;
+  std::vector<std::string> options;
+  std::vector<std::string> labels;
+  std::vector<std::string> names;
+  Syntax syntax(
+      call, {"volume create data", "volume create -o type=none -o o=bind -o device=/mnt/usb data",
+             "volume create -o type=tmpfs -o o=size=16m cache"});
+  syntax.text(driver, "d,driver", "DRIVER", "Only \"local\"");
+  syntax.texts(options, "o,opt", "KEY=VALUE", "Set type, device or o, as for mount(8)");
+  syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
+  syntax.arguments(names, 0, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  const Json body{{"Name", names.empty() ? "" : names[0]},
+                  {"Driver", driver},
+                  {"DriverOpts", key_values(options)},
+                  {"Labels", key_values(labels)}};
+  ES_TRY(const Json volume, Engine(call.socket_path).post("/volumes/create", body));
+  call.console.out(text_at(volume, "/Name") + "\n");
+  return kDone;
+}
+
+}  // namespace es::cli
