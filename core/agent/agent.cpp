@@ -10,9 +10,6 @@ namespace es::agent {
 
 namespace {
 
-// A job's task has the desired state `complete`, and runs until then.
-bool wants_to_run(const Task& task) { return task.desired_state <= TaskState::kComplete; }
-
 // A process ends when its board loses power. A task that ran before and is not here any more has
 // failed, and the leader follows the service's restart policy. A state that was stored earlier,
 // here or in the tables, is not an observation of the present.
@@ -226,102 +223,6 @@ void Agent::start(WallTime wall, LocalTask& local) {
   }
   local.container = Container::kStarting;
   effects_.push_back(StartContainer{std::move(config).value()});
-}
-
-void Agent::container_event(WallTime wall, TaskId id, const ports::ContainerEvent& event) {
-  const auto known = tasks_.find(id);
-  if (known == tasks_.end()) {
-    if (std::holds_alternative<ports::ContainerStarted>(event)) {
-      // No record says what it reserves. The leader may still assign its task before the container
-      // has ended.
-      ending_.try_emplace(id);
-      effects_.push_back(StopContainer{id});
-    } else {
-      if (ending_.erase(id) > 0) effects_.push_back(SaveTask{id, std::nullopt});
-      effects_.push_back(RemoveContainer{id});
-      release(id);
-    }
-    return;
-  }
-  LocalTask& local = known->second;
-  if (std::exchange(local.of_earlier_run, false)) {  // now it is an observation
-    local.reported = false;
-    local.report_sequence = 0;
-  }
-  if (const auto* container = std::get_if<ports::ContainerStarted>(&event)) {
-    started(wall, local, *container);
-  } else if (const auto* failed = std::get_if<ports::ContainerStartFailed>(&event)) {
-    local.container = Container::kExited;
-    if (is_terminal(local.status.state)) return;  // as in exited()
-    observe(wall, local, TaskState::kFailed, "starting", failed->reason);
-    save(local);
-  } else {
-    exited(wall, local, std::get<ports::ContainerExited>(event));
-  }
-}
-
-void Agent::started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container) {
-  // If the start crossed a stop, the stop was already sent, and the end will follow.
-  const bool runs = container.pid != 0;
-  if (local.container != Container::kStopping)
-    local.container = runs ? Container::kRunning : Container::kStarting;
-  // The container was starting when its task was reported as failed.
-  if (is_terminal(local.status.state)) return want_stopped(wall, local);
-  if (!runs) return follow(wall, local);
-  local.status.container.container_id = local.task.id.to_string();
-  local.status.container.pid = container.pid;
-  if (container.health_check) {
-    if (local.container == Container::kRunning)
-      health_.watch(local.task.id, *container.health_check);
-    observe(wall, local, TaskState::kStarting, "waiting for the health check");
-  } else {
-    observe(wall, local, TaskState::kRunning, "started");
-  }
-  follow(wall, local);
-}
-
-void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
-  const std::optional<HealthState> state = health_.note(now, id, std::move(probe));
-  if (!state) return;
-  effects_.emplace_back(AnnounceHealth{id, *state});
-  LocalTask& local = tasks_.at(id);
-  if (state == HealthState::kHealthy) return observe(wall, local, TaskState::kRunning, "started");
-  // The task gets no new connections from now on. It fails only when its processes have ended,
-  // because it holds its slot and its reservations until then.
-  local.status.container.is_unhealthy = true;
-  observe(wall, local, local.status.state, "stopping the unhealthy container");
-  save(local);
-  want_stopped(wall, local);
-}
-
-void Agent::exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit) {
-  health_.stop(local.task.id);
-  const bool was_stopped =
-      std::exchange(local.container, Container::kExited) == Container::kStopping;
-  // The reason for the end was already reported, and this is only how it was stopped
-  if (is_terminal(local.status.state)) return;
-  local.status.container.exit_code = exit.exit_code;
-  local.status.container.oom_killed = exit.oom_killed;
-  local.status.container.pid = 0;
-  const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
-  if (!wants_to_run(local.task)) {
-    observe(wall, local, TaskState::kShutdown, "shutdown");
-  } else if (local.status.container.is_unhealthy) {
-    observe(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
-  } else if (was_stopped) {
-    // Forgotten, and assigned again before it ended; code 0 means no success
-    observe(wall, local, TaskState::kFailed, "started",
-            "task: stopped by the node, which had no record of it");
-  } else if (exit.oom_killed && exit.exit_code != 0) {
-    const int64_t limit = local.task.spec->resources.limits.memory_bytes;
-    const std::string of = limit == 0 ? "" : " (limit " + std::to_string(limit) + " bytes)";
-    observe(wall, local, TaskState::kFailed, "started", "task: out of memory" + of + ": " + code);
-  } else if (exit.exit_code != 0) {
-    observe(wall, local, TaskState::kFailed, "started", "task: " + code);
-  } else {
-    observe(wall, local, TaskState::kComplete, "finished");
-  }
-  save(local);
 }
 
 // The log has deleted the task or given it up, so nothing of it may stay here.

@@ -110,7 +110,7 @@ class Agent {
   std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 
   const std::map<TaskId, LocalTask>& tasks() const { return tasks_; }
-  const HealthChecks& health() const { return health_; }
+  const HealthChecks& health_checks() const { return health_; }
   const FileBook& files() const { return files_; }
 
  private:

@@ -28,6 +28,9 @@ constexpr bool owns_process(Container container) {
          container == Container::kStopping;
 }
 
+// A job's task has the desired state `complete`, and runs until then.
+inline bool wants_to_run(const Task& task) { return task.desired_state <= TaskState::kComplete; }
+
 // On disk under the fact "task/<id>".
 struct TaskRecord {
   Task task;          // as last assigned

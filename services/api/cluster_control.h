@@ -133,7 +133,7 @@ class ClusterControl {
   // Returns the status that this node has observed since it started, for one of its own tasks.
   virtual std::optional<TaskStatus> seen_here(TaskId task) const = 0;
   // Null if the container of this node's task has no health check. Do not keep the pointer.
-  virtual const Health* health(TaskId) const { return nullptr; }
+  virtual const Health* health_of(TaskId) const { return nullptr; }
   // What this node has heard of the networks of its tasks, also on workers.
   virtual std::vector<Network> local_networks() const { return {}; }
   virtual WallTime now() const = 0;

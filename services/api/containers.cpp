@@ -96,7 +96,7 @@ Json container_summary(const ClusterControl& control, const Task& task) {
           {"Ports", std::move(ports)},
           {"Labels", json::write(container_labels(task))},
           {"State", container_state(task)},
-          {"Status", status_text(task, control.health(task.id), control.now())},
+          {"Status", status_text(task, control.health_of(task.id), control.now())},
           {"HostConfig", Json::object()},
           {"NetworkSettings", {{"Networks", network_settings(control, task)["Networks"]}}},
           {"Mounts", Json::array()}};
@@ -111,7 +111,7 @@ void list_containers(const CallPtr& call) {
                            [](const Task& task) { return task.meta.created_at; });
   Json list = Json::array();
   for (const Task& task : tasks) {
-    const Health* health = call->control.health(task.id);
+    const Health* health = call->control.health_of(task.id);
     const bool fits =
         (shows_all || container_runs(task.status)) &&
         filters.is_any_prefix("id", task.id.to_string()) &&
@@ -164,7 +164,7 @@ void inspect_container(const CallPtr& call) {
                {"Created", json::rfc3339(task->meta.created_at)},
                {"Path", ""},
                {"Args", Json::array()},
-               {"State", state_document(*task, call->control.health(task->id))},
+               {"State", state_document(*task, call->control.health_of(task->id))},
                {"Image", container.image},
                {"Name", "/" + container_name(*task)},
                {"RestartCount", 0},

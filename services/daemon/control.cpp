@@ -193,9 +193,9 @@ std::vector<Task> Control::local_tasks() const {
   return tasks;
 }
 
-const Health* Control::health(TaskId task) const {
+const Health* Control::health_of(TaskId task) const {
   const Member* member = daemon_.member();
-  return member == nullptr ? nullptr : member->node().agent().health().find(task);
+  return member == nullptr ? nullptr : member->node().agent().health_checks().find(task);
 }
 
 std::optional<TaskStatus> Control::seen_here(TaskId task) const {

@@ -22,7 +22,7 @@ class Control final : public api::ClusterControl {
   api::DaemonFacts facts() const override;
   NodeDescription description() const override;
   std::vector<Task> local_tasks() const override;
-  const Health* health(TaskId task) const override;
+  const Health* health_of(TaskId task) const override;
   std::optional<TaskStatus> seen_here(TaskId task) const override;
   std::vector<Network> local_networks() const override;
   WallTime now() const override;

@@ -1,6 +1,8 @@
 // Request bodies: a text becomes a specification, then a document, then the same specification
 // again. If the leader accepts a specification, it can also read it from its log.
 
+#include "core/base/base64.h"
+#include "core/model/placeholders.h"
 #include "core/orchestrator/command.h"
 #include "core/orchestrator/validate.h"
 #include "core/wire/codec.h"
@@ -32,6 +34,9 @@ void round_trip(const json::Json& body, Read read, Write write) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::Input input(data, size);
   const uint8_t kind = input.byte();
+  // The content of a secret or config
+  if (const auto bytes = from_base64(input.view())) ES_ASSERT(from_base64(base64(*bytes)) == bytes);
+  static_cast<void>(check_template(input.view()).ok());
   const auto body = json::parse(input.view());
   if (!body.ok()) return 0;
   const auto again = json::parse(json::print(*body));

@@ -177,7 +177,7 @@ TEST_CASE("errors name the flag, and come before any request to the daemon") {
       {{"--secret", "target=t"}, "--secret: \"target=t\": source is required"},
       {{"--isolation", "x"}, "--isolation: not supported: applies only to Windows containers"},
       {{"--health-cmd", "true", "--no-healthcheck"},
-       "--no-healthcheck: \"true\": cannot be combined with the --health-* options"},
+       "--no-healthcheck: cannot be combined with the --health-* options"},
       {{"-H", "tcp://1.2.3.4"}, "-H: \"tcp://1.2.3.4\": must be unix://PATH"},
   };
   for (const Case& one : cases) {

@@ -145,6 +145,7 @@ class Bench final : private ports::Transport,
     return std::vector<ports::AdoptedContainer>();
   }
   void start(ports::ContainerConfig) override {}
+  void probe(TaskId, std::function<void(Probe)>) override {}
   void stop(TaskId) override {}
   void remove(TaskId) override {}
   void update_network(const std::vector<wire::NetworkFact>&, const std::vector<wire::FactId>&,
