@@ -14,6 +14,7 @@ namespace {
 constexpr const char* kDefaultPath =
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 constexpr size_t kShortIdLength = 12;
+constexpr size_t kMaxImageVolumes = 64;  // one task must not use up the volumes of its node
 
 std::string_view variable_name(std::string_view assignment) {
   return assignment.substr(0, assignment.find('='));
@@ -157,6 +158,9 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
   config.groups = spec.groups;
   config.hosts = spec.hosts;
   config.dns = spec.dns.value_or(DnsConfig{});
+  if (image.volumes.size() > kMaxImageVolumes)
+    return invalid("image " + spec.image + " declares more than " +
+                   std::to_string(kMaxImageVolumes) + " volumes");
   config.mounts = mounts_of(task.id, spec, image);
   ES_TRY(config.files, files.files_for(spec, values));
   config.read_only = spec.read_only;

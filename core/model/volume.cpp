@@ -17,9 +17,11 @@ Status check_bind(const Volume& volume) {
   if (!volume.option("device").starts_with('/'))
     return invalid("a volume with o=bind needs the option device with an absolute path");
   const auto has = [&](const char* flag) { return volume.has_flag(flag); };
-  const auto known = std::ranges::count_if(std::array{"bind", "rbind", "ro", "rw"}, has);
+  const auto known = std::ranges::count_if(
+      std::array{"bind", "rbind", "ro", "rw", "nosuid", "nodev", "noexec"}, has);
   if (known == std::ranges::count(volume.option("o"), ',') + 1) return {};
-  return Error{Errc::kUnsupported, "a volume with o=bind supports only the flags ro and rw"};
+  return Error{Errc::kUnsupported,
+               "a volume with o=bind supports only ro, rw, nosuid, nodev and noexec"};
 }
 
 }  // namespace

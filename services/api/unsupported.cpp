@@ -29,6 +29,7 @@ constexpr std::string_view kOnlyTasks =
 constexpr std::array kAbsent{
     Absent{"/containers/{}", "No such container: ", kOnlyTasks, "DELETE"},
     Absent{"/exec/{}/json", "No such exec instance: ", ""},
+    Absent{"/volumes/{...}", "get ", ": no such volume"},  // a name with a slash
     Absent{"/plugins/{}/json", "plugin ", " not found"},
     Absent{"/plugins/{}", "plugin ", " not found", "DELETE"},
 };
@@ -51,8 +52,7 @@ constexpr std::array kUnsupported{
                 "edgeswarm runs containers only as tasks of services; list them with `docker "
                 "service ps` or "
                 "`docker node ps`"},
-    Unsupported{"/volumes/{...}",
-                "only cluster volumes can be updated, and they are not supported"},
+    Unsupported{"/volumes/{}", "only cluster volumes can be updated, and they are not supported"},
     Unsupported{
         "/networks/{...}",
         "edgeswarm connects only tasks of services; use `docker service update --network-add`"},

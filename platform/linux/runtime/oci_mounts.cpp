@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/volume.h"
 #include "platform/linux/runtime/given_files.h"
 
 namespace es::runtime {
@@ -71,6 +72,10 @@ Status write_asked(JsonWriter& out, const Mount& mount) {
       options = {"rbind",
                  std::string(to_string(mount.propagation.value_or(MountPropagation::kRprivate))),
                  mount.read_only ? "ro" : "rw"};
+      // crun clears these flags of the source unless they are named again.
+      for (const char* flag : {"nosuid", "nodev", "noexec"}) {
+        if (Volume{{}, {}, mount.volume.driver.options}.has_flag(flag)) options.emplace_back(flag);
+      }
       write_mount(out, "bind", mount.source, mount.target, options);
       return {};
     case MountType::kVolume:  // has become a bind mount

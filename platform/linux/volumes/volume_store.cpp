@@ -154,6 +154,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
   ES_TRY(const Volume volume,
          create({mount.source, mount.volume.labels, mount.volume.driver.options}));
   mount.type = MountType::kBind;
+  mount.volume.driver.options = volume.options;
   mount.source = volume.is_bind() ? volume.option("device") : data_path(volume.name);
   mount.read_only = mount.read_only || volume.has_flag("ro");
   if (volume.is_bind())

@@ -1,0 +1,1 @@
+es_unit_test(linux_volumes LIBS es_linux_volumes)

@@ -1,0 +1,100 @@
+// How an empty volume gets the files of an image, also of a hostile one, and after a power cut.
+
+#include "platform/linux/volumes/volume_store.h"
+
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/xattr.h>
+
+#include "tests/unit/linux_images/temp_dir.h"
+
+namespace es::volumes {
+
+namespace {
+
+using images::count_files;
+using images::read_file;
+
+struct Disk : images::TempDir {
+  const std::string image = make("root/data");
+  const VolumeStore store{path() + "/volumes"};
+  const std::string data = store.data_path("db");
+
+  Result<Mount> attach(const std::string& target = "/data") const {
+    return store.attach({MountType::kVolume, "db", target}, path() + "/root");
+  }
+  struct stat facts_of(const std::string& name) const {
+    struct stat facts {};
+    lstat((data + "/" + name).c_str(), &facts);
+    return facts;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("the copy keeps owners, modes, attributes and links, and leaves out devices") {
+  if (!images::is_root()) return;
+  const Disk disk;
+  const std::string file = disk.make("root/data/deep") + "/file";
+  std::ofstream(file) << "text";
+  REQUIRE(chown(disk.image.c_str(), 70, 71) == 0);
+  REQUIRE(chown(file.c_str(), 12, 34) == 0);
+  REQUIRE(chmod(file.c_str(), 04750) == 0);
+  REQUIRE(setxattr(file.c_str(), "trusted.note", "abc", 3, 0) == 0);
+  REQUIRE(link(file.c_str(), (disk.image + "/twin").c_str()) == 0);
+  REQUIRE(symlink("/etc", (disk.image + "/out").c_str()) == 0);
+  REQUIRE(mkfifo((disk.image + "/pipe").c_str(), 0600) == 0);
+  REQUIRE(mknod((disk.image + "/zero").c_str(), S_IFCHR | 0600, makedev(1, 5)) == 0);
+  REQUIRE(disk.attach().ok());
+  CHECK(read_file(disk.data + "/twin") == "text");
+  CHECK(disk.facts_of(".").st_uid == 70);
+  CHECK(disk.facts_of("twin").st_gid == 34);
+  CHECK(disk.facts_of("twin").st_mode == (S_IFREG | 04750));
+  CHECK(disk.facts_of("twin").st_ino == disk.facts_of("deep/file").st_ino);
+  CHECK(getxattr((disk.data + "/twin").c_str(), "trusted.note", nullptr, 0) == 3);
+  CHECK(S_ISLNK(disk.facts_of("out").st_mode));
+  CHECK(S_ISFIFO(disk.facts_of("pipe").st_mode));
+  CHECK(disk.facts_of("zero").st_mode == 0);
+}
+
+TEST_CASE("a link in the image does not lead to files of the node") {
+  const Disk disk;
+  std::ofstream(disk.make("private") + "/key") << "key";
+  std::filesystem::create_symlink(disk.path() + "/private", disk.image + "/absolute");
+  std::filesystem::create_symlink("../../private", disk.image + "/relative");
+  for (const char* target : {"/data/absolute", "/data/relative", "/../private"}) {
+    CHECK(disk.attach(target).ok());
+    CHECK(count_files(disk.data) == 0);
+  }
+}
+
+TEST_CASE("a copy that fails leaves the volume empty") {
+  const Disk disk;
+  std::string deep = "root/data";
+  for (int i = 0; i < 300; ++i) deep += "/d";
+  disk.make(deep);
+  CHECK(disk.attach().error().code == Errc::kLimit);
+  CHECK(count_files(disk.data) == 0);
+}
+
+TEST_CASE("after a power cut, an unfinished copy is dropped, and a finished one is moved in") {
+  const Disk disk;
+  REQUIRE(disk.store.create({"db", {}, {}}).ok());
+  std::ofstream(disk.image + "/one") << "whole";
+  std::ofstream(disk.make("volumes/.scratch") + "/one") << "wh";
+  REQUIRE(disk.attach().ok());
+  CHECK(read_file(disk.data + "/one") == "whole");
+  for (const char* name : {"/one", "/two"})
+    std::ofstream(disk.make("volumes/db/seed") + name) << "seed";
+  REQUIRE(disk.attach().ok());
+  CHECK(read_file(disk.data + "/one") == "whole");
+  CHECK(read_file(disk.data + "/two") == "seed");
+}
+
+TEST_CASE("a node has a limited number of volumes") {
+  const Disk disk;
+  for (size_t i = 0; i < kVolumesMax; ++i) disk.make("volumes/v" + std::to_string(i));
+  CHECK(disk.attach().error().code == Errc::kLimit);
+}
+
+}  // namespace es::volumes
