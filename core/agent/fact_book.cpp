@@ -75,6 +75,8 @@ void FactBook::note(const UpdateNetwork& update) {
     const std::string record = wire::encode(FactRecord{fact});
     const wire::FactId id = wire::id_of(fact);
     const std::pair now(id, hash_of(record));
+    // Doubling would leave up to half of it unused.
+    if (known_.size() == known_.capacity()) known_.reserve(known_.size() * 9 / 8 + 16);
     const auto known = place_of(id);
     if (known != known_.end() && *known == now) continue;
     if (known != known_.end() && known->first == id)

@@ -95,7 +95,8 @@ void NameTable::add(wire::ServiceEntry entry) {
 
 void NameTable::add(const wire::Endpoint& endpoint) {
   remove(wire::FactId{endpoint.id.bits});
-  const wire::Endpoint* const added = &*endpoints_.insert(endpoint).first;
+  const wire::Endpoint* const added =
+      endpoints_.insert(first_from(endpoint.id), std::make_unique<wire::Endpoint>(endpoint))->get();
   for (const NetworkAddress& one : added->addresses) {
     const auto place = owner_of(one.address);
     if (place != owners_.end() && place->first == one.address)
@@ -111,15 +112,16 @@ void NameTable::add(const wire::Endpoint& endpoint) {
 void NameTable::remove(wire::FactId fact) {
   ranges_.erase(NetworkId{fact.bits});
   lost_nodes_.erase(NodeId{fact.bits});
-  if (const auto endpoint = endpoints_.find(TaskId{fact.bits}); endpoint != endpoints_.end()) {
+  if (const wire::Endpoint* const endpoint = task(TaskId{fact.bits})) {
     const auto tasks = tasks_.find(endpoint->service);
-    std::erase(tasks->second, &*endpoint);
+    std::erase(tasks->second, endpoint);
     if (tasks->second.empty()) tasks_.erase(tasks);
     for (const NetworkAddress& one : endpoint->addresses) {
       const auto owner = owner_of(one.address);
-      if (owner != owners_.end() && *owner == Owner(one.address, &*endpoint)) owners_.erase(owner);
+      if (owner != owners_.end() && *owner == Owner(one.address, endpoint)) owners_.erase(owner);
     }
-    replaced_.push_back(std::move(endpoints_.extract(endpoint).value()));
+    replaced_.push_back(*endpoint);
+    endpoints_.erase(first_from(endpoint->id));
   }
   if (const auto service = services_.extract(ServiceId{fact.bits})) {
     for (const wire::ServicePlace& place : service.mapped().places) {
@@ -144,9 +146,13 @@ const wire::ServiceEntry* NameTable::service(ServiceId id) const {
   return found == services_.end() ? nullptr : &found->second;
 }
 
+NameTable::Endpoints::const_iterator NameTable::first_from(TaskId id) const {
+  return std::ranges::lower_bound(endpoints_, id, {}, &wire::Endpoint::id);
+}
+
 const wire::Endpoint* NameTable::task(TaskId id) const {
-  const auto found = endpoints_.find(id);
-  return found == endpoints_.end() ? nullptr : &*found;
+  const auto found = first_from(id);
+  return found == endpoints_.end() || (*found)->id != id ? nullptr : found->get();
 }
 
 std::vector<const wire::Endpoint*> NameTable::running_tasks(ServiceId id) const {
@@ -169,8 +175,8 @@ std::set<ServiceId> NameTable::mark_node(NodeId node, bool is_lost) {
 
 std::vector<const wire::Endpoint*> NameTable::tasks_on(NodeId node) const {
   std::vector<const wire::Endpoint*> tasks;
-  for (const wire::Endpoint& endpoint : endpoints_) {
-    if (endpoint.node == node) tasks.push_back(&endpoint);
+  for (const auto& endpoint : endpoints_) {
+    if (endpoint->node == node) tasks.push_back(endpoint.get());
   }
   return tasks;
 }
@@ -190,8 +196,8 @@ std::vector<ServiceId> NameTable::services_named(NetworkId network, std::string_
 
 ServiceId NameTable::service_of(wire::FactId fact) const {
   if (services_.contains(ServiceId{fact.bits})) return ServiceId{fact.bits};
-  const auto endpoint = endpoints_.find(TaskId{fact.bits});
-  return endpoint == endpoints_.end() ? ServiceId() : endpoint->service;
+  const wire::Endpoint* const endpoint = task(TaskId{fact.bits});
+  return endpoint == nullptr ? ServiceId() : endpoint->service;
 }
 
 std::optional<std::string> NameTable::respond(TaskId asker, std::string_view message,
@@ -272,9 +278,9 @@ std::optional<Answer> NameTable::find_task(const std::vector<NetworkAddress>& pl
   const bool is_short = id.size() == kShortIdLength && id.size() == name.size();
   if (is_short) id.resize(kIdLength, '0');
   const auto first = TaskId::parse(id);
-  const auto found = first ? endpoints_.lower_bound(*first) : endpoints_.end();
+  const auto found = first ? first_from(*first) : endpoints_.cend();
   if (found == endpoints_.end()) return std::nullopt;
-  const wire::Endpoint& endpoint = *found;
+  const wire::Endpoint& endpoint = **found;
   const std::string full_id = endpoint.id.to_string();
   const bool is_it =
       is_short ? full_id.starts_with(name) : name == full_id || name == lowered(name_of(endpoint));

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -66,19 +67,15 @@ class NameTable {
     ServiceId service;
     auto operator<=>(const Name&) const = default;
   };
-  struct ById {
-    using is_transparent = void;
-    static TaskId id_of(const wire::Endpoint& endpoint) { return endpoint.id; }
-    static TaskId id_of(TaskId id) { return id; }
-    bool operator()(const auto& a, const auto& b) const { return id_of(a) < id_of(b); }
-  };
-  using Owner = std::pair<uint32_t, const wire::Endpoint*>;  // of an address
+  using Endpoints = std::vector<std::unique_ptr<const wire::Endpoint>>;  // by ID
+  using Owner = std::pair<uint32_t, const wire::Endpoint*>;              // of an address
 
   void add(const wire::NetworkRange& range) { ranges_.insert_or_assign(range.id, range); }
   void add(const wire::NodePlace&) {}
   void add(wire::ServiceEntry entry);
   void add(const wire::Endpoint& endpoint);
   void remove(wire::FactId fact);
+  Endpoints::const_iterator first_from(TaskId id) const;
   std::vector<Owner>::iterator owner_of(uint32_t address);
   std::vector<ServiceId> services_named(NetworkId network, std::string_view name) const;
 
@@ -92,7 +89,7 @@ class NameTable {
 
   std::map<NetworkId, wire::NetworkRange> ranges_;
   std::map<ServiceId, wire::ServiceEntry> services_;
-  std::set<wire::Endpoint, ById> endpoints_;
+  Endpoints endpoints_;
   std::set<Name> names_;
   std::map<ServiceId, std::vector<const wire::Endpoint*>> tasks_;  // by ID; no list is empty
   std::vector<Owner> owners_;                                      // by address
