@@ -11,7 +11,6 @@
 #include <memory>
 #include <utility>
 
-#include "platform/linux/network/packet_steering.h"
 #include "platform/linux/network/return_path.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
@@ -285,7 +284,6 @@ void Overlay::open() {
   if (device_ == 0) return;
   static_cast<void>(os::write_file_atomically(mark_, mark, 0644).ok());
   note(prepare_device(kOverlayDevice, has_ipv6_));
-  steer_packets(kOverlayDevice);
   note(routes_.request(bring_up(device_), "cannot start the overlay network"));
   if (has_ipv6_)
     note(routes_.request(add_ipv6_loopback(device_), "cannot start the overlay network"));
