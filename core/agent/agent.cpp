@@ -32,6 +32,9 @@ void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
     local.task = std::move(record.task);
     specs_.share(local.task);
     local.status = std::move(record.status);
+    // Probes that succeed are not saved. The log tells whether the task has become healthy.
+    if (!is_terminal(local.status.state) && !is_unhealthy(local.status))
+      local.status.container.health = HealthState::kHealthy;
     local.container = is_terminal(local.status.state) ? Container::kExited : Container::kNone;
     local.of_earlier_run = local.container == Container::kNone;
   }
@@ -96,9 +99,10 @@ void Agent::accept(WallTime wall, const Task& task) {
     const TaskState before = std::exchange(local.task.desired_state, task.desired_state);
     learn_end(local, task.status);
     if (has_ended_unseen(local, task.status)) fail_unseen(wall, local);
-    // An earlier daemon has seen it healthy.
-    if (local.container == Container::kRunning && task.status.state == TaskState::kRunning)
-      observe(wall, local, TaskState::kRunning, "started");
+    // It was healthy under an earlier daemon, and the leader ignores reports of earlier states.
+    if (task.status.state == TaskState::kRunning && local.status.state == TaskState::kStarting &&
+        container_runs(local.status))
+      observe(wall, local, TaskState::kRunning, task.status.message);
     follow(wall, local);
     // If there are no managers after a boot, the last order counts, to run or to stop.
     if (local.task.desired_state != before) save(local);
@@ -153,7 +157,7 @@ void Agent::follow(WallTime wall, LocalTask& local) {
       if (may_start(local.task)) start(wall, local);
       break;
     case Container::kRunning:  // an earlier daemon may have begun to stop it
-      if (local.status.container.is_unhealthy) want_stopped(wall, local);
+      if (is_unhealthy(local.status)) want_stopped(wall, local);
       break;
     default:
       break;
@@ -213,7 +217,6 @@ void Agent::start(WallTime wall, LocalTask& local) {
   auto config =
       compose_container(local.task, prepared->second.image, prepared->second.rootfs, node_, files_);
   prepared_.erase(prepared);
-  local.status.container.is_unhealthy = false;  // before a reboot
   observe(wall, local, TaskState::kStarting, "starting");
   if (!config.ok()) {
     local.container = Container::kExited;
@@ -222,6 +225,8 @@ void Agent::start(WallTime wall, LocalTask& local) {
     return;
   }
   local.container = Container::kStarting;
+  local.status.container.health =
+      config->health_check ? HealthState::kStarting : HealthState::kHealthy;
   effects_.push_back(StartContainer{std::move(config).value()});
 }
 
@@ -306,9 +311,7 @@ void Agent::observe(WallTime wall, LocalTask& local, TaskState state, std::strin
   local.status.timestamp = wall;
   local.status.message = std::move(message);
   local.status.err = std::move(err);
-  local.of_earlier_run = false;
-  local.reported = false;
-  local.report_sequence = 0;
+  local.report_again();
 }
 
 void Agent::save(const LocalTask& local) {

@@ -22,10 +22,7 @@ void Agent::container_event(WallTime wall, TaskId id, const ports::ContainerEven
     return;
   }
   LocalTask& local = known->second;
-  if (std::exchange(local.of_earlier_run, false)) {  // now it is an observation
-    local.reported = false;
-    local.report_sequence = 0;
-  }
+  if (local.of_earlier_run) local.report_again();  // now it is an observation
   if (const auto* container = std::get_if<ports::ContainerStarted>(&event)) {
     started(wall, local, *container);
   } else if (const auto* failed = std::get_if<ports::ContainerStartFailed>(&event)) {
@@ -63,10 +60,10 @@ void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
   if (!state) return;
   effects_.emplace_back(AnnounceHealth{id, *state});
   LocalTask& local = tasks_.at(id);
+  if (std::exchange(local.status.container.health, *state) != *state) local.report_again();
   if (state == HealthState::kHealthy) return observe(wall, local, TaskState::kRunning, "started");
   // The task gets no new connections from now on. It fails only when its processes have ended,
   // because it holds its slot and its reservations until then.
-  local.status.container.is_unhealthy = true;
   observe(wall, local, local.status.state, "stopping the unhealthy container");
   save(local);
   want_stopped(wall, local);
@@ -84,7 +81,7 @@ void Agent::exited(WallTime wall, LocalTask& local, const ports::ContainerExited
   const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
   if (!wants_to_run(local.task)) {
     observe(wall, local, TaskState::kShutdown, "shutdown");
-  } else if (local.status.container.is_unhealthy) {
+  } else if (is_unhealthy(local.status)) {
     observe(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
   } else if (was_stopped) {
     // Forgotten, and assigned again before it ended; code 0 means no success

@@ -54,6 +54,13 @@ struct LocalTask {
   // Set if the log says that the task has ended, but this node did not know it. The task ends with
   // this status, whatever happens here.
   std::optional<TaskStatus> logged_end;
+
+  // `status` is a new observation.
+  void report_again() {
+    of_earlier_run = false;
+    reported = false;
+    report_sequence = 0;
+  }
 };
 
 }  // namespace es::agent

@@ -121,9 +121,7 @@ std::optional<wire::Endpoint> endpoint_of(const state::Ref<Task>& task) {
   endpoint.service = task->service_id;
   endpoint.slot = static_cast<uint32_t>(task->slot);  // there are fewer replicas
   endpoint.host_ports = task->host_ports;
-  endpoint.is_running = task->status.state == TaskState::kRunning &&
-                        task->desired_state <= TaskState::kRunning &&
-                        !task->status.container.is_unhealthy;
+  endpoint.is_running = is_serving(task->status) && task->desired_state <= TaskState::kRunning;
   state::each_address(*task, [&](const NetworkAddress& one) { endpoint.addresses.push_back(one); });
   return endpoint.addresses.empty() ? std::nullopt : std::optional(std::move(endpoint));
 }

@@ -141,9 +141,9 @@ void tidy_text(std::string& text) {
 }
 
 bool tidy_observation(TaskStatus& status) {
-  const bool is_reported = status.state >= TaskState::kAccepted &&
-                           status.state <= TaskState::kRejected &&
-                           to_string(status.state) != "unknown";
+  const bool is_reported =
+      status.state >= TaskState::kAccepted && status.state <= TaskState::kRejected &&
+      status.container.health <= HealthState::kUnhealthy && to_string(status.state) != "unknown";
   if (!is_reported || status.container.container_id.size() > kMaxWordBytes * 2) return false;
   tidy_text(status.message);
   tidy_text(status.err);

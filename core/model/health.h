@@ -50,7 +50,7 @@ struct Probe {
   bool operator==(const Probe&) const = default;
 };
 
-enum class HealthState : uint8_t { kStarting, kHealthy, kUnhealthy };
+enum class HealthState : uint8_t { kStarting = 0, kHealthy = 1, kUnhealthy = 2 };
 constexpr auto enum_names(HealthState) {
   using enum HealthState;
   return std::array{EnumName{kStarting, "starting"}, EnumName{kHealthy, "healthy"},

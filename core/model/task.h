@@ -61,13 +61,15 @@ struct ContainerStatus {
   int64_t pid = 0;
   int64_t exit_code = 0;
   bool oom_killed = false;
-  bool is_unhealthy = false;  // so its node stops it
+  // Also kHealthy without a check. A running task is kStarting again if its node has started a new
+  // container for it after a reboot.
+  HealthState health = HealthState::kHealthy;
 
   static constexpr auto fields() {
     using C = ContainerStatus;
     return field_list(field(1, "ContainerID", &C::container_id), field(2, "PID", &C::pid),
                       field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed),
-                      field(5, "Unhealthy", &C::is_unhealthy, since(3)));
+                      field(5, "Health", &C::health, since(3)));
   }
   bool operator==(const ContainerStatus&) const = default;
 };
@@ -92,6 +94,15 @@ struct TaskStatus {
 inline bool container_runs(const TaskStatus& status) {
   return status.state == TaskState::kRunning ||
          (status.state == TaskState::kStarting && status.container.pid != 0);
+}
+
+// Its node stops it.
+inline bool is_unhealthy(const TaskStatus& status) {
+  return status.container.health == HealthState::kUnhealthy;
+}
+
+inline bool is_serving(const TaskStatus& status) {
+  return status.state == TaskState::kRunning && status.container.health == HealthState::kHealthy;
 }
 
 struct Task {

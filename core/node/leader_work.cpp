@@ -51,8 +51,8 @@ void Leader::work_reports(Step& step, state::Draft& draft) {
       if (!task) continue;
       const TaskStatus seen = recorded(*task, told, step.wall);
       if (seen.state < task->status.state || seen == task->status) continue;
-      const bool is_news = seen.state > task->status.state ||
-                           (seen.container.is_unhealthy && !task->status.container.is_unhealthy);
+      const bool is_news =
+          seen.state > task->status.state || seen.container.health > task->status.container.health;
       if (!is_news && !rewordings_.take(step.now, from)) continue;
       Task observed = *task;
       observed.status = seen;

@@ -25,6 +25,17 @@ Error needs_update(const Node& node, const char* what_for) {
                                    " runs an older version of edgeswarm; update it " + what_for};
 }
 
+// An older leader can read some settings of containers that it cannot place on the right nodes.
+uint32_t level_of(const orchestrator::Command& command) {
+  const auto level_of_tasks = [](const auto& one) {
+    if constexpr (requires { one.spec.task; })
+      return level_to_run(one.spec.task->container);
+    else
+      return kFirstFeatureLevel;
+  };
+  return std::max(wire::needed_level(command), std::visit(level_of_tasks, command));
+}
+
 }  // namespace
 
 std::optional<Error> version_objection(const state::Tables& tables, uint32_t own_level,
@@ -37,7 +48,7 @@ std::optional<Error> version_objection(const state::Tables& tables, uint32_t own
     if (node && node->feature_level < cluster->feature_level)
       return needs_update(*node, "before you promote it");
   }
-  if (cluster->feature_level >= own_level || wire::needed_level(command) <= cluster->feature_level)
+  if (cluster->feature_level >= own_level || level_of(command) <= cluster->feature_level)
     return std::nullopt;
   const auto oldest = oldest_manager(state::Draft(tables));
   return oldest ? std::optional(needs_update(*oldest, "before you use this feature"))

@@ -38,9 +38,8 @@ void restart_in_slots(Round& round, Restarts& restarts, const Service& service) 
 }
 
 bool has_running(const Slot& slot) {
-  return std::any_of(slot.tasks.begin(), slot.tasks.end(), [](const Ref<Task>& task) {
-    return task->status.state == TaskState::kRunning;
-  });
+  return std::any_of(slot.tasks.begin(), slot.tasks.end(),
+                     [](const Ref<Task>& task) { return is_serving(task->status); });
 }
 
 // Sorts the slots: those that stay longest come first. The second task on a node comes after the

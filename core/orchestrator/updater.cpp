@@ -27,6 +27,12 @@ bool has_running_task(const Slot& slot) {
   });
 }
 
+// Its newest task waits for its health check. No slot that serves is taken down before this one.
+bool is_unproven(const Slot& slot) {
+  const TaskStatus& status = slot.tasks.back()->status;
+  return container_runs(status) && !is_serving(status);
+}
+
 bool finds_no_node(const Round& round, TaskId id) {
   const Ref<Task> task = round.draft.task(id);
   return task && task->status.state == TaskState::kPending && !task->status.err.empty();
@@ -53,7 +59,7 @@ bool was_stopped(const Service& service, const Task& task) {
 bool has_failed(const Service& service, const Task& task) {
   if (was_stopped(service, task)) return false;
   return task.status.state == TaskState::kComplete || task.status.state == TaskState::kFailed ||
-         task.status.state == TaskState::kRejected;
+         task.status.state == TaskState::kRejected || is_unhealthy(task.status);
 }
 
 // During a rollback, some tasks with its spec may be older than the rollback.
@@ -157,7 +163,9 @@ Updates::Progress Updates::survey(const Round& round, const Service& service,
     const bool is_old = is_slot_dirty(round, service, slot);
     const bool is_new = was_made_by_update(service, last);
     const bool runs = last.status.state == TaskState::kRunning;
-    if (is_old && !has_running_task(slot))
+    if ((is_old || is_new) && is_unproven(slot))
+      progress.queue.push_front(slot.key);
+    else if (is_old && !has_running_task(slot))
       progress.idle.push_back(slot.key);
     else if (is_old)
       progress.queue.push_back(slot.key);
@@ -250,8 +258,8 @@ void Updates::work(Round& round, const Service& service, Progress& progress,
     from.pop_front();
     const Slot* slot = find_slot(slots, next);
     if (!slot) continue;
-    if (&from == &progress.queue && !has_running_task(*slot)) {  // its node died in the meantime
-      progress.idle.push_back(next);
+    if (&from == &progress.queue && !has_running_task(*slot) && !is_unproven(*slot)) {
+      progress.idle.push_back(next);  // its node died in the meantime
       continue;
     }
     const Task& last = *slot->tasks.back();

@@ -282,7 +282,7 @@ struct Shape<Service> {
 template <>
 struct Shape<ContainerStatus> {
   static constexpr std::array<std::string_view, 3> kAlways{"ContainerID", "PID", "ExitCode"};
-  static constexpr std::array<std::string_view, 1> kHidden{"Unhealthy"};
+  static constexpr std::array<std::string_view, 1> kHidden{"Health"};
 };
 
 template <>

@@ -10,6 +10,7 @@ namespace {
 
 constexpr int kProbeOutput = 4;
 constexpr int kCannotProbe = 125;
+constexpr size_t kOvertimeMs = 5'000;
 
 // One probe, from the start of the engine until nothing of it runs any more.
 class Supervision {
@@ -22,7 +23,7 @@ class Supervision {
 
   // Reaps only this child. Returns false after the timeout.
   bool await(int child, int& status) {
-    while (wait_for(child, status, kNoHang) != child) {
+    while (wait_for(child, status, kNoHang) == 0) {
       pollfd fds[] = {{child_signals_, POLLIN, 0}, {pipe_, POLLIN, 0}};
       // Output without an end would keep poll() from ever timing out.
       if ((rest_.tv_sec == 0 && rest_.tv_nsec == 0) || poll(fds, 2, rest_) <= 0) return false;
@@ -69,7 +70,9 @@ int run_probe(const Options& options, char** envp) {
   Supervision supervision(child_signals, ends[0], options.probe_ms);
   int status = 0;
   bool is_in_time = supervision.await(engine, status);
-  if (!is_in_time) send_signal(-engine, SIGKILL);
+  // A slow engine must still tell which process to kill.
+  Supervision overtime(child_signals, -1, kOvertimeMs);
+  if (!is_in_time && !overtime.await(engine, status)) send_signal(-engine, SIGKILL);
   // The engine leaves the check to this subreaper, so its number cannot belong to another process yet.
   const int check = read_pid(kTaskDirectory, options.probe_pid_file);
   unlink_at(kTaskDirectory, options.probe_pid_file);
@@ -78,6 +81,8 @@ int run_probe(const Options& options, char** envp) {
     if (is_in_time && status == 0) is_in_time = supervision.await(check, status);
     if (group > 1) send_signal(-group, SIGKILL);
     send_signal(-check, SIGKILL);  // timeout(1), for example, begins a group of its own
+    if (!is_in_time)
+      overtime.await(check, status);  // a zombie would keep the container from ending
   }
   supervision.pass_output_on();
   if (!is_in_time) send_signal(process_id(), SIGALRM);

@@ -8,9 +8,9 @@ import time
 sys.dont_write_bytecode = True
 
 from lib.outside import Outside
-from lib.programs import STAYS, shell
+from lib.programs import LISTENS, STAYS, shell
 from lib.suite import Suite
-from lib.tasks import address_of, ask_from, inside, start_everywhere, virtual_addresses
+from lib.tasks import address_of, ask_from, inside, output_of, start_everywhere, virtual_addresses
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
@@ -158,6 +158,27 @@ def refusals(lab):
         answer = lab["m1"].request("POST", "/services/create", {
             "TaskTemplate": {"ContainerSpec": {"Image": "busybox", "Healthcheck": check}}})
         expect(answer[0] == 400 and reason in str(answer), reason, answer)
+
+
+@suite.test("a task that its node starts again after a power cut gets connections only when it is healthy")
+def reboot(lab):
+    manager, board, flag = lab["m1"], lab["w1"], os.path.join(lab.folder, "flags", "ready")
+    os.makedirs(flag)
+    manager.es("service", "create", "-d", "--name", "web", "-p", "8080:80", "--constraint", "node.hostname==w1",
+               "--mount", f"type=bind,src={os.path.dirname(flag)},dst=/flags",
+               *checked("test -e /flags/ready", "--health-retries", "9999"), *LISTENS)
+    (task,) = manager.wait_running("web", 1)
+    # Its end is reported when all records are on disk.
+    output_of(manager.es, "--constraint", "node.hostname==w1", "busybox", "true")
+    manager.power_off()
+    board.power_off()
+    os.rmdir(flag)
+    board.power_on()
+    wait_for("its start without a manager", lambda: lab.outside.ask(board.ip, 8080))
+    manager.power_on()
+    wait_for("no more connections", lambda: lab.outside.ask(board.ip, 8080) == "")
+    os.mkdir(flag)
+    wait_for("the same task", lambda: lab.outside.ask(board.ip, 8080) == task["ID"][:12])
 
 
 suite.run()

@@ -68,7 +68,7 @@ std::string wrong_facts_of(const Board& board, const state::Tables& tables) {
     known.insert(id);
     const auto* endpoint = std::get_if<wire::Endpoint>(&fact);
     const auto task = endpoint != nullptr ? tables.task(endpoint->id) : nullptr;
-    if (task && endpoint->is_running != (task->status.state == TaskState::kRunning))
+    if (task && endpoint->is_running != is_serving(task->status))
       return "board " + board.name() + " does not know the state of task " + task->id.to_string();
   }
   if (known == expected) return {};

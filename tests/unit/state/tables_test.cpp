@@ -97,7 +97,7 @@ TEST_CASE("a change is applied as a whole or not at all") {
       {"stale removal", Errc::kOutOfSequence, Removal{kKind<Service>, ObjectId{web.id.bits}, {9}}},
       {"a task of no service", Errc::kOutOfSequence, TaskOfService{f.task_of(f.service("x"), 1)}},
       {"removal of the cluster", Errc::kUnsupported, Removal{kKind<Cluster>, ObjectId{{1, 1}}, {}}},
-      {"removal of an unknown kind", Errc::kUnsupported, Removal{9, {}, {}}},
+      {"removal of an unknown kind", Errc::kUnsupported, Removal{99, {}, {}}},
   };
   for (const Case& one : cases) {
     CAPTURE(one.name);
