@@ -19,8 +19,9 @@ Result<int> list_objects(
   Listing listing;
   listing.columns = std::move(columns);
   const std::string kind = call.command.group();
-  const std::string target =
-      "/" + kind + "s" + query({{"filters", filters_document(options.filters)}});
+  const std::string target = "/" + kind + "s" +
+                             query({{"status", kind == "service" ? "true" : ""},
+                                    {"filters", filters_document(options.filters)}});
   const auto add = [&](const Json& object) -> Status {
     listing.rows.push_back(row_of(object));
     return {};

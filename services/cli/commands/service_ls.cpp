@@ -1,9 +1,8 @@
-#include "services/cli/call_options.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/document.h"
 #include "services/cli/engine.h"
 #include "services/cli/human.h"
-#include "services/cli/listing.h"
+#include "services/cli/object_list.h"
 #include "services/cli/port_text.h"
 #include "services/json/json.h"
 
@@ -51,35 +50,25 @@ Json everywhere(const Json& ports) {
 }  // namespace
 
 Result<int> service_ls(Call& call) {
-  ListOptions options;
-  Syntax syntax(call, {"service ls", "service ls --filter name=web",
-                       "service ls --format '{{.Name}} {{.Replicas}}'"});
-  options.declare(syntax);
-  if (const auto code = syntax.parse()) return *code;
-
-  Engine engine(call.socket_path);
-  Listing listing;
-  listing.columns = {{"ID", "ID"},
-                     {"Name", "NAME", true, 12},
-                     {"Mode", "MODE"},
-                     {"Replicas", "REPLICAS"},
-                     {"Image", "IMAGE", true, 12},
-                     {"Ports", "PORTS"}};
-  const std::string target =
-      "/services" + query({{"status", "true"}, {"filters", filters_document(options.filters)}});
-  ES_CHECK(engine.for_each(target, [&](const Json& service) -> Status {
+  const auto row_of = [](const Json& service) -> std::vector<std::string> {
     const std::string image = text_at(service, "/Spec/TaskTemplate/ContainerSpec/Image");
-    listing.rows.push_back({short_id(text_at(service, "/ID")), text_at(service, "/Spec/Name"),
-                            mode_name(service), replicas(service), image.substr(0, image.find('@')),
-                            ports_text(everywhere(value_at(service, "/Endpoint/Ports")))});
-    return {};
-  }));
-  listing.sort_by("Name");
-  if (options.quiet)
-    call.console.out(listing.ids());
-  else
-    ES_CHECK(listing.print(call.console, options.format));
-  return kDone;
+    return {short_id(text_at(service, "/ID")),
+            text_at(service, "/Spec/Name"),
+            mode_name(service),
+            replicas(service),
+            image.substr(0, image.find('@')),
+            ports_text(everywhere(value_at(service, "/Endpoint/Ports")))};
+  };
+  return list_objects(call,
+                      {"service ls", "service ls --filter name=web",
+                       "service ls --format '{{.Name}} {{.Replicas}}'"},
+                      {{"ID", "ID"},
+                       {"Name", "NAME", true, 12},
+                       {"Mode", "MODE"},
+                       {"Replicas", "REPLICAS"},
+                       {"Image", "IMAGE", true, 12},
+                       {"Ports", "PORTS"}},
+                      row_of);
 }
 
 }  // namespace es::cli
