@@ -179,8 +179,8 @@ void Agent::want_stopped(WallTime wall, LocalTask& local) {
       prepared_.erase(local.task.id);
       local.container = Container::kExited;
       break;
-    case Container::kNone:
-      local.container = Container::kGone;
+    case Container::kNone:  // anonymous volumes outlast a reboot
+      local.container = local.of_earlier_run ? Container::kExited : Container::kGone;
       break;
     case Container::kExited:
     case Container::kGone:
@@ -240,7 +240,9 @@ void Agent::forget(TaskId id) {
   if (stops) effects_.push_back(StopContainer{id});
   // A container that is being prepared, started or stopped is removed when its event finds no task:
   // see prepared() and container_event().
-  if (local.container == Container::kExited) effects_.push_back(RemoveContainer{id});
+  if (local.container == Container::kExited ||
+      (local.container == Container::kNone && local.of_earlier_run))
+    effects_.push_back(RemoveContainer{id});
   if (local.container == Container::kExited || local.container == Container::kPrepared) release(id);
   if (stops || local.container == Container::kStopping) {
     // Its reservation is free only when its processes have ended. A daemon that starts in the

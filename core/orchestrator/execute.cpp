@@ -147,7 +147,7 @@ Status check_networks(const Draft& draft, const ServiceSpec& spec) {
 Outcome run(const CreateService& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(validate(command.spec));
   ES_CHECK(check_networks(draft, command.spec));
-  ES_CHECK(check_files(draft, command.spec.task->container));
+  ES_CHECK(check_files(draft, command.spec));
   if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
   for (const Ref<Service>& other : draft.services()) {
     const bool is_taken = equal_in_any_case(other->spec.name, command.spec.name);
@@ -178,7 +178,7 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
   if (!before.previous_spec)
     return precondition("service " + before.spec.name + " does not have a previous spec");
   ES_CHECK(check_room(draft, before.id, *before.previous_spec));
-  ES_CHECK(check_files(draft, before.previous_spec->task->container));
+  ES_CHECK(check_files(draft, *before.previous_spec));
   if (before.previous_spec->endpoint)
     ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
   Service after = before;
@@ -238,7 +238,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   if (!same_mode(command.spec.mode, before->spec.mode))
     return unsupported("service mode change is not allowed");
   ES_CHECK(check_networks(draft, command.spec));
-  ES_CHECK(check_files(draft, command.spec.task->container));
+  ES_CHECK(check_files(draft, command.spec));
   if (command.spec.endpoint)
     ES_CHECK(allocator::check_ports(draft, command.id, *command.spec.endpoint));
   ES_CHECK(check_room(draft, command.id, command.spec));

@@ -6,14 +6,27 @@
 #include "core/base/ascii.h"
 #include "core/base/utf8.h"
 #include "core/model/limits.h"
+#include "core/model/placeholders.h"
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/validate.h"
 
 namespace es::orchestrator {
 
 namespace {
 
-bool refers_to(const ServiceSpec& spec, FileId file) {
-  return std::ranges::count(files_of(spec.task->container), file, &FileUse::id) > 0;
+// Swarm looks only at the present specification. Then a rollback fails, and so does an old task that its
+// node starts again after a reboot.
+bool needs_file(const state::Draft& draft, const Service& service, FileId file) {
+  const auto refers = [&](const TaskSpec& spec) {
+    return std::ranges::count(files_of(spec.container), file, &FileUse::id) > 0;
+  };
+  if (refers(*service.spec.task) ||
+      (may_roll_back(service) && refers(*service.previous_spec->task)))
+    return true;
+  return std::ranges::any_of(draft.tasks_of_service(service.id), [&](const auto& task) {
+    return task->desired_state <= TaskState::kComplete && !is_terminal(task->status.state) &&
+           refers(*task->spec);
+  });
 }
 
 }  // namespace
@@ -30,12 +43,13 @@ Status check_new_file(const state::Draft& draft, const FileSpec& spec) {
                                  " secrets and configs; remove those that you do not need"};
 }
 
-Status check_files(const state::Draft& draft, const ContainerSpec& container) {
+Status check_files(const state::Draft& draft, const ServiceSpec& spec) {
   size_t bytes = 0;
-  for (const FileUse& use : files_of(container)) {
+  for (const FileUse& use : files_of(spec.task->container)) {
     const auto file = draft.find<StoredFile>(use.id);
     if (!file || file->spec.kind != use.kind || file->spec.name != use.name)
       return invalid(std::string(to_string(use.kind)) + " not found: " + shortened(use.name));
+    if (reads_service_labels(file->spec)) ES_CHECK(check_readable(spec.labels));
     bytes += file->spec.data.size();
   }
   if (bytes <= kMaxFileBytesOfTask) return {};
@@ -47,10 +61,7 @@ Status check_unused(const state::Draft& draft, const StoredFile& file) {
   std::string users;
   size_t count = 0;
   for (const auto& service : draft.services()) {
-    // Swarm lets the file go even then, and the rollback fails.
-    const bool needs_previous = may_roll_back(*service);
-    if (refers_to(service->spec, file.id) ||
-        (needs_previous && refers_to(*service->previous_spec, file.id)))
+    if (needs_file(draft, *service, file.id))
       users += (count++ == 0 ? "" : ", ") + service->spec.name;
   }
   if (count == 0) return {};

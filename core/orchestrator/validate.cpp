@@ -151,13 +151,8 @@ Result<ContainerSpec> sample_container(const ServiceSpec& spec) {
                                  .task_name = spec.name + ".1.taskid",
                                  .task_slot = "1"};
   ES_CHECK(replace_placeholders(container, values));
-  if (!reads_service_labels(spec.task->container)) return container;
-  size_t bytes = 0;
-  for (const auto& [key, value] : spec.labels) bytes += key.size() + value.size();
-  if (bytes <= kMaxLabelBytesPerTask) return container;
-  return invalid("placeholders can read the labels of a service that has at most " +
-                 std::to_string(kMaxLabelBytesPerTask) + " bytes of them, not " +
-                 std::to_string(bytes));
+  if (reads_service_labels(spec.task->container)) ES_CHECK(check_readable(spec.labels));
+  return container;
 }
 
 Status validate_update(const std::optional<UpdateConfig>& config, const std::string& which) {
@@ -334,6 +329,15 @@ Status validate(const NetworkSpec& spec) {
   }
   ES_CHECK(validate_range(spec));
   return check_size("the network's specification", wire::encoded_size(spec));
+}
+
+Status check_readable(const Labels& labels) {
+  size_t bytes = 0;
+  for (const auto& [key, value] : labels) bytes += key.size() + value.size();
+  if (bytes <= kMaxLabelBytesPerTask) return {};
+  return invalid("placeholders can read the labels of a service that has at most " +
+                 std::to_string(kMaxLabelBytesPerTask) + " bytes of them, not " +
+                 std::to_string(bytes));
 }
 
 Status validate(const FileSpec& spec) {

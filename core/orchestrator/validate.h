@@ -16,6 +16,8 @@ Status validate(const NodeSpec& spec);
 Status validate(const ClusterSpec& spec);
 // `on_host_network`: the tasks use the network of their node.
 Status validate_container(const ContainerSpec& container, bool on_host_network);
+// The labels of a service are small enough to be sent with each task, for its placeholders.
+Status check_readable(const Labels& labels);
 // `what` names the setting in the message.
 Status check_duration(const std::string& what, Duration value);
 

@@ -25,7 +25,7 @@ class Volumes {
   virtual void find(std::string name, Done<Volume> done) = 0;
   // Returns an existing volume with this name unchanged. Errors: kInvalid, kUnsupported, kLimit.
   virtual void create(Volume volume, Done<Volume> done) = 0;
-  // Returns about how many bytes it has freed. Pre: no task uses them. Errors: kNotFound.
+  // Returns about how many bytes it has freed. Skips those that are gone. Pre: no task uses them.
   virtual void remove(std::vector<std::string> names, Done<uint64_t> done) = 0;
 
   // The volumes of each container that has existed since the boot, until it is removed.

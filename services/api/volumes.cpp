@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "core/agent/container.h"
-#include "core/base/utf8.h"
 #include "services/api/filters.h"
 #include "services/api/routes.h"
 #include "services/api/shapes.h"
@@ -117,14 +116,15 @@ void create_volume(const CallPtr& call, ports::Volumes& volumes) {
 }
 
 void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
-  const std::string& name = call->argument(0);
-  if (const auto user = VolumeUsers(call->control).of(name))
-    return call->fail({Errc::kConflict, "remove " + shortened(name) + ": volume is in use - [" +
-                                            user->to_string() + "]"});
-  volumes.remove({name}, [call](const Result<uint64_t>& freed) {
-    const bool is_gone =
-        freed.ok() || (call->flag("force") && freed.error().code == Errc::kNotFound);
-    is_gone ? call->reply_empty(204) : call->fail(freed.error());
+  volumes.find(call->argument(0), [call](const Result<Volume>& found) {
+    if (!found.ok() && found.error().code == Errc::kNotFound)
+      return call->flag("force") ? call->reply_empty(204) : call->fail(found.error());
+    const std::string& name = call->argument(0);
+    if (const auto user = VolumeUsers(call->control).of(name))
+      return call->fail(
+          {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
+    call->control.volumes()->remove(
+        {name}, Call::then<uint64_t>(call, [call](uint64_t) { call->reply_empty(204); }));
   });
 }
 

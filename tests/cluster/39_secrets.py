@@ -145,6 +145,16 @@ def refusals(lab):
         expect(reason in said, reason, said)
 
 
+@suite.test("a config stays while a task that has not been updated yet needs it")
+def old_tasks(lab):
+    manager = lab["m1"]
+    manager.es("service", "create", "-d", "--name", "slow", "--replicas", "2", "--config", "site", *STAYS)
+    manager.wait_running("slow", 2)
+    manager.es("service", "update", "-d", "--update-delay", "1h", "--config-rm", "site", "slow")
+    said = manager.call("config", "rm", "site").stderr
+    expect("in use by the following service: slow" in said, "its user", said)
+
+
 @suite.test("an update rotates a secret, and its task has it after a power cut without the manager")
 def rotation(lab):
     manager = lab["m1"]

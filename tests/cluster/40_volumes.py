@@ -31,7 +31,7 @@ def copies(lab):
     expect_output(board.docker, "src=tools,dst=/bin", listing + "; rm yes", *output_of(board.es, *shell(listing)))
     expect_output(board.es, "src=tools,dst=/bin,ro", "[ -e /bin/yes ] || touch /bin/x || echo kept", "kept")
     expect_output(board.es, "src=open,dst=/tmp", "stat -c %a /tmp", "1777")
-    expect_output(board.es, "src=bare,dst=/etc,volume-nocopy", "[ -e /etc/passwd ] || echo none", "none")
+    expect_output(board.es, "src=bare,dst=/etc,volume-nocopy", "echo $(ls /etc)", "hostname hosts resolv.conf")
 
 
 @suite.test("the data survives its task, a killed daemon and a power cut, and nobody can remove it meanwhile")

@@ -32,10 +32,6 @@ void write_docker_mounts(JsonWriter& out, const ports::ContainerConfig& config,
   write_mount(out, "mqueue", "mqueue", "/dev/mqueue", {"nosuid", "noexec", "nodev"});
   write_mount(out, "tmpfs", "shm", "/dev/shm",
               {"nosuid", "noexec", "nodev", "mode=1777", "size=67108864"});
-  for (const std::string name : {"hostname", "hosts", "resolv.conf"}) {
-    write_mount(out, "bind", facts.directory + "/" + name, "/etc/" + name,
-                {"rbind", "rprivate", config.read_only ? "ro" : "rw"});
-  }
   if (config.init)
     write_mount(out, "bind", facts.directory + "/docker-init", kInitPath,
                 {"rbind", "rprivate", "ro", "exec"});
@@ -88,7 +84,10 @@ Status write_asked(JsonWriter& out, const Mount& mount) {
 
 Status write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                     const BundleFacts& facts) {
-  std::vector<Mount> mounts = config.mounts;
+  std::vector<Mount> mounts;  // sorted below, so that a volume at /etc does not hide these
+  for (const std::string name : {"/hostname", "/hosts", "/resolv.conf"})
+    mounts.push_back({MountType::kBind, facts.directory + name, "/etc" + name, config.read_only});
+  mounts.insert(mounts.end(), config.mounts.begin(), config.mounts.end());
   for (size_t i = 0; i < config.files.size(); ++i)
     mounts.push_back({.source = given_file_path(facts.directory, i),
                       .target = config.files[i].path,

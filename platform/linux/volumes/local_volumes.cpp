@@ -6,7 +6,9 @@
 namespace es::volumes {
 
 LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory)
-    : store_(std::move(directory)), results_(loop, images::Worker::kJobsMax) {}
+    : store_(std::move(directory)), results_(loop, images::Worker::kJobsMax) {
+  on_disk<std::string>([this] { return store_.empty_trash(); }, [](const auto&) {});
+}
 
 // `done` moves back to the loop's thread, and only this one may destroy what it holds.
 template <class T>
@@ -75,9 +77,11 @@ void LocalVolumes::release(TaskId task) {
   uses_.erase(task);
   const auto find_own = [this, task] {
     std::vector<std::string> names;
-    while (store_.find(anonymous_volume(task, names.size())).ok())
-      names.push_back(anonymous_volume(task, names.size()));
-    return names;
+    for (size_t number = 0;; ++number) {
+      const Result<Volume> volume = store_.find(anonymous_volume(task, number));
+      if (!volume.ok()) return names;
+      if (volume->labels.contains(kAnonymousLabel)) names.push_back(volume->name);
+    }
   };
   on_disk<std::vector<std::string>>(find_own, [this](Result<std::vector<std::string>> names) {
     if (!names.ok() || names->empty()) return;

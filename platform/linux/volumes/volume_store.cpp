@@ -34,6 +34,21 @@ bool is_empty(int folder) {
   return names && names.next() == nullptr && errno == 0;
 }
 
+bool holds_volume(const std::string& folder) {
+  return os::exists(folder + "/volume") || os::exists(folder + "/_data");
+}
+
+Status make_data_folder(const std::string& folder) {
+  const std::string data = folder + "/_data";
+  if (os::exists(data) || (mkdir(data.c_str(), 0700) == 0 && chmod(data.c_str(), 0755) == 0))
+    return {};
+  return os::os_error("cannot create " + data);
+}
+
+Status save_volume(const std::string& folder, const Volume& volume) {
+  return os::write_file_atomically(folder + "/volume", wire::encode(volume), 0600);
+}
+
 uint64_t free_bytes(const std::string& path) {
   struct statvfs space {};
   statvfs(path.c_str(), &space);
@@ -91,13 +106,13 @@ std::vector<std::string> VolumeStore::names() const {
 Result<std::vector<Volume>> VolumeStore::list() const {
   std::vector<Volume> volumes;
   for (const std::string& name : names()) {
-    if (os::exists(data_path(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
+    if (holds_volume(folder_of(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
   }
   return volumes;
 }
 
 Result<Volume> VolumeStore::find(const std::string& name) const {
-  if (!check_volume_name(name).ok() || !os::exists(data_path(name)))
+  if (!check_volume_name(name).ok() || !holds_volume(folder_of(name)))
     return not_found("get " + shortened(name) + ": no such volume");
   const std::string record = folder_of(name) + "/volume";
   if (!os::exists(record)) return Volume{name, {}, {}};  // somebody has copied it here from Docker
@@ -119,7 +134,10 @@ Result<std::string> VolumeStore::empty_scratch() const {
 
 Result<Volume> VolumeStore::create(Volume volume) const {
   ES_CHECK(check_volume(volume));
-  if (os::exists(data_path(volume.name))) return find(volume.name);
+  if (holds_volume(folder_of(volume.name))) {
+    ES_CHECK(make_data_folder(folder_of(volume.name)));  // people remove it to start again
+    return find(volume.name);
+  }
   if (names().size() >= kVolumesMax) {
     return Error{Errc::kLimit, "this node has reached its limit of " + std::to_string(kVolumesMax) +
                                    " volumes; remove unused ones with `volume prune`"};
@@ -129,30 +147,42 @@ Result<Volume> VolumeStore::create(Volume volume) const {
   }
   volume.created_at = os::wall_now();
   ES_TRY(const std::string scratch, empty_scratch());
-  const std::string data = scratch + "/_data";
-  if (mkdir(data.c_str(), 0700) != 0 || chmod(data.c_str(), 0755) != 0)
-    return os::os_error("cannot create " + data);
-  ES_CHECK(os::write_file_atomically(scratch + "/volume", wire::encode(volume), 0600));
+  ES_CHECK(make_data_folder(scratch));
+  ES_CHECK(save_volume(scratch, volume));
   ES_CHECK(os::rename_durably(scratch, folder_of(volume.name)));
   return volume;
 }
 
+// There are several, because a mount point or an immutable file can make one stay.
+Result<std::string> VolumeStore::empty_trash() const {
+  constexpr int kTrashCount = 8;
+  Result<std::string> found =
+      Error{Errc::kIo, "cannot remove " + directory_ + "/.trash-*; remove them by hand"};
+  for (int i = 0; i < kTrashCount; ++i) {
+    const std::string trash = directory_ + "/.trash-" + std::to_string(i);
+    if (os::remove_tree(trash).ok()) found = trash;
+  }
+  return found;
+}
+
 Result<uint64_t> VolumeStore::remove(const std::string& name) const {
-  if (auto found = find(name); !found.ok() && found.error().code == Errc::kNotFound)
-    return found.error();
+  if (!check_volume_name(name).ok() || !holds_volume(folder_of(name))) return uint64_t{0};
   const uint64_t before = free_bytes(directory_);
   umount2(data_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);  // a tmpfs
   // Creates nothing, so that it works on a full disk.
-  const std::string scratch = directory_ + "/.scratch";
-  ES_CHECK(os::remove_tree(scratch));
-  ES_CHECK(os::rename_durably(folder_of(name), scratch));
-  ES_CHECK(os::remove_tree(scratch));
+  ES_TRY(const std::string trash, empty_trash());
+  ES_CHECK(os::rename_durably(folder_of(name), trash));
+  if (const Status removed = os::remove_tree(trash); !removed.ok())
+    return Error{Errc::kIo, "files of volume " + name + " remain in " + trash + ": " +
+                                removed.error().message};
   return std::max(free_bytes(directory_), before) - before;
 }
 
 Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const {
-  ES_TRY(const Volume volume,
-         create({mount.source, mount.volume.labels, mount.volume.driver.options}));
+  ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
+  // Somebody wants the data of an anonymous volume, so it must outlive its first task.
+  if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)
+    ES_CHECK(save_volume(folder_of(volume.name), volume));
   mount.type = MountType::kBind;
   mount.volume.driver.options = volume.options;
   mount.source = volume.is_bind() ? volume.option("device") : data_path(volume.name);

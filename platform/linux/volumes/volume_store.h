@@ -5,7 +5,8 @@
 //   <name>/volume    the encoded Volume
 //   <name>/_data/    what tasks see
 //   <name>/seed/     a complete copy from an image, while it is moved into _data
-//   .scratch/        whatever is being created or removed
+//   .scratch/        whatever is being created
+//   .trash-N/        what is being removed
 
 #include <cstdint>
 #include <string>
@@ -30,6 +31,8 @@ class VolumeStore {
   Result<Volume> find(const std::string& name) const;
   Result<Volume> create(Volume volume) const;
   Result<uint64_t> remove(const std::string& name) const;
+  // Completes earlier removals, as far as possible. Returns a free path for the next one.
+  Result<std::string> empty_trash() const;
 
   // Creates the volume of the mount if necessary, and fills an empty one from `rootfs`, in which
   // nothing may run yet. Returns the bind mount that gives it to a container.

@@ -2,6 +2,8 @@
 
 #include "platform/linux/volumes/volume_store.h"
 
+#include <fcntl.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
@@ -89,6 +91,32 @@ TEST_CASE("after a power cut, an unfinished copy is dropped, and a finished one 
   REQUIRE(disk.attach().ok());
   CHECK(read_file(disk.data + "/one") == "whole");
   CHECK(read_file(disk.data + "/two") == "seed");
+}
+
+TEST_CASE("an anonymous volume that is mounted by its name counts as named") {
+  const Disk disk;
+  REQUIRE(disk.store.create({"db", {{kAnonymousLabel, ""}}, {}}).ok());
+  REQUIRE(disk.attach().ok());
+  CHECK(disk.store.find("db")->labels.empty());
+}
+
+TEST_CASE("what people do in one volume blocks neither it nor others") {
+  if (!images::is_root()) return;
+  const Disk disk;
+  REQUIRE(disk.attach().ok());
+  REQUIRE(std::filesystem::remove(disk.data));
+  REQUIRE(disk.attach().ok());
+  REQUIRE(std::filesystem::exists(disk.data));
+  const std::string point = disk.make("volumes/db/_data/point");
+  REQUIRE(mount("tmpfs", point.c_str(), "tmpfs", 0, nullptr) == 0);
+  const int mounted = open(point.c_str(), O_PATH);
+  CHECK(!disk.store.remove("db").ok());
+  CHECK(disk.attach().ok());
+  CHECK(disk.store.remove("db").ok());
+  CHECK(umount2(("/proc/self/fd/" + std::to_string(mounted)).c_str(), MNT_DETACH) == 0);
+  close(mounted);
+  CHECK(disk.store.empty_trash().ok());
+  CHECK(count_files(disk.path() + "/volumes") == 0);
 }
 
 TEST_CASE("a node has a limited number of volumes") {
