@@ -99,10 +99,8 @@ void Agent::accept(WallTime wall, const Task& task) {
     const TaskState before = std::exchange(local.task.desired_state, task.desired_state);
     learn_end(local, task.status);
     if (has_ended_unseen(local, task.status)) fail_unseen(wall, local);
-    // It was healthy under an earlier daemon, and the leader ignores reports of earlier states.
-    if (task.status.state == TaskState::kRunning && local.status.state == TaskState::kStarting &&
-        container_runs(local.status))
-      observe(wall, local, TaskState::kRunning, task.status.message);
+    local.task.status = task.status;
+    catch_up(wall, local);
     follow(wall, local);
     // If there are no managers after a boot, the last order counts, to run or to stop.
     if (local.task.desired_state != before) save(local);

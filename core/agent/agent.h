@@ -129,6 +129,7 @@ class Agent {
   void release(TaskId id);
   void start(WallTime wall, LocalTask& local);
   void started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
+  void catch_up(WallTime wall, LocalTask& local);
   void exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
   std::optional<std::string> admission_refusal(const Task& task) const;
   void observe(WallTime wall, LocalTask& local, TaskState state, std::string message,

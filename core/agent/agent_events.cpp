@@ -49,10 +49,24 @@ void Agent::started(WallTime wall, LocalTask& local, const ports::ContainerStart
     if (local.container == Container::kRunning)
       health_.watch(local.task.id, *container.health_check);
     observe(wall, local, TaskState::kStarting, "waiting for the health check");
+    catch_up(wall, local);
   } else {
     observe(wall, local, TaskState::kRunning, "started");
   }
   follow(wall, local);
+}
+
+// The log may say that the task was healthy under an earlier daemon. The leader then ignores reports
+// of earlier states, so the task is running, and only its health tells whether it serves.
+void Agent::catch_up(WallTime wall, LocalTask& local) {
+  const TaskStatus& logged = local.task.status;
+  if (logged.state != TaskState::kRunning || !container_runs(local.status)) return;
+  const Health* health = health_.find(local.task.id);
+  if (health != nullptr && health->state == HealthState::kStarting && !is_serving(logged) &&
+      !is_unhealthy(local.status))
+    local.status.container.health = HealthState::kStarting;
+  if (local.status.state == TaskState::kStarting)
+    observe(wall, local, TaskState::kRunning, "started");
 }
 
 void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
@@ -79,10 +93,10 @@ void Agent::exited(WallTime wall, LocalTask& local, const ports::ContainerExited
   local.status.container.oom_killed = exit.oom_killed;
   local.status.container.pid = 0;
   const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
-  if (!wants_to_run(local.task)) {
-    observe(wall, local, TaskState::kShutdown, "shutdown");
-  } else if (is_unhealthy(local.status)) {
+  if (is_unhealthy(local.status)) {  // even if a rollback has given it up meanwhile
     observe(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
+  } else if (!wants_to_run(local.task)) {
+    observe(wall, local, TaskState::kShutdown, "shutdown");
   } else if (was_stopped) {
     // Forgotten, and assigned again before it ended; code 0 means no success
     observe(wall, local, TaskState::kFailed, "started",

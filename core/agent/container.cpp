@@ -64,17 +64,6 @@ std::vector<std::string> command_line(const ContainerSpec& spec, const ports::Im
   return line;
 }
 
-// "/a/b" for "a//b/./".
-std::string plain_path(const std::string& path) {
-  std::string plain = "/" + path + "/";
-  for (const std::string_view extra : {"/./", "//"}) {
-    for (size_t at = 0; (at = plain.find(extra, at)) != std::string::npos;)
-      plain.erase(at, extra.size() - 1);
-  }
-  plain.pop_back();
-  return plain;
-}
-
 // Each VOLUME of the image gets an anonymous volume, unless the service mounts something there.
 std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
                              const ports::ImageConfig& image) {

@@ -24,8 +24,7 @@ Result<std::string> look_up(const std::map<FileId, FileSpec>& files, const Conta
       return files.at(use.id).data;
   }
   // The argument may come from a secret.
-  return not_found("it reads a " + std::string(function) +
-                   " by a target that the service does not have");
+  return not_found("it refers to a " + std::string(function) + " that the service does not mount");
 }
 
 Result<std::string> expanded(const FileSpec& file, const PlaceholderValues& values,

@@ -125,7 +125,7 @@ class Gossip {
   const std::map<NodeId, Member>& members() const { return table_.all(); }
   // The number of members that are alive or suspected, including this node.
   size_t live_members() const { return table_.live_count() + 1; }
-  uint32_t health() const { return health_.score(); }
+  uint32_t health_score() const { return health_.score(); }
   const Counters& counters() const { return counters_; }
 
  private:

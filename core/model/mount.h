@@ -85,4 +85,15 @@ struct Mount {
   bool is_volume() const { return type == MountType::kVolume; }
 };
 
+// "/a/b" for "a//b/./".
+inline std::string plain_path(const std::string& path) {
+  std::string plain;
+  for (const char c : "/" + path + "/") {
+    if (c == '/' && plain.ends_with("/.")) plain.pop_back();
+    if (c != '/' || !plain.ends_with('/')) plain.push_back(c);
+  }
+  plain.pop_back();
+  return plain;
+}
+
 }  // namespace es

@@ -27,6 +27,10 @@ bool has_running_task(const Slot& slot) {
   });
 }
 
+bool may_serve_later(const Task& task) {
+  return !is_terminal(task.status.state) && !is_serving(task.status);
+}
+
 // Its newest task waits for its health check. No slot that serves is taken down before this one.
 bool is_unproven(const Slot& slot) {
   const TaskStatus& status = slot.tasks.back()->status;
@@ -169,6 +173,8 @@ Updates::Progress Updates::survey(const Round& round, const Service& service,
       progress.idle.push_back(slot.key);
     else if (is_old)
       progress.queue.push_back(slot.key);
+    else if (is_new && !runs && state::holds_reservation(last) && !is_lost(round, last.node_id))
+      progress.at_work[slot.key] = {last.id, {}, {}};
     else if (is_new && !runs)
       to_wait_for.push_back(slot.key);
     if (is_new)
@@ -265,7 +271,7 @@ void Updates::work(Round& round, const Service& service, Progress& progress,
     const Task& last = *slot->tasks.back();
     if (is_slot_dirty(round, service, *slot))
       begin_slot(round, service, progress, *slot);
-    else if (last.status.state < TaskState::kRunning)
+    else if (may_serve_later(last))
       progress.at_work[next] = {last.id, {}, {}};
   }
 }
@@ -330,7 +336,7 @@ bool Updates::finish_slot(Round& round, const Service& service, const Slot* slot
                           const Work& work) const {
   const Ref<Task> updated = round.draft.task(work.updated);
   if (!slot || !updated || updated->desired_state > working_state(service)) return true;
-  if (updated->status.state < TaskState::kRunning) return false;
+  if (may_serve_later(*updated)) return false;
   if (updated->status.state == TaskState::kRunning) shut_down_others(round, *slot, updated->id);
   return true;
 }

@@ -207,13 +207,13 @@ Status validate_container(const ContainerSpec& container, bool on_host_network) 
   std::set<std::string> targets;
   for (const Mount& mount : container.mounts) {
     ES_CHECK(validate_mount(mount));
-    if (!targets.insert(mount.target).second) {
+    if (!targets.insert(plain_path(mount.target)).second) {
       return invalid("ContainerSpec: duplicate mount point: " + shortened(mount.target));
     }
   }
   for (const FileUse& use : files_of(container)) {
     ES_CHECK(validate_target(use));
-    if (!targets.insert(use.target.path_of(use.kind)).second)
+    if (!targets.insert(plain_path(use.target.path_of(use.kind))).second)
       return invalid(file_title(use.kind, shortened(use.name)) + " has a conflicting target: '" +
                      shortened(use.target.name) + "'");
   }

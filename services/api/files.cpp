@@ -49,7 +49,7 @@ Result<FileSpec> read_file_spec(const Call& call, FileKind kind) {
   if (is_template && form.templating.name != kTemplateDriver)
     return invalid("the template driver must be \"golang\"");
   std::optional<std::string> data = from_base64(form.data);
-  if (!data) return invalid("Data: must be in base 64");
+  if (!data) return invalid("Data: must be base64-encoded");
   return FileSpec{kind, std::move(form.name), std::move(form.labels), std::move(*data),
                   is_template};
 }

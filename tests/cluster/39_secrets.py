@@ -86,7 +86,7 @@ def templates(lab):
     lines = output_of(manager.docker, "--secret", "src=password,target=key", *words)
     expect(lines == [f"w1 7 b {PASSWORD} listen 80"], "all values", lines)
     lines = output_of(manager.docker, *words)
-    expect("by a target that the service does not have" in lines[0], "no foreign secret", lines)
+    expect("that the service does not mount" in lines[0], "no foreign secret", lines)
 
 
 @suite.test("a secret is only on the nodes that need it, never in clear on a disk, and gone with its task")

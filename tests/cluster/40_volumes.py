@@ -34,6 +34,13 @@ def copies(lab):
     expect_output(board.es, "src=bare,dst=/etc,volume-nocopy", "echo $(ls /etc)", "hostname hosts resolv.conf")
 
 
+@suite.test("a volume inside another mount stays visible, however their targets are written")
+def nested(lab):
+    output_of(lab["m1"].es, "--mount", "src=inner,dst=/d/db", "--mount", "type=tmpfs,dst=/d/./",
+              *shell("mkdir -p /d/db; echo kept >/d/db/row"))
+    expect_output(lab["m1"].es, "src=inner,dst=/db", "cat /db/row", "kept")
+
+
 @suite.test("the data survives its task, a killed daemon and a power cut, and nobody can remove it meanwhile")
 def survives(lab):
     board = lab["m1"]

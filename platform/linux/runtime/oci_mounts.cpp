@@ -93,7 +93,7 @@ Status write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                       .target = config.files[i].path,
                       .read_only = true});
   const auto depth = [](const Mount& mount) {
-    return std::count(mount.target.begin(), mount.target.end(), '/');
+    return std::ranges::count(plain_path(mount.target), '/');
   };
   std::stable_sort(mounts.begin(), mounts.end(),
                    [&](const Mount& a, const Mount& b) { return depth(a) < depth(b); });

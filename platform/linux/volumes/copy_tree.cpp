@@ -22,7 +22,7 @@ namespace es::volumes {
 namespace {
 
 constexpr int kRead = O_RDONLY | O_NOFOLLOW | O_CLOEXEC;
-constexpr size_t kHardLinksMax = 1'024;  // files beyond these become separate copies
+constexpr size_t kLinkBytesMax = 4 << 20;  // to remember some 40,000 files with several names
 
 // As far as the target's file system supports them.
 void copy_extended_attributes(int from, int to) {
@@ -79,8 +79,7 @@ class TreeCopy {
     };
     struct stat facts {};
     ES_CHECK(checked(fstatat(from, name, &facts, AT_SYMLINK_NOFOLLOW) == 0));
-    if (S_ISREG(facts.st_mode))
-      return checked(link_again(to, name, path, facts) || copy_file(from, to, name));
+    if (S_ISREG(facts.st_mode)) return checked(copy_or_link(from, to, name, path, facts));
     if (S_ISLNK(facts.st_mode) || S_ISFIFO(facts.st_mode))
       return checked(copy_link_or_pipe(from, to, name, facts));
     if (!S_ISDIR(facts.st_mode)) return {};
@@ -92,18 +91,20 @@ class TreeCopy {
     return copy_attributes(source.get(), target.get());
   }
 
-  // Returns false if the file has not been copied under another name.
-  bool link_again(int to, const char* name, const std::string& path, const struct stat& facts) {
-    if (facts.st_nlink < 2) return false;
-    const std::pair file(facts.st_dev, facts.st_ino);
-    if (const auto first = copied_.find(file); first != copied_.end())
-      return linkat(top_, first->second.c_str(), to, name, 0) == 0;
-    if (copied_.size() < kHardLinksMax && path.size() < PATH_MAX) copied_.emplace(file, path);
-    return false;
+  // Separate copies of hard links would let a small image fill the disk.
+  bool copy_or_link(int from, int to, const char* name, const std::string& path,
+                    const struct stat& facts) {
+    if (facts.st_nlink < 2) return copy_file(from, to, name);
+    const auto [first, is_new] = copied_.try_emplace({facts.st_dev, facts.st_ino}, path);
+    if (!is_new) return linkat(top_, first->second.c_str(), to, name, 0) == 0;
+    copied_bytes_ += sizeof *first + path.size();
+    errno = EMLINK;
+    return copied_bytes_ <= kLinkBytesMax && copy_file(from, to, name);
   }
 
   const int top_;
   std::map<std::pair<dev_t, ino_t>, std::string> copied_;
+  size_t copied_bytes_ = 0;  // of copied_
 };
 
 }  // namespace

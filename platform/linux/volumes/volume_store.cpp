@@ -210,6 +210,9 @@ Status VolumeStore::fill(const std::string& name, int source) const {
   if (source < 0 || !is_empty(data.get())) return {};
   ES_CHECK(copy_attributes(source, data.get()));
   if (is_empty(source)) return {};
+  if (device_of(data_path(name)) != device_of(directory_))
+    return invalid(
+        "it is on another disk, so it cannot get the files of the image; use volume-nocopy");
   ES_TRY(const std::string scratch, empty_scratch());
   ES_TRY(const os::FileHandle copy, open_folder(scratch));
   if (Status copied = copy_tree(source, copy.get()); !copied.ok()) {

@@ -149,14 +149,14 @@ TEST_CASE(
   network.form(7);
   network.power_off(6);
   network.run(milliseconds(1'500));
-  for (size_t i = 0; i < 6; ++i) CHECK(network.at(i).health() == 0);
+  for (size_t i = 0; i < 6; ++i) CHECK(network.at(i).health_score() == 0);
   network.run(seconds(10));
   network.cut({{0}});
   network.run(milliseconds(1'500));
-  CHECK(network.at(0).health() >= 3);
+  CHECK(network.at(0).health_score() >= 3);
   network.heal();
   network.run(seconds(20));
-  CHECK(network.at(0).health() == 0);
+  CHECK(network.at(0).health_score() == 0);
 }
 
 }  // namespace es::gossip::test

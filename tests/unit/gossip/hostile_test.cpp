@@ -104,7 +104,7 @@ TEST_CASE("a rumour about the node's own death is refuted in the answer to the p
   CHECK(std::get<Ack>(answer->body).sequence == 7);
   REQUIRE(answer->rumours.size() >= 1);
   CHECK(answer->rumours[0].record == record_of(0, MemberState::kAlive, 42));
-  CHECK(gossip.health() == 1);
+  CHECK(gossip.health_score() == 1);
 }
 
 TEST_CASE("the highest incarnation there is cannot be driven over its bound") {

@@ -158,7 +158,7 @@ TEST_CASE("a node that was paused reads a waiting refutation before it declares 
   gossip.tick(late);
   CHECK(gossip.members().at(node_id(1)).record.state == MemberState::kSuspect);
   CHECK(gossip.counters().stalls == 1);
-  CHECK(gossip.health() == 1);
+  CHECK(gossip.health_score() == 1);
   const Packet refutation{kCluster, node_id(1), Spread{}, {rumour(1, MemberState::kAlive, 1)}};
   gossip.receive(late, address_of(1), wire::encode(refutation));
   CHECK(gossip.members().at(node_id(1)).record.state == MemberState::kAlive);
