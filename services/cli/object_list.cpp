@@ -6,10 +6,10 @@
 
 namespace es::cli {
 
-Result<int> list_objects(
-    Call& call, std::initializer_list<std::string_view> examples,
-    std::vector<ListingColumn> columns,
-    const std::function<std::vector<std::string>(const Json& object)>& row_of) {
+Result<int> list_objects(Call& call, std::initializer_list<std::string_view> examples,
+                         std::vector<ListingColumn> columns,
+                         const std::function<std::vector<std::string>(const Json& object)>& row_of,
+                         const ListSource& source) {
   ListOptions options;
   Syntax syntax(call, examples);
   options.declare(syntax);
@@ -18,17 +18,16 @@ Result<int> list_objects(
   Engine engine(call.socket_path);
   Listing listing;
   listing.columns = std::move(columns);
-  const std::string kind = call.command.group();
-  const std::string target = "/" + kind + "s" +
-                             query({{"status", kind == "service" ? "true" : ""},
+  const std::string target = "/" + call.command.group() + "s" +
+                             query({{"status", source.with_status ? "true" : ""},
                                     {"filters", filters_document(options.filters)}});
   const auto add = [&](const Json& object) -> Status {
     listing.rows.push_back(row_of(object));
     return {};
   };
-  if (kind == "volume") {  // the only list that Docker wraps in an object
+  if (source.inside != nullptr) {
     ES_TRY(const Json answer, engine.get(target));
-    for (const Json& volume : value_at(answer, "/Volumes")) ES_CHECK(add(volume));
+    for (const Json& object : value_at(answer, source.inside)) ES_CHECK(add(object));
   } else {
     ES_CHECK(engine.for_each(target, add));
   }

@@ -13,9 +13,16 @@
 
 namespace es::cli {
 
+// How a list of Docker's API differs from the others.
+struct ListSource {
+  bool with_status = false;      // ask for the counts of tasks
+  const char* inside = nullptr;  // the answer is an object, with the list at this JSON pointer
+};
+
 // "secret ls" lists /secrets. Returns the exit code. Errors: those of the daemon and of --format.
 Result<int> list_objects(Call& call, std::initializer_list<std::string_view> examples,
                          std::vector<ListingColumn> columns,
-                         const std::function<std::vector<std::string>(const Json& object)>& row_of);
+                         const std::function<std::vector<std::string>(const Json& object)>& row_of,
+                         const ListSource& source = {});
 
 }  // namespace es::cli

@@ -68,7 +68,7 @@ Result<int> service_ls(Call& call) {
                        {"Replicas", "REPLICAS"},
                        {"Image", "IMAGE", true, 12},
                        {"Ports", "PORTS"}},
-                      row_of);
+                      row_of, {.with_status = true});
 }
 
 }  // namespace es::cli

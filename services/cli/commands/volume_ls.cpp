@@ -10,7 +10,8 @@ Result<int> volume_ls(Call& call) {
   };
   return list_objects(
       call, {"volume ls", "volume ls --filter dangling=true"},
-      {{"Name", "VOLUME NAME"}, {"Driver", "DRIVER"}, {"Mountpoint", "MOUNTPOINT", false}}, row_of);
+      {{"Name", "VOLUME NAME"}, {"Driver", "DRIVER"}, {"Mountpoint", "MOUNTPOINT", false}}, row_of,
+      {.inside = "/Volumes"});
 }
 
 }  // namespace es::cli
