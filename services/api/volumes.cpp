@@ -133,6 +133,9 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
                Filters::parse(call->query("filters"), {"all", "label", "label!"}));
   ES_REPLY_TRY(const std::optional<bool> takes_named, call, filters.flag("all"));
   volumes.list(Call::then<std::vector<Volume>>(call, [call, filters, takes_named](const auto& all) {
+    if (const LocalStatus node = call->control.status(); node.state == SwarmState::kError)
+      return call->fail(unavailable(
+          "this node cannot tell which volumes are in use, so remove them by name: " + node.error));
     const VolumeUsers users(call->control);
     std::vector<std::string> names;
     for (const Volume& volume : all) {

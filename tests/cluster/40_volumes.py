@@ -117,4 +117,13 @@ def refusals(lab):
     expect(names(lab["m1"]) == before, before, names(lab["m1"]))
 
 
+@suite.test("a node that cannot read the records of its tasks prunes nothing")
+def stranded(lab):
+    board = lab["m1"]
+    os.remove(f"{board.data_dir}/data.key")
+    expect(board.call("init", "--force-new-cluster").returncode != 0, "a failure", "none")
+    said = board.call("volume", "prune", "-a", "-f").stderr
+    expect("cannot tell which volumes are in use" in said and "named" in names(board), "a refusal", said)
+
+
 suite.run()
