@@ -31,7 +31,8 @@ if(ES_PRODUCT)
   # Not position-independent: docs/decisions/0005-who-may-speak.md explains the cost.
   add_compile_options(-Os -ffunction-sections -fdata-sections -fno-pie -fstack-protector-strong
                       -fno-asynchronous-unwind-tables # exceptions need tables only for call sites
-                      $<$<COMPILE_LANGUAGE:CXX>:-funwind-tables>)
+                      $<$<COMPILE_LANGUAGE:CXX>:-funwind-tables> $<$<COMPILE_LANGUAGE:C>:-fno-unwind-tables>)
+  set(ES_NO_EXCEPTIONS $<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions> -fno-unwind-tables)
   add_compile_definitions(NDEBUG _FORTIFY_SOURCE=2) # ES_ASSERT ignores NDEBUG; third parties use it
   add_link_options(-static -no-pie -Wl,--gc-sections -s)
 else()

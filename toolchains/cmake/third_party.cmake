@@ -62,6 +62,18 @@ tp_folder(llhttp llhttp-${debian_architecture})
 file(GLOB llhttp_archive ${llhttp}/usr/lib/*/libllhttp.a)
 tp_library(llhttp INCLUDE ${llhttp}/usr/include LIBS ${llhttp_archive})
 
+# The mirror has no sources of this version of c-ares.
+tp_folder(cares cares-${debian_architecture})
+file(GLOB cares_archive ${cares}/usr/lib/*/libcares.a)
+file(GLOB cares_include ${cares}/usr/include ${cares}/usr/include/*-linux-*)
+tp_library(cares_libc SOURCES ${ES_THIRD_PARTY_CONFIG}/cares_libc.c)
+tp_library(cares INCLUDE ${cares_include} LIBS ${cares_archive} tp_cares_libc)
+
+tp_folder(yaml yaml)
+tp_library(yaml
+  SOURCES ${yaml}/src/api.c ${yaml}/src/parser.c ${yaml}/src/reader.c ${yaml}/src/scanner.c INCLUDE ${yaml}/include
+  DEFINES YAML_VERSION_MAJOR=0 YAML_VERSION_MINOR=2 YAML_VERSION_PATCH=5 YAML_VERSION_STRING="0.2.5")
+
 include(${ES_THIRD_PARTY_CONFIG}/uv.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/mbedtls.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/sqlite.cmake)
