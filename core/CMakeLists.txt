@@ -3,7 +3,7 @@
 # Nothing in it throws or catches: failures are Result, bugs assert. The landing pads and the unwind tables that it never needs are a tenth of
 # its code. What a library throws into it (no memory, an index out of range) ends the daemon, as a bug does.
 if(ES_PRODUCT)
-  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions> -fno-asynchronous-unwind-tables -fno-unwind-tables)
+  add_compile_options(${ES_NO_EXCEPTIONS})
 endif()
 
 es_layer(core)

@@ -1,6 +1,6 @@
 # As in core/, nothing here throws or catches exceptions.
 if(ES_PRODUCT)
-  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions> -fno-asynchronous-unwind-tables -fno-unwind-tables)
+  add_compile_options(${ES_NO_EXCEPTIONS})
 endif()
 
 es_layer(platform)

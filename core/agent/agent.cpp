@@ -149,7 +149,8 @@ void Agent::follow(WallTime wall, LocalTask& local) {
       local.container = Container::kPreparing;
       observe(wall, local, TaskState::kPreparing, "preparing");
       save(local);
-      effects_.push_back(MountImage{local.task.id, local.task.spec->container.image});
+      effects_.push_back(MountImage{local.task.id, local.task.spec->container.image,
+                                    local.task.spec->container.login});
       break;
     case Container::kPrepared:
       if (may_start(local.task)) start(wall, local);
@@ -165,6 +166,8 @@ void Agent::follow(WallTime wall, LocalTask& local) {
 void Agent::want_stopped(WallTime wall, LocalTask& local) {
   switch (local.container) {
     case Container::kPreparing:  // prepared() continues
+      effects_.push_back(GiveUpImage{local.task.id});
+      return;
     case Container::kStopping:
       return;
     case Container::kStarting:
@@ -199,6 +202,7 @@ void Agent::prepared(WallTime wall, TaskId id, Result<Prepared> outcome) {
   LocalTask& local = known->second;
   if (!outcome.ok()) {
     local.container = Container::kExited;
+    if (!wants_to_run(local.task)) return want_stopped(wall, local);
     observe(wall, local, TaskState::kRejected, "preparing", outcome.error().message);
     save(local);
     return;
@@ -236,6 +240,7 @@ void Agent::forget(TaskId id) {
   const bool stops =
       local.container == Container::kRunning || local.container == Container::kStarting;
   if (stops) effects_.push_back(StopContainer{id});
+  if (local.container == Container::kPreparing) effects_.push_back(GiveUpImage{id});
   // A container that is being prepared, started or stopped is removed when its event finds no task:
   // see prepared() and container_event().
   if (local.container == Container::kExited ||

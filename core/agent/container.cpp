@@ -116,9 +116,7 @@ PlaceholderValues values_of(const Task& task, const NodeDescription& node) {
 Result<ports::Image> usable_image(const ports::Images& images, const std::string& reference,
                                   const Platform& node) {
   std::optional<ports::Image> image = images.find(reference);
-  if (!image)
-    return not_found("No such image: " + reference +
-                     " (load it on this node with `edgeswarm image load`)");
+  if (!image) return not_found("No such image: " + reference);
   const Platform& made_for = image->platform;
   if (runs(node, made_for)) return std::move(*image);
   return invalid("image " + reference + " is for " + made_for.os + "/" + made_for.architecture +

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/base/id.h"
+#include "core/model/registry_login.h"
 #include "core/ports/images.h"
 #include "core/ports/runtime.h"
 #include "core/wire/network.h"
@@ -17,10 +18,15 @@ namespace es::agent {
 // What a task needs on its node is acquired before its container starts, and released after the
 // container is gone (docs/checklists/need.md).
 
-// Find the image and mount a root file system; answered by Agent::prepared.
+// Fetch the image and mount a root file system; answered by Agent::prepared.
 struct MountImage {
   TaskId task;
   std::string image;
+  RegistryLogin login;
+};
+// The task no longer needs its image. MountImage is still answered, but without waiting for a download.
+struct GiveUpImage {
+  TaskId task;
 };
 // No answer, also if nothing is mounted.
 struct UnmountImage {
@@ -81,8 +87,8 @@ struct MarkNode {
   bool is_lost = false;
 };
 
-using Effect =
-    std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
-                 RemoveContainer, SaveTask, SaveFact, SaveFile, ProbeContainer, AnnounceHealth>;
+using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
+                            RemoveContainer, SaveTask, SaveFact, SaveFile, ProbeContainer,
+                            AnnounceHealth, GiveUpImage>;
 
 }  // namespace es::agent

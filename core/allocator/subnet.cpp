@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <set>
+#include <map>
 #include <string>
 
 #include "core/model/ipv4.h"
@@ -12,10 +12,7 @@ namespace es::allocator {
 
 namespace {
 
-// As in Docker Swarm: networks of 254 addresses from 10.0.0.0/8, beginning with 10.0.1.0.
-constexpr Subnet kPool{10u << 24, 8};
-constexpr uint32_t kFirst = 10u << 24 | 1u << 8;
-constexpr uint32_t kPrefixBits = 24;
+constexpr size_t kPoolsMax = 16;
 // A network has room for a gateway and two tasks.
 constexpr uint32_t kPrefixBitsMin = 8;
 constexpr uint32_t kPrefixBitsMax = 29;
@@ -40,7 +37,7 @@ std::optional<ConnectedRange> connected_range(const state::Draft& draft, const S
   for (const state::Ref<Node>& node : draft.nodes()) {
     for (const std::string& text : node->description.connected_ranges) {
       const auto range = parse_subnet(text);
-      if (range && range->prefix_bits > kPool.prefix_bits && overlap(*range, subnet))
+      if (range && range->prefix_bits > kPrefixBitsMin && overlap(*range, subnet))
         return ConnectedRange{*range, node->description.hostname};
     }
   }
@@ -77,14 +74,72 @@ bool is_near_node(const state::Draft& draft, const Subnet& subnet) {
   });
 }
 
+NetworkPlan plan_of(const state::Draft& draft) {
+  return draft.cluster() ? draft.cluster()->network_plan : NetworkPlan();
+}
+
+Status check_unreserved(const Subnet& subnet) {
+  for (const Subnet& reserved : kReserved) {
+    if (overlap(subnet, reserved))
+      return invalid("subnet " + subnet.to_string() + " overlaps with " + reserved.to_string() +
+                     ", which is reserved");
+  }
+  return {};
+}
+
+// Like Docker Swarm, this begins with the second range of the default pool.
+std::optional<Subnet> free_in(const state::Draft& draft, const NetworkPlan& plan,
+                              const Subnet& pool) {
+  const bool is_chosen = !plan.chosen_pools.empty();
+  const uint32_t step = 1u << (32 - plan.prefix_bits);
+  // obstacle() looks at all networks, so skip the ranges that they have.
+  std::map<uint32_t, Subnet> used;
+  for (const state::Ref<Network>& other : draft.all<Network>())
+    used[other->subnet.address] = other->subnet;
+  for (uint64_t address = pool.address + (is_chosen ? 0 : step); address < pool.last();
+       address += step) {
+    const Subnet candidate{static_cast<uint32_t>(address), plan.prefix_bits};
+    if (const auto other = used.find(candidate.address); other != used.end())
+      address = Subnet::around(other->second.last(), plan.prefix_bits).address;
+    else if (const auto range = connected_range(draft, candidate))
+      address = Subnet::around(range->subnet.last(), plan.prefix_bits).address;
+    else if ((is_chosen || !is_near_node(draft, candidate)) && obstacle(draft, candidate).empty())
+      return candidate;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
+Status check_plan(const NetworkPlan& plan) {
+  if (plan.data_port < 1024 || plan.data_port > 49151 || plan.data_port == kEncryptedPort)
+    return invalid(
+        "the data path port must be between 1024 and 49151, and not 4790, which encrypted networks "
+        "use");
+  if (plan.chosen_pools.size() > kPoolsMax)
+    return invalid("a cluster can have at most 16 address pools");
+  for (const Subnet& pool : plan.pools()) {
+    if (pool.prefix_bits < kPrefixBitsMin || pool.prefix_bits > 24)
+      return invalid("address pool " + pool.to_string() +
+                     ": the prefix must be between /8 and /24");
+    if (plan.prefix_bits <= pool.prefix_bits || plan.prefix_bits > kPrefixBitsMax)
+      return invalid("the subnet size must be between " + std::to_string(pool.prefix_bits + 1) +
+                     " and 29 for address pool " + pool.to_string());
+    ES_CHECK(check_unreserved(pool));
+  }
+  return {};
+}
+
+// Every task has an address there, so it gets up to a quarter of the first pool.
 Subnet choose_ingress(const state::Draft& draft) {
-  const Subnet last = Subnet::around(kPool.last(), kLanPrefixBits);
+  const NetworkPlan plan = plan_of(draft);
+  const Subnet pool = plan.pools().front();
+  const uint32_t prefix_bits = std::max(kLanPrefixBits, pool.prefix_bits + 2);
+  const Subnet last = Subnet::around(pool.last(), prefix_bits);
   std::optional<Subnet> routed;  // the best one if routes cover the whole pool
-  for (Subnet range = last; range.address > kPool.address;
-       range = Subnet::around(range.address - 1, kLanPrefixBits)) {
-    if (is_near_node(draft, range)) continue;
+  for (Subnet range = last; range.address > pool.address;
+       range = Subnet::around(range.address - 1, prefix_bits)) {
+    if (prefix_bits == kLanPrefixBits && is_near_node(draft, range)) continue;
     if (!connected_range(draft, range)) return range;
     if (!routed) routed = range;
   }
@@ -97,29 +152,17 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
       return invalid("subnet " + wished->to_string() + ": the prefix must be between /" +
                      std::to_string(kPrefixBitsMin) + " and /" + std::to_string(kPrefixBitsMax));
     }
-    for (const Subnet& reserved : kReserved) {
-      if (overlap(*wished, reserved))
-        return invalid("subnet " + wished->to_string() + " overlaps with " + reserved.to_string() +
-                       ", which is reserved");
-    }
+    ES_CHECK(check_unreserved(*wished));
     const std::string taken = obstacle(draft, *wished);
     if (taken.empty()) return *wished;
     return Error{Errc::kConflict, "subnet " + wished->to_string() + " overlaps with " + taken};
   }
-  constexpr uint32_t kStep = 1u << (32 - kPrefixBits);
-  // obstacle() looks at all networks, so skip the ranges that they have.
-  std::set<uint32_t> used;
-  for (const state::Ref<Network>& other : draft.all<Network>()) used.insert(other->subnet.address);
-  for (uint32_t address = kFirst; address < kPool.last() - kStep; address += kStep) {
-    if (used.contains(address)) continue;
-    const Subnet candidate{address, kPrefixBits};
-    if (const auto range = connected_range(draft, candidate))
-      address = Subnet::around(range->subnet.last(), kPrefixBits).address;
-    else if (!is_near_node(draft, candidate) && obstacle(draft, candidate).empty())
-      return candidate;
+  const NetworkPlan plan = plan_of(draft);
+  for (const Subnet& pool : plan.pools()) {
+    if (const auto found = free_in(draft, plan, pool)) return *found;
   }
-  return Error{Errc::kLimit, "no range is left for another network in " + kPool.to_string() +
-                                 "; choose one with --subnet"};
+  return Error{Errc::kLimit, "no range is left for another network in " +
+                                 plan.pools().back().to_string() + "; choose one with --subnet"};
 }
 
 // The ID of the network is random already. RFC 4193 §3.1 defines the first byte of such ranges.

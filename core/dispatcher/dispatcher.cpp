@@ -160,8 +160,7 @@ void Dispatcher::note(const state::Altered<Service>& service) {
 }
 
 void Dispatcher::note(const state::Altered<Node>& node) {
-  const bool same = node.before && node.after &&
-                    node.before->address.ip == node.after->address.ip &&
+  const bool same = node.before && node.after && node.before->data_ip() == node.after->data_ip() &&
                     node.before->network_address == node.after->network_address &&
                     node.before->description.tunnel_key == node.after->description.tunnel_key;
   if (!same) moved_nodes_.insert(wire::FactId{node.object().id.bits});

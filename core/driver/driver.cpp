@@ -123,8 +123,9 @@ SocketAddress Driver::address_of(NodeId node) const {
   return {};
 }
 
-Status Driver::send_log_message(NodeId to, const Envelope& envelope) {
-  return ports_.transport.send(to, address_of(to), ports::Channel::kBulk, encode(envelope));
+Status Driver::send_aside(NodeId to, const Envelope& envelope, const SocketAddress& address) {
+  return ports_.transport.send(to, address.empty() ? address_of(to) : address,
+                               ports::Channel::kBulk, encode(envelope));
 }
 
 void Driver::say_senseless(NodeId from, const Error& error) {
@@ -145,7 +146,7 @@ void Driver::on_message(const PeerIdentity& from, std::string_view bytes) {
   if (auto* message = std::get_if<node::Message>(&envelope->content)) {
     return handle(node::PeerMessage{from, {}, std::move(*message)});
   }
-  ports_.host.log_message(from.node, std::move(*envelope));
+  ports_.host.received_aside(from.node, std::move(*envelope));
 }
 
 void Driver::on_stranger(uint64_t connection, const SocketAddress& from, std::string_view bytes) {
@@ -166,7 +167,7 @@ void Driver::on_stranger(uint64_t connection, const SocketAddress& from, std::st
 
 void Driver::on_peer_lost(NodeId peer, ports::Channel channel) {
   if (channel == ports::Channel::kControl) return handle(node::PeerLost{peer});
-  ports_.host.log_peer_lost(peer);
+  ports_.host.bulk_lost(peer);
   handle(node::BulkLost{peer});
 }
 

@@ -15,6 +15,7 @@
 #include "core/driver/host.h"
 #include "core/node/firmware.h"
 #include "core/ports/clock.h"
+#include "core/ports/image_supply.h"
 #include "core/ports/images.h"
 #include "core/ports/runtime.h"
 #include "core/ports/signer.h"
@@ -40,6 +41,7 @@ struct Ports {
   ports::Images& images;
   ports::Runtime& runtime;
   Host& host;
+  ports::ImageSupply* supply = nullptr;  // null: only the images of this node
 };
 
 class Driver final : public ports::Transport::Listener {
@@ -67,8 +69,9 @@ class Driver final : public ports::Transport::Listener {
   // Call this when the clock's alarm goes off.
   void wake();
 
-  // Sends a message about logs to a peer. Errors: those of Transport::send.
-  Status send_log_message(NodeId to, const Envelope& envelope);
+  // Sends a message about logs or images to a peer. `address`: only needed if this node does not know
+  // it. Errors: those of Transport::send.
+  Status send_aside(NodeId to, const Envelope& envelope, const SocketAddress& address = {});
 
   void on_message(const PeerIdentity& from, std::string_view bytes) override;
   void on_stranger(uint64_t connection, const SocketAddress& from, std::string_view bytes) override;
@@ -118,6 +121,8 @@ class Driver final : public ports::Transport::Listener {
   void carry_out(agent::UpdateNetwork& effect);
   void carry_out(agent::MarkNode& effect);
   void carry_out(agent::MountImage& effect);
+  void mount(TaskId task, const std::string& reference);
+  void carry_out(agent::GiveUpImage& effect);
   void carry_out(agent::UnmountImage& effect);
   void carry_out(agent::StartContainer& effect);
   void carry_out(agent::StopContainer& effect);

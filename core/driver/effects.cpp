@@ -108,17 +108,20 @@ void Driver::carry_out(node::SignCertificate& effect) {
 }
 
 void Driver::carry_out(node::MakeSigningRequest&) {
-  inbox_.push_back(node::SigningRequestMade{ports_.signer.make_request()});
+  inbox_.push_back(node::SigningRequestMade{node_->lacks_trust() ? ports_.signer.repeat_request()
+                                                                 : ports_.signer.make_request()});
 }
 
 void Driver::carry_out(node::InstallCertificate& effect) {
-  ports_.signer.install(effect.certificate, effect.role, [this, alive = alive_](Status installed) {
-    if (!*alive) return;
-    // The certificate is new, whatever this machine's clock says. With a clock that is far ahead,
-    // the node would request the next one at once, forever.
-    if (installed.ok()) arm_renewal(ports_.signer.span().not_before + identity::kBackdating);
-    handle(node::CertificateInstalled{std::move(installed)});
-  });
+  ports_.signer.install(effect.certificate, effect.role, effect.authorities,
+                        [this, alive = alive_](Status installed) {
+                          if (!*alive) return;
+                          // The certificate is new, whatever this machine's clock says. With a clock that is far ahead,
+                          // the node would request the next one at once, forever.
+                          if (installed.ok())
+                            arm_renewal(ports_.signer.span().not_before + identity::kBackdating);
+                          handle(node::CertificateInstalled{std::move(installed)});
+                        });
 }
 
 // Only the first order counts. A node that keeps sending is turned away repeatedly, which must not
@@ -147,9 +150,23 @@ void Driver::carry_out(node::DrawSecret& effect) {
 void Driver::carry_out(node::Log& effect) { ports_.host.log(std::move(effect.text)); }
 
 void Driver::carry_out(agent::MountImage& effect) {
-  const TaskId task = effect.task;
-  auto image = agent::usable_image(ports_.images, effect.image, node_->description().platform);
-  if (!image.ok()) return inbox_.push_back(node::TaskPrepared{task, std::move(image).error()});
+  if (ports_.supply == nullptr) return mount(effect.task, effect.image);
+  ports_.supply->obtain(
+      effect.task, {effect.image, std::move(effect.login), node_->description().platform},
+      [this, alive = alive_, task = effect.task, image = effect.image](const Status& obtained) {
+        if (!*alive) return;
+        if (obtained.ok()) return mount(task, image);
+        handle(node::TaskPrepared{task, obtained.error()});
+      });
+}
+
+void Driver::carry_out(agent::GiveUpImage& effect) {
+  if (ports_.supply != nullptr) ports_.supply->give_up(effect.task);
+}
+
+void Driver::mount(TaskId task, const std::string& reference) {
+  auto image = agent::usable_image(ports_.images, reference, node_->description().platform);
+  if (!image.ok()) return handle(node::TaskPrepared{task, std::move(image).error()});
   ports_.images.mount(
       task, image->id,
       [this, alive = alive_, task, config = image->config](Result<std::string> rootfs) {

@@ -1,5 +1,5 @@
 #pragma once
-// Envelope: the content of a link between two nodes: messages of the core, and output of tasks,
+// Envelope: the content of a link between two nodes: messages of the core, and logs and images,
 // which the core does not process.
 
 #include <optional>
@@ -11,13 +11,17 @@
 #include "core/base/result.h"
 #include "core/identity/authorization.h"
 #include "core/node/message.h"
+#include "core/wire/image_exchange.h"
 #include "core/wire/log_stream.h"
 
 namespace es::driver {
 
 // Add alternatives only at the end, because their numbers are their positions.
 struct Envelope {
-  std::variant<node::Message, wire::LogAsk, wire::LogCredit, wire::LogStop, wire::LogPiece> content;
+  std::variant<node::Message, wire::LogAsk, wire::LogCredit, wire::LogStop, wire::LogPiece,
+               wire::ImageSearch, wire::ImagePoll, wire::ImageOffers, wire::BlobRequest,
+               wire::BlobPiece>
+      content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }
 };

@@ -21,10 +21,10 @@ class Host {
   // This manager's beliefs about the nodes, or the leader, may have changed; or this node is no
   // longer a manager.
   virtual void beliefs_changed() {}
-  // A message about logs, from a peer that may send it; never a node::Message.
-  virtual void log_message(NodeId from, Envelope envelope) = 0;
+  // A message about logs or images, from a peer that may send it; never a node::Message.
+  virtual void received_aside(NodeId from, Envelope envelope) = 0;
   // The bulk connection with this peer is gone, and so are the streams over it.
-  virtual void log_peer_lost(NodeId peer) = 0;
+  virtual void bulk_lost(NodeId peer) = 0;
   // The membership has ended. Called once. The driver is destroyed in a later turn.
   virtual void ended(std::string reason) = 0;
 

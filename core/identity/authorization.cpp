@@ -74,6 +74,12 @@ constexpr Rule kRules[] = {
     {K::kLogCredit, "LogCredit", kManages, kToAll, kFew, kSmall, 4},
     {K::kLogStop, "LogStop", kManages, kToAll, kFew, kSmall, 4},
     {K::kLogPiece, "LogPiece", kMember, kToManagers, kFrame, kLarge, 8},
+    {K::kImageSearch, "ImageSearch", kMember, kToManagers, kFew, kSmall, 4},
+    {K::kImagePoll, "ImagePoll", kManages, kToAll, kFew, kSmall, 4},
+    // These two answers count only from the node that was asked.
+    {K::kImageOffers, "ImageOffers", kMember, kToAll, 16 * kKiB, kSmall, 4},
+    {K::kBlobPiece, "BlobPiece", kMember, kToAll, 65 * kKiB, kSmall, 4},
+    {K::kBlobRequest, "BlobRequest", kMember, kToAll, kFew, kSmall, 4},
 };
 
 }  // namespace

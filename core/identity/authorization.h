@@ -43,12 +43,17 @@ enum class MessageKind : uint8_t {
   kHistoryNote = 22,
   kAnotherStart = 23,
   kAssignmentsAck = 24,
-  // Messages for the output of tasks, which the core does not process (core/driver/envelope.h): the
+  // Messages for logs and images, which the core does not process (core/driver/envelope.h): the
   // position there, plus 64.
   kLogAsk = 66,
   kLogCredit = 67,
   kLogStop = 68,
   kLogPiece = 69,
+  kImageSearch = 70,
+  kImagePoll = 71,
+  kImageOffers = 72,
+  kBlobRequest = 73,
+  kBlobPiece = 74,
 };
 
 // How the receiver classifies a sender.

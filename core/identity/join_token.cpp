@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "core/base/assert.h"
+#include "core/base/text.h"
 #include "core/identity/base32.h"
 #include "core/identity/packed_address.h"
 #include "core/wire/codec.h"
@@ -41,13 +42,6 @@ std::string checksum(std::string_view bytes) {
   std::string out;
   for (int shift = 0; shift < 32; shift += 8) out.push_back(static_cast<char>(crc >> shift));
   return out;
-}
-
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  const size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 
 Error not_a_token(std::string_view text) {

@@ -104,6 +104,8 @@ Status check_description(const NodeDescription& description) {
   }
   if (!description.tunnel_key.empty() && description.tunnel_key.size() != kTunnelKeyBytes)
     return invalid("the node reports an invalid key for encrypted networks");
+  if (!description.data_ip.empty() && !parse_ipv4(description.data_ip))
+    return invalid("the data path address must be an IPv4 address");
   if (description.refused_ports.size() > kMaxRefusedPorts ||
       !std::ranges::all_of(description.refused_ports, is_word))
     return invalid("the node reports invalid ports");

@@ -7,28 +7,60 @@
 #include <vector>
 
 #include "core/base/fields.h"
+#include "core/base/hash.h"
 #include "core/base/id.h"
 #include "core/base/time.h"
 #include "core/model/feature_level.h"
+#include "core/model/ipv4.h"
 #include "core/model/meta.h"
+#include "core/model/network.h"
 
 namespace es {
 
 constexpr int64_t kDefaultTaskHistory = 5;
+constexpr Duration kDefaultHeartbeat = seconds(5);
+constexpr size_t kUnlockKeyBytes = 32;
+constexpr uint32_t kTrustLevel = 4;  // the feature level of nodes that can change their authority
 
 struct ClusterSpec {
   std::string name = "default";
   Labels labels;
   int64_t task_history = kDefaultTaskHistory;  // ended tasks kept per slot; negative: all
   Duration node_certificate_validity = hours(90 * 24);
+  // If this is longer than the default, a silent node keeps its tasks for three such periods.
+  Duration heartbeat = kDefaultHeartbeat;
+  bool auto_lock = false;     // managers need the unlock key to start
+  uint64_t force_rotate = 0;  // each change replaces the certificate authority
 
   static constexpr auto fields() {
     using C = ClusterSpec;
     return field_list(field(1, "Name", &C::name), field(2, "Labels", &C::labels),
                       field(3, "TaskHistoryRetentionLimit", &C::task_history),
-                      field(4, "NodeCertExpiry", &C::node_certificate_validity));
+                      field(4, "NodeCertExpiry", &C::node_certificate_validity),
+                      field(5, "HeartbeatPeriod", &C::heartbeat, since(4)),
+                      field(6, "AutoLockManagers", &C::auto_lock, since(4)),
+                      field(7, "ForceRotate", &C::force_rotate, since(4)));
   }
   bool operator==(const ClusterSpec&) const = default;
+};
+
+// Chosen when the cluster is created. The defaults are those of Docker Swarm.
+struct NetworkPlan {
+  std::vector<Subnet> chosen_pools;
+  uint32_t prefix_bits = 24;  // of a network from the pools
+  uint32_t data_port = kDefaultDataPort;
+
+  std::vector<Subnet> pools() const {
+    return chosen_pools.empty() ? std::vector{Subnet{10u << 24, 8}} : chosen_pools;
+  }
+
+  static constexpr auto fields() {
+    using N = NetworkPlan;
+    return field_list(field(1, "DefaultAddrPool", &N::chosen_pools),
+                      field(2, "SubnetSize", &N::prefix_bits),
+                      field(3, "DataPathPort", &N::data_port));
+  }
+  bool operator==(const NetworkPlan&) const = default;
 };
 
 // Secrets that allow a board to join, 16 random bytes each. A rotation replaces one of them.
@@ -81,6 +113,17 @@ struct Cluster {
   bool gossip_keys_known = false;               // a removed node knows the newest key
   WallTime gossip_key_since;                    // when the first key came into use
   uint32_t feature_level = kFirstFeatureLevel;  // the lowest of all managers
+  NetworkPlan network_plan;
+  std::string unlock_key;  // only with spec.auto_lock
+  // While the authority is being replaced (core/node/authority_rotation.h): the next one, or the previous one without its key
+  RootCa other_ca;
+  bool is_rotating_ca = false;
+
+  // The certificates that nodes must trust; the first one signs.
+  std::vector<std::string> authorities() const {
+    if (other_ca.certificate.empty()) return {root_ca.certificate};
+    return {root_ca.certificate, other_ca.certificate};
+  }
 
   static constexpr auto fields() {
     using C = Cluster;
@@ -92,9 +135,20 @@ struct Cluster {
         field(20, "GossipKeyStep", &C::gossip_key_step),
         field(21, "GossipKeysKnown", &C::gossip_keys_known),
         field(22, "GossipKeySince", &C::gossip_key_since),
-        field(23, "FeatureLevel", &C::feature_level));
+        field(23, "FeatureLevel", &C::feature_level),
+        field(24, "NetworkPlan", &C::network_plan, since(4)),
+        field(25, "UnlockKey", &C::unlock_key, since(4)),
+        field(26, "OtherCA", &C::other_ca, since(4)),
+        field(27, "IsRotatingCA", &C::is_rotating_ca, since(4)));
   }
   bool operator==(const Cluster&) const = default;
 };
+
+// Tells lists of authorities apart. It only shows how far a node is, so it need not be secure.
+inline uint64_t trust_mark(const std::vector<std::string>& authorities) {
+  Hash64 hash;
+  for (const std::string& one : authorities) hash.add(one);
+  return hash.value();
+}
 
 }  // namespace es

@@ -14,6 +14,7 @@
 #include "core/model/health.h"
 #include "core/model/meta.h"
 #include "core/model/mount.h"
+#include "core/model/registry_login.h"
 #include "core/model/stored_file.h"
 
 namespace es {
@@ -73,6 +74,7 @@ struct ContainerSpec {
   std::string isolation;  // "default", or empty
   std::vector<FileReference<FileKind::kSecret>> secrets;
   std::vector<FileReference<FileKind::kConfig>> configs;
+  RegistryLogin login;  // for `image`
 
   static constexpr auto fields() {
     using C = ContainerSpec;
@@ -89,7 +91,8 @@ struct ContainerSpec {
         field(20, "CapabilityDrop", &C::capability_drop), field(21, "Ulimits", &C::ulimits),
         field(22, "OomScoreAdj", &C::oom_score_adj), field(23, "Healthcheck", &C::health_check),
         field(24, "DNSConfig", &C::dns), field(25, "Isolation", &C::isolation),
-        field(26, "Secrets", &C::secrets, since(3)), field(27, "Configs", &C::configs, since(3)));
+        field(26, "Secrets", &C::secrets, since(3)), field(27, "Configs", &C::configs, since(3)),
+        field(28, "Login", &C::login, since(4)));
   }
   bool operator==(const ContainerSpec&) const = default;
 };

@@ -76,6 +76,8 @@ struct NodeDescription {
   std::vector<std::string> refused_ports;
   // The networks that it has routes to, such as "192.168.1.0/24" and "2001:db8::/64".
   std::vector<std::string> connected_ranges;
+  std::string data_ip;      // for the traffic of tasks; empty: that of its control port
+  uint64_t trust_mark = 0;  // of the authorities that it has on disk (core/model/cluster.h)
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),
@@ -91,7 +93,9 @@ struct NodeDescription {
                       field(11, "TunnelKey", &NodeDescription::tunnel_key, since(2)),
                       field(12, "IPv6Networks", &NodeDescription::ipv6_networks, since(2)),
                       field(13, "RefusedPorts", &NodeDescription::refused_ports, since(2)),
-                      field(14, "ConnectedRanges", &NodeDescription::connected_ranges, since(2)));
+                      field(14, "ConnectedRanges", &NodeDescription::connected_ranges, since(2)),
+                      field(15, "DataPathAddr", &NodeDescription::data_ip, since(4)),
+                      field(16, "TrustMark", &NodeDescription::trust_mark, since(4)));
   }
   bool operator==(const NodeDescription&) const = default;
 };
@@ -118,6 +122,10 @@ struct Node {
   uint64_t earlier_incarnation = 0;
   uint32_t feature_level = kFirstFeatureLevel;  // of the version that it runs
   NetworkAddress network_address;               // its own one in the ingress network
+
+  const std::string& data_ip() const {
+    return description.data_ip.empty() ? address.ip : description.data_ip;
+  }
 
   static constexpr auto fields() {
     return field_list(field(1, "ID", &Node::id), field(2, "Meta", &Node::meta),

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "core/base/ascii.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 namespace es {
@@ -35,6 +36,14 @@ bool Volume::has_flag(const std::string& flag) const {
   return ("," + option("o") + ",").find("," + flag + ",") != std::string::npos;
 }
 
+std::string Volume::flag_value(const std::string& flag) const {
+  const std::string flags = option("o");
+  for (const std::string_view one : parts_of(flags, ',')) {
+    if (one.starts_with(flag + "=")) return std::string(one.substr(flag.size() + 1));
+  }
+  return {};
+}
+
 Status check_volume_name(const std::string& name) {
   const auto fits = [](char c) { return is_alphanumeric(c) || c == '_' || c == '.' || c == '-'; };
   if (name.size() >= 2 && name.size() <= kMaxVolumeNameBytes && is_alphanumeric(name[0]) &&
@@ -62,7 +71,10 @@ Status check_volume(const Volume& volume) {
   if (bytes > kMaxVolumeSettingBytes)
     return invalid("the labels and options of a volume can have at most 8 KiB");
   if (volume.is_bind()) return check_bind(volume);
-  if (volume.options.empty() || volume.is_tmpfs()) return {};
+  if (volume.is_nfs() &&
+      (volume.flag_value("addr").empty() || volume.option("device").find(':') == std::string::npos))
+    return invalid("an NFS volume needs the options o=addr=SERVER and device=:/PATH");
+  if (volume.options.empty() || volume.is_tmpfs() || volume.is_nfs()) return {};
   return Error{Errc::kUnsupported, "volumes of type \"" + shortened(volume.option("type")) +
                                        "\" are not supported yet; mount the file system on the "
                                        "node, and use type=none, o=bind and device=PATH"};

@@ -29,10 +29,14 @@ struct Volume {
   }
   bool operator==(const Volume&) const = default;
 
-  std::string option(const std::string& key) const;  // empty if it is not set
-  bool has_flag(const std::string& flag) const;      // in the option "o"
+  std::string option(const std::string& key) const;       // empty if it is not set
+  bool has_flag(const std::string& flag) const;           // in the option "o"
+  std::string flag_value(const std::string& flag) const;  // of FLAG=VALUE there, or empty
   bool is_bind() const { return has_flag("bind") || has_flag("rbind"); }
   bool is_tmpfs() const { return !is_bind() && option("type") == "tmpfs"; }
+  bool is_nfs() const {
+    return !is_bind() && (option("type") == "nfs" || option("type") == "nfs4");
+  }
 };
 
 // The anonymous volumes of a task are numbered from 0.

@@ -68,6 +68,7 @@ struct MakeSigningRequest {};
 struct InstallCertificate {
   NodeRole role = NodeRole::kWorker;
   std::string certificate;
+  std::vector<std::string> authorities;  // as in CertificateReply
 };
 // Close all connections with the node, and accept none from it.
 struct Disconnect {
@@ -100,7 +101,7 @@ using Effect =
     std::variant<SendMessage, AnswerStranger, SendDatagram, SendSync, Persist, AnswerCommand,
                  AnswerRead, SignCertificate, MakeSigningRequest, InstallCertificate, Disconnect,
                  UseGossipKeys, ForgetCluster, Log, agent::UpdateNetwork, agent::MarkNode,
-                 agent::MountImage, agent::UnmountImage, agent::StartContainer,
+                 agent::MountImage, agent::GiveUpImage, agent::UnmountImage, agent::StartContainer,
                  agent::StopContainer, agent::RemoveContainer, agent::ProbeContainer,
                  agent::AnnounceHealth, ReopenStore, SeekManagers, DrawSecret, CloseTransport>;
 

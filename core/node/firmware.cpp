@@ -73,7 +73,8 @@ Status check_can_heal(const Replica& replica, const wire::Membership& membership
 }  // namespace
 
 ports::Batch Firmware::first_manager(const Cluster& cluster, const es::Node& self, WallTime wall,
-                                     std::string advertise, SocketAddress listen) {
+                                     std::string advertise, SocketAddress listen,
+                                     std::string data_path) {
   ES_ASSERT(self.manager.has_value());
   state::Change change;
   change.id = {self.id, 1};
@@ -94,6 +95,7 @@ ports::Batch Firmware::first_manager(const Cluster& cluster, const es::Node& sel
   membership.time_floor = wall;
   membership.advertise = std::move(advertise);
   membership.listen = std::move(listen);
+  membership.data_path = std::move(data_path);
   batch.facts[kMembershipFact] = wire::encode(membership);
   batch.facts[kStartsFact] = wire::encode(Starts{0, self.incarnation});
   return batch;

@@ -79,7 +79,8 @@ class Firmware {
   // its node object, with a raft id. `advertise` and `listen` are the operator's settings (see
   // wire::Membership). The node starts with self.incarnation, if it is set.
   static ports::Batch first_manager(const Cluster& cluster, const es::Node& self, WallTime wall,
-                                    std::string advertise = {}, SocketAddress listen = {});
+                                    std::string advertise = {}, SocketAddress listen = {},
+                                    std::string data_path = {});
   // Returns what must be on disk before the only manager of a cluster that lost its quorum is
   // created: everything on this manager's disk, even entries that may not be committed, with itself
   // as the only manager. The other managers become workers, or must join again. `address`: new
@@ -128,6 +129,10 @@ class Firmware {
   size_t waiting_sessions() const { return leader_ ? leader_->waiting_sessions() : 0; }
   bool has_left() const { return left_; }
   std::optional<NodeId> leader() const;
+  // The cluster has other authorities than this node.
+  bool lacks_trust() const {
+    return wanted_trust_ != 0 && wanted_trust_ != options_.description.trust_mark;
+  }
   std::vector<wire::ManagerAddress> managers() const { return link_.managers(); }
   // What the leader believes, as far as this node knows. Without a leader, what this node's gossip
   // finds.
@@ -281,6 +286,7 @@ class Firmware {
   void note_former_managers(const std::vector<wire::ManagerAddress>& managers);
   void set_removed(std::vector<NodeId> removed);
   void certificate_installed(Step& step, const Status& status);
+  void ask_for_certificate(Step& step);
   void take_role(Step& step, NodeRole role, uint64_t raft_id);
   void become_manager(Step& step);
   void start_replica(uint64_t raft_id);
@@ -323,6 +329,7 @@ class Firmware {
   NodeRole certificate_role_;
   uint64_t wanted_raft_id_ = 0;  // while a certificate for the other role is requested
   Instant certificate_retry_ = kNever;
+  uint64_t wanted_trust_ = 0;           // as in SessionInfo
   bool role_wanted_ = false;            // the leader wants another role than the certificate's
   bool certificate_asked_ = false;      // and not answered yet
   std::optional<NodeRole> installing_;  // the role of the certificate that is being installed

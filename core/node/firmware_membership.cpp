@@ -75,6 +75,10 @@ void Firmware::take_role(Step& step, NodeRole role, uint64_t raft_id) {
     wanted_raft_id_ = raft_id;
   }
   role_wanted_ = true;
+  ask_for_certificate(step);
+}
+
+void Firmware::ask_for_certificate(Step& step) {
   if (certificate_retry_ != kNever) return;
   certificate_retry_ = step.now + kCertificateRetry;
   step.out.add(MakeSigningRequest{});
@@ -88,7 +92,7 @@ void Firmware::receive_certificate_reply(Step& step, NodeId from,
     return;
   certificate_asked_ = false;
   installing_ = message.role;
-  step.out.add(InstallCertificate{message.role, message.certificate});
+  step.out.add(InstallCertificate{message.role, message.certificate, message.authorities});
 }
 
 void Firmware::certificate_installed(Step& step, const Status& status) {
@@ -102,6 +106,7 @@ void Firmware::certificate_installed(Step& step, const Status& status) {
   certificate_retry_ = kNever;
   role_wanted_ = false;
   certificate_role_ = role;
+  if (lacks_trust()) ask_for_certificate(step);
   if (role == membership_.role) return;
   if (role == NodeRole::kManager)
     become_manager(step);

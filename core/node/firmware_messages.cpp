@@ -200,6 +200,8 @@ void Firmware::receive_session_info(Step& step, NodeId from, const wire::Session
                              membership_.former_managers != before.former_managers;
   if (trust_changed) save_membership(step.now);
   take_role(step, message.role, message.raft_id);
+  wanted_trust_ = message.trust_mark;
+  if (lacks_trust()) ask_for_certificate(step);
 }
 
 void Firmware::receive_assignments(Step& step, NodeId from, const wire::Assignments& message) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/planted_bug.h"
+#include "core/node/authority_rotation.h"
 #include "core/node/versions.h"
 #include "core/orchestrator/size.h"
 #include "core/state/bounds.h"
@@ -97,6 +98,7 @@ void Leader::leaving(NodeId from, const Leaving& message) {
 }
 
 void Leader::judge_nodes(Step& step) {
+  liveness_.set_heartbeat(replica_.tables().cluster()->spec.heartbeat);
   if (liveness_.refresh(step.now)) {
     dirty_ = true;
     hello_pause_ = kHelloPauseMin;
@@ -217,6 +219,7 @@ void Leader::begin_batch(Step& step) {
   work_commands(step, draft);
   remove_never_started(step, draft);
   work_gossip_keys(step, draft);
+  advance_rotation(draft);
   appoint_managers(draft);
   raise_feature_level(draft, replica_.feature_level());
   if (dirty_ || step.now >= loop_deadline_ || !draft.empty()) {

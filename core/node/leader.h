@@ -134,13 +134,15 @@ class Leader {
   struct JoinTicket {
     NodeId via;
     wire::JoinRequest request;
-    Node node;                // to be put into the tables
-    std::string certificate;  // empty until signed
+    Node node;                             // to be put into the tables
+    std::string certificate;               // empty until signed
+    std::vector<std::string> authorities;  // at that moment
   };
   struct CertificateTicket {
     NodeId node;
     NodeRole role;
     std::string certificate;
+    std::vector<std::string> authorities = {};
   };
   using Ticket = std::variant<JoinTicket, CertificateTicket>;
 

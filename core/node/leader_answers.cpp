@@ -79,7 +79,7 @@ void Leader::finish(Step& step, JoinTicket& done, const Status& fate) {
 
 void Leader::finish(Step& step, CertificateTicket& done, const Status& fate) {
   if (fate.ok())
-    step.send(done.node, {}, wire::CertificateReply{done.role, done.certificate});
+    step.send(done.node, {}, wire::CertificateReply{done.role, done.certificate, done.authorities});
   else
     signed_.push_back(std::move(done));
 }

@@ -83,6 +83,8 @@ wire::SessionInfo Leader::session_info(NodeId node, uint64_t session) const {
   info.gossip_keys = cluster->gossip_keys;
   info.time_floor = cluster->time_floor;
   info.removed_nodes = cluster->removed_nodes;
+  if (cluster->is_rotating_ca || cluster->spec.force_rotate != 0)
+    info.trust_mark = trust_mark(cluster->authorities());
   if (const auto known = replica_.tables().node(node); known && known->manager) {
     // A demoted manager keeps its role until raft has removed it, because its vote counts until
     // then.
@@ -129,6 +131,11 @@ void Leader::join(Step& step, NodeId via, wire::JoinRequest request) {
   }
   if (*role == NodeRole::kManager && ticket.request.feature_level < cluster->feature_level) {
     return answer_join(step, ticket, kTooOldToJoin);
+  }
+  if (cluster->is_rotating_ca && ticket.request.feature_level < kTrustLevel) {
+    return answer_join(step, ticket,
+                       "the cluster is rotating its CA, which this version of edgeswarm cannot "
+                       "follow; update this node, or join later");
   }
   ticket.node.id = NodeId::draw(step.prng);
   ticket.node.spec.role = *role;
@@ -190,6 +197,7 @@ void Leader::request_signature(Step& step, const std::string& signing_request,
   if (is_new_role) last_issued_ = std::max(last_issued_, issued);
   sign.dates = identity::issue_dates(issued, cluster->spec.node_certificate_validity);
   sign.root_ca = cluster->root_ca;
+  std::visit([&](auto& any) { any.authorities = cluster->authorities(); }, ticket);
   signing_.emplace(sign.request, std::move(ticket));
   step.out.add(std::move(sign));
 }
@@ -227,7 +235,8 @@ void Leader::answer_join(Step& step, const JoinTicket& ticket, const std::string
     reply.membership.time_floor = cluster->time_floor;
     reply.membership.removed_nodes = cluster->removed_nodes;
     reply.certificate = ticket.certificate;
-    reply.ca_certificate = cluster->root_ca.certificate;
+    reply.ca_certificate = ticket.authorities.front();
+    reply.other_authorities.assign(ticket.authorities.begin() + 1, ticket.authorities.end());
   }
   step.send(ticket.via, {}, std::move(reply));
 }

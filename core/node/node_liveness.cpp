@@ -170,7 +170,14 @@ bool NodeLiveness::refresh(Instant now) {
   for (const NodeId node : admitted_) {
     const LifeFacts& facts = facts_[node];
     const wire::LivenessDoubt missing = doubt(facts, now);
-    take(node, judge(facts, now), missing);
+    NodeState state = judge(facts, now);
+    const Instant patience_ends = facts.heard.value_or(facts.known_since) + heartbeat_ * 3;
+    if (state == NodeState::kDown && heartbeat_ > kDefaultHeartbeat && !facts.said_goodbye &&
+        now < patience_ends) {
+      state = NodeState::kDisconnected;
+      next_deadline_ = earlier(next_deadline_, patience_ends);
+    }
+    take(node, state, missing);
     next_deadline_ = earlier(next_deadline_, next_judgement(facts, now));
     if (missing != wire::LivenessDoubt::kGossipSilent)
       unconfirmed_.erase(node);

@@ -31,6 +31,7 @@
 
 #include "core/base/id.h"
 #include "core/base/time.h"
+#include "core/model/cluster.h"
 #include "core/model/node.h"
 #include "core/node/leader_link.h"
 #include "core/state/liveness.h"
@@ -86,6 +87,10 @@ class NodeLiveness {
   void gossip_says(NodeId node, GossipFinding finding, Instant since);
   void heard(Instant now, NodeId node);
   void said_goodbye(NodeId node);
+  // As in ClusterSpec.
+  void set_heartbeat(Duration period) {
+    news_ = std::exchange(heartbeat_, period) != period || news_;
+  }
 
   // Updates the states after time has passed or facts have changed. Returns true if a state
   // changed. A call much later than next_deadline() shows that this leader stalled, not that all
@@ -106,6 +111,7 @@ class NodeLiveness {
   void excuse(Instant now, Duration late);
 
   NodeId self_;
+  Duration heartbeat_ = kDefaultHeartbeat;
   std::map<NodeId, LifeFacts> facts_;  // also of members that only gossip knows yet
   std::set<NodeId> admitted_;
   state::Liveness states_;

@@ -73,11 +73,15 @@ struct UpdateCluster {
   Version version;
   ClusterSpec spec;
   JoinSecrets fresh_secrets;  // a set secret (16 random bytes) replaces the old one; empty: keep it
+  std::string fresh_unlock_key = {};  // the same; needed to turn autolock on
+  RootCa fresh_ca = {};               // needed to change spec.force_rotate
 
   static constexpr auto fields() {
     using U = UpdateCluster;
     return field_list(field(1, "Version", &U::version), field(2, "Spec", &U::spec),
-                      field(3, "FreshSecrets", &U::fresh_secrets));
+                      field(3, "FreshSecrets", &U::fresh_secrets),
+                      field(4, "FreshUnlockKey", &U::fresh_unlock_key, since(4)),
+                      field(5, "FreshCA", &U::fresh_ca, since(4)));
   }
   bool operator==(const UpdateCluster&) const = default;
 };

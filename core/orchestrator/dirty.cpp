@@ -23,10 +23,12 @@ bool is_dirty(const Service& service, const Task& task, const Node* node) {
   if (service.spec_version == task.spec_version) return false;
   if (!std::ranges::equal(host_ports_of(service.spec), task.host_ports, has_port)) return true;
   if (wanted == task.spec) return false;
-  if (!node || !state::meets_constraints(wanted->placement.constraints, *node)) return true;
-  TaskSpec with_new_placement = *task.spec;
-  with_new_placement.placement = wanted->placement;
-  return !(with_new_placement == *wanted);
+  TaskSpec adapted = *task.spec;
+  // A task that has its image does not need a new login.
+  if (task.status.state >= TaskState::kReady) adapted.container.login = wanted->container.login;
+  if (node && state::meets_constraints(wanted->placement.constraints, *node))
+    adapted.placement = wanted->placement;
+  return !(adapted == *wanted);
 }
 
 }  // namespace es::orchestrator

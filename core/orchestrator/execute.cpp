@@ -318,6 +318,22 @@ bool is_secret_or_empty(const std::string& secret) {
   return secret.empty() || secret.size() == kSecretBytes;
 }
 
+Status begin_rotation(const Draft& draft, const RootCa& fresh, Cluster& cluster) {
+  if (fresh.certificate.empty() || fresh.key.empty()) return out_of_sequence();
+  if (cluster.is_rotating_ca)
+    return precondition(
+        "the certificate authority is already being replaced; this waits for all nodes, so start "
+        "or remove those that are down");
+  for (const Ref<Node>& node : draft.nodes()) {
+    if (node->feature_level < kTrustLevel)
+      return precondition("node " + node->description.hostname +
+                          " runs an older version of edgeswarm; update it first");
+  }
+  cluster.other_ca = fresh;
+  cluster.is_rotating_ca = true;
+  return {};
+}
+
 Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& context) {
   const Ref<Cluster> before = draft.cluster();
   if (!before) return not_found("this node is not part of a cluster");
@@ -334,6 +350,11 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
   if (!fresh.worker.empty() && !ES_PLANTED(token_not_rotated))
     after.join_secrets.worker = fresh.worker;
   if (!fresh.manager.empty()) after.join_secrets.manager = fresh.manager;
+  if (!command.fresh_unlock_key.empty()) after.unlock_key = command.fresh_unlock_key;
+  if (!after.spec.auto_lock) after.unlock_key.clear();
+  if (after.spec.auto_lock && after.unlock_key.size() != kUnlockKeyBytes) return out_of_sequence();
+  if (after.spec.force_rotate != before->spec.force_rotate)
+    ES_CHECK(begin_rotation(draft, command.fresh_ca, after));
   ES_CHECK(checked_size(after));
   ES_CHECK(take_room(context, before->spec, after.spec));
   draft.put_update(std::move(after));

@@ -363,6 +363,8 @@ Status validate(const ClusterSpec& spec) {
   ES_CHECK(check_counts("a cluster", {{spec.labels.size(), kMaxLabels, "labels"}}));
   if (spec.node_certificate_validity < hours(1))
     return invalid("certificate expiry must be at least 1 hour");
+  if (spec.heartbeat < seconds(1) || spec.heartbeat > hours(24))
+    return invalid("the dispatcher heartbeat must be between 1s and 24h");
   ES_CHECK(check_longest("certificate expiry", spec.node_certificate_validity));
   return check_size("the cluster's specification", wire::encoded_size(spec));
 }

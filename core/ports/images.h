@@ -31,9 +31,14 @@ struct ImageConfig {
 };
 
 struct Image {
-  std::string id;                   // "sha256:…" of its configuration
-  std::vector<std::string> tags;    // "busybox:latest"
-  std::vector<std::string> layers;  // diff ids, lowest first
+  std::string id;                 // "sha256:…" of its configuration
+  std::vector<std::string> tags;  // "busybox:latest"
+  // Those of `tags` that this node has taken from another node or a registry, for a task. They may mean a
+  // newer image there by now.
+  std::vector<std::string> copied_tags;
+  std::vector<std::string> digests;  // "busybox@sha256:…", of manifests and indexes in registries
+  bool is_copy = false;              // it was never loaded here, so it can be fetched again
+  std::vector<std::string> layers;   // diff ids, lowest first
   int64_t size_bytes = 0;
   WallTime created_at;
   Platform platform;
@@ -47,14 +52,16 @@ class Images {
   virtual ~Images() = default;
 
   virtual std::vector<Image> list() const = 0;
-  // By name, name:tag, full id or a unique id prefix. Returns nothing if the image is not on this
-  // node.
+  // By name, name:tag, name@digest, full id or a unique id prefix. Returns nothing if the image is not
+  // on this node.
   virtual std::optional<Image> find(const std::string& reference) const = 0;
   // Creates a writable root file system for the task. `done` gets its absolute path, on the loop's
   // thread.
   virtual void mount(TaskId task, const std::string& image_id,
                      std::function<void(Result<std::string>)> done) = 0;
   virtual void unmount(TaskId task) = 0;
+  // The number of tasks that have a root file system from the image.
+  virtual size_t count_users(const std::string& /*image_id*/) const { return 0; }
   // Adds a name to the image, and removes it from another image that has it. Calls `done` on the
   // loop's thread, possibly at once. Errors: kNotFound, kInvalid (no name, or one with a digest),
   // kLimit, kIo.

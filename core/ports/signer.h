@@ -30,11 +30,14 @@ class Signer {
   // Returns a certificate request for this node with a new key, so that a leaked old key becomes
   // useless. Uses the same key until a certificate for it is in use.
   virtual std::string make_request() = 0;
+  // The same with the present key, to change only the authority. A new key would interrupt encrypted networks.
+  virtual std::string repeat_request() { return make_request(); }
   // Installs the certificate that answers the last request. The node uses it from the moment when
   // `done` is called: at once, or in a later turn after the certificate is on disk. Only one call
   // at a time. Errors: kInvalid (for another node, cluster, role or key), kCorrupt, kIo; then the
-  // old one stays in use.
+  // old one stays in use. `authorities`: as in wire::CertificateReply.
   virtual void install(const std::string& certificate, NodeRole role,
+                       const std::vector<std::string>& authorities,
                        std::function<void(Status)> done) = 0;
 
   // Returns secret random bytes from the operating system. Empty: there is no source for them.

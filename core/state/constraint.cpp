@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "core/base/ascii.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/address.h"
 
@@ -22,13 +23,6 @@ bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
 bool starts_without_case(std::string_view text, std::string_view prefix) {
   return text.size() > prefix.size() && equal_in_any_case(text.substr(0, prefix.size()), prefix);
-}
-
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n\f\v";
-  const size_t begin = text.find_first_not_of(kBlanks);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1);
 }
 
 // Swarm's [a-z_][a-z0-9\-_.]+, in either case.

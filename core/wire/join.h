@@ -58,6 +58,7 @@ struct Membership {
   // itself, and listens where its start options say.
   std::string advertise;
   SocketAddress listen;
+  std::string data_path;
 
   static constexpr auto fields() {
     using M = Membership;
@@ -67,7 +68,7 @@ struct Membership {
         field(6, "Managers", &M::managers), field(7, "GossipKeys", &M::gossip_keys),
         field(8, "TimeFloor", &M::time_floor), field(9, "RemovedNodes", &M::removed_nodes),
         field(10, "FormerManagers", &M::former_managers), field(21, "Advertise", &M::advertise),
-        field(22, "Listen", &M::listen));
+        field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path));
   }
   bool operator==(const Membership&) const = default;
 };
@@ -79,13 +80,15 @@ struct JoinReply {
   std::string certificate;     // DER
   std::string ca_certificate;  // DER
   bool ask_another = false;    // the error is a problem of this manager, not of the board
+  std::vector<std::string> other_authorities;  // during a rotation
 
   static constexpr auto fields() {
     using J = JoinReply;
     return field_list(
         field(1, "Request", &J::request), field(2, "Error", &J::error),
         field(3, "Membership", &J::membership), field(4, "Certificate", &J::certificate),
-        field(5, "CACertificate", &J::ca_certificate), field(6, "AskAnother", &J::ask_another));
+        field(5, "CACertificate", &J::ca_certificate), field(6, "AskAnother", &J::ask_another),
+        field(7, "OtherAuthorities", &J::other_authorities));
   }
   bool operator==(const JoinReply&) const = default;
 };
@@ -103,10 +106,12 @@ struct CertificateRequest {
 struct CertificateReply {
   NodeRole role = NodeRole::kWorker;
   std::string certificate;
+  std::vector<std::string> authorities = {};  // to trust from now on; empty: the same as before
 
   static constexpr auto fields() {
     return field_list(field(1, "Role", &CertificateReply::role),
-                      field(2, "Certificate", &CertificateReply::certificate));
+                      field(2, "Certificate", &CertificateReply::certificate),
+                      field(3, "Authorities", &CertificateReply::authorities));
   }
   bool operator==(const CertificateReply&) const = default;
 };

@@ -44,13 +44,15 @@ struct NodePlace {
   bool is_here = false;         // it is the receiver
   std::string tunnel_key = {};  // as in NodeDescription
   uint64_t ipv6_prefix = 0;     // of `address`
+  uint32_t data_port = kDefaultDataPort;
 
   static constexpr auto fields() {
     return field_list(field(1, "ID", &NodePlace::id), field(2, "IP", &NodePlace::ip),
                       field(3, "Address", &NodePlace::address),
                       field(4, "IsHere", &NodePlace::is_here),
                       field(5, "TunnelKey", &NodePlace::tunnel_key),
-                      field(6, "IPv6Prefix", &NodePlace::ipv6_prefix));
+                      field(6, "IPv6Prefix", &NodePlace::ipv6_prefix),
+                      field(7, "DataPort", &NodePlace::data_port));
   }
   bool operator==(const NodePlace&) const = default;
 };

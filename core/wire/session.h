@@ -77,6 +77,8 @@ struct SessionInfo {
   uint64_t incarnation = 0;
   // All nodes whose certificates are no longer valid (core/model/removed_nodes.h)
   std::vector<NodeId> removed_nodes;
+  // A node that reports another one renews its certificate; 0: the authority has never changed.
+  uint64_t trust_mark = 0;
 
   static constexpr auto fields() {
     using S = SessionInfo;
@@ -84,7 +86,8 @@ struct SessionInfo {
                       field(3, "GossipKeys", &S::gossip_keys), field(4, "Role", &S::role),
                       field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
                       field(7, "RemovedNodes", &S::removed_nodes),
-                      field(21, "Beliefs", &S::beliefs), field(22, "Incarnation", &S::incarnation));
+                      field(21, "Beliefs", &S::beliefs), field(22, "Incarnation", &S::incarnation),
+                      field(23, "TrustMark", &S::trust_mark));
   }
   bool operator==(const SessionInfo&) const = default;
 };

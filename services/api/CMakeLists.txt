@@ -1,1 +1,1 @@
-es_module(api DEPS json http logs agent identity orchestrator scheduler ports)
+es_module(api DEPS json http logs agent identity orchestrator scheduler ports images)

@@ -14,4 +14,6 @@ Status check_manager(const LocalStatus& status);
 // progress: then ClusterControl returns the error.
 bool has_to_leave_first(const LocalStatus& status);
 
+Error swarm_is_locked();
+
 }  // namespace es::api

@@ -20,6 +20,7 @@
 #include "core/model/node.h"
 #include "core/orchestrator/command.h"
 #include "core/ports/board.h"
+#include "core/ports/image_supply.h"
 #include "core/ports/images.h"
 #include "core/ports/volumes.h"
 #include "core/state/tables.h"
@@ -27,17 +28,22 @@
 #include "services/api/news.h"
 #include "services/api/watchers.h"
 
+namespace es::local {
+struct Local;
+}
+
 namespace es::api {
 
 template <class T>
 using Done = std::function<void(Result<T>)>;
 
 // Docker's names for the local state of a node.
-enum class SwarmState : uint8_t { kInactive, kPending, kActive, kError };
+enum class SwarmState : uint8_t { kInactive, kPending, kActive, kError, kLocked };
 constexpr auto enum_names(SwarmState) {
   return std::array{EnumName{SwarmState::kInactive, "inactive"},
                     EnumName{SwarmState::kPending, "pending"},
-                    EnumName{SwarmState::kActive, "active"}, EnumName{SwarmState::kError, "error"}};
+                    EnumName{SwarmState::kActive, "active"}, EnumName{SwarmState::kError, "error"},
+                    EnumName{SwarmState::kLocked, "locked"}};
 }
 
 struct ManagerAddress {
@@ -61,6 +67,8 @@ struct InitOptions {
   bool force_new_cluster = false;
   ClusterSpec spec;
   NodeAvailability availability = NodeAvailability::kActive;
+  std::string data_path = {};  // address or interface; empty: the advertised address
+  NetworkPlan network_plan = {};
 };
 
 struct JoinOptions {
@@ -69,6 +77,7 @@ struct JoinOptions {
   std::vector<std::string> remote_addresses;  // empty: those of the token, or found on the LAN
   std::string token;
   NodeAvailability availability = NodeAvailability::kActive;
+  std::string data_path = {};
 };
 
 // The cluster's certificate authority, for TLSInfo.
@@ -169,10 +178,17 @@ class ClusterControl {
   virtual void init(InitOptions options, Done<NodeId> done) = 0;
   virtual void join(JoinOptions options, Done<void> done) = 0;
   virtual void leave(bool force, Done<void> done) = 0;
+  // Errors: kConflict if this node is not locked, kInvalid for a wrong key.
+  virtual Status unlock(std::string_view key) = 0;
+  virtual Result<RootCa> new_authority() = 0;
 
   // --- images of this node
   virtual ports::Images& images() = 0;
   virtual std::unique_ptr<ImageLoad> load_image(ImageLoad::Events events) = 0;
+  virtual ports::ImageSupply* supply() { return nullptr; }  // null: there are no registries
+
+  // Only for the routes of services/local.
+  virtual local::Local* local() { return nullptr; }
 
   // Null if the daemon could not open its runtime. Do not keep the pointer.
   virtual ports::Volumes* volumes() { return nullptr; }

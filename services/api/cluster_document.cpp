@@ -26,7 +26,7 @@ struct RaftForm {
   bool operator==(const RaftForm&) const = default;
 };
 struct DispatcherForm {
-  Duration heartbeat_period = seconds(5);
+  Duration heartbeat_period;  // 0: the default
   static constexpr auto fields() {
     return field_list(field(1, "HeartbeatPeriod", &DispatcherForm::heartbeat_period));
   }
@@ -41,8 +41,10 @@ struct OrchestrationForm {
 };
 struct CaConfigForm {
   Duration node_expiry;  // 0: the default
+  uint64_t force_rotate = 0;
   static constexpr auto fields() {
-    return field_list(field(1, "NodeCertExpiry", &CaConfigForm::node_expiry));
+    return field_list(field(1, "NodeCertExpiry", &CaConfigForm::node_expiry),
+                      field(2, "ForceRotate", &CaConfigForm::force_rotate));
   }
   bool operator==(const CaConfigForm&) const = default;
 };
@@ -102,9 +104,12 @@ template <>
 struct Shape<api::CaConfigForm> {
   static constexpr std::array kRefused{
       Refused{"ExternalCAs", "external certificate authorities are not supported yet"},
-      Refused{"SigningCACert", "replacing the CA is not supported yet"},
-      Refused{"SigningCAKey", "replacing the CA is not supported yet"},
-      Refused{"ForceRotate", "replacing the CA is not supported yet"}};
+      Refused{
+          "SigningCACert",
+          "a certificate authority of your own is not supported; leave it out to get a new one"},
+      Refused{
+          "SigningCAKey",
+          "a certificate authority of your own is not supported; leave it out to get a new one"}};
 };
 template <>
 struct Shape<api::EncryptionForm> {
@@ -131,23 +136,20 @@ struct Shape<ClusterSpec> {
     form.labels = spec.labels;
     form.orchestration.task_history = spec.task_history;
     form.ca.node_expiry = spec.node_certificate_validity;
+    form.ca.force_rotate = spec.force_rotate;
+    form.dispatcher.heartbeat_period = spec.heartbeat;
+    form.encryption.auto_lock = spec.auto_lock;
     return form;
   }
   static Result<ClusterSpec> from_form(Form form) {
     if (!api::is_default_or_zero(form.raft)) {
       return Error{Errc::kUnsupported, "Raft: these settings cannot be changed"};
     }
-    const Duration period = form.dispatcher.heartbeat_period;
-    if (period != Duration{} && period != api::DispatcherForm{}.heartbeat_period) {
-      return Error{Errc::kUnsupported,
-                   "Dispatcher.HeartbeatPeriod: this setting cannot be changed; failed nodes are "
-                   "detected by gossip"};
-    }
-    if (form.encryption.auto_lock) {
-      return Error{Errc::kUnsupported,
-                   "EncryptionConfig.AutoLockManagers: autolock is not supported yet"};
-    }
     ClusterSpec spec;
+    if (form.dispatcher.heartbeat_period != Duration{})
+      spec.heartbeat = form.dispatcher.heartbeat_period;
+    spec.auto_lock = form.encryption.auto_lock;
+    spec.force_rotate = form.ca.force_rotate;
     if (!form.name.empty()) spec.name = std::move(form.name);
     spec.labels = std::move(form.labels);
     if (form.orchestration.task_history) spec.task_history = *form.orchestration.task_history;
@@ -174,11 +176,11 @@ Json cluster_document(const Cluster& cluster, const Json& tls_info) {
   out.update(json::write(cluster.meta));
   out["Spec"] = cluster_spec_document(cluster.spec);
   out["TLSInfo"] = tls_info;
-  out["RootRotationInProgress"] = false;
-  // Docker's defaults, for clients that expect these members.
-  out["DataPathPort"] = 4789;
-  out["DefaultAddrPool"] = Json::array({"10.0.0.0/8"});
-  out["SubnetSize"] = 24;
+  out["RootRotationInProgress"] = cluster.is_rotating_ca;
+  out["DataPathPort"] = cluster.network_plan.data_port;
+  for (const Subnet& pool : cluster.network_plan.pools())
+    out["DefaultAddrPool"].push_back(pool.to_string());
+  out["SubnetSize"] = cluster.network_plan.prefix_bits;
   return out;
 }
 

@@ -1,4 +1,4 @@
-// /containers: the tasks of this node, as Docker shows their containers.
+#include "services/api/containers.h"
 
 #include <algorithm>
 #include <array>
@@ -79,27 +79,22 @@ std::string command_line(const ContainerSpec& container) {
   return text;
 }
 
-Json container_summary(const ClusterControl& control, const Task& task) {
-  Json ports = Json::array();
-  for (const PublishedPort& port : task.host_ports) {
-    ports.push_back({{"IP", "0.0.0.0"},
-                     {"PrivatePort", port.target},
-                     {"PublicPort", port.published},
-                     {"Type", to_string(port.protocol)}});
+std::string image_id_of(ClusterControl& control, const Task& task) {
+  const auto image = control.images().find(task.spec->container.image);
+  return image ? image->id : "";
+}
+
+// As the service names them.
+Json mount_points(const Task& task) {
+  Json list = Json::array();
+  for (const Mount& mount : task.spec->container.mounts) {
+    Json& point = list.emplace_back();
+    point["Type"] = to_string(mount.type);
+    point[mount.is_volume() ? "Name" : "Source"] = mount.source;
+    point["Destination"] = mount.target;
+    point["RW"] = !mount.read_only;
   }
-  return {{"Id", task.id.to_string()},
-          {"Names", {"/" + container_name(task)}},
-          {"Image", task.spec->container.image},
-          {"ImageID", ""},
-          {"Command", command_line(task.spec->container)},
-          {"Created", task.meta.created_at.ns / seconds(1).ns},
-          {"Ports", std::move(ports)},
-          {"Labels", json::write(container_labels(task))},
-          {"State", container_state(task)},
-          {"Status", status_text(task, control.health_of(task.id), control.now())},
-          {"HostConfig", Json::object()},
-          {"NetworkSettings", {{"Networks", network_settings(control, task)["Networks"]}}},
-          {"Mounts", Json::array()}};
+  return list;
 }
 
 void list_containers(const CallPtr& call) {
@@ -115,21 +110,13 @@ void list_containers(const CallPtr& call) {
     const bool fits =
         (shows_all || container_runs(task.status)) &&
         filters.is_any_prefix("id", task.id.to_string()) &&
-        filters.is_any_prefix("name", container_name(task)) &&
+        filters.is_any_part("name", container_name(task)) &&
         filters.is_any("status", container_state(task)) &&
         filters.is_any("health", health != nullptr ? to_string(health->state) : "none") &&
         filters.are_labels("label", container_labels(task));
     if (fits) list.push_back(container_summary(call->control, task));
   }
   call->reply(list);
-}
-
-// By ID, the start of an ID, or name.
-std::optional<Task> find_container(const ClusterControl& control, std::string_view text) {
-  for (const Task& task : control.local_tasks()) {
-    if (task.id.to_string().starts_with(text) || container_name(task) == text) return task;
-  }
-  return std::nullopt;
 }
 
 Json state_document(const Task& task, const Health* health) {
@@ -152,26 +139,21 @@ Json state_document(const Task& task, const Health* health) {
 }
 
 void inspect_container(const CallPtr& call) {
-  const auto task = find_container(call->control, call->argument(0));
-  if (!task) {
-    return call->fail(
-        not_found("No such container: " + shortened(call->argument(0)) +
-                  " (edgeswarm runs containers only as tasks; `docker ps` lists those "
-                  "of this node)"));
-  }
+  const auto task = find_container(*call);
+  if (!task.ok()) return call->fail(task.error());
   const ContainerSpec& container = task->spec->container;
   call->reply({{"Id", task->id.to_string()},
                {"Created", json::rfc3339(task->meta.created_at)},
                {"Path", ""},
                {"Args", Json::array()},
                {"State", state_document(*task, call->control.health_of(task->id))},
-               {"Image", container.image},
+               {"Image", image_id_of(call->control, *task)},
                {"Name", "/" + container_name(*task)},
                {"RestartCount", 0},
                {"Driver", "overlay2"},
                {"Platform", "linux"},
                {"HostConfig", Json::object()},
-               {"Mounts", Json::array()},
+               {"Mounts", mount_points(*task)},
                {"Config",
                 {{"Hostname", container.hostname},
                  {"User", container.user},
@@ -186,12 +168,83 @@ void inspect_container(const CallPtr& call) {
                {"NetworkSettings", network_settings(call->control, *task)}});
 }
 
+// The head of the answer tells the client that the wait has begun.
+void wait_for_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, find_container(*call));
+  const auto answer = [call](int64_t exit_code) {
+    call->responder.write(json::print({{"StatusCode", exit_code}}) + "\n");
+    call->responder.finish();
+  };
+  call->responder.start(200, {{"Content-Type", "application/json"}});
+  if (call->query("condition") == "removed")
+    return await_container(call, task.id, ContainerStep::kRemoved, answer);
+  if (!container_runs(task.status)) return answer(task.status.container.exit_code);
+  await_container(call, task.id, ContainerStep::kEnded, answer);
+}
+
 constexpr std::array kContainerRoutes{
     Route{"GET", "/containers/json", Access::kAnyone, list_containers},
     Route{"GET", "/containers/{}/json", Access::kAnyone, inspect_container},
+    Route{"POST", "/containers/{}/wait", Access::kAnyone, wait_for_container},
 };
 
 }  // namespace
+
+Result<Task> find_container(const Call& call) {
+  const std::string& text = call.argument(0);
+  std::vector<Task> tasks = call.control.local_tasks();
+  std::erase_if(tasks, [&](const Task& task) {
+    return !task.id.to_string().starts_with(text) && container_name(task) != text;
+  });
+  if (tasks.size() == 1) return std::move(tasks.front());
+  if (!tasks.empty()) return invalid("multiple IDs found with provided prefix: " + text);
+  return not_found(
+      "No such container: " + shortened(text) +
+      " (edgeswarm runs containers only as tasks; `docker ps` lists those of this node)");
+}
+
+Result<Task> find_running_container(const Call& call) {
+  ES_TRY(Task task, find_container(call));
+  if (container_runs(task.status)) return task;
+  return Error{Errc::kConflict, "container " + task.id.to_string() + " is not running"};
+}
+
+Json container_summary(ClusterControl& control, const Task& task) {
+  Json ports = Json::array();
+  for (const PublishedPort& port : task.host_ports) {
+    ports.push_back({{"IP", "0.0.0.0"},
+                     {"PrivatePort", port.target},
+                     {"PublicPort", port.published},
+                     {"Type", to_string(port.protocol)}});
+  }
+  return {{"Id", task.id.to_string()},
+          {"Names", {"/" + container_name(task)}},
+          {"Image", task.spec->container.image},
+          {"ImageID", image_id_of(control, task)},
+          {"Command", command_line(task.spec->container)},
+          {"Created", task.meta.created_at.ns / seconds(1).ns},
+          {"Ports", std::move(ports)},
+          {"Labels", json::write(container_labels(task))},
+          {"State", container_state(task)},
+          {"Status", status_text(task, control.health_of(task.id), control.now())},
+          {"HostConfig", Json::object()},
+          {"NetworkSettings", {{"Networks", network_settings(control, task)["Networks"]}}},
+          {"Mounts", mount_points(task)}};
+}
+
+void await_container(const CallPtr& call, TaskId task, ContainerStep step,
+                     std::function<void(int64_t)> then) {
+  const auto watch =
+      std::make_shared<std::unique_ptr<Subscription>>();  // owns itself until it is reset
+  *watch = call->control.watch([watch, task, step, then = std::move(then)](const News& news) {
+    const auto* change = std::get_if<ContainerNews>(&news);
+    if (change == nullptr || change->id != task) return;
+    if (change->step != step && change->step != ContainerStep::kRemoved) return;
+    const auto ended = std::move(*watch);
+    then(change->exit_code);
+  });
+  call->responder.on_gone([watch] { watch->reset(); });
+}
 
 std::span<const Route> container_routes() { return kContainerRoutes; }
 

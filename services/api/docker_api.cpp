@@ -3,27 +3,12 @@
 #include <exception>
 
 #include "services/api/access.h"
-#include "services/api/image_upload.h"
 #include "services/api/routes.h"
 #include "services/api/unsupported.h"
 
 namespace es::api {
 
 namespace {
-
-const std::vector<Route>& all_routes() {
-  static const std::vector<Route> kRoutes = [] {
-    std::vector<Route> routes;
-    for (const auto part :
-         {system_routes(), swarm_routes(), node_routes(), service_routes(), task_routes(),
-          log_routes(), event_routes(), network_routes(), file_routes(), volume_routes(),
-          container_routes(), image_routes(), edgeswarm_routes(), unsupported_routes()}) {
-      routes.insert(routes.end(), part.begin(), part.end());
-    }
-    return routes;
-  }();
-  return kRoutes;
-}
 
 // Catches exceptions from libraries, so that a request cannot crash the daemon.
 void run(const Route& route, const CallPtr& call) {
@@ -49,6 +34,16 @@ void admit(const Route& route, const CallPtr& call) {
 
 }  // namespace
 
+DockerApi::DockerApi(ClusterControl& control, std::vector<Route> routes)
+    : control_(control), events_(control), routes_(std::move(routes)) {
+  for (const auto part : {system_routes(), swarm_routes(), node_routes(), service_routes(),
+                          task_routes(), log_routes(), event_routes(), network_routes(),
+                          file_routes(), volume_routes(), container_routes(), image_routes(),
+                          registry_routes(), edgeswarm_routes(), unsupported_routes()}) {
+    routes_.insert(routes_.end(), part.begin(), part.end());
+  }
+}
+
 http::Headers DockerApi::common_headers(const ClusterControl& control) {
   return {{"Server", "edgeswarm/" + control.facts().version + " (linux)"},
           {"Api-Version", std::string(kApiVersion)},
@@ -59,8 +54,11 @@ http::Headers DockerApi::common_headers(const ClusterControl& control) {
 std::unique_ptr<http::BodySink> DockerApi::stream(const http::Request& head,
                                                   const http::Responder& responder) {
   const auto path = without_version(head.target.path);
-  if (!path.ok() || !is_image_upload(head.method, *path)) return nullptr;
-  return make_image_upload(control_, events_, responder);
+  auto found = path.ok() ? find_route(routes_, head.method, *path) : std::nullopt;
+  if (!found || found->route->stream == nullptr) return nullptr;
+  const auto call = std::make_shared<Call>(control_, events_, head, responder);
+  call->arguments = std::move(found->arguments);
+  return found->route->stream(call);
 }
 
 void DockerApi::handle(http::Request request, http::Responder responder) {
@@ -68,7 +66,7 @@ void DockerApi::handle(http::Request request, http::Responder responder) {
       std::make_shared<Call>(control_, events_, std::move(request), std::move(responder));
   const auto path = without_version(call->request.target.path);
   if (!path.ok()) return call->fail(path.error());
-  auto found = find_route(all_routes(), call->request.method, *path);
+  auto found = find_route(routes_, call->request.method, *path);
   if (!found) return call->fail(why_no_route(call->request.method, *path));
   call->arguments = std::move(found->arguments);
   admit(*found->route, call);

@@ -3,14 +3,15 @@
 
 #include "services/api/cluster_control.h"
 #include "services/api/event_log.h"
+#include "services/api/router.h"
 #include "services/http/handler.h"
 
 namespace es::api {
 
 class DockerApi : public http::Handler {
  public:
-  // `control` outlives the handler, and the handler outlives all answers.
-  explicit DockerApi(ClusterControl& control) : control_(control), events_(control) {}
+  // `control` outlives the handler, and the handler outlives all answers. `routes`: in addition to its own.
+  explicit DockerApi(ClusterControl& control, std::vector<Route> routes = {});
 
   std::unique_ptr<http::BodySink> stream(const http::Request& head,
                                          const http::Responder& responder) override;
@@ -22,6 +23,7 @@ class DockerApi : public http::Handler {
  private:
   ClusterControl& control_;
   EventLog events_;
+  std::vector<Route> routes_;
 };
 
 }  // namespace es::api

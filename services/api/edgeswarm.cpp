@@ -14,13 +14,15 @@ struct JoinRequest {
   std::vector<std::string> addresses;
   std::string advertise_address;
   std::string listen_address;
+  std::string data_path;
   NodeAvailability availability = NodeAvailability::kActive;
   static constexpr auto fields() {
     using J = JoinRequest;
     return field_list(field(1, "token", &J::token), field(2, "addresses", &J::addresses),
                       field(3, "advertise_address", &J::advertise_address),
                       field(4, "listen_address", &J::listen_address),
-                      field(5, "availability", &J::availability));
+                      field(5, "availability", &J::availability),
+                      field(6, "data_path_address", &J::data_path));
   }
   bool operator==(const JoinRequest&) const = default;
 };
@@ -38,7 +40,7 @@ void join(const CallPtr& call) {
   }
   call->control.join(
       {request.listen_address, request.advertise_address, request.addresses, request.token,
-       request.availability},
+       request.availability, request.data_path},
       Call::then<void>(call, [call] {
         const LocalStatus status = call->control.status();
         call->reply({{"node", status.node.to_string()}, {"manager", status.is_manager}});

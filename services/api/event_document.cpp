@@ -129,7 +129,8 @@ DockerEvent image_event(std::string action, const ports::Image& image, std::stri
 }
 
 std::string_view scope_of(const DockerEvent& event) {
-  return event.type == "container" || event.type == "image" ? "local" : "swarm";
+  return event.type == "container" || event.type == "volume" || event.type == "image" ? "local"
+                                                                                      : "swarm";
 }
 
 json::Json event_document(const DockerEvent& event) {

@@ -18,7 +18,7 @@ class EventLog {
   // Starts to record events. `control` outlives the log.
   explicit EventLog(ClusterControl& control);
 
-  // Adds an event of an image: only the API changes images. All other events come from `control`.
+  // Adds an event that a client has caused on this node. All other events come from `control`.
   void add(DockerEvent event);
 
   // Sorted by time.

@@ -96,7 +96,12 @@ bool Filters::are_labels(std::string_view key, const Labels& labels) const {
 }
 
 bool Filters::is_any_part(std::string_view key, std::string_view text) const {
-  const auto is_part = [&](const std::string& part) { return text.find(part) != text.npos; };
+  // Docker takes regular expressions. Scripts use their anchors and escaped dots. Its names of containers begin with a slash.
+  const std::string anchored = "^" + std::string(text) + "$";
+  const auto is_part = [&](std::string part) {
+    std::erase_if(part, [](char c) { return c == '\\' || c == '/'; });
+    return anchored.find(part) != anchored.npos;
+  };
   return !has(key) || std::ranges::any_of(values(key), is_part);
 }
 

@@ -48,7 +48,7 @@ Json image_summary(const ports::Image& image) {
   return Json{{"Id", image.id},
               {"ParentId", ""},
               {"RepoTags", image.tags},
-              {"RepoDigests", Json::array()},
+              {"RepoDigests", image.digests},
               {"Created", created_seconds(image)},
               {"Size", image.size_bytes},
               {"SharedSize", -1},
@@ -59,7 +59,7 @@ Json image_summary(const ports::Image& image) {
 Json image_document(const ports::Image& image) {
   Json out{{"Id", image.id},
            {"RepoTags", image.tags},
-           {"RepoDigests", Json::array()},
+           {"RepoDigests", image.digests},
            {"Parent", ""},
            {"Comment", ""},
            {"Created", json::rfc3339(image.created_at)},
@@ -76,17 +76,17 @@ Json image_document(const ports::Image& image) {
   return out;
 }
 
-Json distribution_document(const ports::Image& image) {
+Json distribution_document(const ports::RegistryEntry& entry) {
   Json platforms = Json::array();
-  for (const Platform& one : image.platforms) {
+  for (const Platform& one : entry.platforms) {
     Json platform{{"architecture", one.architecture}, {"os", one.os}};
     if (!one.variant.empty()) platform["variant"] = one.variant;
     platforms.push_back(std::move(platform));
   }
-  return Json{{"Descriptor", Json{{"mediaType", "application/vnd.oci.image.manifest.v1+json"},
-                                  {"digest", image.id},
-                                  {"size", image.size_bytes}}},
-              {"Platforms", std::move(platforms)}};
+  return Json{
+      {"Descriptor",
+       Json{{"mediaType", entry.media_type}, {"digest", entry.digest}, {"size", entry.size_bytes}}},
+      {"Platforms", std::move(platforms)}};
 }
 
 }  // namespace es::api

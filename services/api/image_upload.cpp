@@ -97,13 +97,8 @@ class Upload : public http::BodySink {
 
 }  // namespace
 
-bool is_image_upload(std::string_view method, std::string_view path) {
-  return method == "POST" && path == "/images/load";
-}
-
-std::unique_ptr<http::BodySink> make_image_upload(ClusterControl& control, EventLog& log,
-                                                  const http::Responder& responder) {
-  return std::make_unique<Upload>(control, log, responder);
+std::unique_ptr<http::BodySink> upload_image(const CallPtr& call) {
+  return std::make_unique<Upload>(call->control, call->events, call->responder);
 }
 
 }  // namespace es::api

@@ -1,11 +1,16 @@
-// /images, and /distribution for images of this node
+// /images
 
 #include <algorithm>
+#include <set>
 
+#include "core/base/amount.h"
 #include "core/base/utf8.h"
+#include "services/api/access.h"
 #include "services/api/documents.h"
 #include "services/api/filters.h"
+#include "services/api/image_upload.h"
 #include "services/api/routes.h"
+#include "services/json/time_text.h"
 
 namespace es::api {
 
@@ -107,21 +112,19 @@ void tag_image(const CallPtr& call) {
       }));
 }
 
-// Answers with the difference between before and after: the removed names, and the image if it was
+// Adds the difference between before and after: the removed names, and the image if it was
 // removed.
-void reply_what_went(const CallPtr& call, const ports::Image& before,
-                     const std::optional<ports::Image>& after) {
-  Json list = Json::array();
+void add_what_went(const Call& call, const ports::Image& before,
+                   const std::optional<ports::Image>& after, Json& list) {
   const auto went = [&](const char* how, const char* action, const std::string& name) {
     list.push_back(Json{{how, name}});
-    call->events.add(image_event(action, before, name, call->control.now()));
+    call.events.add(image_event(action, before, name, call.control.now()));
   };
   for (const std::string& tag : before.tags) {
     const bool is_left = after && std::ranges::find(after->tags, tag) != after->tags.end();
     if (!is_left) went("Untagged", "untag", tag);
   }
   if (!after) went("Deleted", "delete", before.id);
-  call->reply(list);
 }
 
 void remove_image(const CallPtr& call) {
@@ -130,18 +133,58 @@ void remove_image(const CallPtr& call) {
   if (!before) return call->fail(no_such_image(call->argument(0)));
   images.remove(call->argument(0), call->flag("force"),
                 Call::then<void>(call, [call, before = *before] {
-                  reply_what_went(call, before, call->control.images().find(before.id));
+                  Json list = Json::array();
+                  add_what_went(*call, before, call->control.images().find(before.id), list);
+                  call->reply(list);
                 }));
 }
 
-void refuse_pull(const CallPtr& call) {
-  if (!call->query("fromSrc").empty())
-    return call->fail({Errc::kUnsupported,
-                       "importing a file system is not supported; load an archive that `docker "
-                       "save` made"});
-  call->fail({Errc::kUnsupported,
-              "pulling from a registry is not supported yet; load an archive with `edgeswarm image "
-              "load` or `docker load`"});
+// "until" is a time, or a duration before now.
+Result<WallTime> prune_limit(const Filters& filters, WallTime now) {
+  if (filters.values("until").empty()) return WallTime{INT64_MAX};
+  const std::string& text = filters.values("until").front();
+  const auto age = parse_duration(text);
+  return age.ok() ? now + *age * -1 : json::parse_timestamp(text);
+}
+
+// One after the other. Skips an image that a task has begun to use meanwhile.
+void remove_each(const CallPtr& call, std::vector<ports::Image> images, Json deleted,
+                 int64_t freed_bytes) {
+  if (images.empty())
+    return call->reply({{"ImagesDeleted", deleted}, {"SpaceReclaimed", freed_bytes}});
+  const ports::Image image = std::move(images.back());
+  images.pop_back();
+  call->control.images().remove(image.id, true, [=](const Status& removed) mutable {
+    if (removed.ok()) add_what_went(*call, image, std::nullopt, deleted);
+    remove_each(call, std::move(images), std::move(deleted),
+                freed_bytes + (removed.ok() ? image.size_bytes : 0));
+  });
+}
+
+void prune_images(const CallPtr& call) {
+  ES_REPLY_TRY(const Filters filters, call,
+               Filters::parse(call->query("filters"), {"dangling", "until", "label", "label!"}));
+  ES_REPLY_TRY(const std::optional<bool> only_dangling, call, filters.flag("dangling"));
+  ES_REPLY_TRY(const WallTime until, call, prune_limit(filters, call->control.now()));
+  if (call->control.status().state == SwarmState::kLocked) return call->fail(swarm_is_locked());
+  // As with Docker, tasks that have ended count while they are in the history. A manager may also have the only
+  // copy of an image that other nodes will need.
+  std::set<std::string> used;
+  const auto keep = [&](const TaskSpec& spec) {
+    if (const auto image = call->control.images().find(spec.container.image))
+      used.insert(image->id);
+  };
+  for (const Task& task : call->control.local_tasks()) keep(*task.spec);
+  if (const state::Tables* tables = call->control.tables()) {
+    for (const auto& [id, service] : tables->rows<Service>()) keep(*service->spec.task);
+  }
+  std::vector<ports::Image> images = call->control.images().list();
+  std::erase_if(images, [&](const ports::Image& image) {
+    return used.contains(image.id) || (only_dangling != false && !image.tags.empty()) ||
+           image.created_at >= until || !filters.are_labels("label", image.config.labels) ||
+           filters.excludes(image.config.labels);
+  });
+  remove_each(call, std::move(images), {}, 0);
 }
 
 // Requests with a body are streamed (image_upload.h).
@@ -149,24 +192,13 @@ void refuse_empty_load(const CallPtr& call) {
   call->fail(invalid("the request has no body; send an image archive"));
 }
 
-// Docker's CLI sends this request before it creates a service. It takes the platforms from the
-// answer, and prints a warning of three lines after an error. It also pins the digest, which is
-// removed again (service_request.h).
-void ask_distribution(const CallPtr& call) {
-  const auto image = call->control.images().find(call->argument(0));
-  if (!image)
-    return call->fail(not_found("image " + shortened(call->argument(0)) + " is not on this node"));
-  call->reply(distribution_document(*image));
-}
-
 constexpr std::array kImageRoutes{
     Route{"GET", "/images/json", Access::kAnyone, list_images},
-    Route{"POST", "/images/create", Access::kAnyone, refuse_pull},
-    Route{"POST", "/images/load", Access::kAnyone, refuse_empty_load},
+    Route{"POST", "/images/prune", Access::kAnyone, prune_images},
+    Route{"POST", "/images/load", Access::kAnyone, refuse_empty_load, upload_image},
     Route{"GET", "/images/{...}/json", Access::kAnyone, inspect_image},
     Route{"POST", "/images/{...}/tag", Access::kAnyone, tag_image},
     Route{"DELETE", "/images/{...}", Access::kAnyone, remove_image},
-    Route{"GET", "/distribution/{...}/json", Access::kAnyone, ask_distribution},
 };
 
 }  // namespace

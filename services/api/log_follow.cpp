@@ -27,11 +27,12 @@ bool starts(const state::Altered<Task>& change) {
          !(change.before && has_started(*change.before));
 }
 
-std::vector<state::Ref<Task>> tasks_of(const state::Tables& tables,
+std::vector<state::Ref<Task>> tasks_of(const state::Tables* tables,
                                        const LogFollow::Subject& subject) {
   if (const auto* service = std::get_if<ServiceId>(&subject))
-    return tables.tasks_of_service(*service);
-  return {tables.task(std::get<TaskId>(subject))};
+    return tables->tasks_of_service(*service);
+  if (const auto* task = std::get_if<TaskId>(&subject)) return {tables->task(*task)};
+  return {std::get<state::Ref<Task>>(subject)};
 }
 
 }  // namespace
@@ -39,7 +40,7 @@ std::vector<state::Ref<Task>> tasks_of(const state::Tables& tables,
 LogFollow::LogFollow(CallPtr call, Subject subject, wire::LogRequest request,
                      logs::DockerFormat format, bool with_details)
     : call_(std::move(call)),
-      subject_(subject),
+      subject_(std::move(subject)),
       request_(request),
       format_(std::move(format)),
       with_details_(with_details) {}
@@ -48,17 +49,17 @@ void LogFollow::start() {
   const char* type = format_.framed ? "application/vnd.docker.multiplexed-stream"
                                     : "application/vnd.docker.raw-stream";
   const auto self = shared_from_this();  // the answer's callbacks own it until the answer ends
-  call_->responder.start(200, {{"Content-Type", type}});
+  call_->responder.start(call_->request.wants_upgrade ? 101 : 200, {{"Content-Type", type}});
   call_->responder.on_gone([self] {
     self->news_.reset();
     self->waiting_.clear();
     self->sources_.clear();
   });
   call_->responder.on_drained([self] { self->pause(false); });
-  for (auto& task : tasks_of(*call_->control.tables(), subject_)) {
+  for (auto& task : tasks_of(call_->control.tables(), subject_)) {
     if (has_started(*task)) waiting_.push_back(std::move(task));
   }
-  if (request_.follow) {
+  if (request_.follow && !std::holds_alternative<state::Ref<Task>>(subject_)) {
     news_ = call_->control.watch([weak = weak_from_this()](const News& news) {
       if (const auto follow = weak.lock()) follow->hear(news);
     });
@@ -74,7 +75,7 @@ bool LogFollow::is_wanted(const Task& task) const {
 // True if another task can start whose log is part of this answer.
 bool LogFollow::awaits_more() const {
   const state::Tables* tables = call_->control.tables();  // null: this node is no longer a manager
-  if (!request_.follow || request_.until.ns > 0 || tables == nullptr) return false;
+  if (!news_ || request_.until.ns > 0 || tables == nullptr) return false;
   if (const auto* service = std::get_if<ServiceId>(&subject_))
     return tables->service(*service) != nullptr;
   const auto task = tables->task(std::get<TaskId>(subject_));

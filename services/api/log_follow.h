@@ -16,12 +16,13 @@ namespace es::api {
 
 class LogFollow : public std::enable_shared_from_this<LogFollow> {
  public:
-  using Subject = std::variant<ServiceId, TaskId>;
+  // The last one is a container of this node, which need not be a manager.
+  using Subject = std::variant<ServiceId, TaskId, state::Ref<Task>>;
 
   LogFollow(CallPtr call, Subject subject, wire::LogRequest request, logs::DockerFormat format,
             bool with_details);
 
-  // Starts the answer. Pre: this node is a manager.
+  // Starts the answer. Pre: this node is a manager, if the subject is an ID.
   void start();
 
  private:

@@ -10,6 +10,7 @@
 
 #include "core/base/result.h"
 #include "services/api/call.h"
+#include "services/http/handler.h"
 
 namespace es::api {
 
@@ -32,6 +33,8 @@ struct Route {
   std::string_view pattern;
   Access access;
   void (*handle)(const CallPtr& call);
+  // If set, it gets requests with a body instead, after their head. Returns null if it has answered.
+  std::unique_ptr<http::BodySink> (*stream)(const CallPtr& call) = nullptr;
 };
 
 // "/v1.47/nodes" becomes "/nodes"; a path without a version is of the newest. Errors: kInvalid, in

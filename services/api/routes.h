@@ -19,6 +19,7 @@ std::span<const Route> file_routes();  // secrets and configs
 std::span<const Route> volume_routes();
 std::span<const Route> container_routes();
 std::span<const Route> image_routes();
+std::span<const Route> registry_routes();
 std::span<const Route> edgeswarm_routes();
 std::span<const Route> unsupported_routes();
 

@@ -36,7 +36,9 @@ void complete_platforms(const ports::Images& images, const ServiceSpec* previous
       previous != nullptr && previous->task->container.image == task.container.image;
   if (has_same_image) task.placement.image_platforms = previous->task->placement.image_platforms;
   const auto image = images.find(task.container.image);
-  if (image && !image->platforms.empty()) task.placement.image_platforms = image->platforms;
+  // Whether this node happens to have a copy must not change the service.
+  if (image && !image->is_copy && !image->platforms.empty())
+    task.placement.image_platforms = image->platforms;
 }
 
 }  // namespace

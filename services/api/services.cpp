@@ -9,6 +9,7 @@
 #include "services/api/list_answer.h"
 #include "services/api/lookup.h"
 #include "services/api/networks.h"
+#include "services/api/registries.h"
 #include "services/api/routes.h"
 #include "services/api/service_name.h"
 #include "services/api/service_request.h"
@@ -83,6 +84,7 @@ void create_service(const CallPtr& call) {
   json::UnknownNames unknown;
   ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
   complete_service_spec(call->control.images(), nullptr, spec);
+  ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
   resolve_files(*call->control.tables(), spec);
   const Status resolved = resolve_networks(*call->control.tables(), spec);
   if (!resolved.ok()) return call->fail(resolved.error());
@@ -119,6 +121,16 @@ void keep_port_settings(const ServiceSpec& before, const Json& body, ServiceSpec
   }
 }
 
+// Clients never see the login, so a service keeps its own unless they send another one.
+Result<RegistryLogin> next_login(const Call& call, const Service& service,
+                                 const ServiceSpec& spec) {
+  ES_TRY(RegistryLogin sent, login_of(call, spec.task->container.image));
+  if (!sent.empty()) return sent;
+  const bool takes_previous =
+      call.query("registryAuthFrom") == "previous-spec" && service.previous_spec;
+  return (takes_previous ? *service.previous_spec : service.spec).task->container.login;
+}
+
 void update_service(const CallPtr& call) {
   ES_REPLY_TRY(const Version version, call, call->version("service"));
   const std::string_view rollback = call->query("rollback");
@@ -131,6 +143,7 @@ void update_service(const CallPtr& call) {
   ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
   ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
   complete_service_spec(call->control.images(), &service->spec, spec);
+  ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
   keep_port_settings(service->spec, body, spec);
   resolve_files(*call->control.tables(), spec);
   const Status resolved = resolve_networks(*call->control.tables(), spec);

@@ -222,6 +222,7 @@ struct Shape<FileTarget> {
 template <>
 struct Shape<ContainerSpec> {
   static constexpr std::array<std::string_view, 1> kAlways{"Image"};
+  static constexpr std::array<std::string_view, 1> kHidden{"Login"};
   static constexpr std::array kRefused{
       Refused{"Privileges",
               "credential specs, SELinux, seccomp and AppArmor profiles are not supported yet"}};

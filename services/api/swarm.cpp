@@ -1,5 +1,9 @@
 // /swarm
 
+#include "core/allocator/subnet.h"
+#include "core/base/base64.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/orchestrator/validate.h"
 #include "services/api/access.h"
 #include "services/api/documents.h"
@@ -12,19 +16,27 @@ namespace es::api {
 namespace {
 
 constexpr size_t kSecretBytes = 16;
+constexpr std::string_view kUnlockKeyPrefix = "SWMKEY-1-";  // then base 64 without padding
 
 struct InitForm {
   std::string listen_address;
   std::string advertise_address;
   bool force_new_cluster = false;
-  ClusterSpec spec;
+  std::string data_path;
+  uint32_t data_port = 0;    // 0: the default
+  uint32_t prefix_bits = 0;  // the same
+  std::vector<std::string> pools;
+  bool auto_lock = false;
   NodeAvailability availability = NodeAvailability::kActive;
   static constexpr auto fields() {
     using I = InitForm;
-    return field_list(field(1, "ListenAddr", &I::listen_address),
-                      field(2, "AdvertiseAddr", &I::advertise_address),
-                      field(3, "ForceNewCluster", &I::force_new_cluster),
-                      field(4, "Availability", &I::availability));
+    return field_list(
+        field(1, "ListenAddr", &I::listen_address),
+        field(2, "AdvertiseAddr", &I::advertise_address),
+        field(3, "ForceNewCluster", &I::force_new_cluster),
+        field(4, "Availability", &I::availability), field(5, "DataPathAddr", &I::data_path),
+        field(6, "DataPathPort", &I::data_port), field(7, "SubnetSize", &I::prefix_bits),
+        field(8, "DefaultAddrPool", &I::pools), field(9, "AutoLockManagers", &I::auto_lock));
   }
   bool operator==(const InitForm&) const = default;
 };
@@ -34,53 +46,18 @@ struct JoinForm {
   std::string advertise_address;
   std::vector<std::string> remote_addresses;
   std::string token;
+  std::string data_path;
   NodeAvailability availability = NodeAvailability::kActive;
   static constexpr auto fields() {
     using J = JoinForm;
     return field_list(field(1, "ListenAddr", &J::listen_address),
                       field(2, "AdvertiseAddr", &J::advertise_address),
                       field(3, "RemoteAddrs", &J::remote_addresses),
-                      field(4, "JoinToken", &J::token), field(5, "Availability", &J::availability));
+                      field(4, "JoinToken", &J::token), field(5, "Availability", &J::availability),
+                      field(6, "DataPathAddr", &J::data_path));
   }
   bool operator==(const JoinForm&) const = default;
 };
-
-// True for values without effect: empty ones, and those that cluster_document() returns. Docker's
-// client always sends the subnet size.
-template <int kDefault>
-bool is_default(const Json& value) {
-  return json::is_empty(value) || value == kDefault;
-}
-
-}  // namespace
-}  // namespace es::api
-
-namespace es::json {
-
-template <>
-struct Shape<api::InitForm> {
-  static constexpr std::array<std::string_view, 1> kIgnored{"Spec"};  // read separately
-  static constexpr std::array kRefused{
-      Refused{"DataPathAddr", "this setting of overlay networks is not supported yet"},
-      Refused{"DataPathPort", "this setting of overlay networks is not supported yet",
-              api::is_default<4789>},
-      Refused{"SubnetSize", "this setting of overlay networks is not supported yet",
-              api::is_default<24>},
-      Refused{"DefaultAddrPool", "this setting of overlay networks is not supported yet"},
-      Refused{"AutoLockManagers", "autolock is not supported yet"}};
-};
-
-template <>
-struct Shape<api::JoinForm> {
-  static constexpr std::array kRefused{
-      Refused{"DataPathAddr", "this setting of overlay networks is not supported yet"}};
-};
-
-}  // namespace es::json
-
-namespace es::api {
-
-namespace {
 
 using orchestrator::CommandAnswer;
 
@@ -100,6 +77,19 @@ Result<InitOptions> read_init(const Json& body) {
     ES_TRY(options.spec, read_cluster_spec(*spec));
     ES_CHECK(orchestrator::validate(options.spec));
   }
+  options.spec.auto_lock = options.spec.auto_lock || form.auto_lock;
+  options.data_path = form.data_path;
+  NetworkPlan& plan = options.network_plan;
+  if (form.data_port != 0) plan.data_port = form.data_port;
+  if (form.prefix_bits != 0) plan.prefix_bits = form.prefix_bits;
+  for (const std::string& text : form.pools) {
+    const auto pool = parse_subnet(text);
+    if (!pool)
+      return invalid("invalid address pool " + shortened(text) +
+                     ": use a range such as 172.20.0.0/16");
+    plan.chosen_pools.push_back(*pool);
+  }
+  ES_CHECK(allocator::check_plan(plan));
   return options;
 }
 
@@ -120,7 +110,7 @@ void join_swarm(const CallPtr& call) {
   if (!read.ok()) return call->fail(read.error());
   if (has_to_leave_first(call->control.status())) return call->fail(already_in_swarm());
   call->control.join({form.listen_address, form.advertise_address, form.remote_addresses,
-                      form.token, form.availability},
+                      form.token, form.availability, form.data_path},
                      Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 
@@ -179,21 +169,51 @@ void update_swarm(const CallPtr& call) {
   ES_REPLY_TRY(const Version version, call, call->version("swarm"));
   ES_REPLY_TRY(const Json body, call, call->body());
   ES_REPLY_TRY(ClusterSpec spec, call, read_cluster_spec(body));
-  if (call->flag("rotateManagerUnlockKey")) {
-    return call->fail(
-        {Errc::kUnsupported, "autolock is not supported yet, so there is no unlock key"});
+  const auto cluster = call->control.tables()->cluster();
+  const ClusterSpec before = cluster ? cluster->spec : ClusterSpec();
+  if (spec.force_rotate == 0)
+    spec.force_rotate = before.force_rotate;  // docker-py sends only what changes
+  orchestrator::UpdateCluster update{version, spec, {}};
+  const bool rotates_ca = spec.force_rotate != before.force_rotate;
+  if (rotates_ca) {
+    ES_REPLY_TRY(update.fresh_ca, call, call->control.new_authority());
   }
-  JoinSecrets fresh;
-  if (call->flag("rotateWorkerToken")) fresh.worker = call->control.random_bytes(kSecretBytes);
-  if (call->flag("rotateManagerToken")) fresh.manager = call->control.random_bytes(kSecretBytes);
+  if (rotates_ca || call->flag("rotateWorkerToken"))
+    update.fresh_secrets.worker = call->control.random_bytes(kSecretBytes);
+  if (rotates_ca || call->flag("rotateManagerToken"))
+    update.fresh_secrets.manager = call->control.random_bytes(kSecretBytes);
+  if (spec.auto_lock && (!before.auto_lock || call->flag("rotateManagerUnlockKey")))
+    update.fresh_unlock_key = call->control.random_bytes(kUnlockKeyBytes);
   call->control.submit(
-      orchestrator::UpdateCluster{version, std::move(spec), std::move(fresh)},
+      std::move(update),
       Call::then<CommandAnswer>(call, [call](const CommandAnswer&) { call->reply_empty(); }));
 }
 
-// There is no autolock, so a cluster is never locked.
-void show_unlock_key(const CallPtr& call) { call->reply({{"UnlockKey", ""}}); }
-void unlock_swarm(const CallPtr& call) { call->fail({Errc::kConflict, "swarm is not locked"}); }
+// Catches up first if it can, but works without a quorum: the other managers may be locked.
+void show_unlock_key(const CallPtr& call) {
+  call->control.barrier([call](const Status&) {
+    const auto cluster =
+        call->control.tables() == nullptr ? nullptr : call->control.tables()->cluster();
+    if (!cluster)
+      return call->fail(unavailable("this node does not know the unlock key; ask another manager"));
+    std::string text = base64(cluster->unlock_key);
+    std::erase(text, '=');
+    call->reply({{"UnlockKey", text.empty() ? text : std::string(kUnlockKeyPrefix) + text}});
+  });
+}
+
+void unlock_swarm(const CallPtr& call) {
+  const Json body = call->body().value_or(Json::object());
+  const Json* given = json::find_member(body, "UnlockKey");
+  const std::string text(
+      given != nullptr && given->is_string() ? trimmed(given->get_ref<const std::string&>()) : "");
+  const auto key = text.starts_with(kUnlockKeyPrefix)
+                       ? from_base64(text.substr(kUnlockKeyPrefix.size()) + "=")
+                       : std::nullopt;
+  const Status unlocked = call->control.unlock(key.value_or(""));
+  if (!unlocked.ok()) return call->fail(unlocked.error());
+  call->reply_empty();
+}
 
 constexpr std::array kSwarmRoutes{
     Route{"POST", "/swarm/init", Access::kAnyone, init_swarm},

@@ -12,8 +12,13 @@ namespace {
 // Clients request this list first, and continue if it is empty.
 void reply_empty_list(const CallPtr& call) { call->reply(Json::array()); }
 
+// For `docker system prune`. The cluster removes containers itself, and there is no build cache.
+void prune_nothing(const CallPtr& call) { call->reply({{"SpaceReclaimed", 0}}); }
+
 constexpr std::array kUnsupportedRoutes{
     Route{"GET", "/plugins", Access::kAnyone, reply_empty_list},
+    Route{"POST", "/containers/prune", Access::kAnyone, prune_nothing},
+    Route{"POST", "/build/prune", Access::kAnyone, prune_nothing},
 };
 
 // Requests that read or remove one object. The error has the object's name between the two texts.
@@ -28,7 +33,6 @@ constexpr std::string_view kOnlyTasks =
     " (edgeswarm runs containers only as tasks; use `docker service ps` and `docker service logs`)";
 constexpr std::array kAbsent{
     Absent{"/containers/{}", "No such container: ", kOnlyTasks, "DELETE"},
-    Absent{"/exec/{}/json", "No such exec instance: ", ""},
     Absent{"/volumes/{...}", "get ", ": no such volume"},  // a name with a slash
     Absent{"/plugins/{}/json", "plugin ", " not found"},
     Absent{"/plugins/{}", "plugin ", " not found", "DELETE"},
@@ -39,15 +43,13 @@ struct Unsupported {
   std::string_view pattern;
   std::string_view sentence;
 };
-constexpr std::string_view kNoRegistry =
-    "registries are not supported yet; load images with `docker load` or `edgeswarm image load`";
 constexpr std::string_view kNoBuilds =
     "building images is not supported; build the image elsewhere and load it";
-constexpr std::string_view kNoExec = "running commands in containers is not supported yet";
 constexpr std::string_view kNoPlugins = "plugins are not supported";
 constexpr std::array kUnsupported{
-    Unsupported{"/containers/{}/exec", kNoExec},
-    Unsupported{"/exec/{...}", kNoExec},
+    Unsupported{"/containers/create",
+                "edgeswarm runs containers only as tasks of services; use `docker service create`, "
+                "with `--mode replicated-job` for a command that runs once"},
     Unsupported{"/containers/{...}",
                 "edgeswarm runs containers only as tasks of services; list them with `docker "
                 "service ps` or "
@@ -62,17 +64,11 @@ constexpr std::array kUnsupported{
     Unsupported{"/commit", kNoBuilds},
     Unsupported{"/session", kNoBuilds},
     Unsupported{"/grpc", kNoBuilds},
-    Unsupported{"/auth", kNoRegistry},
-    Unsupported{"/images/search", kNoRegistry},
-    Unsupported{"/images/{...}/push", kNoRegistry},
-    Unsupported{"/images/get", "saving images is not supported yet"},
-    Unsupported{"/images/{...}/get", "saving images is not supported yet"},
-    Unsupported{"/images/{...}/history", "the history of images is not supported"},
+    Unsupported{"/images/search", "searching a registry is not supported; use its web site"},
+    Unsupported{"/images/{...}/push",
+                "pushing images is not supported; push from the machine that built the image, or "
+                "use `docker save` and `skopeo copy`"},
     Unsupported{"/images/{...}/attestations", "attestations of images are not supported"},
-    Unsupported{"/images/prune",
-                "pruning images is not supported yet; remove them with `docker rmi` or `edgeswarm "
-                "image rm`"},
-    Unsupported{"/system/df", "disk usage is not reported yet"},
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// /volumes: those of this node.
+#include "services/api/volumes.h"
 
 #include <array>
 #include <map>
@@ -83,8 +83,13 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
   }));
 }
 
+void announce_volume(const Call& call, const char* action, const std::string& name) {
+  call.events.add({"volume", action, name, {{"driver", kVolumeDriver}}, call.control.now()});
+}
+
 Done<Volume> reply_volume(const CallPtr& call, int status) {
   return Call::then<Volume>(call, [call, status](const Volume& volume) {
+    if (status == 201) announce_volume(*call, "create", volume.name);
     call->reply(volume_document(call->control, volume), status);
   });
 }
@@ -123,8 +128,10 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
     if (const auto user = VolumeUsers(call->control).of(name))
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
-    call->control.volumes()->remove(
-        {name}, Call::then<uint64_t>(call, [call](uint64_t) { call->reply_empty(204); }));
+    call->control.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {
+                                      announce_volume(*call, "destroy", call->argument(0));
+                                      call->reply_empty(204);
+                                    }));
   });
 }
 
@@ -148,6 +155,7 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
     }
     call->control.volumes()->remove(
         names, Call::then<uint64_t>(call, [call, names](uint64_t freed) {
+          for (const std::string& name : names) announce_volume(*call, "destroy", name);
           call->reply({{"VolumesDeleted", names}, {"SpaceReclaimed", freed}});
         }));
   }));
@@ -170,6 +178,15 @@ constexpr std::array kVolumeRoutes{
 };
 
 }  // namespace
+
+Json volume_usages(ClusterControl& control, const std::vector<Volume>& volumes) {
+  const VolumeUsers users(control);
+  Json list = Json::array();
+  for (const Volume& volume : volumes)
+    list.emplace_back(volume_document(control, volume))["UsageData"]["RefCount"] =
+        users.of(volume.name) ? 1 : 0;
+  return list;
+}
 
 std::span<const Route> volume_routes() { return kVolumeRoutes; }
 

@@ -1,1 +1,1 @@
-es_module(cli DEPS base model json http linux_os)
+es_module(cli DEPS base model json http images registry linux_os LIBS tp_yaml)

@@ -31,83 +31,37 @@ struct DockerCommand {
 };
 
 constexpr std::string_view kRegistries =
-    "registries are not supported yet; load images with `edgeswarm image load`";
+    "edgeswarm only pulls from registries; use Docker or skopeo for this";
 constexpr std::string_view kBuilds =
     "building images is not supported; build the image elsewhere and load it with `edgeswarm image "
     "load`";
-constexpr std::string_view kImageDetails = "not supported yet; `edgeswarm image ls` lists images";
 constexpr std::string_view kContainers =
     "containers run only as tasks of services; list them with `edgeswarm node ps`";
-constexpr std::string_view kExec = "running commands in containers is not supported yet";
-constexpr std::string_view kStatistics =
-    "not supported yet; `edgeswarm node ps` lists the tasks of a node";
 constexpr std::string_view kStop =
     "use `edgeswarm service scale` to stop tasks, for example with web=0";
 constexpr std::string_view kRestart =
     "use `edgeswarm service update --force` to replace the tasks of a service";
-constexpr std::string_view kEvents =
-    "not supported yet; use `docker events` with the daemon's socket";
-constexpr std::string_view kAutolock = "autolock is not supported yet";
-constexpr std::string_view kInfo = "use `edgeswarm info`";
-constexpr std::string_view kStacks =
-    "not supported yet; use `docker stack deploy` with the daemon's socket";
 
 // `docker image X` and `docker container X` are mostly the same as `docker X`, and are not listed
 // again.
 constexpr std::array kDockerCommands{
-    DockerCommand{
-        "swarm",
-        "use `edgeswarm init`, `edgeswarm join`, `edgeswarm join-token` or `edgeswarm leave`"},
-    DockerCommand{"swarm init", "use `edgeswarm init`"},
-    DockerCommand{"swarm join", "use `edgeswarm join`"},
-    DockerCommand{"swarm join-token", "use `edgeswarm join-token`"},
-    DockerCommand{"swarm leave", "use `edgeswarm leave`"},
-    DockerCommand{"swarm ca", "replacing the certificate authority is not supported yet"},
-    DockerCommand{"swarm unlock", kAutolock},
-    DockerCommand{"swarm unlock-key", kAutolock},
-    DockerCommand{"swarm update", "changing the settings of a cluster is not supported yet"},
 
     DockerCommand{"run", "use `edgeswarm service create`"},
     DockerCommand{"create", "use `edgeswarm service create`"},
-    DockerCommand{"ps", "use `edgeswarm node ps` or `edgeswarm service ps`"},
-    DockerCommand{"logs", "use `edgeswarm service logs`"},
-    DockerCommand{"inspect", "use `edgeswarm service inspect` or `edgeswarm node inspect`"},
     DockerCommand{"update", "use `edgeswarm service update`"},
     DockerCommand{"rm", "use `edgeswarm service rm`"},
-    DockerCommand{"stop", kStop},
-    DockerCommand{"kill", kStop},
     DockerCommand{"pause", kStop},
     DockerCommand{"unpause", kStop},
     DockerCommand{"start", kRestart},
     DockerCommand{"restart", kRestart},
-    DockerCommand{"exec", kExec},
-    DockerCommand{"attach", "use `edgeswarm service logs --follow`"},
-    DockerCommand{"cp",
-                  "copying files is not supported yet; use `edgeswarm service create --mount`"},
-    DockerCommand{"top", kStatistics},
-    DockerCommand{"stats", kStatistics},
-    DockerCommand{"wait",
-                  "use `edgeswarm service create --mode replicated-job`, which waits for the job"},
-    DockerCommand{"container", kContainers},
     DockerCommand{"diff", kContainers},
     DockerCommand{"export", kContainers},
     DockerCommand{"rename", kContainers},
     DockerCommand{"port", "use `edgeswarm service ls`"},
 
-    DockerCommand{"images", "use `edgeswarm image ls`"},
-    DockerCommand{"load", "use `edgeswarm image load`"},
-    DockerCommand{"rmi", "use `edgeswarm image rm`"},
-    DockerCommand{"tag", "use `edgeswarm image tag`"},
-    DockerCommand{"image inspect", kImageDetails},
-    DockerCommand{"image prune", "not supported yet; use `edgeswarm image rm`"},
-    DockerCommand{"history", kImageDetails},
-    DockerCommand{"save", "saving images is not supported yet"},
     DockerCommand{"import", "use `edgeswarm image load` with an archive from `docker save`"},
-    DockerCommand{"pull", kRegistries},
     DockerCommand{"push", kRegistries},
     DockerCommand{"search", kRegistries},
-    DockerCommand{"login", kRegistries},
-    DockerCommand{"logout", kRegistries},
     DockerCommand{"manifest", kRegistries},
     DockerCommand{"trust", kRegistries},
     DockerCommand{"build", kBuilds},
@@ -115,18 +69,13 @@ constexpr std::array kDockerCommands{
     DockerCommand{"builder", kBuilds},
     DockerCommand{"commit", kBuilds},
 
-    DockerCommand{"stack", kStacks},
-    DockerCommand{"compose", kStacks},
+    DockerCommand{"compose", "use `edgeswarm stack deploy`"},
     DockerCommand{"network connect", "use `edgeswarm service update --network-add`"},
     DockerCommand{"network disconnect", "use `edgeswarm service update --network-rm`"},
     DockerCommand{"plugin", "plugins are not supported"},
     DockerCommand{"context", "select a daemon with -H or $EDGESWARM_HOST"},
-    DockerCommand{"events", kEvents},
-    DockerCommand{"system", kInfo},
-    DockerCommand{"system events", kEvents},
-    DockerCommand{"system df", "disk usage is not reported yet"},
     DockerCommand{"system prune",
-                  "not supported yet; use `edgeswarm image rm` and `edgeswarm service rm`"},
+                  "use `edgeswarm image prune`, `network prune` and `volume prune`"},
 };
 
 }  // namespace

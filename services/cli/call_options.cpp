@@ -14,9 +14,7 @@ void ListOptions::declare(Syntax& syntax) {
                  filters.push_back(text);
                  return {};
                });
-  syntax.text(format, "format", "FORMAT",
-              "Output format: table, json, or a template such as '{{.ID}}' or "
-              "'table {{.ID}}\\t{{.Name}}'");
+  declare_format(syntax, format);
   syntax.flag(quiet, "q,quiet", "Show only IDs");
 }
 
@@ -39,6 +37,12 @@ void InspectOptions::declare(Syntax& syntax, bool has_pretty) {
 void WaitOptions::declare(Syntax& syntax) {
   syntax.flag(detach, "d,detach", "Do not wait for the service to converge");
   syntax.flag(quiet, "q,quiet", "Do not show progress");
+}
+
+void declare_format(Syntax& syntax, std::string& format) {
+  syntax.text(format, "format", "FORMAT",
+              "Output format: table, json, or a template such as '{{.ID}}' or "
+              "'table {{.ID}}\\t{{.Name}}'");
 }
 
 }  // namespace es::cli

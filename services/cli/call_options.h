@@ -36,4 +36,7 @@ struct WaitOptions {
   void declare(Syntax& syntax);
 };
 
+// For a table that has no other options.
+void declare_format(Syntax& syntax, std::string& format);
+
 }  // namespace es::cli

@@ -13,6 +13,13 @@ constexpr int kMaxTries = 5;
 
 }  // namespace
 
+Changed changed_of(const Json& answer, std::string id) {
+  Changed changed{std::move(id), {}};
+  for (const Json& warning : value_at(answer, "/Warnings"))
+    changed.warnings.push_back(text_of(warning));
+  return changed;
+}
+
 Result<Changed> change_object(Engine& engine, const std::string& path, const EditObject& edit,
                               const std::vector<std::pair<std::string, std::string>>& parameters) {
   for (int tries = 1;; ++tries) {
@@ -23,15 +30,13 @@ Result<Changed> change_object(Engine& engine, const std::string& path, const Edi
     auto query_parameters = parameters;
     query_parameters.insert(query_parameters.begin(), {"version", std::to_string(version)});
     // Use the ID, because another object may get the name in the meantime.
-    const std::string target =
-        path.substr(0, path.find('/', 1)) + "/" + id + "/update" + query(query_parameters);
+    const std::string target = path.substr(0, path.find('/', 1)) +
+                               (path == "/swarm" ? "" : "/" + id) + "/update" +
+                               query(query_parameters);
     const auto answer = engine.post(target, object["Spec"]);
     if (!answer.ok() && answer.error().code == Errc::kOutOfSequence && tries < kMaxTries) continue;
     if (!answer.ok()) return answer.error();
-    Changed changed{id, {}};
-    for (const Json& warning : value_at(*answer, "/Warnings"))
-      changed.warnings.push_back(text_of(warning));
-    return changed;
+    return changed_of(*answer, id);
   }
 }
 

@@ -48,7 +48,7 @@ bool is_group(const std::string& word) {
 }
 
 std::string similar_command(const std::string& given) {
-  std::vector<std::string> names{"daemon", "node", "service", "image"};
+  std::vector<std::string> names{"daemon", "node", "service", "image", "stack"};
   for (const Command& command : all_commands()) names.emplace_back(command.name);
   const auto meant = nearest(given, names);
   return meant ? "; did you mean `edgeswarm " + *meant + "`?" : "";
@@ -83,8 +83,8 @@ Result<std::string> default_socket(const std::string& host) {
 }
 
 int run_command(const Command& command, std::vector<std::string> words, const std::string& host,
-                Console& console) {
-  Call call{command, std::move(words), console, ""};
+                Console& console, const Command* daemon) {
+  Call call{command, std::move(words), console, "", daemon};
   if (command.is_client) {
     auto socket_path = default_socket(host);
     if (!socket_path.ok()) return misused(console, socket_path.error().message);
@@ -139,7 +139,7 @@ int dispatch(std::vector<std::string> words, const std::string& host, Console& c
   if (command == nullptr) return unknown_command(console, name, words);
   if (asks_for_help) words = {"--help"};
   words.insert(words.begin(), globals->begin(), globals->end());
-  return run_command(*command, std::move(words), host, console);
+  return run_command(*command, std::move(words), host, console, daemon_command);
 }
 
 int run(int argc, char** argv, const Command& daemon) {

@@ -18,7 +18,7 @@ struct Call;
 
 struct Command {
   std::string_view name;     // "node ls"
-  std::string_view alias;    // another name, or empty
+  std::string_view alias;    // other names, with commas between them
   std::string_view usage;    // the arguments: "[OPTIONS] NODE [NODE...]"
   std::string_view summary;  // one line
   // Returns the exit code. If it returns an error, the caller prints one line, and exits with
@@ -29,11 +29,24 @@ struct Command {
   std::string group() const { return std::string(name.substr(0, name.find(' '))); }  // "node"
 };
 
+struct FlagHelp {
+  std::string names;  // "q,quiet"
+  std::string word;   // for the value; empty for a flag without one
+  std::string text;
+};
+
+struct Description {
+  std::vector<FlagHelp> flags;
+  std::vector<std::string> examples;
+};
+
 struct Call {
   const Command& command;
   std::vector<std::string> arguments;  // after the command's name
   Console& console;
-  std::string socket_path;  // of the daemon
+  std::string socket_path;             // of the daemon
+  const Command* daemon = nullptr;     // the only command outside the table
+  Description* description = nullptr;  // if set, the command only fills it in
 };
 
 }  // namespace es::cli

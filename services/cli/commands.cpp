@@ -1,7 +1,9 @@
 #include "services/cli/commands.h"
 
+#include <algorithm>
 #include <array>
 
+#include "core/base/text.h"
 #include "services/cli/commands/all.h"
 
 namespace es::cli {
@@ -9,13 +11,20 @@ namespace es::cli {
 namespace {
 
 constexpr std::array kCommands{
-    Command{"init", "", "[OPTIONS]", "Create a cluster with this node as its first manager", init},
-    Command{"join", "", "[OPTIONS] TOKEN [HOST:PORT...]", "Add this node to a cluster", join},
-    Command{"join-token", "", "[OPTIONS] worker|manager", "Show or replace a join token",
-            join_token},
-    Command{"leave", "", "[OPTIONS]", "Remove this node from its cluster", leave},
-    Command{"info", "", "[OPTIONS]", "Show this node's status and resources", info},
+    Command{"init", "swarm init", "[OPTIONS]",
+            "Create a cluster with this node as its first manager", init},
+    Command{"join", "swarm join", "[OPTIONS] TOKEN [HOST:PORT...]", "Add this node to a cluster",
+            join},
+    Command{"join-token", "swarm join-token", "[OPTIONS] worker|manager",
+            "Show or replace a join token", join_token},
+    Command{"leave", "swarm leave", "[OPTIONS]", "Remove this node from its cluster", leave},
+    Command{"info", "system info", "[OPTIONS]", "Show this node's status and resources", info},
     Command{"version", "", "[OPTIONS]", "Show client and daemon versions", version},
+    Command{"swarm update", "", "[OPTIONS]", "Change the settings of the cluster", swarm_update},
+    Command{"swarm ca", "", "[OPTIONS]", "Show or replace the certificate authority", swarm_ca},
+    Command{"swarm unlock", "unlock", "", "Give a locked manager its key", swarm_unlock},
+    Command{"swarm unlock-key", "unlock-key", "[OPTIONS]",
+            "Show or replace the key for locked managers", swarm_unlock_key},
     Command{"node ls", "node list", "[OPTIONS]", "List nodes", node_ls},
     Command{"node ps", "", "[OPTIONS] [NODE...]",
             "List tasks on one or more nodes (default: this node)", node_ps},
@@ -43,6 +52,15 @@ constexpr std::array kCommands{
             "Revert a service to its previous specification", service_rollback},
     Command{"service rm", "service remove", "SERVICE [SERVICE...]",
             "Remove services and their tasks", service_rm},
+    Command{"stack deploy", "stack up", "[OPTIONS] STACK",
+            "Create or update a stack from compose files", stack_deploy},
+    Command{"stack config", "", "[OPTIONS]", "Check compose files, and print them as one",
+            stack_config},
+    Command{"stack ls", "stack list", "[OPTIONS]", "List stacks", stack_ls},
+    Command{"stack services", "", "[OPTIONS] STACK", "List the services of a stack", service_ls},
+    Command{"stack ps", "", "[OPTIONS] STACK", "List the tasks of a stack", stack_ps},
+    Command{"stack rm", "stack remove,stack down", "[OPTIONS] STACK [STACK...]",
+            "Remove stacks, except their volumes", stack_rm},
     Command{"network create", "", "[OPTIONS] NAME", "Create a network for tasks", network_create},
     Command{"network ls", "network list", "[OPTIONS]", "List networks", network_ls},
     Command{"network inspect", "", "[OPTIONS] NETWORK [NETWORK...]",
@@ -70,12 +88,50 @@ constexpr std::array kCommands{
             volume_prune},
     Command{"volume rm", "volume remove", "VOLUME [VOLUME...]",
             "Remove volumes and their data from this node", object_rm},
-    Command{"image load", "", "[OPTIONS]", "Load images from an archive", image_load},
-    Command{"image ls", "image list", "[OPTIONS] [REPOSITORY[:TAG]]", "List images on this node",
-            image_ls},
-    Command{"image rm", "image remove", "[OPTIONS] IMAGE [IMAGE...]",
+    Command{"image load", "load", "[OPTIONS]", "Load images from an archive", image_load},
+    Command{"image ls", "image list,images", "[OPTIONS] [REPOSITORY[:TAG]]",
+            "List images on this node", image_ls},
+    Command{"image rm", "image remove,rmi", "[OPTIONS] IMAGE [IMAGE...]",
             "Remove images from this node", image_rm},
-    Command{"image tag", "", "SOURCE TARGET", "Add a name to an image on this node", image_tag},
+    Command{"image tag", "tag", "SOURCE TARGET", "Add a name to an image on this node", image_tag},
+    Command{"image pull", "pull", "[OPTIONS] NAME[:TAG|@DIGEST]",
+            "Download an image from its registry", image_pull},
+    Command{"image save", "save", "[OPTIONS] IMAGE [IMAGE...]", "Write images to an archive",
+            image_save},
+    Command{"image inspect", "", "[OPTIONS] IMAGE [IMAGE...]", "Show details of one or more images",
+            object_inspect},
+    Command{"image history", "history", "[OPTIONS] IMAGE", "Show how an image was built",
+            image_history},
+    Command{"image prune", "", "[OPTIONS]", "Remove unused images from this node", image_prune},
+    Command{"login", "", "[OPTIONS] [REGISTRY]", "Store a login for a registry", login},
+    Command{"logout", "", "[REGISTRY]", "Remove the login for a registry", logout},
+    Command{"container ls", "container list,ps", "[OPTIONS]",
+            "List the containers of this node's tasks", container_ls},
+    Command{"container inspect", "inspect", "[OPTIONS] CONTAINER [CONTAINER...]",
+            "Show details of one or more containers", object_inspect},
+    Command{"container logs", "logs", "[OPTIONS] CONTAINER", "Show the output of a container",
+            service_logs},
+    Command{"container attach", "attach", "[OPTIONS] CONTAINER",
+            "Show the output of a container from now on", service_logs},
+    Command{"container exec", "exec", "[OPTIONS] CONTAINER COMMAND [ARG...]",
+            "Run a command in a container", container_exec},
+    Command{"container cp", "cp", "[CONTAINER:]SOURCE [CONTAINER:]TARGET",
+            "Copy files into or out of a container", container_cp},
+    Command{"container top", "top", "CONTAINER", "List the processes of a container",
+            container_top},
+    Command{"container stats", "stats", "[OPTIONS] [CONTAINER...]",
+            "Show the resources that containers use", container_stats},
+    Command{"container stop", "stop", "[OPTIONS] CONTAINER [CONTAINER...]",
+            "Stop containers, which ends their tasks", container_end},
+    Command{"container kill", "kill", "[OPTIONS] CONTAINER [CONTAINER...]",
+            "Send a signal to containers", container_end},
+    Command{"container wait", "wait", "CONTAINER [CONTAINER...]",
+            "Wait until containers end, and print their exit codes", container_end},
+    Command{"system df", "", "[OPTIONS]", "Show the disk space that this node uses", system_df},
+    Command{"system events", "events", "[OPTIONS]", "Show events as they happen", system_events},
+    Command{"completion", "", "bash|zsh|fish", "Print a script for completion in a shell",
+            completion},
+    Command{"manual", "", "DIR", "Write the manual pages to a directory", manual, false},
 };
 
 }  // namespace
@@ -84,7 +140,8 @@ std::span<const Command> all_commands() { return kCommands; }
 
 const Command* find_command(std::string_view name) {
   for (const Command& command : kCommands) {
-    if (command.name == name || (!command.alias.empty() && command.alias == name)) return &command;
+    if (command.name == name || std::ranges::count(parts_of(command.alias, ','), name) > 0)
+      return &command;
   }
   return nullptr;
 }

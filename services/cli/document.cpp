@@ -1,5 +1,6 @@
 #include "services/cli/document.h"
 
+#include "services/cli/human.h"
 #include "services/json/json.h"
 #include "services/json/time_text.h"
 
@@ -32,6 +33,10 @@ bool flag_at(const Json& document, const char* pointer) {
 WallTime time_at(const Json& document, const char* pointer) {
   auto time = json::parse_rfc3339(text_at(document, pointer));
   return std::move(time).value_or(WallTime{});
+}
+
+std::string size_at(const Json& document, const char* pointer) {
+  return human_size(static_cast<uint64_t>(std::max<int64_t>(number_at(document, pointer), 0)));
 }
 
 }  // namespace es::cli

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "core/base/utf8.h"
+#include "services/cli/document.h"
 #include "services/cli/human.h"
 #include "services/cli/values.h"
 #include "services/json/answer.h"
@@ -64,10 +65,10 @@ std::string without_place(const std::string& message, const Engine::FlagOf& flag
 // Replaces terms in the API's messages, which are Docker's: for example, "swarm" with "cluster".
 std::string in_our_words(std::string message) {
   constexpr std::array kWordings{
-      Wording{"docker swarm ", "edgeswarm "}, Wording{"a swarm manager", "a manager"},
-      Wording{"to swarm ", "to a cluster "},  Wording{"a swarm", "a cluster"},
-      Wording{"he swarm", "he cluster"},      Wording{"this swarm", "this cluster"},
-      Wording{"your swarm", "your cluster"}};
+      Wording{"docker swarm ", "edgeswarm "},  Wording{"docker login", "edgeswarm login"},
+      Wording{"a swarm manager", "a manager"}, Wording{"to swarm ", "to a cluster "},
+      Wording{"a swarm", "a cluster"},         Wording{"he swarm", "he cluster"},
+      Wording{"this swarm", "this cluster"},   Wording{"your swarm", "your cluster"}};
   for (const auto& [dockers, ours] : kWordings) {
     for (size_t at = message.find(dockers); at != std::string::npos;
          at = message.find(dockers, at + ours.size())) {
@@ -135,9 +136,10 @@ std::string path_part(std::string_view text) { return http::percent_encode(text)
 
 Result<http::Response> Engine::request(http::ClientRequest request) {
   request.target = std::string(kVersionPrefix) + request.target;
+  if (!login_.empty()) request.headers.push_back({"X-Registry-Auth", login_});
   auto response = client_.request(request);
   if (!response.ok()) return explain(response.error());
-  if (response->status < 200 || response->status > 299) return error_of(*response, flag_of_);
+  if (response->status / 100 != 2 && response->status != 304) return error_of(*response, flag_of_);
   return response;
 }
 
@@ -205,6 +207,33 @@ Status Engine::for_each(const std::string& target,
   ES_CHECK(request(std::move(asked)));
   ES_CHECK(std::move(read));
   return reader.end();
+}
+
+Status Engine::follow(const char* method, const std::string& target,
+                      const std::function<Status(const Json& object)>& take) {
+  const auto take_line = [&](const std::string& line) -> Status {
+    ES_TRY(const Json object, json::parse(line));
+    const std::string error = text_at(object, "/error");
+    return error.empty() ? take(object) : Error{Errc::kIo, in_our_words(error)};
+  };
+  Status taken;
+  std::string line;
+  http::ClientRequest asked = prepare(method, target);
+  asked.timeout_ms = -1;
+  asked.on_body = [&](std::string_view piece) {
+    for (const char c : piece) {
+      line += c;
+      if (taken.ok() && (c == '\n' || line.size() > json::kMaxTextBytes))
+        taken = take_line(std::exchange(line, {}));
+    }
+    return taken.ok();
+  };
+  ES_CHECK(request(std::move(asked)));
+  return taken;
+}
+
+Error error_of(const http::Response& response) {
+  return error_of(response, [](const std::string&) { return std::string(); });
 }
 
 }  // namespace es::cli

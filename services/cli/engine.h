@@ -41,6 +41,9 @@ class Engine {
   using FlagOf = std::function<std::string(const std::string& pointer)>;
   void name_flags(FlagOf flag_of) { flag_of_ = std::move(flag_of); }
 
+  // Sends this in the header X-Registry-Auth from now on; empty: nothing.
+  void use_login(std::string encoded) { login_ = std::move(encoded); }
+
   // Cancels the requests above if this function returns true after a signal.
   void set_cancelled(std::function<bool()> is_cancelled) {
     is_cancelled_ = std::move(is_cancelled);
@@ -49,6 +52,9 @@ class Engine {
   // For streamed bodies and answers. Errors: kUnavailable with advice; the daemon's error if the
   // status is not 2xx.
   Result<http::Response> request(http::ClientRequest request);
+  // For an answer with one object in each line, which may take any time. An object with "error" ends it.
+  Status follow(const char* method, const std::string& target,
+                const std::function<Status(const Json& object)>& take);
 
  private:
   http::ClientRequest prepare(const char* method, const std::string& target) const;
@@ -56,6 +62,7 @@ class Engine {
   Error explain(const Error& error) const;
 
   std::string path_;
+  std::string login_;
   http::Client client_;
   std::function<bool()> is_cancelled_;
   FlagOf flag_of_ = [](const std::string&) { return std::string(); };
@@ -63,5 +70,8 @@ class Engine {
 
 // Encodes a name, an ID or the beginning of an ID for a path.
 std::string path_part(std::string_view text);
+
+// The error in an answer whose status is not 2xx.
+Error error_of(const http::Response& response);
 
 }  // namespace es::cli

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "services/cli/commands.h"
 #include "services/cli/human.h"
 
@@ -69,7 +70,9 @@ std::string command_help(const Command& command, std::vector<FlagHelp> flags,
   const std::string usage = "Usage:  edgeswarm " + std::string(command.name);
   std::string out = two_columns(usage, command.usage, usage.size() + 1, 1);
   out += "\n" + std::string(command.summary) + "\n";
-  if (!command.alias.empty()) out += "\nAlias:\n  edgeswarm " + std::string(command.alias) + "\n";
+  if (!command.alias.empty()) out += "\nAlias:\n";
+  for (const std::string_view alias : parts_of(command.alias, ','))
+    out += "  edgeswarm " + std::string(alias) + "\n";
   out += flag_list("Options", flags);
   out += flag_list("Global options", global_flags(command.is_client));
   if (!examples.empty()) out += "\nExamples:\n";
@@ -100,6 +103,23 @@ std::string group_help(std::string_view group) {
   }
   return out + "\nRun `edgeswarm " + prefix +
          "COMMAND --help` for more information on a command.\n";
+}
+
+Description describe(const Command& command, Console& console) {
+  Description description;
+  Call call{command, {}, console, "", nullptr, &description};
+  static_cast<void>(command.run(call));
+  for (FlagHelp& flag : global_flags(command.is_client))
+    description.flags.push_back(std::move(flag));
+  std::ranges::stable_sort(description.flags, {}, sort_key);
+  return description;
+}
+
+std::vector<const Command*> commands_of(const Call& call) {
+  std::vector<const Command*> all;
+  if (call.daemon != nullptr) all.push_back(call.daemon);
+  for (const Command& command : all_commands()) all.push_back(&command);
+  return all;
 }
 
 }  // namespace es::cli

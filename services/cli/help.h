@@ -9,15 +9,14 @@
 
 namespace es::cli {
 
-struct FlagHelp {
-  std::string names;  // "q,quiet"
-  std::string word;   // for the value; empty for a flag without one
-  std::string text;
-};
-
 std::string command_help(const Command& command, std::vector<FlagHelp> flags,
                          const std::vector<std::string>& examples);
 // Lists the commands of a group ("node", "service" or "image"), or all commands ("").
 std::string group_help(std::string_view group);
+
+// With the global flags, sorted by name.
+Description describe(const Command& command, Console& console);
+// The table, and `daemon`.
+std::vector<const Command*> commands_of(const Call& call);
 
 }  // namespace es::cli

@@ -1,6 +1,7 @@
 #include "services/cli/object_list.h"
 
 #include "services/cli/call_options.h"
+#include "services/cli/compose/service_builder.h"
 #include "services/cli/document.h"
 #include "services/json/json.h"
 
@@ -13,14 +14,21 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   ListOptions options;
   Syntax syntax(call, examples);
   options.declare(syntax);
+  bool all = false;
+  std::vector<std::string> stacks;
+  if (source.all != nullptr) syntax.flag(all, "a,all", source.all);
+  if (call.command.group() == "stack") syntax.arguments(stacks, 1, 1);
   if (const auto code = syntax.parse()) return *code;
+  for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
 
   Engine engine(call.socket_path);
   Listing listing;
   listing.columns = std::move(columns);
-  const std::string target = "/" + call.command.group() + "s" +
-                             query({{"status", source.with_status ? "true" : ""},
-                                    {"filters", filters_document(options.filters)}});
+  const std::string target =
+      (source.path != nullptr ? source.path : "/" + call.command.group() + "s") +
+      query({{"all", all ? "1" : ""},
+             {"status", source.with_status ? "true" : ""},
+             {"filters", filters_document(options.filters)}});
   const auto add = [&](const Json& object) -> Status {
     listing.rows.push_back(row_of(object));
     return {};
@@ -31,12 +39,16 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   } else {
     ES_CHECK(engine.for_each(target, add));
   }
-  listing.sort_by("Name");
+  listing.sort_by(source.order);
   if (options.quiet)
     call.console.out(listing.ids());
   else
     ES_CHECK(listing.print(call.console, options.format));
   return kDone;
+}
+
+std::string stack_filter(const std::string& stack) {
+  return std::string("label=") + compose::kStackLabel + "=" + stack;
 }
 
 }  // namespace es::cli

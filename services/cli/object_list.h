@@ -1,5 +1,6 @@
 #pragma once
-// The `ls` commands that show one row for each object, ordered by the column "Name".
+// The `ls` commands that show one row for each object, in order. For the group "stack", they show only the
+// objects of the stack in their argument.
 
 #include <functional>
 #include <initializer_list>
@@ -17,6 +18,9 @@ namespace es::cli {
 struct ListSource {
   bool with_status = false;      // ask for the counts of tasks
   const char* inside = nullptr;  // the answer is an object, with the list at this JSON pointer
+  const char* path = nullptr;    // default: the plural of the command's group
+  const char* order = "Name";    // the column
+  const char* all = nullptr;     // the help of --all, if there is such a flag
 };
 
 // "secret ls" lists /secrets. Returns the exit code. Errors: those of the daemon and of --format.
@@ -24,5 +28,8 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
                          std::vector<ListingColumn> columns,
                          const std::function<std::vector<std::string>(const Json& object)>& row_of,
                          const ListSource& source = {});
+
+// For filters_document().
+std::string stack_filter(const std::string& stack);
 
 }  // namespace es::cli

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/base/ascii.h"
 #include "core/model/ipv4.h"
 #include "services/cli/document.h"
 #include "services/cli/values.h"
@@ -58,12 +59,14 @@ Result<std::vector<Json>> parse_short(std::string_view text) {
     text.remove_prefix(colon + 1);
   }
   const size_t slash = text.find('/');
-  const std::string protocol(slash == std::string_view::npos ? "tcp" : text.substr(slash + 1));
+  const std::string protocol =
+      slash == std::string_view::npos ? "tcp" : lowered(text.substr(slash + 1));
   text = text.substr(0, slash);
   const size_t colon = text.find(':');
   const auto target = parse_range(colon == std::string_view::npos ? text : text.substr(colon + 1));
-  const auto published =
-      colon == std::string_view::npos ? PortRange() : parse_range(text.substr(0, colon));
+  const auto published = colon == std::string_view::npos || colon == 0
+                             ? PortRange()
+                             : parse_range(text.substr(0, colon));
   if (!target || !published) return invalid(kForm);
   const bool is_chosen = published->first == 0;  // by the cluster
   if (target->size() > kPortsMax)

@@ -258,6 +258,10 @@ Status Syntax::set(const std::string& name, const std::string& text) {
 
 std::optional<int> Syntax::parse() {
   State& state = *state_;
+  if (state.call.description != nullptr) {
+    *state.call.description = {state.shown, state.examples};
+    return kDone;
+  }
   auto read = state.read_all();
   if (state.wants_help) {
     state.call.console.out(command_help(state.call.command, state.shown, state.examples));

@@ -1,5 +1,6 @@
 #include "services/cli/text_template.h"
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "services/cli/human.h"
 #include "services/cli/values.h"
@@ -19,12 +20,6 @@ std::string unescaped(std::string_view text) {
     out.push_back(is_escape ? (text[++i] == 't' ? '\t' : '\n') : text[i]);
   }
   return out;
-}
-
-std::string_view trimmed(std::string_view text) {
-  while (text.starts_with(' ')) text.remove_prefix(1);
-  while (text.ends_with(' ')) text.remove_suffix(1);
-  return text;
 }
 
 Error unsupported(std::string_view action) {

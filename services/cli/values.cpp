@@ -7,6 +7,7 @@
 
 #include "core/base/ascii.h"
 #include "platform/linux/os/file.h"
+#include "services/json/time_text.h"
 
 namespace es::cli {
 
@@ -148,6 +149,22 @@ Result<std::vector<std::string>> read_env_file(const std::string& path) {
     variables.push_back(resolve_env(line));
   }
   return variables;
+}
+
+Result<std::string> read_input(const std::string& path, size_t bytes_max) {
+  return path == "-" ? os::read_rest(STDIN_FILENO, "standard input", bytes_max)
+                     : os::read_small_file(path, bytes_max);
+}
+
+Result<std::string> since_parameter(const std::string& text, WallTime now) {
+  if (text.empty()) return text;
+  if (const auto ago = parse_duration(text); ago.ok() && text != "0") {
+    const int64_t ns = std::max<int64_t>((now.ns - ago->ns), 0);
+    const std::string fraction = std::to_string(1'000'000'000 + ns % 1'000'000'000).substr(1);
+    return std::to_string(ns / 1'000'000'000) + "." + fraction;
+  }
+  if (json::parse_timestamp(text).ok()) return text;
+  return invalid("must be a time such as 2026-11-20T13:00:00Z, or a duration such as 42m");
 }
 
 }  // namespace es::cli

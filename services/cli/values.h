@@ -42,6 +42,12 @@ std::map<std::string, std::string> key_values(const std::vector<std::string>& te
 // "mode=1777" or "mode=0755": octal, as for chmod.
 Result<uint32_t> parse_mode(const KeyValue& field);
 
+// Reads at most this much of a file, or of standard input for "-". Errors: kNotFound, kIo.
+Result<std::string> read_input(const std::string& path, size_t bytes_max);
+
+// Converts a duration such as "42m" to the time that long ago. Returns a time unchanged.
+Result<std::string> since_parameter(const std::string& text, WallTime now);
+
 // Reads a file of environment variables. A line is "KEY=value", "KEY" to copy the variable from
 // this process, or a comment that starts with '#'. Errors: kInvalid (a name with white space),
 // kNotFound, kIo.

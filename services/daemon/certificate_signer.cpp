@@ -7,10 +7,10 @@
 
 namespace es::daemon {
 
-CertificateSigner::CertificateSigner(crypto::NodeIdentity identity, std::string folder, Post post,
+CertificateSigner::CertificateSigner(crypto::NodeIdentity identity, Save save, Post post,
                                      std::function<Status(const crypto::NodeIdentity&)> on_new)
     : identity_(std::move(identity)),
-      folder_(std::move(folder)),
+      save_(std::move(save)),
       post_(std::move(post)),
       on_new_(std::move(on_new)) {}
 
@@ -35,11 +35,15 @@ std::string CertificateSigner::make_request() {
   return next_key_->make_request();
 }
 
-Result<crypto::NodeIdentity> CertificateSigner::check(const std::string& der, NodeRole role) const {
+std::string CertificateSigner::repeat_request() {
+  if (!next_key_) next_key_ = identity_.key().copy();
+  return make_request();
+}
+
+Result<crypto::NodeIdentity> CertificateSigner::check(
+    const std::string& der, NodeRole role, const std::vector<std::string>& authorities) const {
   if (!next_key_) return invalid("this node did not request this certificate");
-  ES_TRY(auto certificate, crypto::Certificate::parse_der(der));
-  ES_TRY(auto identity, crypto::NodeIdentity::make(std::move(certificate), next_key_->copy(),
-                                                   identity_.authorities()));
+  ES_TRY(auto identity, crypto::NodeIdentity::parse(der, next_key_->copy(), authorities));
   const PeerIdentity& own = identity_.self();
   if (identity.self() != PeerIdentity{own.cluster, own.node, role}) {
     return invalid("the certificate is for another node or role");
@@ -48,13 +52,15 @@ Result<crypto::NodeIdentity> CertificateSigner::check(const std::string& der, No
 }
 
 void CertificateSigner::install(const std::string& certificate, NodeRole role,
+                                const std::vector<std::string>& authorities,
                                 std::function<void(Status)> done) {
-  auto checked = check(certificate, role);
+  auto checked =
+      check(certificate, role, authorities.empty() ? identity_.authorities_in_der() : authorities);
   if (!checked.ok()) return done(checked.error());
   const auto next = std::make_shared<crypto::NodeIdentity>(std::move(checked).value());
   if (saver_.joinable()) saver_.join();  // it has already posted its result
   saver_ = std::thread([this, next, done = std::move(done)] {
-    post_([this, alive = std::weak_ptr<int>(alive_), next, done, saved = next->save(folder_)] {
+    post_([this, alive = std::weak_ptr<int>(alive_), next, done, saved = save_(*next)] {
       if (!alive.expired()) done(saved.ok() ? take(std::move(*next)) : saved);
     });
   });

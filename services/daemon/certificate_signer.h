@@ -16,17 +16,20 @@ namespace es::daemon {
 class CertificateSigner final : public ports::Signer {
  public:
   using Post = std::function<void(std::function<void()>)>;
+  using Save = std::function<Status(const crypto::NodeIdentity&)>;  // called from another thread
 
   // `post` runs a function on this thread; it is called from another one. `on_new` is called with
   // each new identity; install() reports its error.
-  CertificateSigner(crypto::NodeIdentity identity, std::string folder, Post post,
+  CertificateSigner(crypto::NodeIdentity identity, Save save, Post post,
                     std::function<Status(const crypto::NodeIdentity&)> on_new);
   ~CertificateSigner() override;  // waits until the last save has ended
 
   Result<std::string> sign(const std::string& signing_request, const PeerIdentity& subject,
                            const ports::CertificateSpan& span, const RootCa& root_ca) override;
   std::string make_request() override;
+  std::string repeat_request() override;
   void install(const std::string& certificate, NodeRole role,
+               const std::vector<std::string>& authorities,
                std::function<void(Status)> done) override;
   std::string draw_secret(size_t bytes) override;
   ports::CertificateSpan span() const override;
@@ -35,11 +38,12 @@ class CertificateSigner final : public ports::Signer {
   const crypto::NodeIdentity& identity() const { return identity_; }
 
  private:
-  Result<crypto::NodeIdentity> check(const std::string& certificate, NodeRole role) const;
+  Result<crypto::NodeIdentity> check(const std::string& certificate, NodeRole role,
+                                     const std::vector<std::string>& authorities) const;
   Status take(crypto::NodeIdentity identity);
 
   crypto::NodeIdentity identity_;
-  std::string folder_;
+  Save save_;
   Post post_;
   std::function<Status(const crypto::NodeIdentity&)> on_new_;
   std::optional<crypto::PrivateKey> next_key_;  // for the requested certificate

@@ -7,6 +7,7 @@
 #include "core/model/limits.h"
 #include "core/state/bounds.h"
 #include "platform/linux/cgroup/host.h"
+#include "platform/linux/crypto/authority.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/daemon/daemon.h"
@@ -112,7 +113,9 @@ api::LocalStatus Control::status() const {
   status.error = daemon_.trouble();
   const Member* member = daemon_.member();
   if (member == nullptr) {
-    if (daemon_.is_joining())
+    if (daemon_.is_locked())
+      status.state = api::SwarmState::kLocked;
+    else if (daemon_.is_joining())
       status.state = api::SwarmState::kPending;
     else if (!status.error.empty())
       status.state = api::SwarmState::kError;
@@ -225,7 +228,15 @@ std::vector<api::Metric> Control::metrics() const {
       counter("edgeswarm_store_flushes_total", "Flushes to the disk", store.flushes),
       counter("edgeswarm_store_rejected_total", "Batches rejected because the queue was full",
               store.rejected),
-      gauge("edgeswarm_store_queued", "Batches waiting for the disk", store.queued)};
+      gauge("edgeswarm_store_queued", "Batches waiting for the disk", store.queued),
+      gauge("edgeswarm_image_jobs", "Pulls and other requests for images, running or waiting",
+            daemon_.supply().job_count()),
+      counter("edgeswarm_image_sent_bytes_total", "Bytes of images sent to other nodes",
+              daemon_.supply().exchange().sent_bytes()),
+      counter("edgeswarm_image_evictions_total", "Images removed to make room for others",
+              daemon_.supply().evictions()),
+      gauge("edgeswarm_local_jobs", "Commands in containers, copies and archives in progress",
+            daemon_.local().jobs.count())};
   const Member* member = daemon_.member();
   if (member == nullptr) return all;
   all.push_back(gauge("edgeswarm_disk_trouble", "1 if the data disk is not writable",
@@ -351,6 +362,15 @@ void Control::join(api::JoinOptions options, api::Done<void> done) {
 
 void Control::leave(bool force, api::Done<void> done) { daemon_.leave(force, std::move(done)); }
 
+Status Control::unlock(std::string_view key) { return daemon_.unlock(key); }
+
+Result<RootCa> Control::new_authority() {
+  const auto authority = crypto::Authority::create(os::wall_now());
+  return RootCa{authority.certificate().der(), std::string(authority.key().to_pem().view())};
+}
+
+ports::ImageSupply* Control::supply() { return &daemon_.supply(); }
+local::Local* Control::local() { return &daemon_.local(); }
 ports::Images& Control::images() { return daemon_.images(); }
 ports::Volumes* Control::volumes() { return daemon_.volumes(); }
 

@@ -46,8 +46,12 @@ class Control final : public api::ClusterControl {
   void init(api::InitOptions options, api::Done<NodeId> done) override;
   void join(api::JoinOptions options, api::Done<void> done) override;
   void leave(bool force, api::Done<void> done) override;
+  Status unlock(std::string_view key) override;
+  Result<RootCa> new_authority() override;
 
   ports::Images& images() override;
+  ports::ImageSupply* supply() override;
+  local::Local* local() override;
   ports::Volumes* volumes() override;
   std::unique_ptr<api::ImageLoad> load_image(api::ImageLoad::Events events) override;
 

@@ -75,11 +75,13 @@ Daemon::Daemon(loop::Loop& loop, Options options, std::string_view shim)
 
 Daemon::~Daemon() {
   server_.reset();
+  local_.reset();
   api_.reset();
   control_.reset();
   joiner_.reset();
   farewell_.reset();
   member_.reset();
+  supply_.reset();
   store_.reset();
   images_.reset();
   runtime_.reset();
@@ -99,12 +101,41 @@ Status Daemon::open() {
   if (os::exists(options_.left_mark())) ES_CHECK(erase_membership());
   describe();
   ES_CHECK(identity::check_description(description_));
+  ES_CHECK(open_images());
+  if (vault_.is_locked()) {
+    passage_ = Passage::kLocked;
+    log("this manager is locked; run `edgeswarm unlock`");
+  } else {
+    ES_CHECK(open_membership());
+  }
+  ask_runtime_version();
+  return open_api();
+}
+
+Status Daemon::open_images() {
   images::LocalImagesOptions image_options;
   image_options.dir = options_.data_dir + "/images";
   image_options.node = board_.platform;
   image_options.post = poster();
   ES_TRY(images_, images::LocalImages::open(std::move(image_options)));
   for (const std::string& warning : images_->warnings()) warn(warning);
+  supply::ClusterLink& link = *this;
+  supply_ = std::make_unique<supply::ImageSupply>(
+      loop_, poster(), link, *images_,
+      supply::SupplyOptions{options_.registries, options_.share_bytes_per_second},
+      [this](const std::string& line) { log(line); });
+  return {};
+}
+
+Status Daemon::send(NodeId to, const driver::Envelope& envelope, const SocketAddress& address) {
+  if (!member_) return unavailable("this node is not in a cluster");
+  if (to != member_->node().membership().node)
+    return member_->driver().send_aside(to, envelope, address);
+  mailbox_->post([this, to, envelope] { supply_->exchange().receive(to, envelope); });
+  return {};
+}
+
+Status Daemon::open_membership() {
   ES_TRY(const ports::Loaded loaded, load_store());
   if (loaded.lost) {
     warn(
@@ -112,9 +143,7 @@ Status Daemon::open() {
         " (the damaged data is in " + options_.store_dir() +
         "/rot); this manager does not vote until the other managers have sent these entries again");
   }
-  ES_CHECK(resume(loaded));
-  ask_runtime_version();
-  return open_api();
+  return resume(loaded);
 }
 
 // Continues with the data on disk and the existing containers: after a start of the daemon, after a
@@ -130,7 +159,7 @@ Status Daemon::resume(const ports::Loaded& loaded) {
   }
   images_->keep_tasks(kept);
 
-  auto identity = crypto::NodeIdentity::load(options_.data_dir);
+  auto identity = vault_.load_identity();
   ES_TRY(const auto membership, node::Firmware::membership_on(loaded));
   if (identity.ok() && membership) {
     ES_CHECK(begin_membership(std::move(identity).value(), loaded, containers));
@@ -217,6 +246,7 @@ Result<ports::Loaded> Daemon::load_store() {
     auto loaded = opened.ok() ? store_->load() : Result<ports::Loaded>(opened.error());
     if (loaded.ok() || loaded.error().code != Errc::kIo || !store::was_made(options_.store_dir()))
       return loaded;
+    if (is_locked()) return loaded;  // a user waits for the answer
     if (std::exchange(told, loaded.error().message) != loaded.error().message) {
       log(told + "; retrying every " + std::to_string(kDiskRetry.ms() / 1'000) + " s");
     }
@@ -225,7 +255,6 @@ Result<ports::Loaded> Daemon::load_store() {
 }
 
 Status Daemon::open_store() {
-  const std::string key_path = options_.data_dir + "/data.key";
   const bool was_made = store::was_made(options_.store_dir());
   // Otherwise, a board that has lost its store would look like one that never joined, and would end
   // its tasks.
@@ -234,15 +263,7 @@ Status Daemon::open_store() {
                    "/node.pem), but its store in " + options_.store_dir() +
                    " is gone: restore it, or remove " + options_.data_dir + " and join again");
   }
-  auto key = crypto::read_secret(key_path, crypto::key_size(crypto::Cipher::kChaCha20Poly1305));
-  if (!key.ok() && key.error().code == Errc::kNotFound && !was_made) {
-    const std::string fresh =
-        crypto::random_bytes(crypto::key_size(crypto::Cipher::kChaCha20Poly1305));
-    ES_CHECK(os::write_file_atomically(key_path, fresh, 0600));
-    key = crypto::Secret(fresh);
-  }
-  if (!key.ok()) return std::move(key).error();
-  ES_TRY(aead_, crypto::Aead::make(crypto::Cipher::kChaCha20Poly1305, key->view()));
+  ES_TRY(aead_, vault_.data_key(!was_made));
   store::StoreOptions store_options;
   store_options.dir = options_.store_dir();
   store_options.aead = &*aead_;
@@ -297,7 +318,9 @@ std::string Daemon::runtime_name() const {
 
 Status Daemon::open_api() {
   control_ = std::make_unique<Control>(*this);
-  api_ = std::make_unique<api::DockerApi>(*control_);
+  local_ =
+      std::make_unique<local::Local>(poster(), images_->store(), [this] { return runtime_.get(); });
+  api_ = std::make_unique<api::DockerApi>(*control_, local::routes());
   http::ServerOptions server_options;
   server_options.path = options_.run_dir + "/docker.sock";
   server_options.common_headers = api::DockerApi::common_headers(*control_);

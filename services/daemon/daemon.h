@@ -24,18 +24,19 @@
 #include "services/daemon/options.h"
 #include "services/http/server.h"
 #include "services/images/local_images.h"
+#include "services/local/local.h"
 
 namespace es::daemon {
 
 class Control;
 
-class Daemon {
+class Daemon final : private supply::ClusterLink {
  public:
   // `shim` is the executable file of the task monitor. Errors: kIo, kCorrupt, kPrecondition; one
   // sentence for the operator.
   static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, Options options,
                                                std::string_view shim);
-  ~Daemon();
+  ~Daemon() override;
 
   // Closes the API's socket, but leaves the cluster's containers running. Calls `done` in a later
   // turn of the loop.
@@ -45,6 +46,9 @@ class Daemon {
   void init(const api::InitOptions& options, api::Done<NodeId> done);
   void join(const api::JoinOptions& options, api::Done<void> done);
   void leave(bool force, api::Done<void> done);
+  // Errors: kConflict if it is not locked, kInvalid for a wrong key, kIo, kCorrupt.
+  Status unlock(std::string_view key);
+  bool is_locked() const { return passage_ == Passage::kLocked; }
 
   // Null unless this node is a member.
   Member* member() { return member_.get(); }
@@ -59,6 +63,8 @@ class Daemon {
   const NodeDescription& description() const { return description_; }
   const std::vector<std::string>& warnings() const { return warnings_; }
   images::LocalImages& images() { return *images_; }
+  supply::ImageSupply& supply() { return *supply_; }
+  local::Local& local() { return *local_; }
   store::StoreCounters store_counters() const {
     return store_ ? store_->counters() : store::StoreCounters{};
   }
@@ -81,11 +87,16 @@ class Daemon {
     kClears,   // in no cluster; containers of the last one are stopping
     // The disk has a membership that this process could neither resume nor remove
     kStranded,
+    kLocked,  // the disk is encrypted; containers run on, but nothing watches them
   };
 
   Daemon(loop::Loop& loop, Options options, std::string_view shim);
 
   Status open();
+  Status open_images();
+  Status open_membership();
+  void follow_lock();
+  std::optional<std::string> wanted_lock() const;
   Status resume(const ports::Loaded& loaded);
   Status make_folders();
   Result<ports::Loaded> load_store();
@@ -115,11 +126,22 @@ class Daemon {
   void clear_away(TaskId task);
   void kill_orphans();
   void settle_outside();
-  Status erase_membership() const;
+  Status erase_membership();
   void force_new_cluster(const api::InitOptions& options, api::Done<NodeId> done);
   Status check_settled() const;
   Error strand(Error why);
   void watch_network();
+
+  std::optional<NodeId> leader() const override {
+    return member_ ? member_->node().leader() : std::nullopt;
+  }
+  const state::Tables* tables() const override {
+    return member_ ? member_->node().tables() : nullptr;
+  }
+  bool is_down(NodeId node) const override {
+    return !member_ || member_->node().liveness(node) == NodeState::kDown;
+  }
+  Status send(NodeId to, const driver::Envelope& envelope, const SocketAddress& address) override;
 
   loop::Loop& loop_;
   const Options options_;
@@ -133,9 +155,12 @@ class Daemon {
   std::vector<os::FileHandle> locks_;  // of the data folder and the run folder
 
   std::unique_ptr<loop::Mailbox> mailbox_;
+  crypto::Vault vault_{options_.data_dir};
+  bool is_checking_lock_ = false;
   std::optional<crypto::Aead> aead_;
   std::unique_ptr<store::SqliteStore> store_;
   std::unique_ptr<images::LocalImages> images_;
+  std::unique_ptr<supply::ImageSupply> supply_;
   std::unique_ptr<runtime::ContainerRuntime> runtime_;
   std::string runtime_version_;
   std::thread asks_version_;
@@ -144,12 +169,14 @@ class Daemon {
   std::unique_ptr<Member> member_;
   std::unique_ptr<Joiner> joiner_;
   std::unique_ptr<Farewell> farewell_;
+  loop::Timer lock_pause_{loop_, [this] { follow_lock(); }};
   std::unique_ptr<loop::Timer> address_watch_;
   std::unique_ptr<loop::Timer> ending_;
   std::unique_ptr<loop::Timer> stopping_;
   api::Done<void> leave_done_;
   api::Watchers<api::News> watchers_;
 
+  std::unique_ptr<local::Local> local_;
   std::unique_ptr<Control> control_;
   std::unique_ptr<api::DockerApi> api_;
   std::unique_ptr<http::Server> server_;

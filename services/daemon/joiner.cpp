@@ -88,21 +88,12 @@ void Joiner::answered(const SocketAddress& manager, Result<std::string> answer) 
 }
 
 void Joiner::welcome(const wire::JoinReply& reply) {
-  auto authority = crypto::Certificate::parse_der(reply.ca_certificate);
-  auto certificate = crypto::Certificate::parse_der(reply.certificate);
-  if (!authority.ok() || !certificate.ok()) {
-    finish(corrupt("the manager sent an invalid certificate"));
-    return;
-  }
-  if (authority->digest() != authority_) {
-    finish(
+  std::vector<std::string> authorities = reply.other_authorities;
+  authorities.insert(authorities.begin(), reply.ca_certificate);
+  if (std::ranges::count(authorities, authority_, crypto::sha256) == 0)
+    return finish(
         Error{Errc::kUnauthorized, "the manager's certificate authority does not match the token"});
-    return;
-  }
-  std::vector<crypto::Certificate> authorities;
-  authorities.push_back(std::move(*authority));
-  auto identity =
-      crypto::NodeIdentity::make(std::move(*certificate), key_.copy(), std::move(authorities));
+  auto identity = crypto::NodeIdentity::parse(reply.certificate, key_.copy(), authorities);
   const wire::Membership& membership = reply.membership;
   if (!identity.ok())
     finish(std::move(identity).error());

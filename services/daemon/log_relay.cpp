@@ -62,7 +62,7 @@ Status LogRelay::try_deliver(NodeId to, driver::Envelope envelope) {
   if (to == ports_.self) {
     std::visit(
         [this](const auto& content) {
-          if constexpr (!std::is_same_v<std::remove_cvref_t<decltype(content)>, node::Message>) {
+          if constexpr (requires { receive(to, content); }) {
             receive(ports_.self, content);
           }
         },

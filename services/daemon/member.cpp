@@ -21,8 +21,12 @@ Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity id
       options_(std::move(options)),
       clock_(ports_.loop, [this] { driver_->wake(); }),
       transport_(ports_.loop, ports_.log),
-      signer_(std::move(identity), options_.identity_folder, ports_.post,
-              [this](const crypto::NodeIdentity& renewed) { return use(renewed); }),
+      signer_(
+          std::move(identity),
+          [this](const crypto::NodeIdentity& renewed) {
+            return ports_.vault.save_identity(renewed);
+          },
+          ports_.post, [this](const crypto::NodeIdentity& renewed) { return use(renewed); }),
       logs_({ports_.loop, signer_.identity().self().node, ports_.log_directory,
              [this](TaskId task) {
                const auto& tasks = node().agent().tasks();
@@ -30,15 +34,15 @@ Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity id
                return found == tasks.end() || is_terminal(found->second.status.state);
              },
              [this](NodeId to, const driver::Envelope& envelope) {
-               return driver_->send_log_message(to, envelope);
+               return driver_->send_aside(to, envelope);
              }}) {}
 
 Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
   options_.node.seed = crypto::OsRandom().next();
-  use_tunnel_key(signer_.identity().key());
+  describe(signer_.identity());
   const driver::Ports through{transport_,    ports_.store,   clock_, signer_,
-                              ports_.images, ports_.runtime, *this};
+                              ports_.images, ports_.runtime, *this,  &ports_.supply};
   ES_TRY(driver_, driver::Driver::start(through, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
                            node().membership().gossip_keys));
@@ -47,27 +51,31 @@ Status Member::open(const ports::Loaded& loaded,
 }
 
 Status Member::use(const crypto::NodeIdentity& renewed) {
-  use_tunnel_key(renewed.key());
+  ES_CHECK(transport_.set_identity(renewed));
+  describe(renewed);
   driver_->describe(options_.node.description);
-  return transport_.set_identity(renewed);
+  return {};
 }
 
 void Member::report_network(std::vector<std::string> refused_ports,
-                            std::vector<std::string> connected_ranges) {
+                            std::vector<std::string> connected_ranges, std::string data_ip) {
   NodeDescription& reported = options_.node.description;
-  if (reported.refused_ports == refused_ports && reported.connected_ranges == connected_ranges)
+  if (reported.refused_ports == refused_ports && reported.connected_ranges == connected_ranges &&
+      reported.data_ip == data_ip)
     return;
   reported.refused_ports = std::move(refused_ports);
   reported.connected_ranges = std::move(connected_ranges);
+  reported.data_ip = std::move(data_ip);
   driver_->describe(reported);
 }
 
 // The key for encrypted networks follows from that of the certificate. So it is renewed with it, and is
 // still known after a reboot without a manager. SHA-256 does not reveal the other key.
-void Member::use_tunnel_key(const crypto::PrivateKey& key) {
+void Member::describe(const crypto::NodeIdentity& identity) {
+  options_.node.description.trust_mark = trust_mark(identity.authorities_in_der());
   crypto::Sha256 hash;
   hash.add("edgeswarm: key for encrypted networks\n");
-  hash.add(key.to_pem().view());
+  hash.add(identity.key().to_pem().view());
   options_.node.description.tunnel_key =
       ports_.use_tunnel_key(crypto::Secret(crypto::view(hash.finish())));
 }
@@ -102,12 +110,13 @@ void Member::tell_of_container(api::ContainerStep step, TaskId task, int64_t exi
       step, task, found == tasks.end() ? nullptr : &found->second.task, exit_code});
 }
 
-void Member::log_message(NodeId from, driver::Envelope envelope) {
+void Member::received_aside(NodeId from, driver::Envelope envelope) {
   std::visit(
       [&](const auto& content) {
-        if constexpr (!std::is_same_v<std::remove_cvref_t<decltype(content)>, node::Message>) {
+        if constexpr (requires { logs_.receive(from, content); })
           logs_.receive(from, content);
-        }
+        else
+          ports_.supply.exchange().receive(from, envelope);
       },
       envelope.content);
 }

@@ -10,11 +10,13 @@
 #include <vector>
 
 #include "core/driver/driver.h"
+#include "platform/linux/crypto/vault.h"
 #include "services/api/news.h"
 #include "services/daemon/certificate_signer.h"
 #include "services/daemon/log_relay.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/peer_transport.h"
+#include "services/supply/image_supply.h"
 
 namespace es::daemon {
 
@@ -24,6 +26,8 @@ struct MemberPorts {
   ports::Store& store;
   ports::Images& images;
   ports::Runtime& runtime;
+  supply::ImageSupply& supply;
+  const crypto::Vault& vault;
   std::function<std::string(TaskId)> log_directory;
   // Takes the node's private key for encrypted networks, and returns the public one. Empty: the node
   // cannot encrypt.
@@ -36,7 +40,6 @@ struct MemberPorts {
 };
 
 struct MemberOptions {
-  std::string identity_folder;
   SocketAddress listen;        // of the control port; gossip listens on the same address
   node::FirmwareOptions node;  // Member sets the seed
 };
@@ -51,7 +54,7 @@ class Member final : private driver::Host {
 
   // As in NodeDescription. Tells the leader if something has changed.
   void report_network(std::vector<std::string> refused_ports,
-                      std::vector<std::string> connected_ranges);
+                      std::vector<std::string> connected_ranges, std::string data_ip);
 
   driver::Driver& driver() { return *driver_; }
   const driver::Driver& driver() const { return *driver_; }
@@ -66,7 +69,7 @@ class Member final : private driver::Host {
 
   Status open(const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
   Status use(const crypto::NodeIdentity& renewed);
-  void use_tunnel_key(const crypto::PrivateKey& key);
+  void describe(const crypto::NodeIdentity& identity);
 
   void log(std::string line) override { ports_.log(std::move(line)); }
   void changed(const state::Event& change) override { ports_.on_news(change); }
@@ -74,8 +77,11 @@ class Member final : private driver::Host {
   void working_on(const node::Event& event) override;
   void carrying_out(const node::Effect& effect) override;
   void tell_of_container(api::ContainerStep step, TaskId task, int64_t exit_code = 0);
-  void log_message(NodeId from, driver::Envelope envelope) override;
-  void log_peer_lost(NodeId peer) override { logs_.peer_lost(peer); }
+  void received_aside(NodeId from, driver::Envelope envelope) override;
+  void bulk_lost(NodeId peer) override {
+    logs_.peer_lost(peer);
+    ports_.supply.exchange().peer_lost(peer);
+  }
   void ended(std::string reason) override { ports_.on_end(std::move(reason)); }
 
   MemberPorts ports_;

@@ -1,5 +1,6 @@
 // Daemon: how a membership begins and ends.
 
+#include <csignal>
 #include <utility>
 
 #include "platform/linux/crypto/authority.h"
@@ -8,6 +9,7 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
+#include "services/api/access.h"
 #include "services/daemon/daemon.h"
 #include "services/daemon/network_address.h"
 
@@ -31,6 +33,15 @@ constexpr Duration kKillPatience = seconds(5);
 
 constexpr Duration kAddressWatch = seconds(10);
 
+// `wish`: an address, an interface, or empty.
+Result<std::string> data_ip_of(const std::string& wish) {
+  if (wish.empty()) return std::string();
+  const auto address = advertised_address(wish, {"0.0.0.0", kDefaultDataPort});
+  if (address.ok() && parse_ipv4(address->ip) && wish.find(':') == wish.npos) return address->ip;
+  return invalid(
+      "the data path address must be an IPv4 address of this node, or an interface that has one");
+}
+
 }  // namespace
 
 Status Daemon::check_settled() const {
@@ -46,6 +57,8 @@ Status Daemon::check_settled() const {
       return Error{Errc::kUnavailable,
                    "This node has left its cluster, and its old tasks are still stopping; try "
                    "again in a few seconds"};
+    case Passage::kLocked:
+      return api::swarm_is_locked();
     case Passage::kStranded:
       return Error{
           Errc::kPrecondition,
@@ -71,11 +84,15 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
   const auto address = advertised_address(options.advertise_address, listen_address(*wish));
   if (!address.ok()) return done(address.error());
 
+  if (const auto ip = data_ip_of(options.data_path); !ip.ok()) return done(ip.error());
+
   crypto::OsRandom random;
   const crypto::Authority authority = crypto::Authority::create(os::wall_now());
   Cluster cluster;
   cluster.id = ClusterId::draw(random);
   cluster.spec = options.spec;
+  cluster.network_plan = options.network_plan;
+  if (options.spec.auto_lock) cluster.unlock_key = crypto::random_bytes(kUnlockKeyBytes);
   cluster.join_secrets = {crypto::random_bytes(identity::kSecretBytes),
                           crypto::random_bytes(identity::kSecretBytes)};
   cluster.root_ca = {authority.certificate().der(), std::string(authority.key().to_pem().view())};
@@ -104,7 +121,7 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
   if (!identity.ok()) return done(identity.error());
   enter(std::move(*identity),
         node::Firmware::first_manager(cluster, self, os::wall_now(), options.advertise_address,
-                                      *wish),
+                                      *wish, options.data_path),
         [done = std::move(done), id = self.id](const Status& status) {
           if (status.ok())
             done(id);
@@ -127,6 +144,7 @@ void Daemon::join(const api::JoinOptions& options, api::Done<void> done) {
   const auto wish = listen_wish(options.listen_address, options_.listen.port);
   if (!wish.ok()) return done(wish.error());
   const SocketAddress listen = listen_address(*wish);
+  if (const auto ip = data_ip_of(options.data_path); !ip.ok()) return done(ip.error());
   // Check this before joining: otherwise the cluster would get a node that can never start.
   if (const Status possible = check_listen(listen, options_.gossip_port); !possible.ok())
     return done(possible);
@@ -146,17 +164,18 @@ void Daemon::join(const api::JoinOptions& options, api::Done<void> done) {
   }
   passage_ = Passage::kBegins;
   const uint64_t incarnation = request.incarnation;
-  joiner_ =
-      std::make_unique<Joiner>(loop_, std::move(*token), std::move(managers), std::move(request),
-                               [this, incarnation, advertise = options.advertise_address,
-                                wish = *wish, done = std::move(done)](Result<Joined> joined) {
-                                 joiner_.reset();
-                                 passage_ = Passage::kSettled;
-                                 if (!joined.ok()) return done(joined.error());
-                                 joined->membership.advertise = advertise;
-                                 joined->membership.listen = wish;
-                                 enter_joined(std::move(*joined), incarnation, done);
-                               });
+  joiner_ = std::make_unique<Joiner>(
+      loop_, std::move(*token), std::move(managers), std::move(request),
+      [this, incarnation, advertise = options.advertise_address, wish = *wish,
+       data_path = options.data_path, done = std::move(done)](Result<Joined> joined) {
+        joiner_.reset();
+        passage_ = Passage::kSettled;
+        if (!joined.ok()) return done(joined.error());
+        joined->membership.advertise = advertise;
+        joined->membership.listen = wish;
+        joined->membership.data_path = data_path;
+        enter_joined(std::move(*joined), incarnation, done);
+      });
 }
 
 // The cluster already contains this node. If the node cannot start, tells the managers first, and
@@ -187,7 +206,7 @@ void Daemon::enter_joined(Joined joined, uint64_t incarnation, api::Done<void> d
 // without a membership is overwritten by the next one.
 void Daemon::enter(crypto::NodeIdentity identity, ports::Batch first_facts,
                    std::function<void(Status)> done) {
-  if (const Status saved = identity.save(options_.data_dir); !saved.ok()) return done(saved);
+  if (const Status saved = vault_.save_identity(identity); !saved.ok()) return done(saved);
   passage_ = Passage::kBegins;
   auto shared = std::make_shared<crypto::NodeIdentity>(std::move(identity));
   // A node starts from the data on its disk, which will be the data in `first_facts`.
@@ -215,10 +234,10 @@ Status Daemon::begin_membership(crypto::NodeIdentity identity, const ports::Load
   ES_TRY(const auto membership, node::Firmware::membership_on(loaded));
   listen_ = listen_address(membership->listen);
   MemberOptions member_options;
-  member_options.identity_folder = options_.data_dir;
   member_options.listen = listen_;
   member_options.node.gossip_port = options_.gossip_port;
   member_options.node.description = description_;
+  member_options.node.description.data_ip = data_ip_of(membership->data_path).value_or("");
   member_options.node.address =
       present_address(membership->address, membership->advertise, listen_);
   if (member_options.node.address != membership->address) {
@@ -229,17 +248,23 @@ Status Daemon::begin_membership(crypto::NodeIdentity identity, const ports::Load
                            *store_,
                            *images_,
                            *runtime_,
+                           *supply_,
+                           vault_,
                            [this](TaskId task) { return runtime_->log_directory(task); },
                            [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
                            poster(),
                            [this](const std::string& line) { log(line); },
-                           [this](const api::News& news) { watchers_.tell(news); },
+                           [this](const api::News& news) {
+                             follow_lock();
+                             watchers_.tell(news);
+                           },
                            [this](std::string reason) { membership_ended(std::move(reason)); }};
   ES_TRY(member_, Member::start(std::move(member_ports), std::move(member_options),
                                 std::move(identity), loaded, containers));
   log("this is node " + membership->node.to_string() + " of cluster " +
       membership->cluster.to_string());
   watch_network();
+  follow_lock();
   return {};
 }
 
@@ -261,7 +286,9 @@ void Daemon::watch_network() {
     const SocketAddress present =
         present_address(membership.address, membership.advertise, listen_);
     if (present != membership.address) member_->driver().handle(node::AddressChanged{present});
-    member_->report_network(runtime_->network().refused_ports(), connected_ranges());
+    member_->report_network(runtime_->network().refused_ports(), connected_ranges(),
+                            data_ip_of(membership.data_path).value_or(""));
+    follow_lock();
     os::release_free_memory();  // here, because a timer of its own would wake the board again
     address_watch_->after(kAddressWatch);
   });
@@ -270,6 +297,10 @@ void Daemon::watch_network() {
 
 void Daemon::leave(bool force, api::Done<void> done) {
   if (leave_done_) return done(Error{Errc::kConflict, "this node is already leaving its cluster"});
+  if (is_locked() && force) {
+    leave_done_ = std::move(done);
+    return end_membership({});
+  }
   // The node has just been removed
   if (passage_ == Passage::kLeaves || passage_ == Passage::kClears) {
     trouble_.clear();
@@ -345,6 +376,7 @@ void Daemon::clear_away(TaskId task) {
   orphans_.erase(task);
   runtime_->remove(task);
   images_->unmount(task);
+  watchers_.tell(api::ContainerNews{api::ContainerStep::kRemoved, task, nullptr, 128 + SIGKILL});
 }
 
 // The runtime kills containers that are removed. When they have ended, clear_away() removes the
@@ -368,8 +400,8 @@ void Daemon::settle_outside() {
 
 // Removes the mark last. Its removal, and that of the store's folder next to it, become durable
 // together.
-Status Daemon::erase_membership() const {
-  ES_CHECK(crypto::NodeIdentity::erase(options_.data_dir));
+Status Daemon::erase_membership() {
+  ES_CHECK(vault_.erase());
   ES_CHECK(os::remove_tree(options_.store_dir()));
   return os::remove_file(options_.left_mark());
 }

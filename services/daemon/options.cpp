@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/identity/node_words.h"
+#include "core/model/ipv4.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/syntax.h"
 #include "services/cli/values.h"
@@ -42,19 +44,13 @@ Status take_generic_resource(const std::string& text, std::map<std::string, int6
   return {};
 }
 
-std::string trimmed(const std::string& text) {
-  const size_t begin = text.find_first_not_of(" \t\r");
-  if (begin == std::string::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t\r") - begin + 1);
-}
-
 Status take_line(const std::string& line, cli::Syntax& syntax) {
   if (line.empty() || line[0] == '#') return {};
   const size_t equals = line.find('=');
   if (equals == std::string::npos) return invalid("\"" + line + "\": must be FLAG = VALUE");
-  const std::string name = trimmed(line.substr(0, equals));
+  const std::string name(trimmed(line.substr(0, equals)));
   if (name == "config") return invalid("a configuration file cannot include another one");
-  return syntax.set(name, trimmed(line.substr(equals + 1)));
+  return syntax.set(name, std::string(trimmed(line.substr(equals + 1))));
 }
 
 Status take_config(const std::string& path, cli::Syntax& syntax) {
@@ -62,7 +58,7 @@ Status take_config(const std::string& path, cli::Syntax& syntax) {
   int number = 0;
   for (size_t begin = 0; begin < text.size();) {
     const size_t end = std::min(text.find('\n', begin), text.size());
-    const Status taken = take_line(trimmed(text.substr(begin, end - begin)), syntax);
+    const Status taken = take_line(std::string(trimmed(text.substr(begin, end - begin))), syntax);
     begin = end + 1;
     ++number;
     if (!taken.ok())
@@ -110,6 +106,35 @@ void declare_node(cli::Syntax& syntax, Options& to) {
                });
 }
 
+void declare_images(cli::Syntax& syntax, Options& to) {
+  syntax.value("certs-dir", "DIR",
+               "Directory with certificates for registries, such as HOST:PORT/ca.crt (default "
+               "/etc/edgeswarm/certs.d)",
+               path_into(to.registries.certificates_dir));
+  syntax.value(
+      "image-share-rate", "SIZE", "Bytes of images to send to other nodes per second (default 8M)",
+      [&to](const std::string& text) -> Status {
+        ES_TRY(to.share_bytes_per_second, cli::parse_size(text));
+        return to.share_bytes_per_second >= 64 << 10 ? Status() : invalid("must be at least 64K");
+      });
+  syntax.value("insecure-registry", "HOST[:PORT]",
+               "Allow plain HTTP and any certificate for this registry, or for a range of "
+               "addresses; can be repeated",
+               [&to](const std::string& text) -> Status {
+                 const auto url = registry::Url::parse("http://" + text);
+                 if (!parse_subnet(text) && !(url.ok() && text.find('/') == text.npos))
+                   return invalid("must be HOST, HOST:PORT, or a range such as 192.168.1.0/24");
+                 to.registries.insecure.push_back(text);
+                 return {};
+               });
+  syntax.value("registry-mirror", "URL", "Try this mirror before Docker Hub; can be repeated",
+               [&to](const std::string& text) -> Status {
+                 ES_TRY(registry::Url mirror, registry::Url::parse(text));
+                 to.registries.mirrors.push_back(std::move(mirror));
+                 return {};
+               });
+}
+
 }  // namespace
 
 std::optional<int> read_options(cli::Call& call, Options& options) {
@@ -127,6 +152,8 @@ std::optional<int> read_options(cli::Call& call, Options& options) {
   syntax.value("runtime", "PATH", "Path of crun or runc (default: the one installed)",
                path_into(options.runtime));
   declare_node(syntax, options);
+  declare_images(syntax, options);
+  options.registries.proxies = registry::Proxies::from_environment();
   return syntax.parse();
 }
 

@@ -10,6 +10,7 @@
 #include "core/model/address.h"
 #include "core/model/meta.h"
 #include "services/cli/command.h"
+#include "services/registry/settings.h"
 
 namespace es::daemon {
 
@@ -29,6 +30,8 @@ struct Options {
   std::map<std::string, int64_t> generic_resources;  // kind -> count
   // Absolute path of crun or runc; empty: the installed one
   std::string runtime;
+  registry::Settings registries;
+  int64_t share_bytes_per_second = 8 << 20;  // of images; two thirds of Fast Ethernet
 };
 
 // Reads the flags of `edgeswarm daemon`. Returns nothing if the daemon can start, or an exit code

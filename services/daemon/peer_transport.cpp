@@ -69,7 +69,8 @@ Status PeerTransport::open(Listener& listener, const crypto::NodeIdentity& ident
 }
 
 Status PeerTransport::set_identity(const crypto::NodeIdentity& identity) {
-  authority_ = identity.issuer().digest();
+  const crypto::Digest before = std::exchange(authority_, identity.issuer().digest());
+  if (responder_ && before != authority_) answer_seekers(managers_);
   return links_.set_identity(identity);
 }
 
@@ -105,6 +106,7 @@ void PeerTransport::use_gossip_keys(const std::vector<std::string>& keys) {
 
 void PeerTransport::answer_seekers(Managers managers) {
   responder_.reset();
+  managers_ = managers;
   if (!managers) return;
   responder_ =
       std::make_unique<linux_net::DiscoveryResponder>(loop_, authority_, std::move(managers));

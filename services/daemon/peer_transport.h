@@ -52,6 +52,7 @@ class PeerTransport final : public ports::Transport {
   std::function<void(std::string)> log_;
   Listener* listener_ = nullptr;
   crypto::Digest authority_{};
+  Managers managers_;  // of the responder
   linux_net::PeerLinks links_;
   std::unique_ptr<linux_net::GossipSocket> gossip_;
   std::unique_ptr<linux_net::GossipExchange> exchange_;

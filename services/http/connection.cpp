@@ -1,5 +1,8 @@
 #include "services/http/connection.h"
 
+#include <fcntl.h>
+#include <poll.h>
+
 #include <array>
 #include <cstdio>
 #include <utility>
@@ -14,6 +17,8 @@ namespace {
 // Input that waits while a request is answered
 constexpr size_t kMaxInputBytes = 64 << 10;
 constexpr uint64_t kMaxDiscardedBytes = 64 << 20;  // of a body that is no longer needed
+// The client of an upgraded connection ends its input at once. Only poll(2) tells when it is gone.
+constexpr int64_t kHangUpCheckMs = 2'000;
 
 // Replaces control characters, so that a value cannot start another header.
 void put_header(std::string& out, const Header& header) {
@@ -120,7 +125,7 @@ void Connection::on_input_end() {
   update_reading();
   if (phase_ == Phase::kReading && parser_.has_begun())
     return reject(400, "the request is incomplete");
-  if (phase_ != Phase::kAnswering || (head_was_sent_ && has_answer_)) close();
+  if (phase_ != Phase::kAnswering || (head_was_sent_ && has_answer_ && !is_upgraded_)) close();
 }
 
 void Connection::pump() {
@@ -222,7 +227,8 @@ void Connection::put_head(int status, const Headers& headers, const std::string&
   for (const Header& header : owner_.common_headers()) put_header(output_, header);
   for (const Header& header : headers) put_header(output_, header);
   output_ += framing;
-  if (!keep_alive_) output_ += "Connection: close\r\n";
+  if (!keep_alive_)
+    output_ += is_upgraded_ ? "Connection: Upgrade\r\nUpgrade: tcp\r\n" : "Connection: close\r\n";
   output_ += "\r\n";
 }
 
@@ -237,7 +243,8 @@ void Connection::send(Response response) {
 
 void Connection::start(int status, Headers headers) {
   is_streamed_ = true;
-  is_chunked_ = !is_http_1_0_;
+  is_upgraded_ = status == 101;
+  is_chunked_ = !is_http_1_0_ && !is_upgraded_;
   if (!is_chunked_) keep_alive_ = false;  // the end of the connection is the end of the body
   put_head(status, headers, is_chunked_ ? "Transfer-Encoding: chunked\r\n" : std::string());
   flush();
@@ -270,6 +277,19 @@ void Connection::abandon() {
   send(error_response(500, "internal error: the request was not answered"));
 }
 
+int Connection::descriptor() const {
+  int number = -1;
+  uv_fileno(reinterpret_cast<const uv_handle_t*>(pipe_.stream()), &number);
+  return number;
+}
+
+Hijacked Connection::hijack() {
+  Hijacked taken{os::FileHandle(fcntl(descriptor(), F_DUPFD_CLOEXEC, 0)),
+                 std::exchange(input_, {})};
+  close();
+  return taken;
+}
+
 void Connection::flush() {
   if (phase_ == Phase::kClosed || in_flight_bytes_ > 0 || output_.empty()) return;
   in_flight_bytes_ = output_.size();
@@ -284,6 +304,7 @@ void Connection::on_written(int status) {
   if (!output_.empty()) return flush();
   if (!has_answer_) return after_answer();
   if (phase_ == Phase::kAnswering) timer_.cancel();
+  if (is_upgraded_) arm(kHangUpCheckMs);
   if (const auto answer = answer_.lock(); answer && answer->drained_callback) {
     const auto callback = answer->drained_callback;  // the callback may replace itself
     callback();
@@ -312,6 +333,10 @@ void Connection::arm(int64_t timeout_ms) {
 }
 
 void Connection::on_timeout() {
+  if (is_upgraded_ && has_answer_ && queued_bytes() == 0) {
+    pollfd client{descriptor(), 0, 0};
+    if (poll(&client, 1, 0) == 0) return arm(kHangUpCheckMs);
+  }
   if (phase_ != Phase::kReading || !parser_.has_begun()) return close();
   reject(408, parser_.awaits_body() ? "timed out waiting for the rest of the request's body"
                                     : "timed out waiting for the rest of the request's headers");

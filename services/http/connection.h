@@ -64,6 +64,8 @@ class Connection final : public Exchange, private RequestParser::Events {
   void abandon() override;
   size_t queued_bytes() const override { return output_.size() + in_flight_bytes_; }
   void pause_body(bool paused) override;
+  Hijacked hijack() override;
+  int descriptor() const;
 
   bool on_head(const Request& head, bool has_body) override;
   void on_body(std::string_view piece) override;
@@ -106,6 +108,7 @@ class Connection final : public Exchange, private RequestParser::Events {
   bool head_was_sent_ = false;
   bool is_streamed_ = false;  // the answer
   bool is_chunked_ = false;
+  bool is_upgraded_ = false;
   bool is_head_request_ = false;
   bool is_http_1_0_ = false;
   bool keep_alive_ = true;

@@ -16,31 +16,6 @@ int hex_digit(char c) {
   return l >= 'a' && l <= 'f' ? l - 'a' + 10 : -1;
 }
 
-// '+' means a space in a query, but not in a path.
-Result<std::string> percent_decode(std::string_view text, bool in_query) {
-  std::string out;
-  out.reserve(text.size());
-  for (size_t i = 0; i < text.size(); ++i) {
-    char c = text[i];
-    if (c == '%') {
-      const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
-      const int low = i + 2 < text.size() ? hex_digit(text[i + 2]) : -1;
-      if (high < 0 || low < 0) return invalid("the request's URL has an invalid %-escape");
-      c = static_cast<char>(high * 16 + low);
-      i += 2;
-    } else if (c == '+' && in_query) {
-      c = ' ';
-    }
-    // Parameters may contain line breaks. Control characters in a path, and NUL bytes, are errors.
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '\0' || (!in_query && (byte < 0x20 || byte == 0x7f))) {
-      return invalid("the request's URL has a control character");
-    }
-    out.push_back(c);
-  }
-  return out;
-}
-
 // "http://host/path" becomes "/path": the form that proxies use, which every server must accept
 // (RFC 9112 §3.2.2).
 std::string_view without_authority(std::string_view text) {
@@ -55,7 +30,9 @@ struct Reason {
   std::string_view phrase;
 };
 
-constexpr std::array kReasons{Reason{200, "OK"},
+constexpr std::array kReasons{Reason{101, "UPGRADED"},
+                              Reason{200, "OK"},
+                              Reason{401, "Unauthorized"},
                               Reason{201, "Created"},
                               Reason{204, "No Content"},
                               Reason{304, "Not Modified"},
@@ -160,6 +137,30 @@ Response error_response(int status, std::string_view message) {
   body.member("message", message);
   body.end_object();
   return {status, {{"Content-Type", "application/json"}}, body.bytes() + "\n"};
+}
+
+Result<std::string> percent_decode(std::string_view text, bool in_query) {
+  std::string out;
+  out.reserve(text.size());
+  for (size_t i = 0; i < text.size(); ++i) {
+    char c = text[i];
+    if (c == '%') {
+      const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
+      const int low = i + 2 < text.size() ? hex_digit(text[i + 2]) : -1;
+      if (high < 0 || low < 0) return invalid("the request's URL has an invalid %-escape");
+      c = static_cast<char>(high * 16 + low);
+      i += 2;
+    } else if (c == '+' && in_query) {
+      c = ' ';
+    }
+    // Parameters may contain line breaks. Control characters in a path, and NUL bytes, are errors.
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '\0' || (!in_query && (byte < 0x20 || byte == 0x7f))) {
+      return invalid("the request's URL has a control character");
+    }
+    out.push_back(c);
+  }
+  return out;
 }
 
 }  // namespace es::http

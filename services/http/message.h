@@ -38,6 +38,8 @@ struct Target {
 // Errors: kInvalid for invalid escapes, for control characters in the path, and for NUL bytes,
 // encoded ones too.
 Result<Target> parse_target(std::string_view text);
+// '+' means a space in a query, but not in a path. Errors: as parse_target().
+Result<std::string> percent_decode(std::string_view text, bool in_query);
 // Encodes all but unreserved characters. Keeps '/' if `keep_slash` is set.
 std::string percent_encode(std::string_view text, bool keep_slash = false);
 
@@ -48,6 +50,7 @@ struct Request {
   std::string body;  // empty when the body is streamed
   bool keep_alive = true;
   bool is_http_1_0 = false;
+  bool wants_upgrade = false;  // "Upgrade: tcp", Docker's way to get a plain stream
 };
 
 struct Response {

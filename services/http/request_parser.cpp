@@ -182,6 +182,10 @@ int RequestParser::State::on_head_complete() {
   request.method = llhttp_method_name(static_cast<llhttp_method_t>(parser.method));
   request.keep_alive = llhttp_should_keep_alive(&parser) != 0;
   request.is_http_1_0 = parser.http_minor == 0;
+  request.wants_upgrade = parser.upgrade != 0 && request.method == "POST" &&
+                          find_header(request.headers, "Upgrade") == "tcp";
+  if (request.wants_upgrade)
+    parser.upgrade = 0;  // it is an ordinary request until its answer says otherwise
   if (auto broken = check_head()) return fail(broken->status, std::move(broken->message));
   auto parsed = parse_target(target);
   if (!parsed.ok()) return fail(400, parsed.error().message);

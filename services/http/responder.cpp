@@ -37,6 +37,12 @@ void Responder::finish() const {
   if (Exchange* exchange = std::exchange(answer_->exchange, nullptr)) exchange->finish();
 }
 
+void Responder::abort() const {
+  if (!gone()) answer_->exchange->abandon();
+}
+
+Hijacked Responder::hijack() const { return gone() ? Hijacked() : answer_->exchange->hijack(); }
+
 size_t Responder::queued_bytes() const { return gone() ? 0 : answer_->exchange->queued_bytes(); }
 
 void Responder::pause_body(bool paused) const {

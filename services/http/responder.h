@@ -8,9 +8,16 @@
 #include <memory>
 #include <string_view>
 
+#include "platform/linux/os/file_handle.h"
 #include "services/http/message.h"
 
 namespace es::http {
+
+// A connection that no longer speaks HTTP.
+struct Hijacked {
+  os::FileHandle socket;  // does not block; empty: the client is gone
+  std::string input;      // what has arrived after the request
+};
 
 // Receives an answer. Implemented by connections and tests.
 class Exchange {
@@ -23,6 +30,7 @@ class Exchange {
   virtual void abandon() = 0;  // the last Responder is gone without an answer
   virtual size_t queued_bytes() const = 0;
   virtual void pause_body(bool paused) = 0;
+  virtual Hijacked hijack() { return {}; }
 };
 
 // Shared by all copies of a Responder. The exchange keeps a weak reference.
@@ -45,10 +53,15 @@ class Responder {
   // Sends the whole answer. Pre: start() was not called.
   void send(Response response) const;
 
-  // Send an answer in pieces: start, write…, finish. Each piece is sent immediately.
+  // Send an answer in pieces: start, write…, finish. Each piece is sent immediately. With status 101, they
+  // are sent as they are, and the connection ends with them.
   void start(int status, Headers headers) const;
   void write(std::string_view piece) const;
   void finish() const;
+  // Breaks off an answer in pieces, so that the client knows that it is incomplete.
+  void abort() const;
+  // Takes the connection away from the server, instead of an answer.
+  Hijacked hijack() const;
 
   bool started() const { return answer_->started; }
   // The answer is finished, or the client is gone.

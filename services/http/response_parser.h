@@ -22,6 +22,8 @@ class ResponseParser {
   // kUnavailable if the answer is incomplete.
   Status feed_end();
 
+  // Null until the head of the answer is complete.
+  const Response* head() const;
   bool is_complete() const;
   bool was_stopped() const;  // on_body returned false
   bool keep_alive() const;

@@ -8,7 +8,7 @@
 #include "platform/linux/images/rooted_dir.h"
 #include "services/images/image_config.h"
 #include "services/images/lenient_json.h"
-#include "services/images/platform_match.h"
+#include "services/images/manifest.h"
 #include "services/images/reference.h"
 
 namespace es::images {
@@ -22,14 +22,7 @@ constexpr int kLinksMax = 8;
 constexpr size_t kArchiveTagsMax = 256;  // of one image
 // Indexes can refer to the same manifest or index several times. Each visit counts.
 constexpr size_t kDescriptorsMax = 4096;
-constexpr size_t kDocumentBytesMax = 64 << 20;
-constexpr size_t kPlatformsMax = 64;  // the same limit as for a service
-
-// One manifest of an OCI layout.
-struct Candidate {
-  std::string digest;
-  Platform platform;  // from the index or the configuration
-};
+constexpr size_t kVisitedBytesMax = 64 << 20;
 
 // The manifests with the same name, each for a different platform.
 struct Offer {
@@ -163,7 +156,7 @@ Result<std::string> Planner::document(const std::string& digest) {
   if (found == contents_->documents.end())
     return invalid(digest + " is listed in the archive, but not part of it");
   document_bytes_ += found->second.size();
-  if (document_bytes_ > kDocumentBytesMax)
+  if (document_bytes_ > kVisitedBytesMax)
     return Error{Errc::kLimit, "the archive's indexes refer to the same documents too often"};
   if (digest_of(found->second) != digest)
     return invalid("the content of " + digest + " does not match this digest");
@@ -204,18 +197,13 @@ Status Planner::collect(const json::Json& descriptor, int depth,
     for (const json::Json* one : manifests) ES_CHECK(collect(*one, depth + 1, candidates));
     return {};
   }
-  if (member(descriptor, "annotations").contains("vnd.docker.reference.type")) return {};
-  Candidate candidate{digest, {}};
-  const json::Json& platform = member(descriptor, "platform");
-  ES_TRY(candidate.platform.architecture, text_member(platform, "architecture"));
-  ES_TRY(candidate.platform.os, text_member(platform, "os"));
-  ES_TRY(candidate.platform.variant, text_member(platform, "variant"));
-  if (candidate.platform.os == "unknown") return {};
+  ES_TRY(std::optional<Candidate> candidate, read_candidate(descriptor));
+  if (!candidate) return {};
   // If the configuration has no platform either, this is not an image. That matters only if it is
   // chosen.
-  if (candidate.platform.architecture.empty())
-    candidate.platform = configured_platform(digest).value_or({});
-  candidates.push_back(std::move(candidate));
+  if (candidate->platform.architecture.empty())
+    candidate->platform = configured_platform(digest).value_or({});
+  candidates.push_back(std::move(*candidate));
   return {};
 }
 
@@ -227,32 +215,7 @@ Result<Candidate> Planner::choose(std::vector<Candidate> candidates) const {
   if (candidates.empty())
     return invalid("the archive contains none of the manifests that its index lists");
   if (candidates.size() == 1) return candidates.front();  // the user chose it by loading the file
-  const Candidate* best = nullptr;
-  int best_score = -1;
-  std::string offered;
-  for (const Candidate& one : candidates) {
-    const auto score = match_platform(*node_, one.platform);
-    if (score && *score > best_score) {
-      best = &one;
-      best_score = *score;
-    }
-    offered += (offered.empty() ? "" : ", ") + platform_text(one.platform);
-  }
-  if (best != nullptr) return *best;
-  return invalid("the archive has no image for " + platform_text(*node_) + ", only for " + offered);
-}
-
-// Returns the platforms on which a service of this image can run. Returns none if there is only
-// one: other nodes may have an image with this name for another platform.
-std::vector<Platform> platforms_of(const Offer& offer) {
-  std::vector<Platform> platforms;
-  for (const Candidate& one : offer.candidates) {
-    const bool is_known =
-        std::find(platforms.begin(), platforms.end(), one.platform) != platforms.end();
-    if (!is_known && !one.platform.architecture.empty()) platforms.push_back(one.platform);
-  }
-  if (platforms.size() == 1 || platforms.size() > kPlatformsMax) platforms.clear();
-  return platforms;
+  return best_candidate(candidates, *node_, "the archive");
 }
 
 Result<PlannedImage> Planner::oci_image(const Candidate& candidate) {
@@ -305,7 +268,9 @@ Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& tex
     ES_TRY(const Candidate chosen, choose(offer.candidates));
     ES_TRY(PlannedImage planned, oci_image(chosen));
     if (!offer.name.empty()) planned.image.tags = {offer.name};
-    planned.image.platforms = platforms_of(offer);
+    planned.image.platforms = platforms_of(offer.candidates);
+    // Other nodes may have an image with this name for another platform.
+    if (planned.image.platforms.size() == 1) planned.image.platforms.clear();
     images.push_back(std::move(planned));
   }
   return images;

@@ -16,6 +16,8 @@ namespace es::images {
 struct PlannedImage {
   ports::Image image;  // with its tags
   std::string config_text;
+  std::vector<std::string>
+      manifests;  // and indexes, that lead from its digests to its configuration
   std::vector<const UnpackedLayer*> layers;  // lowest first; point into `contents`
 };
 

@@ -17,14 +17,20 @@ struct IndexEntry {
   std::vector<std::string> tags;
   std::vector<std::string> layers;  // diff ids, lowest first
   int64_t size_bytes = 0;
-  std::vector<std::string> blobs;  // of its layers, if they are kept
+  std::vector<std::string> blobs;  // its manifests and indexes
   std::vector<Platform> platforms;
+  // As in ports::Image
+  std::vector<std::string> copied_tags;
+  std::vector<std::string> digests;
+  bool is_copy = false;
 
   static constexpr auto fields() {
     return field_list(
         field(1, "Id", &IndexEntry::id), field(2, "Tags", &IndexEntry::tags),
         field(3, "Layers", &IndexEntry::layers), field(4, "SizeBytes", &IndexEntry::size_bytes),
-        field(5, "Blobs", &IndexEntry::blobs), field(6, "Platforms", &IndexEntry::platforms));
+        field(5, "Blobs", &IndexEntry::blobs), field(6, "Platforms", &IndexEntry::platforms),
+        field(7, "CopiedTags", &IndexEntry::copied_tags), field(8, "Digests", &IndexEntry::digests),
+        field(9, "IsCopy", &IndexEntry::is_copy));
   }
   bool operator==(const IndexEntry&) const = default;
 };

@@ -15,10 +15,9 @@ constexpr size_t kTagsMax = 1024;  // of one image
 
 IndexEntry entry_of(const PlannedImage& planned) {
   const ports::Image& image = planned.image;
-  IndexEntry entry{image.id, image.tags, image.layers, image.size_bytes, {}, image.platforms};
-  for (const UnpackedLayer* layer : planned.layers) {
-    if (!layer->blob_path.empty()) entry.blobs.push_back(layer->blob_digest);
-  }
+  IndexEntry entry{image.id,        image.tags,        image.layers,  image.size_bytes, {},
+                   image.platforms, image.copied_tags, image.digests, image.is_copy};
+  for (const std::string& text : planned.manifests) entry.blobs.push_back(digest_of(text));
   return entry;
 }
 
@@ -28,19 +27,43 @@ Error too_many_names() {
 
 void take_tags(Index& index, const std::set<std::string>& tags) {
   for (IndexEntry& entry : index.images) {
-    std::erase_if(entry.tags, [&](const std::string& tag) { return tags.contains(tag); });
+    for (auto* names : {&entry.tags, &entry.copied_tags, &entry.digests})
+      std::erase_if(*names, [&](const std::string& tag) { return tags.contains(tag); });
+  }
+}
+
+void add_missing(const std::vector<std::string>& from, std::vector<std::string>& to) {
+  for (const std::string& one : from) {
+    if (std::ranges::count(to, one) == 0) to.push_back(one);
+  }
+}
+
+// A copy never takes a name that a user has given to an image.
+void spare_own_tags(const Index& index, IndexEntry& entry) {
+  for (const std::string& tag : std::vector(entry.copied_tags)) {
+    const bool is_own = std::ranges::any_of(index.images, [&](const IndexEntry& old) {
+      return std::ranges::count(old.tags, tag) > std::ranges::count(old.copied_tags, tag);
+    });
+    if (!is_own) continue;
+    std::erase(entry.tags, tag);
+    std::erase(entry.copied_tags, tag);
   }
 }
 
 // A name belongs to one image: the one that was loaded last. Errors: kLimit.
 Status insert(Index& index, IndexEntry entry) {
+  spare_own_tags(index, entry);
   take_tags(index, {entry.tags.begin(), entry.tags.end()});
   for (IndexEntry& old : index.images) {
     if (old.id != entry.id) continue;
     if (old.tags.size() + entry.tags.size() > kTagsMax) return too_many_names();
     old.tags.insert(old.tags.end(), entry.tags.begin(), entry.tags.end());
-    old.blobs = std::move(entry.blobs);
-    old.platforms = std::move(entry.platforms);
+    add_missing(entry.copied_tags, old.copied_tags);
+    add_missing(entry.digests, old.digests);
+    add_missing(entry.blobs, old.blobs);
+    if (old.digests.size() > kTagsMax) return too_many_names();
+    if (!entry.is_copy) old.platforms = std::move(entry.platforms);
+    old.is_copy = old.is_copy && entry.is_copy;
     return {};
   }
   index.images.push_back(std::move(entry));
@@ -93,6 +116,9 @@ Status ImageLibrary::read_images() {
       continue;
     }
     image->tags = entry.tags;
+    image->copied_tags = entry.copied_tags;
+    image->digests = entry.digests;
+    image->is_copy = entry.is_copy;
     image->size_bytes = entry.size_bytes;
     image->platforms = entry.platforms;
     images_.push_back(std::move(image).value());
@@ -102,8 +128,8 @@ Status ImageLibrary::read_images() {
   return {};
 }
 
-Result<std::vector<std::string>> ImageLibrary::adopt(const UnpackedArchive& archive) {
-  auto loaded = take_over(archive.images);
+Result<std::vector<std::string>> ImageLibrary::adopt(const std::vector<PlannedImage>& images) {
+  auto loaded = take_over(images);
   // Otherwise, the data that it adopted before it failed would fill the disk until the next start.
   if (!loaded.ok()) (void)collect_garbage(index_);
   return loaded;
@@ -113,11 +139,8 @@ Result<std::vector<std::string>> ImageLibrary::take_over(const std::vector<Plann
   std::vector<std::string> names;
   Index index = index_;
   for (const PlannedImage& one : planned) {
-    for (const UnpackedLayer* layer : one.layers) {
-      ES_CHECK(store_.adopt_layer(layer->diff_id, layer->folder));
-      if (!layer->blob_path.empty())
-        ES_CHECK(store_.adopt_blob(layer->blob_digest, layer->blob_path));
-    }
+    for (const UnpackedLayer* layer : one.layers) ES_CHECK(store_.adopt_layer(*layer));
+    for (const std::string& text : one.manifests) ES_CHECK(store_.put_blob(digest_of(text), text));
     ES_CHECK(store_.put_blob(one.image.id, one.config_text));
     ES_CHECK(insert(index, entry_of(one)));
     names.insert(names.end(), one.image.tags.begin(), one.image.tags.end());
@@ -125,6 +148,10 @@ Result<std::vector<std::string>> ImageLibrary::take_over(const std::vector<Plann
   }
   ES_CHECK(commit(std::move(index)));
   return names;
+}
+
+void ImageLibrary::release(const std::vector<std::string>& diff_ids) {
+  for (const std::string& one : diff_ids) held_.erase(held_.find(one));
 }
 
 Status ImageLibrary::tag(const std::string& id, const std::string& tag) {
@@ -135,6 +162,7 @@ Status ImageLibrary::tag(const std::string& id, const std::string& tag) {
   if (entry == index.images.end()) return not_found("No such image: " + id);
   if (entry->tags.size() >= kTagsMax) return too_many_names();
   entry->tags.push_back(tag);
+  entry->is_copy = false;  // no registry has it under this name
   return commit(std::move(index));
 }
 
@@ -163,7 +191,7 @@ Status ImageLibrary::commit(Index index) {
 }
 
 Status ImageLibrary::collect_garbage(const Index& index) {
-  std::set<std::string> layers;
+  std::set<std::string> layers(held_.begin(), held_.end());
   std::set<std::string> blobs;
   for (const IndexEntry& entry : index.images) {
     layers.insert(entry.layers.begin(), entry.layers.end());

@@ -2,6 +2,7 @@
 // ImageLibrary: manages the images on this node's disk. An operation that fails changes nothing. It
 // waits for the disk, so it has a thread of its own.
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,9 +20,18 @@ class ImageLibrary {
   // reports both in warnings(): images can be loaded again. Errors: kIo.
   static Result<ImageLibrary> open(const std::string& dir);
 
-  // Adds the images of an archive. Returns their names, or the id of an image without names.
+  // Adds images. Returns their names, or the id of an image without names.
   // Errors: kLimit, kIo.
-  Result<std::vector<std::string>> adopt(const UnpackedArchive& archive);
+  Result<std::vector<std::string>> adopt(const std::vector<PlannedImage>& images);
+
+  // A pull adds its layers one by one, so that the next attempt finds them. A layer without an image stays
+  // until an image is removed or the daemon starts, or for as long as it is held.
+  Status adopt_layer(const UnpackedLayer& layer) { return store_.adopt_layer(layer); }
+  void hold(const std::vector<std::string>& diff_ids) {
+    held_.insert(diff_ids.begin(), diff_ids.end());
+  }
+  void release(const std::vector<std::string>& diff_ids);
+  Status collect_garbage() { return collect_garbage(index_); }
 
   // Gives the image another name, and removes this name from the image that had it. Errors:
   // kNotFound, kLimit, kIo.
@@ -47,6 +57,7 @@ class ImageLibrary {
   std::string dir_;
   LayerStore store_;
   Index index_;
+  std::multiset<std::string> held_;
   std::vector<ports::Image> images_;  // the readable images of index_, in its order
   std::vector<std::string> warnings_;
 };

@@ -73,8 +73,22 @@ std::function<void()> LocalImages::on_loop(std::function<void()> function) {
   };
 }
 
+const ports::Image* LocalImages::find_digest(std::string_view digest,
+                                             const Platform& platform) const {
+  const ports::Image* found = nullptr;
+  for (const ports::Image& image : images_) {
+    const auto has_it = [&](const std::string& name) { return name.ends_with(digest); };
+    if (image.id != digest && std::ranges::none_of(image.digests, has_it)) continue;
+    if (runs(platform, image.platform)) return &image;
+    found = &image;
+  }
+  return found;
+}
+
 const ports::Image* LocalImages::find_image(const std::string& reference) const {
   if (const auto name = familiar_reference(reference); name.ok()) {
+    if (const size_t at = name->find('@'); at != name->npos)
+      return find_digest(name->substr(at + 1), options_.node);
     for (const ports::Image& image : images_) {
       if (std::find(image.tags.begin(), image.tags.end(), *name) != image.tags.end()) return &image;
     }
@@ -138,6 +152,11 @@ void LocalImages::unmount(TaskId task) {
   options_.post(on_loop([this, task, mount] {
     if (last_mount(task) == mount) unmount(task);
   }));
+}
+
+size_t LocalImages::count_users(const std::string& image_id) const {
+  return static_cast<size_t>(std::ranges::count_if(
+      used_, [&](const auto& use) { return use.second.image_id == image_id; }));
 }
 
 void LocalImages::keep_tasks(const std::set<TaskId>& tasks) {
@@ -251,13 +270,21 @@ Status LocalImages::start_load(const std::shared_ptr<ChunkPipe>& pipe,
 Result<std::vector<std::string>> LocalImages::read_load(ByteSource& source) {
   ES_TRY(const UnpackedArchive archive,
          unpack_archive(source, library_.layers(), options_.node, options_.limits));
-  Result<std::vector<std::string>> loaded = too_busy();
-  const auto adopt = [&] {
-    loaded = library_.adopt(archive);
+  std::vector<std::string> names;
+  ES_CHECK(change_and_wait([&](ImageLibrary& library) -> Status {
+    ES_TRY(names, library.adopt(archive.images));
+    return {};
+  }));
+  return names;
+}
+
+Status LocalImages::change_and_wait(const std::function<Status(ImageLibrary&)>& change) {
+  Status changed = too_busy();
+  (void)disk_.post_and_wait([&] {
+    changed = change(library_);
     options_.post(on_loop([this, images = library_.images()] { images_ = images; }));
-  };
-  (void)disk_.post_and_wait(adopt);
-  return loaded;
+  });
+  return changed;
 }
 
 // Pre: its thread is about to end, or its pipe is aborted.

@@ -72,6 +72,7 @@ class LocalImages final : public ports::Images {
   void mount(TaskId task, const std::string& image_id,
              std::function<void(Result<std::string>)> done) override;
   void unmount(TaskId task) override;
+  size_t count_users(const std::string& image_id) const override;
   void tag(const std::string& reference, const std::string& name,
            std::function<void(Status)> done) override;
   void remove(const std::string& reference, bool force, std::function<void(Status)> done) override;
@@ -86,6 +87,14 @@ class LocalImages final : public ports::Images {
   // At most kLoadsMax archives can be loaded at a time; another one fails with kLimit.
   static constexpr size_t kLoadsMax = 4;
   std::unique_ptr<ImageUpload> load(ImageUpload::Events events);
+
+  // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit; its own.
+  Status change_and_wait(const std::function<Status(ImageLibrary&)>& change);
+  const LayerStore& store() const { return library_.layers(); }
+  const Platform& platform() const { return options_.node; }
+  // An image with this ID, or from a manifest or index with this digest. Prefers one that runs on `platform`.
+  // Do not keep the pointer.
+  const ports::Image* find_digest(std::string_view digest, const Platform& platform) const;
 
   // Damage found at the start, one sentence each.
   const std::vector<std::string>& warnings() const { return warnings_; }

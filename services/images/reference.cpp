@@ -33,4 +33,24 @@ Result<std::string> familiar_reference(std::string_view reference) {
   return familiar;
 }
 
+Result<RemoteName> RemoteName::parse(std::string_view reference) {
+  ES_TRY(const std::string familiar, familiar_reference(reference));
+  const auto parts = ImageReference::parse(familiar);
+  if (!parts) return invalid("the image name is too long");
+  RemoteName name{registry_of_address(parts->domain), std::string(parts->path),
+                  std::string(parts->domain), std::string(parts->tag), std::string(parts->digest)};
+  name.repository += (parts->domain.empty() ? "" : "/") + name.path;
+  if (name.registry == "docker.io" && name.path.find('/') == name.path.npos)
+    name.path.insert(0, "library/");
+  return name;
+}
+
+std::string registry_of_address(std::string_view address) {
+  if (const size_t at = address.find("://"); at != address.npos) address.remove_prefix(at + 3);
+  address = address.substr(0, address.find('/'));
+  const bool is_hub =
+      address.empty() || address == "index.docker.io" || address == "registry-1.docker.io";
+  return std::string(is_hub ? "docker.io" : address);
+}
+
 }  // namespace es::images

@@ -13,4 +13,19 @@ namespace es::images {
 // kInvalid.
 Result<std::string> familiar_reference(std::string_view reference);
 
+// An image name as its registry knows it.
+struct RemoteName {
+  std::string registry;    // "docker.io", "registry.lan:5000"
+  std::string path;        // "library/busybox"
+  std::string repository;  // both in the short form: "busybox"
+  std::string tag;         // empty only if there is a digest
+  std::string digest;      // may be empty
+
+  // Errors: kInvalid.
+  static Result<RemoteName> parse(std::string_view reference);
+};
+
+// "https://index.docker.io/v1/" and "" are "docker.io"; "https://registry.lan/" is "registry.lan".
+std::string registry_of_address(std::string_view address);
+
 }  // namespace es::images

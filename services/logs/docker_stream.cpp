@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstdio>
 
+#include "core/base/big_endian.h"
 #include "services/json/time_text.h"
 
 namespace es::logs {
@@ -54,12 +55,13 @@ std::string docker_frame(const wire::LogRecord& record, const DockerFormat& form
   payload += details_text(format);
   payload += record.text;
   if (record.complete) payload.push_back('\n');
-  if (!format.framed) return payload;
-  const auto size = static_cast<uint32_t>(payload.size());
-  std::string frame{record.from_stderr ? kStderr : kStdout, 0, 0, 0};
-  for (int shift = 24; shift >= 0; shift -= 8)
-    frame.push_back(static_cast<char>(size >> shift & 0xff));
-  return frame + payload;
+  return format.framed ? framed(payload, record.from_stderr) : payload;
+}
+
+std::string framed(std::string_view payload, bool from_stderr) {
+  std::string frame{from_stderr ? kStderr : kStdout, 0, 0, 0};
+  append_big_endian(payload.size(), 4, frame);
+  return frame.append(payload);
 }
 
 }  // namespace es::logs

@@ -21,4 +21,6 @@ struct DockerFormat {
 // Adds a newline if the record completes its line.
 std::string docker_frame(const wire::LogRecord& record, const DockerFormat& format);
 
+std::string framed(std::string_view payload, bool from_stderr);
+
 }  // namespace es::logs

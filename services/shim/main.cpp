@@ -2,6 +2,7 @@
 // writes down how it ended. It does not need the daemon, never kills the container, and ends with it.
 // docs/formats/shim.md is its manual.
 
+#include "services/shim/exec.h"
 #include "services/shim/init.h"
 #include "services/shim/line_stream.h"
 #include "services/shim/options.h"
@@ -61,6 +62,7 @@ int run(char** argv, char** envp) {
   Options options;
   if (!parse_options(argv, options)) return 2;
   if (options.probe_ms != 0) return run_probe(options, envp);
+  if (options.is_exec) return run_exec(options, envp);
   if (close_on_exec(kTaskDirectory) != 0 || close_on_exec(kLogDirectory) != 0 ||
       close_on_exec(kStartingPipe) != 0 ||
       (options.has_terminal && close_on_exec(kConsoleSocket) != 0)) {

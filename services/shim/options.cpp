@@ -38,6 +38,10 @@ bool parse_option(Bytes text, Options& out) {
     out.hidden_mount = value.data;
     return true;
   }
+  if (after_prefix(text, bytes_of("--exec")).data) {
+    out.is_exec = true;
+    return true;
+  }
   if (after_prefix(text, bytes_of("--stdin")).data) {
     out.has_input = true;
     return true;

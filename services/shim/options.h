@@ -19,7 +19,8 @@ constexpr size_t kSegmentsMax = 16;
 constexpr size_t kProbeMsMax = 1 << 30;
 
 struct Options {
-  size_t probe_ms = 0;  // 1..kProbeMsMax: run a probe with this timeout; 0: monitor a container
+  bool is_exec = false;  // run a command for a client
+  size_t probe_ms = 0;   // 1..kProbeMsMax: run a probe with this timeout; 0: monitor a container
   const char* probe_pid_file = "";   // in the task's directory; the engine writes it
   size_t segment_bytes = 1 << 20;    // kSegmentBytesMin..kSegmentBytesMax
   size_t segments = 2;               // 0..kSegmentsMax; 0: no output is kept

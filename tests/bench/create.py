@@ -15,13 +15,16 @@ from lib.waiting import expect, wait_for
 PROGRAM = ["sleep", "86400"]
 
 
-def spec(name, replicas):
-    return {"Name": name, "Mode": {"Replicated": {"Replicas": replicas}},
-            "TaskTemplate": {"ContainerSpec": {"Image": "busybox:latest", "Args": PROGRAM,
-                                               "StopGracePeriod": 1_000_000}}}
+def spec(name, replicas, is_full):
+    task = {"ContainerSpec": {"Image": "busybox:latest", "Args": PROGRAM, "StopGracePeriod": 1_000_000}}
+    if is_full:
+        task["Networks"] = [{"Target": "net"}]
+        task["ContainerSpec"]["Healthcheck"] = {"Test": ["CMD", "true"], "StartPeriod": 60 * 10**9,
+                                                "StartInterval": 1_000_000}
+    return {"Name": name, "Mode": {"Replicated": {"Replicas": replicas}}, "TaskTemplate": task}
 
 
-def create(board, replicas):
+def create(board, replicas, is_full=False):
     """Milliseconds from the request until the API reports that all tasks run."""
     channel = Connection(board.socket_path, 60)
 
@@ -30,7 +33,7 @@ def create(board, replicas):
         channel.request("GET", "/services?status=true")
         return json.loads(channel.getresponse().read())[0]["ServiceStatus"]["RunningTasks"]
     started = time.monotonic()
-    status, answer = board.request("POST", "/services/create", spec("bench", replicas))
+    status, answer = board.request("POST", "/services/create", spec("bench", replicas, is_full))
     expect(status == 201, "201", f"{status}: {answer}")
     pause = 0.001 if replicas == 1 else 0.005
     wait_for("the tasks", lambda: running() == replicas, 60, pause)
@@ -111,6 +114,10 @@ def main():
         row("service create → 50 running tasks", median(fifties), "ms", 600)
         row("worst of those: 1 task", max(ones), "ms")
         row("worst of those: 50 tasks", max(fifties), "ms")
+        board.es("network", "create", "net")
+        for replicas in (1, 50):
+            row(f"with network and health check: {replicas}",
+                median(create(board, replicas, True) for _ in range(count)), "ms")
         row("peer: crun run, 1 container", median(peer_ones), "ms")
         row("peer: crun run, 50 containers", median(peer_fifties), "ms")
 

@@ -62,6 +62,7 @@ def megabits(client, address):
 
 
 def measure_paths(lab, tool, rounds):
+    """Returns a function that measures the throughput between tasks again."""
     manager = lab[MANAGER]
     manager.es("network", "create", "front")
     create(manager, "server", *on(SERVER), "--network", "front", "--publish", "8080:80", *STAYS)
@@ -98,9 +99,10 @@ def measure_paths(lab, tool, rounds):
                for _ in range(rounds)]
     row("DNS answers a second", median([float(speed) for speed, _ in answers]), "")
     row("99 % of them within", median([float(late) for _, late in answers]), "µs")
+    return lambda: megabits(client, address)
 
 
-def measure_docker(lab, tool, rounds):
+def measure_docker(lab, tool, rounds, our_megabits):
     """Containers in an overlay network of Docker Swarm. Its virtual addresses and published ports need IPVS,
     which few kernels for tests have."""
     root = os.environ.get("ES_DOCKER_ENGINE", "")
@@ -117,6 +119,9 @@ def measure_docker(lab, tool, rounds):
         row("Docker: throughput of containers / nodes",
             ratio(rounds, lambda: megabits(client, address), lambda: megabits(host, "10.88.0.201")), "",
             digits=2)
+        # Docker's firewall also slows its nodes down, so the two ratios do not say which is faster.
+        row("throughput of our tasks / Docker's containers",
+            ratio(rounds, our_megabits, lambda: megabits(client, address)), "", digits=2)
         speeds = [client.run(tool, "ask", "127.0.0.11", "c201", SECONDS).split()[0]
                   for _ in range(rounds)]
         row("Docker: DNS answers a second", median([float(one) for one in speeds]), "")
@@ -237,8 +242,7 @@ def main():
     with Lab(own_binaries=True) as lab:
         tool = build_connections(lab)
         lab.form(managers=NODES[:1], workers=NODES[1:])
-        measure_paths(lab, tool, rounds)
-        measure_docker(lab, tool, rounds)
+        measure_docker(lab, tool, rounds, measure_paths(lab, tool, rounds))
         measure_delay(lab, rounds)
         measure_names(lab, rounds)
         measure_many(lab)

@@ -9,14 +9,15 @@ try:
 except ImportError:
     docker = None
 
+from lib.registry import PASSWORD, USER, Registry
 from lib.suite import Skip, Suite
-from lib.waiting import expect, wait_for
+from lib.waiting import expect, expect_equal, wait_for
 
 STAYS = "trap exit TERM; sleep 1d & wait"
 
 
 def prepare(lab):
-    lab.board("m1", "--node-generic-resource", "radio=1")
+    lab.board("m1", "--node-generic-resource", "radio=1", "--certs-dir", f"{lab.folder}/certs.d")
     lab.board("w1")
 
 
@@ -149,6 +150,59 @@ def generic_resource(lab):
     expect("insufficient resources on 2 nodes" in waiting["Status"]["Err"], "the reason", waiting["Status"])
     wait_for("the log", lambda: b"".join(service.logs(stdout=True)) == b"1\n")
     service.remove()
+
+
+@suite.test("secrets, configs, networks and volumes; exec, archives, top, stats, logs and kill of the container")
+def container(lab):
+    client = client_of(lab["m1"])
+    secret, config = client.secrets.create(name="key", data=b"hush"), client.configs.create(name="site", data=b"shop")
+    network, volume = client.networks.create("net", driver="overlay"), client.volumes.create("data")
+    service = client.services.create(
+        **script(f"echo begun; {STAYS}"), name="box", constraints=["node.role==manager"], networks=["net"], mounts=["data:/data"],
+        secrets=[docker.types.SecretReference(secret.id, "key")], configs=[docker.types.ConfigReference(config.id, "site")])
+    wait_running(service, 1)
+    (box,) = client.containers.list(filters={"label": "com.docker.swarm.service.name=box"})
+    expect_equal(box.image.tags, ["busybox:latest"])
+    box.put_archive("/data", b"".join(box.get_archive("/site")[0]))
+    expect_equal(tuple(box.exec_run("cat /run/secrets/key /data/site")), (0, b"hushshop"))
+    expect_equal(tuple(box.exec_run("sh -c 'echo 1; echo 2 >&2; exit 3'", demux=True)), (3, (b"1\n", b"2\n")))
+    expect_equal([len(box.top()["Processes"]), box.stats(stream=False)["pids_stats"]["current"]], [2, 2])
+    expect_equal(box.logs(), b"begun\n")
+    for one, status in ((secret, 400), (config, 400), (network, 400), (volume, 409)):
+        refusal(one.remove, status)
+    box.kill()
+    expect_equal(box.wait()["StatusCode"], 137)
+    for one in (service, secret, config, network):
+        one.remove()
+    expect_equal(client.secrets.list() + client.configs.list() + client.networks.list(["net"]), [])
+
+
+@suite.test("login, images.pull, get_registry_data, history, save and prune; df")
+def registry(lab):
+    client = client_of(lab["m1"])
+    server = Registry(lab)
+    name = server.push(lab.image(config='{"User": "nobody"}'), "app:1")
+    refusal(lambda: client.images.pull(name), 404)
+    client.login(USER, PASSWORD, registry=server.address)
+    image = client.images.pull(name)
+    expect(client.images.get_registry_data(name).has_platform("linux/amd64"), "its platform", "another one")
+    expect_equal([len(image.history()), len(client.df()["Images"])], [1, 2])
+    archive = b"".join(image.save(named=True))
+    client.images.prune({"dangling": False})
+    refusal(lambda: client.images.get(name), 404)
+    expect_equal(client.images.load(archive), [image])
+
+
+@suite.test("swarm.update with autolock, get_unlock_key, unlock")
+def autolock(lab):
+    client = client_of(lab["m1"])
+    client.swarm.update(autolock_managers=True)
+    key = client.swarm.get_unlock_key()
+    wait_for("the lock", lambda: "needs the present unlock key" in lab["m1"].log_tail())
+    lab["m1"].stop_daemon()
+    lab["m1"].start_daemon()
+    client.api.unlock_swarm(key)
+    lab.wait_ready(lab.boards, 1)
 
 
 @suite.test("refusals say why")

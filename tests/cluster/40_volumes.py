@@ -111,7 +111,8 @@ def refusals(lab):
                          ("volume create -o type=tmpfs -o o=sise=1m ram", "invalid option for a tmpfs: sise"),
                          ("volume create -o o=bind -o device=here rel", "absolute path"),
                          ("volume prune --all", "confirm with --force"),
-                         ("service create -d --mount dst=/d,volume-opt=type=nfs busybox", "not supported yet")):
+                         ("service create -d --mount dst=/d,volume-opt=type=nfs busybox", "o=addr=SERVER"),
+                         ("volume create -o type=cifs share", "not supported yet")):
         said = lab["m1"].call(*line.split()).stderr
         expect(reason in said, reason, said)
     expect(names(lab["m1"]) == before, before, names(lab["m1"]))

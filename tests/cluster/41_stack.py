@@ -1,18 +1,21 @@
 #!/usr/bin/env python3
-"""Docker's client deploys, updates and removes a stack with a secret, a config, a volume and health checks."""
-import os
+"""Docker's client deploys, updates and removes a stack with a secret, a config, a volume and health checks.
+
+The five nodes have no image. It is in a private registry.
+"""
 import sys
 sys.dont_write_bytecode = True
 
 from lib.outside import Outside
+from lib.registry import PASSWORD, Registry
 from lib.suite import Suite
-from lib.waiting import expect, wait_for
+from lib.waiting import expect, expect_equal, expect_in, wait_for
 
 # A web server needs a second to start. It answers with its version, its config and the answer of the database.
 STACK = """
 services:
   web:
-    image: busybox
+    image: IMAGE
     init: true
     command: sh -c 'sleep 1; exec nc -ll -p PORT -e sh -c "echo VERSION \\$$(cat /site) \\$$(nc db 5432 </dev/null)"'
     configs: [site]
@@ -24,7 +27,7 @@ services:
       update_config: {order: start-first, failure_action: rollback, monitor: 1s}
       rollback_config: {monitor: 1s}
   db:
-    image: busybox
+    image: IMAGE
     init: true
     command: sh -c 'cp -n /run/secrets/password /data; exec nc -ll -p 5432 -e cat /data/password'
     secrets: [{source: password, mode: 0400}]
@@ -32,6 +35,12 @@ services:
     networks: [back]
     deploy:
       placement: {constraints: [node.hostname == w1]}
+  agent:
+    image: IMAGE
+    init: true
+    command: sleep 1d
+    networks: [front]
+    deploy: {mode: global}
 networks: {front: {}, back: {internal: true}}
 volumes: {data: {}}
 secrets: {password: {file: ./password}}
@@ -40,19 +49,20 @@ configs: {site: {file: ./site}}
 
 
 def prepare(lab):
-    lab.form(managers=("m1",), workers=("w1", "w2"))
+    lab.registry = Registry(lab)
+    lab.private_image = lab.registry.push(lab.image(), "shop/busybox:1")
+    lab.registry.log_in(lab.form(flags=lab.registry.daemon_flags, with_image=False).docker)
     lab.outside = Outside(lab)
 
 
 suite = Suite(prepare)
 
 
-def deploy(lab, version, port="80", password="hush"):
-    stack = STACK.replace("VERSION", version).replace("PORT", port)
-    for name, text in (("compose.yaml", stack), ("password", password), ("site", "shop")):
-        with open(os.path.join(lab.folder, name), "w") as file:
-            file.write(text)
-    lab["m1"].docker("stack", "deploy", "-d", "-c", os.path.join(lab.folder, "compose.yaml"), "shop")
+def deploy(lab, version, port="80", password="hush-hush"):
+    stack = STACK.replace("VERSION", version).replace("PORT", port).replace("IMAGE", lab.private_image)
+    lab.write("password", password)
+    lab.write("site", "shop")
+    lab["m1"].docker("stack", "deploy", "-d", "--with-registry-auth", "-c", lab.write("compose.yaml", stack), "shop")
 
 
 def answers_until(lab, state):
@@ -69,31 +79,62 @@ def answers_until(lab, state):
 def wait_for_page(lab, page):
     lab["m1"].wait_running("shop_web", 2)
     wait_for(page, lambda: all(lab.outside.ask(board.ip, 8080) == page
-                               for board in lab.boards.values() for _ in range(2)))
+                               for board in lab.boards.values() if board.is_running for _ in range(2)))
 
 
 @suite.test("it answers through every node, and the same file again restarts nothing")
 def first(lab):
     deploy(lab, "v1")
-    wait_for_page(lab, "v1 shop hush")
+    wait_for_page(lab, "v1 shop hush-hush")
     before = lab["m1"].docker("stack", "ps", "-q", "shop")
     deploy(lab, "v1")
     expect(lab["m1"].docker("stack", "ps", "-q", "shop") == before, "the same tasks", "others")
+
+
+@suite.test("the digest is pinned, and the registry sends the layer once for five nodes")
+def one_copy(lab):
+    tasks = lab["m1"].wait_running("shop_agent", 5)
+    expect_in(lab.private_image + "@sha256:", tasks[0]["Spec"]["ContainerSpec"]["Image"])
+    sizes = lab.registry.sent_blobs()
+    expect(sum(sizes) < 1.02 * max(sizes), "one copy", sizes)
+    return f"{sum(sizes)} bytes for a layer of {max(sizes)}"
+
+
+@suite.test("no disk has the login, or the secret except where the task has copied it")
+def nothing_in_clear(lab):
+    for board in lab.boards.values():
+        expect_equal(board.files_with(PASSWORD), [])
+        expect_equal(["/volumes/shop_data/" in path for path in board.files_with("hush-hush")],
+                     [True] if board.name == "w1" else [])
+    for path in ("/services", "/tasks"):
+        expect(PASSWORD not in str(lab["m1"].get(path)), "no login in the API", path)
 
 
 @suite.test("no request fails during a rolling update")
 def update(lab):
     deploy(lab, "v2")
     answers = answers_until(lab, "completed")
-    expect(answers <= {"v1 shop hush", "v2 shop hush"}, "only these two versions", answers)
-    wait_for_page(lab, "v2 shop hush")
+    expect(answers <= {"v1 shop hush-hush", "v2 shop hush-hush"}, "only these two versions", answers)
+    wait_for_page(lab, "v2 shop hush-hush")
 
 
 @suite.test("a version that never gets healthy gets no request, and is rolled back")
 def rollback(lab):
     deploy(lab, "v3", port="81")
     answers = answers_until(lab, "rollback_completed")
-    expect(answers == {"v2 shop hush"}, "only the version before", answers)
+    expect(answers == {"v2 shop hush-hush"}, "only the version before", answers)
+
+
+@suite.test("a lost node's task moves to another one")
+def lost_node(lab):
+    manager = lab["m1"]
+    manager.es("service", "scale", "shop_web=5")
+    victim = next(name for name in manager.placement("shop_web") if name not in ("m1", "w1"))
+    lab[victim].power_off()
+    wait_for("the loss", lambda: victim not in manager.placement("shop_web"), 60)
+    manager.wait_running("shop_web", 5, 60)
+    manager.es("service", "scale", "-d", "shop_web=2")
+    wait_for_page(lab, "v2 shop hush-hush")
 
 
 @suite.test("only its volume remains after its removal, and the next stack finds the data")
@@ -104,7 +145,7 @@ def remove(lab):
     for kind in ("service", "network", "secret", "config"):
         expect("shop" not in manager.docker(kind, "ls"), f"no {kind}", manager.docker(kind, "ls"))
     deploy(lab, "v4", password="other")
-    wait_for_page(lab, "v4 shop hush")
+    wait_for_page(lab, "v4 shop hush-hush")
 
 
 suite.run()

@@ -27,9 +27,18 @@ es_fuzz(json_body
                 services/api/node_document.cpp services/api/cluster_document.cpp services/api/shapes.cpp
         LIBS es_json es_orchestrator)
 set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp services/images/lenient_json.cpp
-                  services/images/platform_match.cpp services/images/reference.cpp)
+                  services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_images)
 es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
+es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_images)
+es_fuzz(http_response
+        SOURCES services/http/response_parser.cpp services/http/message.cpp services/images/lenient_json.cpp
+                services/registry/challenge.cpp services/registry/download.cpp services/registry/url.cpp
+        LIBS es_json es_linux_images tp_llhttp)
+es_fuzz(compose
+        SOURCES services/cli/compose/interpolation.cpp services/cli/compose/project.cpp services/cli/compose/yaml.cpp
+                services/cli/advice.cpp services/cli/human.cpp services/cli/values.cpp
+        LIBS es_json es_linux_os tp_yaml)
 es_fuzz(store LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 

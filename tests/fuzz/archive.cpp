@@ -60,7 +60,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   images::ArchiveLimits limits;
   limits.layer = {1 << 20, 200, 0};
   limits.files_max = 64;
-  limits.keep_blobs = size % 2 == 0;
   int folders = 0;
   Pieces source(bytes, piece);
   const auto contents = images::read_archive(source, limits, [&]() -> Result<std::string> {

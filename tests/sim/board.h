@@ -137,8 +137,8 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   // driver::Host
   void log(std::string line) override;
   void changed(const state::Event& change) override { news_.push_back(change); }
-  void log_message(NodeId, driver::Envelope) override {}
-  void log_peer_lost(NodeId) override {}
+  void received_aside(NodeId, driver::Envelope) override {}
+  void bulk_lost(NodeId) override {}
   void ended(std::string reason) override;
   void working_on(const node::Event& event) override;
   void carrying_out(const node::Effect& effect) override;

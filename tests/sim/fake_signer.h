@@ -31,7 +31,7 @@ class FakeSigner final : public ports::Signer {
   }
 
   // The old certificate stays on the disk until the new one is there.
-  void install(const std::string& certificate, NodeRole role,
+  void install(const std::string& certificate, NodeRole role, const std::vector<std::string>&,
                std::function<void(Status)> done) override {
     schedule_.after(kSaveTime, [this, life = life_, certificate, role, done = std::move(done)] {
       if (life == life_) done(take(certificate, role));

@@ -1,7 +1,8 @@
-# usage: ./dev bench create|failover|grow|idle|network      run tests/bench/run.sh
+# usage: ./dev bench create|failover|grow|idle|network|pull      run tests/bench/run.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+source toolchains/dev/packages.bash
+[[ ${1:-} != pull ]] || fetch_registry >&2
 if [[ ${1:-} == network ]]; then
-  source toolchains/dev/packages.bash
   ./dev setup iperf3 >&2
   fetch_docker_engine || warn "cannot fetch a Docker engine to compare with"
 fi

@@ -17,20 +17,43 @@ fetch_from_package() {
   return "$status"
 }
 
-# A Docker engine to compare networks with. Installed, it would start on this machine.
-fetch_docker_engine() {
-  export ES_DOCKER_ENGINE=$EDGESWARM_CACHE/docker-engine
-  [[ ! -d $ES_DOCKER_ENGINE ]] || return 0
+# Unpacks whole packages, unless the folder exists. Arguments: folder, package...
+fetch_packages() {
+  [[ ! -d $1 ]] || return 0
   local scratch package status=0
   scratch=$(mktemp -d "$EDGESWARM_CACHE/package.XXXXXX")
   (
     cd "$scratch"
-    apt-get -q=2 download docker.io containerd iptables libdevmapper1.02.1 libnftables1 libjansson4 2>/dev/null
+    apt-get -q=2 download "${@:2}" 2>/dev/null || exit
     for package in *.deb; do dpkg -x "$package" root; done
-    mv root "$ES_DOCKER_ENGINE"
+    mv -T root "$1"
   ) || status=1
   rm -rf "$scratch"
   return "$status"
+}
+
+# A Docker engine to compare networks with. Installed, it would start on this machine.
+fetch_docker_engine() {
+  export ES_DOCKER_ENGINE=$EDGESWARM_CACHE/docker-engine
+  fetch_packages "$ES_DOCKER_ENGINE" docker.io containerd iptables libdevmapper1.02.1 libnftables1 libjansson4
+}
+
+# The programs of config/examples, and the libraries for them that this machine lacks.
+fetch_example_programs() {
+  local libraries programs=(haproxy mosquitto mosquitto-clients nginx postgresql-15 postgresql-client-15
+    prometheus-node-exporter redis-tools)
+  mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
+    awk '/^Inst lib/ && !/llvm|z3|perl/ { print $2 }')
+  ES_EXAMPLE_PROGRAMS=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
+  export ES_EXAMPLE_PROGRAMS
+  fetch_packages "$ES_EXAMPLE_PROGRAMS" "${programs[@]}" "${libraries[@]}"
+}
+
+# A registry, and the tools to fill it.
+fetch_registry() {
+  ./dev setup openssl skopeo
+  command -v docker-registry >/dev/null ||
+    fetch_from_package docker-registry usr/bin/docker-registry "$EDGESWARM_CACHE/bin"
 }
 
 # The tools of other people that tests/cluster uses. Only 26_tools.py skips those that are missing.
@@ -38,6 +61,9 @@ fetch_tools() {
   command -v dig >/dev/null || ./dev setup bind9-dnsutils
   command -v ethtool >/dev/null || ./dev setup ethtool
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
+  ./dev setup fish groff-base zsh
+  fetch_registry || warn "cannot fetch docker-registry"
+  [[ -d ${ES_EXAMPLE_PROGRAMS:-} ]] || fetch_example_programs || warn "cannot fetch the programs of the examples"
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
   command -v prometheus >/dev/null || fetch_from_package prometheus usr/bin/prometheus "$EDGESWARM_CACHE/bin" ||
     warn "cannot fetch Prometheus"

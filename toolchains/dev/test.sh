@@ -230,10 +230,12 @@ part_products() {
   done
 }
 
-# Runs networks on the kernel of a board.
+# Runs networks and tasks on the kernel of a board.
 part_qemu() {
   [[ $(id -u) == 0 ]] || { skip qemu "needs root to create the file system of the board"; return; }
-  build_or_fail qemu aarch64 edgeswarm && run_counted qemu network 1800 ./dev qemu
+  build_or_fail qemu aarch64 edgeswarm || return 0
+  run_counted qemu network 1800 ./dev qemu network
+  run_counted qemu tasks 1800 ./dev qemu tasks
 }
 
 # Runs the first commands of the README on a system that has nothing but apt.
@@ -279,7 +281,7 @@ part_asan() {
   run_units asan "$1"
   run_scenarios asan "$1"
   run_counted asan seeds 900 "$build/tests/simulate" --seeds "${ES_SIM_SEEDS:-50}" --jobs "$(nproc)"
-  run_sanitized_cluster asan ASAN_OPTIONS 02_services.py 04_failures.py
+  run_sanitized_cluster asan ASAN_OPTIONS 02_services.py 04_failures.py 43_shared_images.py 44_containers.py
 }
 
 # The core has no threads.
@@ -295,7 +297,7 @@ part_tsan() {
   for name in "${threaded[@]}"; do
     run_doctest tsan "$name" "$build/tests/unit_$name"
   done
-  run_sanitized_cluster tsan TSAN_OPTIONS 02_services.py 04_failures.py
+  run_sanitized_cluster tsan TSAN_OPTIONS 02_services.py 04_failures.py 43_shared_images.py 44_containers.py
 }
 
 run_parts() {

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <set>
 
+#include "core/base/text.h"
 #include "platform/linux/cgroup/limits.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/folder.h"
@@ -28,6 +29,15 @@ int64_t parse_number(std::string_view text) {
 
 int64_t read_number(const std::string& path) {
   return parse_number(os::read_small_file(path).value_or("0"));
+}
+
+// Adds up the numbers that follow `key`.
+int64_t sum_after(const std::string& path, std::string_view key) {
+  const std::string text = "\n" + os::read_small_file(path).value_or("");
+  int64_t sum = 0;
+  for (size_t at = text.find(key); at != text.npos; at = text.find(key, at + 1))
+    sum += parse_number(std::string_view(text).substr(at + key.size()));
+  return sum;
 }
 
 std::set<std::string> folders_in(const std::string& path) {
@@ -151,6 +161,32 @@ void Tree::kill(const std::string& name) const {
 Status Tree::remove(const std::string& name) const {
   for (const std::string& tree : host_.trees) ES_CHECK(remove_folders(folder(tree, name), 0));
   return {};
+}
+
+Usage Tree::usage(const std::string& name) const {
+  Usage used;
+  used.pids = read_number(control("pids", name, "pids.current"));
+  used.inactive_file_bytes = sum_after(control("memory", name, "memory.stat"), "\ninactive_file ");
+  used.memory_bytes =
+      read_number(control("memory", name, unified() ? "memory.current" : "memory.usage_in_bytes"));
+  used.cpu_ns = unified()
+                    ? 1'000 * sum_after(folder(host_.unified, name) + "/cpu.stat", "\nusage_usec ")
+                    : read_number(control("cpuacct", name, "cpuacct.usage"));
+  const std::string disks = unified() ? control("io", name, "io.stat")
+                                      : control("blkio", name, "blkio.throttle.io_service_bytes");
+  used.read_bytes = sum_after(disks, unified() ? " rbytes=" : " Read ");
+  used.written_bytes = sum_after(disks, unified() ? " wbytes=" : " Write ");
+  return used;
+}
+
+std::vector<int> Tree::processes(const std::string& name) const {
+  std::set<int> found;
+  for (const std::string& tree : host_.trees) {
+    const std::string text = os::read_small_file(folder(tree, name) + "/cgroup.procs").value_or("");
+    for (const std::string_view line : parts_of(text, '\n'))
+      found.insert(static_cast<int>(parse_number(line)));
+  }
+  return {found.begin(), found.end()};
 }
 
 }  // namespace es::cgroup

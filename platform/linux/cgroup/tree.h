@@ -4,11 +4,22 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "core/base/result.h"
 #include "platform/linux/cgroup/host.h"
 
 namespace es::cgroup {
+
+// What a cgroup has used. 0: unknown.
+struct Usage {
+  int64_t cpu_ns = 0;
+  int64_t memory_bytes = 0;
+  int64_t inactive_file_bytes = 0;  // the part of it that the kernel can take back at once
+  int64_t pids = 0;
+  int64_t read_bytes = 0;
+  int64_t written_bytes = 0;
+};
 
 class Tree {
  public:
@@ -32,6 +43,9 @@ class Tree {
   // v2: sets memory.min of the parent to the sum of its children. Otherwise the kernel ignores
   // memory.min of the children.
   void update_guarantee() const;
+
+  Usage usage(const std::string& name) const;
+  std::vector<int> processes(const std::string& name) const;
 
   // Sends SIGKILL to every process in the cgroup.
   void kill(const std::string& name) const;

@@ -13,6 +13,7 @@ namespace {
 
 constexpr size_t kMaxAuthorities = 4;
 constexpr size_t kFileMaxBytes = 64 * 1024;
+constexpr std::string_view kSealedLine = "edgeswarm: sealed\n";
 
 std::string path_in(const std::string& directory) { return directory + "/node.pem"; }
 
@@ -38,10 +39,32 @@ Result<NodeIdentity> NodeIdentity::make(Certificate certificate, PrivateKey key,
   return NodeIdentity(self, std::move(certificate), std::move(key), std::move(authorities));
 }
 
+Result<NodeIdentity> NodeIdentity::parse(const std::string& certificate, PrivateKey key,
+                                         const std::vector<std::string>& authorities) {
+  ES_TRY(Certificate own, Certificate::parse_der(certificate));
+  std::vector<Certificate> trusted;
+  for (const std::string& der : authorities) {
+    ES_TRY(Certificate one, Certificate::parse_der(der));
+    trusted.push_back(std::move(one));
+  }
+  return make(std::move(own), std::move(key), std::move(trusted));
+}
+
+std::vector<std::string> NodeIdentity::authorities_in_der() const {
+  std::vector<std::string> all;
+  for (const Certificate& one : authorities_) all.push_back(one.der());
+  return all;
+}
+
 bool NodeIdentity::exists(const std::string& directory) { return os::exists(path_in(directory)); }
 
-Result<NodeIdentity> NodeIdentity::load(const std::string& directory) {
-  ES_TRY(const Secret text, read_secret(path_in(directory), kFileMaxBytes));
+Result<NodeIdentity> NodeIdentity::load(const std::string& directory, const Aead* seal) {
+  ES_TRY(Secret text, read_secret(path_in(directory), kFileMaxBytes));
+  if (seal != nullptr && text.view().starts_with(kSealedLine)) {
+    ES_TRY(std::string plain, seal->open(text.view().substr(kSealedLine.size()), kSealedLine));
+    text = Secret(plain);
+    wipe_memory(plain.data(), plain.size());
+  }
   ES_TRY(std::vector<Certificate> chain, Certificate::parse_pem(text.view()));
   ES_TRY(PrivateKey key, PrivateKey::parse(text.view()));
   Certificate own = std::move(chain.front());
@@ -49,13 +72,15 @@ Result<NodeIdentity> NodeIdentity::load(const std::string& directory) {
   return make(std::move(own), std::move(key), std::move(chain));
 }
 
-Status NodeIdentity::save(const std::string& directory) const {
+Status NodeIdentity::save(const std::string& directory, const Aead* seal) const {
   std::string certificates = certificate_.to_pem();
   for (const Certificate& authority : authorities_) certificates += authority.to_pem();
   const Secret key = key_.to_pem();
   Secret text(certificates.size() + key.size());
   std::copy(certificates.begin(), certificates.end(), text.data());
   std::copy_n(key.view().begin(), key.size(), text.data() + certificates.size());
+  if (seal != nullptr)
+    text = Secret(std::string(kSealedLine) + seal->seal(text.view(), kSealedLine));
   return os::write_file_atomically(path_in(directory), text.view(), 0600);
 }
 

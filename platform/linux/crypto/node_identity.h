@@ -8,6 +8,7 @@
 
 #include "core/base/result.h"
 #include "core/model/peer_identity.h"
+#include "platform/linux/crypto/aead.h"
 #include "platform/linux/crypto/certificate.h"
 #include "platform/linux/crypto/private_key.h"
 
@@ -20,13 +21,16 @@ class NodeIdentity {
   // Ignores dates.
   static Result<NodeIdentity> make(Certificate certificate, PrivateKey key,
                                    std::vector<Certificate> authorities);
+  // The same with certificates in DER.
+  static Result<NodeIdentity> parse(const std::string& certificate, PrivateKey key,
+                                    const std::vector<std::string>& authorities);
 
   // True if the file exists, even if it is damaged.
   static bool exists(const std::string& directory);
-  // Reads `DIRECTORY/node.pem`. Errors: kNotFound, kIo, kInvalid.
-  static Result<NodeIdentity> load(const std::string& directory);
-  // Atomic, mode 0600. Errors: kIo.
-  Status save(const std::string& directory) const;
+  // Reads `DIRECTORY/node.pem`. `seal`: needed if the file is encrypted. Errors: kNotFound, kIo, kInvalid.
+  static Result<NodeIdentity> load(const std::string& directory, const Aead* seal = nullptr);
+  // Atomic, mode 0600, and encrypted if there is a `seal`. Errors: kIo.
+  Status save(const std::string& directory, const Aead* seal = nullptr) const;
   // Succeeds if there is no file. Errors: kIo.
   static Status erase(const std::string& directory);
 
@@ -36,6 +40,7 @@ class NodeIdentity {
   const Certificate& certificate() const { return certificate_; }
   const PrivateKey& key() const { return key_; }
   const std::vector<Certificate>& authorities() const { return authorities_; }
+  std::vector<std::string> authorities_in_der() const;
   // The authority that signed the certificate. Both are sent together, so that a joining node can
   // find the authority by its digest.
   const Certificate& issuer() const;

@@ -1,15 +1,10 @@
 #include "platform/linux/images/archive_reader.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
 
 #include "platform/linux/images/decompressor.h"
 #include "platform/linux/images/rooted_dir.h"
 #include "platform/linux/images/tar_reader.h"
-#include "platform/linux/os/file.h"
-#include "platform/linux/os/file_handle.h"
-#include "platform/linux/os/os_error.h"
 
 namespace es::images {
 
@@ -52,22 +47,6 @@ class FileSource final : public ByteSource {
   uint64_t end_ = 0;
 };
 
-// Passes on its input, and also writes it to a file.
-class CopiedSource final : public ByteSource {
- public:
-  CopiedSource(ByteSource& from, os::FileHandle to) : from_(&from), to_(std::move(to)) {}
-
-  Result<std::string_view> next() override {
-    ES_TRY(const std::string_view piece, from_->next());
-    if (!os::write_all(to_.get(), piece)) return os::os_error("cannot keep the layer's blob");
-    return piece;
-  }
-
- private:
-  ByteSource* from_;
-  os::FileHandle to_;
-};
-
 bool is_layer(std::string_view start) {
   const bool compressed = start.starts_with("\x1f\x8b") || start.starts_with("\x28\xb5\x2f\xfd");
   const bool tar = start.size() >= kTarBlock && start.substr(257, 5) == "ustar";
@@ -91,8 +70,6 @@ class Reader {
   ArchiveContents take() { return std::move(contents_); }
 
  private:
-  Result<UnpackedLayer> read_layer(ByteSource& file);
-
   const ArchiveLimits* limits_;
   const std::function<Result<std::string>()>* make_folder_;
   ArchiveContents contents_;
@@ -118,7 +95,8 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
   FileSource file(tar);
   ES_TRY(const std::string_view start, file.start());
   if (is_layer(start)) {
-    ES_TRY(contents_.layers[path], read_layer(file));
+    ES_TRY(const std::string folder, (*make_folder_)());
+    ES_TRY(contents_.layers[path], unpack_blob(file, folder, limits_->layer));
   } else if (is_json(start)) {
     ES_TRY(std::string text, es::images::read_all(file, limits_->document_bytes_max));
     documents_bytes_ += text.size();
@@ -127,27 +105,6 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
     contents_.documents[path] = std::move(text);
   }
   return {};
-}
-
-Result<UnpackedLayer> Reader::read_layer(ByteSource& file) {
-  UnpackedLayer layer;
-  ES_TRY(layer.folder, (*make_folder_)());
-  std::optional<CopiedSource> copied;
-  if (limits_->keep_blobs) {
-    layer.blob_path = layer.folder + ".blob";
-    os::FileHandle blob(
-        open(layer.blob_path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-    if (!blob) return os::os_error("cannot create " + layer.blob_path);
-    copied.emplace(file, std::move(blob));
-  }
-  HashedSource blob(copied ? static_cast<ByteSource&>(*copied) : file);
-  Decompressor decompressor(blob);
-  HashedSource tar(decompressor);
-  ES_TRY(layer.facts, unpack_layer(tar, layer.folder, limits_->layer));
-  layer.blob_bytes = blob.bytes();
-  layer.blob_digest = blob.digest();
-  layer.diff_id = tar.digest();
-  return layer;
 }
 
 }  // namespace

@@ -3,8 +3,7 @@
 // zstd) in one pass. Small JSON documents are kept in memory, and layers are unpacked directly into
 // directories; everything is hashed on the way. `docker save` lists the files of an archive only at
 // its end. Therefore, the type of a file is detected from its first bytes, and its digest is
-// compared when the manifest names it. Blobs are not written to disk unless they have to be kept
-// (30 % fewer writes).
+// compared when the manifest names it. Blobs are not written to disk (30 % fewer writes).
 
 #include <cstdint>
 #include <functional>
@@ -17,15 +16,6 @@
 
 namespace es::images {
 
-struct UnpackedLayer {
-  std::string folder;       // with the layer's files
-  std::string blob_path;    // the original layer, if it is kept; else empty
-  std::string blob_digest;  // "sha256:…" of the original layer
-  std::string diff_id;      // "sha256:…" of the uncompressed tar
-  uint64_t blob_bytes = 0;
-  LayerFacts facts;
-};
-
 struct ArchiveContents {
   std::map<std::string, std::string> documents;  // path -> JSON text
   std::map<std::string, UnpackedLayer> layers;   // path -> layer
@@ -37,10 +27,9 @@ struct ArchiveLimits {
   size_t document_bytes_max = 4 << 20;
   size_t documents_bytes_max = 16 << 20;
   size_t files_max = 4096;  // documents, layers and links together
-  bool keep_blobs = false;
 };
 
-// `make_folder` creates an empty folder for a layer; with keep_blobs, the blob's name starts with
+// `make_folder` creates an empty folder for a layer; the name of its recipe starts with
 // the folder's name. The caller removes all folders that it does not need, also after an error.
 // Errors: kInvalid, kLimit, kIo; those of the archive contain the name of the file.
 Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,

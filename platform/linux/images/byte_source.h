@@ -20,6 +20,18 @@ class ByteSource {
   virtual Result<std::string_view> next() = 0;
 };
 
+class StringSource final : public ByteSource {
+ public:
+  explicit StringSource(std::string bytes) : bytes_(std::move(bytes)) {}
+  Result<std::string_view> next() override {
+    return std::exchange(is_read_, true) ? std::string_view() : bytes_;
+  }
+
+ private:
+  std::string bytes_;
+  bool is_read_ = false;
+};
+
 // Passes on its input, and counts and hashes it.
 class HashedSource final : public ByteSource {
  public:

@@ -120,7 +120,7 @@ class Decompressor::Zstd final : public Method {
         return invalid(std::string("the zstd data is damaged: ") + ZSTD_getErrorName(code));
       ES_CHECK(count_memory());
       between_frames_ = code == 0;
-      flushing_ = out.pos == out.size;  // there may be more output without more input
+      flushing_ = code != 0 && out.pos == out.size;  // there may be more output without more input
     }
     ES_CHECK(check_ratio(out.pos));
     return std::string_view(out_.data(), out.pos);

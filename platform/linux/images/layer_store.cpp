@@ -49,7 +49,7 @@ std::string digest_of(std::string_view bytes) {
 
 Result<LayerStore> LayerStore::open(std::string dir) {
   LayerStore store(std::move(dir));
-  for (const char* name : {"/layers", "/temporary", "/blobs/sha256"}) {
+  for (const char* name : {"/layers", "/recipes", "/temporary", "/blobs/sha256"}) {
     ES_CHECK(os::make_folders(store.dir_ + name, 0700));
   }
   ES_CHECK(remove_except(store.dir_ + "/temporary", [](const std::string&) { return false; }));
@@ -71,19 +71,30 @@ bool LayerStore::has_layer(std::string_view diff_id) const {
   return exists(layers_dir() + "/" + layer_name(diff_id));
 }
 
-Status LayerStore::adopt_layer(std::string_view diff_id, const std::string& folder) {
-  if (has_layer(diff_id)) return {};
-  return os::rename_durably(folder, layers_dir() + "/" + layer_name(diff_id));
+Status LayerStore::adopt_layer(const UnpackedLayer& layer) {
+  if (!has_layer(layer.diff_id))
+    ES_CHECK(os::rename_durably(layer.folder, layers_dir() + "/" + layer_name(layer.diff_id)));
+  if (exists(recipe_path(layer.diff_id))) return {};
+  return os::rename_durably(layer.recipe(), recipe_path(layer.diff_id));
+}
+
+Result<std::unique_ptr<LayerArchive>> LayerStore::layer_archive(std::string_view diff_id) const {
+  return LayerArchive::open(layers_dir() + "/" + layer_name(diff_id), recipe_path(diff_id));
+}
+
+Result<LayerArchive::Sizes> LayerStore::layer_sizes(std::string_view diff_id) const {
+  ES_TRY(const auto archive, layer_archive(diff_id));
+  return archive->skip(UINT64_MAX);
+}
+
+std::string LayerStore::recipe_path(std::string_view diff_id) const {
+  ES_ASSERT(is_digest(diff_id));
+  return dir_ + "/recipes/" + std::string(diff_id.substr(kAlgorithm.size()));
 }
 
 std::string LayerStore::blob_path(std::string_view digest) const {
   ES_ASSERT(is_digest(digest));
   return dir_ + "/blobs/sha256/" + std::string(digest.substr(kAlgorithm.size()));
-}
-
-Status LayerStore::adopt_blob(std::string_view digest, const std::string& path) {
-  if (exists(blob_path(digest))) return {};
-  return os::rename_durably(path, blob_path(digest));
 }
 
 Status LayerStore::put_blob(std::string_view digest, std::string_view bytes) {
@@ -104,6 +115,9 @@ Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
   // count. With an incomplete layer, it would look complete.
   ES_CHECK(remove_except(dir_ + "/blobs/sha256", [&](const std::string& name) {
     return blob_digests.contains(std::string(kAlgorithm) + name);
+  }));
+  ES_CHECK(remove_except(dir_ + "/recipes", [&](const std::string& name) {
+    return diff_ids.contains(std::string(kAlgorithm) + name);
   }));
   ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMountsBytesMax));
   return remove_except(layers_dir(), [&](const std::string& name) {

@@ -3,7 +3,8 @@
 //
 //   layers/<20 hex digits>/   an unpacked layer, named by its diff ID. The names are short, so that
 //                             many layers fit into one mount
-//   blobs/sha256/<64 digits>  configurations, and compressed layers if they are kept
+//   blobs/sha256/<64 digits>  configurations, manifests and indexes
+//   recipes/<64 digits>       see layer_recipe.h; named by diff IDs
 //   temporary/                unfinished files; emptied at the start
 //
 // A layer or blob with its final name is always complete, because it is synced before it is
@@ -14,6 +15,7 @@
 #include <string_view>
 
 #include "core/base/result.h"
+#include "platform/linux/images/layer_unpacker.h"
 #include "platform/linux/images/temporary_folder.h"
 
 namespace es::images {
@@ -33,10 +35,11 @@ class LayerStore {
   Status sync() const;
 
   bool has_layer(std::string_view diff_id) const;
-  // These move a synced layer or blob to its final name. If that exists, the new one stays where it
-  // is. Errors: kIo.
-  Status adopt_layer(std::string_view diff_id, const std::string& folder);
-  Status adopt_blob(std::string_view digest, const std::string& path);
+  // Moves a synced layer to its final name. If that exists, the new one stays where it is. Errors: kIo.
+  Status adopt_layer(const UnpackedLayer& layer);
+  // This and blob() may be called from any thread. Errors: kNotFound, kIo.
+  Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;
+  Result<LayerArchive::Sizes> layer_sizes(std::string_view diff_id) const;
   // Writes a blob durably. Errors: kIo.
   Status put_blob(std::string_view digest, std::string_view bytes);
   // Errors: kNotFound, kCorrupt if the blob is damaged, kLimit, kIo.
@@ -54,6 +57,7 @@ class LayerStore {
  private:
   explicit LayerStore(std::string dir) : dir_(std::move(dir)) {}
   std::string blob_path(std::string_view digest) const;
+  std::string recipe_path(std::string_view diff_id) const;
 
   std::string dir_;
 };

@@ -6,8 +6,11 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
+#include "platform/linux/images/decompressor.h"
 #include "platform/linux/images/rooted_dir.h"
 #include "platform/linux/images/tar_reader.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
 namespace es::images {
@@ -27,7 +30,8 @@ std::string path_of(const RootedDir::Place& place) {
 
 class Unpacker {
  public:
-  Unpacker(RootedDir root, const LayerLimits& limits) : root_(std::move(root)), limits_(limits) {}
+  Unpacker(RootedDir root, const LayerLimits& limits, RecipeWriter* recipe)
+      : root_(std::move(root)), limits_(limits), recipe_(recipe) {}
 
   Status entry(const TarEntry& entry, TarReader& tar);
   LayerFacts facts() const { return facts_; }
@@ -43,7 +47,8 @@ class Unpacker {
   Status spend(uint64_t bytes);
 
   RootedDir root_;
-  LayerLimits limits_;
+  const LayerLimits& limits_;
+  RecipeWriter* recipe_;  // may be null
   LayerFacts facts_;
   uint64_t unchecked_bytes_ = kFreeCheckBytes;  // written since the last check of free space
 };
@@ -72,7 +77,8 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
       entry.kind == TarEntry::Kind::kCharacterDevice || entry.kind == TarEntry::Kind::kBlockDevice;
   const bool overlay_whiteout = entry.kind == TarEntry::Kind::kCharacterDevice &&
                                 entry.device_major == 0 && entry.device_minor == 0;
-  if (device && !overlay_whiteout) return invalid("device nodes are refused");
+  if (device && !overlay_whiteout)
+    return path.starts_with("dev/") ? Status() : invalid("device nodes are refused");
   if (entry.kind == TarEntry::Kind::kOther) return invalid("unknown type of entry");
 
   if (path.empty()) {  // the root folder itself
@@ -83,6 +89,8 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
   if (name.starts_with(kWhiteout)) return whiteout(path, name);
   ES_TRY(const RootedDir::Place place, root_.place(path));
   if (overlay_whiteout) return hide(place);
+  if (recipe_ != nullptr && entry.kind == TarEntry::Kind::kFile && entry.offset != 0)
+    recipe_->note_file(path, entry.offset, entry.size);
   return make(entry, place, tar);
 }
 
@@ -218,23 +226,24 @@ Status Unpacker::spend(uint64_t bytes) {
   unchecked_bytes_ += bytes;
   if (unchecked_bytes_ < kFreeCheckBytes) return {};
   unchecked_bytes_ = 0;
-  struct statvfs disk {};
-  if (fstatvfs(root_.descriptor(), &disk) != 0)
-    return os::os_error("cannot measure the free space");
-  if (uint64_t{disk.f_bavail} * disk.f_frsize < limits_.free_bytes_min + kFreeCheckBytes) {
-    return Error{Errc::kLimit,
-                 "the disk is almost full: " + std::to_string(limits_.free_bytes_min >> 20) +
-                     " MiB must stay free"};
-  }
-  return {};
+  do {
+    struct statvfs disk {};
+    if (fstatvfs(root_.descriptor(), &disk) != 0)
+      return os::os_error("cannot measure the free space");
+    if (uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.free_bytes_min + kFreeCheckBytes)
+      return {};
+  } while (limits_.make_room && limits_.make_room());
+  return Error{Errc::kLimit,
+               "the disk is almost full: " + std::to_string(limits_.free_bytes_min >> 20) +
+                   " MiB must stay free"};
 }
 
 }  // namespace
 
 Result<LayerFacts> unpack_layer(ByteSource& source, const std::string& folder,
-                                const LayerLimits& limits) {
+                                const LayerLimits& limits, RecipeWriter* recipe) {
   ES_TRY(RootedDir root, RootedDir::open(folder));
-  Unpacker unpacker(std::move(root), limits);
+  Unpacker unpacker(std::move(root), limits, recipe);
   TarReader tar(source);
   TarEntry entry;
   for (;;) {
@@ -245,6 +254,21 @@ Result<LayerFacts> unpack_layer(ByteSource& source, const std::string& folder,
   }
   ES_CHECK(skip_all(source));  // the digest includes the padding after the archive
   return unpacker.facts();
+}
+
+Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& folder,
+                                  const LayerLimits& limits) {
+  UnpackedLayer layer;
+  layer.folder = folder;
+  ES_TRY(os::FileHandle file, os::create_file(layer.recipe(), "", 0600));
+  HashedSource packed(blob);
+  Decompressor decompressor(packed);
+  HashedSource tar(decompressor);
+  RecipeWriter recipe(tar, std::move(file));
+  ES_TRY(layer.facts, unpack_layer(recipe, folder, limits, &recipe));
+  layer.blob_digest = packed.digest();
+  layer.diff_id = tar.digest();
+  return layer;
 }
 
 }  // namespace es::images

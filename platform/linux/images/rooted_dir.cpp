@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "platform/linux/os/os_error.h"
+
 namespace es::images {
 
 namespace {

@@ -38,6 +38,8 @@ struct TarEntry {
   uint32_t device_major = 0;
   uint32_t device_minor = 0;
   std::map<std::string, std::string> xattrs;
+  uint64_t size = 0;    // of the content
+  uint64_t offset = 0;  // of the content in the archive; 0: it has holes
 };
 
 class TarReader {

@@ -1,6 +1,7 @@
 #include "platform/linux/net/peer_links.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace es::linux_net {
 
@@ -28,7 +29,10 @@ PeerLinks::PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Log l
 Status PeerLinks::set_identity(const crypto::NodeIdentity& identity) {
   const auto before = transport_.self();
   ES_CHECK(transport_.set_identity(identity));
-  if (before && *before != identity.self()) {
+  // After a rotation, a peer must not keep a connection that only the old authority allowed.
+  const bool trusts_fewer = std::exchange(authority_count_, identity.authorities().size()) >
+                            identity.authorities().size();
+  if (before && (*before != identity.self() || trusts_fewer)) {
     for (const auto& [id, connection] : connections_) transport_.close(id);
   }
   return {};

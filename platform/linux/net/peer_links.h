@@ -119,6 +119,7 @@ class PeerLinks {
   loop::Loop& loop_;
   Limits limits_;
   Callbacks callbacks_;
+  size_t authority_count_ = 0;
   std::map<Key, Link> links_;
   std::map<ConnectionId, Connection> connections_;  // to members
   std::map<ConnectionId, SocketAddress> strangers_;

@@ -12,6 +12,10 @@ namespace es::linux_net {
 
 namespace {
 
+// Nodes use only P-256. The library knows more, for registries.
+constexpr uint16_t kGroups[] = {MBEDTLS_SSL_IANA_TLS_GROUP_SECP256R1, 0};
+constexpr uint16_t kSignatures[] = {MBEDTLS_TLS1_3_SIG_ECDSA_SECP256R1_SHA256, 0};
+
 bool has_aes_instructions() {
 #if defined(__x86_64__)
   return __builtin_cpu_supports("aes") != 0;
@@ -47,6 +51,8 @@ struct TlsContext::State {
       mbedtls_ssl_conf_min_tls_version(&native, MBEDTLS_SSL_VERSION_TLS1_3);
       mbedtls_ssl_conf_max_tls_version(&native, MBEDTLS_SSL_VERSION_TLS1_3);
       mbedtls_ssl_conf_rng(&native, crypto::mbedtls_random, nullptr);
+      mbedtls_ssl_conf_groups(&native, kGroups);
+      mbedtls_ssl_conf_sig_algs(&native, kSignatures);
       mbedtls_ssl_conf_ciphersuites(&native, cipher_suites(endpoint == MBEDTLS_SSL_IS_SERVER));
       // A board that wants to join has no certificate. TlsSession verifies every certificate that a
       // peer shows.

@@ -65,8 +65,10 @@ void add_forward(Table& table) {
   Chain& chain = table.add_chain("forward", {"filter", nft::Hook::kForward, kFilterPriority});
   const std::vector<IpRange> networks = table.own(table.rules.networks);
   // It would come from the address of this node, like the packets that other nodes accept.
-  chain.add(
-      chain.rule().from_device(kTaskDevicePrefix).to_tunnel(kOverlayPort, kOverlayNumber).drop());
+  chain.add(chain.rule()
+                .from_device(kTaskDevicePrefix)
+                .to_tunnel(table.rules.data_port, kOverlayNumber)
+                .drop());
   // With the zero at its end, the name is not the start of another one.
   const std::string_view plain_tunnel(kOverlayDevice, std::strlen(kOverlayDevice) + 1);
   for (const IpRange& range : table.own(table.rules.encrypted)) {
@@ -110,8 +112,9 @@ void add_forward(Table& table) {
 void add_input(Table& table) {
   Chain& chain = table.add_chain("input", {"filter", nft::Hook::kInput, kFilterPriority});
   if (table.family == Family::kIpv4) {  // the tunnel uses no other
-    chain.add(chain.rule().from_any(kNodes).to_tunnel(kOverlayPort, kOverlayNumber).accept());
-    chain.add(chain.rule().to_tunnel(kOverlayPort, kOverlayNumber).drop());
+    chain.add(
+        chain.rule().from_any(kNodes).to_tunnel(table.rules.data_port, kOverlayNumber).accept());
+    chain.add(chain.rule().to_tunnel(table.rules.data_port, kOverlayNumber).drop());
   }
   // A task without a way out cannot use the programs of its node either.
   chain.add(chain.rule().from_device(kConfinedDevicePrefix).established().accept());
@@ -124,9 +127,9 @@ void untrack_tunnel(Table& table) {
   if (table.family != Family::kIpv4) return;
   Chain& in =
       table.add_chain("tunnel_in", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
-  in.add(in.rule().to_tunnel(kOverlayPort, kOverlayNumber).untracked());
+  in.add(in.rule().to_tunnel(table.rules.data_port, kOverlayNumber).untracked());
   Chain& out = table.add_chain("tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
-  out.add(out.rule().to_tunnel(kOverlayPort, kOverlayNumber).untracked());
+  out.add(out.rule().to_tunnel(table.rules.data_port, kOverlayNumber).untracked());
 }
 
 // Programs of the node reach published ports at 127.0.0.1, so the devices of tasks route this range. Nobody

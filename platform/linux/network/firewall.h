@@ -24,12 +24,13 @@ struct Rules {
   bool has_ipv6 = false;        // also for the host: it has this family
   std::set<Family> only_tasks;  // the node forwards no other packets
   bool has_datagrams = false;   // kDatagrams begins with 1
+  uint16_t data_port = kDefaultDataPort;
 
   // Only the nodes and the counter differ, if anything.
   bool has_same_chains(const Rules& other) const {
     return networks == other.networks && encrypted == other.encrypted && ingress == other.ingress &&
            keeps_sources == other.keeps_sources && has_ipv6 == other.has_ipv6 &&
-           only_tasks == other.only_tasks;
+           only_tasks == other.only_tasks && data_port == other.data_port;
   }
 };
 

@@ -82,8 +82,8 @@ NetworkSupport try_networks() {
       os::read_small_file("/proc/sys/net/ipv6/conf/lo/disable_ipv6").value_or("1").starts_with('0');
   const Status tried = NetworkNamespace::try_out([&]() -> Status {
     support.tasks = try_tasks();
-    support.overlay = request(
-        create_tunnel({kOverlayDevice, mac_of(kNode), kMtu, kOverlayNumber, kOverlayPort, kNode}));
+    support.overlay = request(create_tunnel(
+        {kOverlayDevice, mac_of(kNode), kMtu, kOverlayNumber, kDefaultDataPort, kNode}));
     support.ipv6 =
         has_ipv6 ? install_sample(kIpv6Prefix) : Status(not_found("this node does not use IPv6"));
     return {};

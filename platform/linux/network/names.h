@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "core/model/network.h"
+
 namespace es::network {
 
 // Also in the namespace of each task
@@ -14,11 +16,9 @@ constexpr const char* kTaskDevicePrefix = "es-";
 constexpr const char* kConfinedDevicePrefix = "es-_";
 // The device to the tasks on other nodes.
 constexpr const char* kOverlayDevice = "edgeswarm";
-constexpr uint16_t kOverlayPort = 4789;  // RFC 7348 §5
 constexpr uint32_t kOverlayNumber = 0x6573;
 // The same for encrypted networks. The name begins with that of the other device.
 constexpr const char* kEncryptedDevice = "edgeswarm-wg";
-constexpr uint16_t kEncryptedPort = 4790;
 
 // Of our routes and routing rules: RTPROT_KERNEL. Those of others are removed by systemd-networkd.
 constexpr uint8_t kProtocol = 2;

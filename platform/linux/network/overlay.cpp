@@ -236,6 +236,7 @@ void Overlay::note(const Status& done) {
 Rules Overlay::rules() const {
   Rules rules;
   rules.keeps_sources = !keeping_.empty();
+  rules.data_port = static_cast<uint16_t>(here_.data_port);
   for (const auto& [id, range] : ranges_) {
     std::set<IpRange> both{range.subnet};
     if (range.ipv6_prefix != 0) both.insert(IpRange(range.ipv6_prefix));
@@ -267,8 +268,12 @@ void Overlay::open() {
   const auto ip = parse_ipv4(here_.ip);
   if (!ip || here_.address == 0) return close();
   const uint32_t mtu = usable_mtu(device_mtu(*ip) - kTunnelHeaders);
-  const Tunnel tunnel{kOverlayDevice, mac_of(here_.address), mtu,
-                      kOverlayNumber, kOverlayPort,          *ip};
+  const Tunnel tunnel{kOverlayDevice,
+                      mac_of(here_.address),
+                      mtu,
+                      kOverlayNumber,
+                      static_cast<uint16_t>(here_.data_port),
+                      *ip};
   // An earlier daemon may have left the same device, with connections that go on.
   const std::string mark =
       ipv4_text(here_.address) + " " + here_.ip + " " + std::to_string(mtu) + "\n";

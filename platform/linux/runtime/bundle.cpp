@@ -148,4 +148,11 @@ std::vector<std::string> probe_command(const BundleContext& context, const TaskD
                                   directory.path() + "/" + pid_file, directory.name()));
 }
 
+std::vector<std::string> client_command(const BundleContext& context,
+                                        const TaskDirectory& directory, const std::string& folder) {
+  return with_engine(context, {"edgeswarm-exec", "--exec"},
+                     exec_command(context.engine, engine_state_directory(context.options),
+                                  folder + "/process.json", folder + "/pid", directory.name()));
+}
+
 }  // namespace es::runtime

@@ -83,7 +83,7 @@ Result<ShimFiles> open_shim_files(const TaskDirectory& directory, bool has_termi
     opened.started = os::FileHandle(starting[0]);
   opened.given.emplace_back(starting[1]);
   if (has_terminal && opened.started)
-    opened.given.push_back(directory.listen_for_terminal(opened.given.front()));
+    opened.given.push_back(TaskDirectory::listen_for_terminal(opened.given.front()));
   if (opened.started && opened.given.back()) return opened;
   return os::os_error("cannot prepare the start of " + directory.path());
 }

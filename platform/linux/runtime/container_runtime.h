@@ -20,6 +20,7 @@
 #include "platform/linux/network/task_network.h"
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/engine.h"
+#include "platform/linux/runtime/exec_process.h"
 #include "platform/linux/runtime/running_probe.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/shim_program.h"
@@ -55,12 +56,21 @@ class ContainerRuntime final : public ports::Runtime {
   // Where LogReader finds the output of a task, from the task's start to its removal.
   std::string log_directory(TaskId task) const;
 
+  // --- for clients. Errors: kConflict if the container does not run, kIo.
+  Status signal(TaskId task, int number);
+  // Opens a path below /proc/<its first process>, such as "root".
+  Result<os::FileHandle> open_of_process(TaskId task, const char* path) const;
+  // `name`: new for each command. The container's config.json is beside the plan's folder.
+  Result<ExecPlan> plan_exec(TaskId task, const std::string& name) const;
+  const cgroup::Tree& cgroups() const { return cgroups_; }
+
  private:
   ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups, Engine engine,
                    ShimProgram shim);
 
   void log(std::string_view sentence) const;
   void warn(std::string_view sentence) const;
+  Result<RunningContainer*> running(TaskId task) const;
   // Tells the listener in the next iteration of the loop, never from inside a call of the port.
   void emit_later(TaskId task, ports::ContainerEvent event);
   void attach_volumes(ports::ContainerConfig config);

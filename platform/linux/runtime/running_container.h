@@ -34,6 +34,7 @@ class RunningContainer {
   bool resume();
 
   void stop();
+  void signal(int number);  // to its first process
   bool started() const { return pid_ > 0; }
   int pid() const { return pid_; }
 
@@ -42,7 +43,6 @@ class RunningContainer {
 
   void look_at_records();
   bool open_process();
-  void signal(int number);
   void on_shim_end();
   void on_start_timeout();
   void end(ports::ContainerEvent event);

@@ -68,7 +68,7 @@ Result<os::FileHandle> TaskDirectory::lock() const {
   return os::os_error("cannot lock " + path_);
 }
 
-os::FileHandle TaskDirectory::listen_for_terminal(const os::FileHandle& folder) const {
+os::FileHandle TaskDirectory::listen_for_terminal(const os::FileHandle& folder) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   // Uses the open folder, because its path may be too long for a socket address.

@@ -35,7 +35,7 @@ class TaskDirectory {
 
   // A socket in the folder, through which the engine passes on the container's terminal; empty if
   // it cannot be created, and errno says why. `folder` is the open folder.
-  os::FileHandle listen_for_terminal(const os::FileHandle& folder) const;
+  static os::FileHandle listen_for_terminal(const os::FileHandle& folder);
 
   // Creates a file in the folder, regardless of the umask. Errors: kIo.
   Status write(const char* name, std::string_view bytes, unsigned mode) const;

@@ -20,6 +20,7 @@
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/volumes/copy_tree.h"
+#include "platform/linux/volumes/nfs_mount.h"
 
 namespace es::volumes {
 
@@ -169,6 +170,8 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
   if (!check_volume_name(name).ok() || !holds_volume(folder_of(name))) return uint64_t{0};
   const uint64_t before = free_bytes(directory_);
   umount2(data_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);  // a tmpfs
+  umount2(nfs_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
+  rmdir(nfs_path(name).c_str());
   // Creates nothing, so that it works on a full disk.
   ES_TRY(const std::string trash, empty_trash());
   ES_CHECK(os::rename_durably(folder_of(name), trash));
@@ -187,7 +190,11 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
   mount.volume.driver.options = volume.options;
   mount.source = volume.is_bind() ? volume.option("device") : data_path(volume.name);
   mount.read_only = mount.read_only || volume.has_flag("ro");
-  if (volume.is_bind())
+  if (volume.is_nfs()) {
+    mount.source = nfs_path(volume.name);
+    ES_CHECK(mount_nfs(volume, mount.source));
+  }
+  if (volume.is_bind() || volume.is_nfs())
     return mount;  // perhaps on a file server that hangs: only the shim looks there
   ES_TRY(const os::FileHandle root, open_folder(rootfs));
   os::FileHandle source;

@@ -5,6 +5,7 @@
 //   <name>/volume    the encoded Volume
 //   <name>/_data/    what tasks see
 //   <name>/seed/     a complete copy from an image, while it is moved into _data
+//   .nfs/<name>/     a mount point; not below <name>, so that no removal can reach the server
 //   .scratch/        whatever is being created
 //   .trash-N/        what is being removed
 
@@ -43,6 +44,7 @@ class VolumeStore {
 
  private:
   std::string folder_of(const std::string& name) const { return directory_ + "/" + name; }
+  std::string nfs_path(const std::string& name) const { return directory_ + "/.nfs/" + name; }
   std::vector<std::string> names() const;
   Result<std::string> empty_scratch() const;
   Status fill(const std::string& name, int source) const;

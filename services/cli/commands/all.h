@@ -53,4 +53,34 @@ Result<int> image_ls(Call& call);
 Result<int> image_rm(Call& call);
 Result<int> image_tag(Call& call);
 
+Result<int> image_pull(Call& call);
+Result<int> image_save(Call& call);
+Result<int> image_history(Call& call);
+Result<int> image_prune(Call& call);
+Result<int> login(Call& call);
+Result<int> logout(Call& call);
+
+Result<int> swarm_update(Call& call);
+Result<int> swarm_ca(Call& call);
+Result<int> swarm_unlock(Call& call);
+Result<int> swarm_unlock_key(Call& call);
+
+Result<int> stack_deploy(Call& call);
+Result<int> stack_config(Call& call);
+Result<int> stack_ls(Call& call);
+Result<int> stack_ps(Call& call);
+Result<int> stack_rm(Call& call);
+
+Result<int> container_ls(Call& call);
+Result<int> container_exec(Call& call);
+Result<int> container_cp(Call& call);
+Result<int> container_top(Call& call);
+Result<int> container_stats(Call& call);
+Result<int> container_end(Call& call);
+
+Result<int> system_df(Call& call);
+Result<int> system_events(Call& call);
+Result<int> completion(Call& call);
+Result<int> manual(Call& call);
+
 }  // namespace es::cli

@@ -25,9 +25,7 @@ Result<int> file_create(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   constexpr size_t kTooLarge = 1 << 20;  // the daemon refuses this, and names its limit
-  ES_TRY(const std::string data, words[1] == "-"
-                                     ? os::read_rest(STDIN_FILENO, "standard input", kTooLarge)
-                                     : os::read_small_file(words[1], kTooLarge));
+  ES_TRY(const std::string data, read_input(words[1], kTooLarge));
   const Json body{{"Name", words[0]},
                   {"Labels", key_values(labels)},
                   {"Data", base64(data)},

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "services/cli/call_options.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/document.h"
@@ -45,7 +47,7 @@ Result<int> image_ls(Call& call) {
   ES_CHECK(engine.for_each(target, [&](const Json& image) -> Status {
     const std::string id =
         options.no_trunc ? text_at(image, "/Id") : short_id(text_at(image, "/Id"));
-    const WallTime created{number_at(image, "/Created") * 1'000'000'000};
+    const WallTime created{seconds(std::max<int64_t>(number_at(image, "/Created"), 0)).ns};
     const std::string since =
         created == WallTime{} ? "N/A" : human_duration(call.console.now() - created) + " ago";
     ids += id + "\n";

@@ -1,12 +1,37 @@
 #include "services/cli/call_options.h"
+#include "services/cli/cluster_settings.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/document.h"
 #include "services/cli/engine.h"
 #include "services/cli/join_lines.h"
 #include "services/cli/syntax.h"
+#include "services/cli/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {
+
+namespace {
+
+void declare_network_plan(Syntax& syntax, Json& body) {
+  const auto number = [&body](const char* name) {
+    return [&body, name](const std::string& text) -> Status {
+      ES_TRY(body[name], parse_count(text));
+      return {};
+    };
+  };
+  syntax.value("data-path-port", "PORT", "UDP port for the traffic of tasks (default 4789)",
+               number("DataPathPort"));
+  syntax.value("default-addr-pool-mask-length", "N", "Prefix length of each network (default 24)",
+               number("SubnetSize"));
+  syntax.value("default-addr-pool", "RANGE",
+               "Addresses for networks; can be repeated (default 10.0.0.0/8)",
+               [&body](const std::string& text) -> Status {
+                 body["DefaultAddrPool"].push_back(text);
+                 return {};
+               });
+}
+
+}  // namespace
 
 Result<int> init(Call& call) {
   Json body{{"ListenAddr", ""},
@@ -34,10 +59,16 @@ Result<int> init(Call& call) {
   bool force = false;
   syntax.flag(force, "force-new-cluster",
               "Make this node the only manager if most managers are permanently lost");
-  syntax.refuse("autolock", "autolock is not supported yet");
+  Json spec = Json::object();
+  declare_cluster_settings(syntax, spec);
+  declare_network_plan(syntax, body);
+  syntax.value("data-path-addr", "IP",
+               "Address or interface for the traffic of tasks (default: the advertised one)",
+               member("DataPathAddr"));
   if (const auto code = syntax.parse()) return *code;
 
   body["ForceNewCluster"] = force;
+  body["Spec"] = spec;
 
   Engine engine(call.socket_path);
   ES_TRY(const Json node_id, engine.post("/swarm/init", body));
@@ -46,6 +77,10 @@ Result<int> init(Call& call) {
                    (force ? ") is its only manager.\n\n" : ") is its first manager.\n\n") +
                    join_lines("worker", text_at(swarm, "/JoinTokens/Worker")) + "\n" +
                    join_lines("manager", text_at(swarm, "/JoinTokens/Manager")));
+  if (flag_at(swarm, "/Spec/EncryptionConfig/AutoLockManagers")) {
+    call.console.out("\n");
+    ES_CHECK(print_unlock_key(call.console, engine, false));
+  }
   return kDone;
 }
 

@@ -7,6 +7,7 @@
 #include "services/cli/document.h"
 #include "services/cli/engine.h"
 #include "services/cli/syntax.h"
+#include "services/cli/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -18,14 +19,8 @@ constexpr size_t kMaxTokenBytes = 4'096;
 
 // Returns the first word of a file, or of standard input for "-". Errors: kIo, kInvalid.
 Result<std::string> read_token(const std::string& path) {
-  const bool is_input = path == "-";
-  const std::string name = is_input ? "standard input" : path;
-  os::FileHandle file;
-  if (!is_input) {
-    ES_TRY(file, os::open_file(path, O_RDONLY));
-  }
-  ES_TRY(const std::string text,
-         os::read_rest(is_input ? STDIN_FILENO : file.get(), name, kMaxTokenBytes + 1));
+  const std::string name = path == "-" ? "standard input" : path;
+  ES_TRY(const std::string text, read_input(path, kMaxTokenBytes + 1));
   constexpr const char* kBlanks = " \t\r\n";
   const size_t from = text.find_first_not_of(kBlanks);
   if (from == text.npos || text.size() > kMaxTokenBytes)
@@ -59,6 +54,9 @@ Result<int> join(Call& call) {
                  body["availability"] = text;
                  return {};
                });
+  syntax.value("data-path-addr", "IP",
+               "Address or interface for the traffic of tasks (default: the advertised one)",
+               member("data_path_address"));
   syntax.value("token", "TOKEN", "Join token, instead of the TOKEN argument", member("token"));
   syntax.text(token_file, "token-file", "FILE",
               "Read the token from FILE, to keep it out of the process list (TOKEN \"-\": read "

@@ -1,4 +1,4 @@
-#include "services/cli/change.h"
+#include "services/cli/cluster_settings.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/document.h"
 #include "services/cli/join_lines.h"
@@ -22,11 +22,8 @@ Result<int> join_token(Call& call) {
 
   Engine engine(call.socket_path);
   if (rotate) {
-    ES_TRY(const Json swarm, engine.get("/swarm"));
-    const std::string version = std::to_string(number_at(swarm, "/Version/Index"));
-    const std::string parameter = role == "worker" ? "rotateWorkerToken" : "rotateManagerToken";
-    ES_CHECK(engine.post("/swarm/update" + query({{"version", version}, {parameter, "true"}}),
-                         value_at(swarm, "/Spec")));
+    ES_CHECK(
+        change_cluster(engine, {}, role == "worker" ? "rotateWorkerToken" : "rotateManagerToken"));
     if (!quiet) call.console.out("Successfully rotated " + role + " join token.\n\n");
   }
   ES_TRY(const Json swarm, engine.get("/swarm"));

@@ -8,7 +8,9 @@ namespace es::cli {
 
 Result<int> object_inspect(Call& call) {
   const std::string kind = call.command.group();
-  const std::string example = kind + " inspect --format '{{.CreatedAt}}' backend";
+  const bool is_local = kind == "image" || kind == "container";
+  const std::string example =
+      kind + " inspect --format '{{.Created" + (is_local ? "" : "At") + "}}' backend";
   InspectOptions options;
   std::vector<std::string> names;
   Syntax syntax(call, {example});
@@ -19,7 +21,8 @@ Result<int> object_inspect(Call& call) {
   Engine engine(call.socket_path);
   std::vector<Json> objects;
   for (const std::string& name : names) {
-    ES_TRY(objects.emplace_back(), engine.get("/" + kind + "s/" + path_part(name)));
+    ES_TRY(objects.emplace_back(),
+           engine.get("/" + kind + "s/" + path_part(name) + (is_local ? "/json" : "")));
   }
   ES_CHECK(print_documents(call.console, objects, options.format));
   return kDone;

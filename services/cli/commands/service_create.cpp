@@ -1,10 +1,11 @@
 #include "core/base/utf8.h"
 #include "services/cli/call_options.h"
+#include "services/cli/change.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/document.h"
 #include "services/cli/human.h"
 #include "services/cli/image_name.h"
-#include "services/cli/progress/wait.h"
+#include "services/cli/logins.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
 
@@ -32,7 +33,7 @@ Result<Json> make_spec(const SpecEdits& edits, const std::vector<std::string>& w
 Result<int> service_create(Call& call) {
   SpecEdits edits;
   WaitOptions options;
-  bool is_accepted = false;
+  ImageOptions image;
   std::vector<std::string> words;
   Syntax syntax(call, {"service create --mode global --network host busybox httpd -f",
                        "service create --replicas 3 --network host --limit-memory 128m app",
@@ -40,25 +41,20 @@ Result<int> service_create(Call& call) {
                        "service create --network host --mount type=tmpfs,target=/tmp app"});
   edits.declare_create(syntax);
   options.declare(syntax);
-  syntax.flag(is_accepted, "with-registry-auth",
-              "Accepted for compatibility with Docker; no effect yet");
-  syntax.flag(is_accepted, "no-resolve-image",
-              "Accepted for compatibility with Docker; no effect yet");
+  image.declare(syntax);
   syntax.arguments(words, 1, SIZE_MAX);
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;
 
-  const auto spec = make_spec(edits, words);
+  auto spec = make_spec(edits, words);
   if (!spec.ok()) return syntax.misuse(spec.error().message);
 
   Engine engine(call.socket_path);
   engine.name_flags([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
+  image.apply(call.console, engine, *spec);
   ES_TRY(const Json answer, engine.post("/services/create", *spec));
   const std::string id = text_at(answer, "/ID");
-  for (const Json& warning : value_at(answer, "/Warnings"))
-    call.console.err(one_line(text_of(warning)) + "\n");
-  call.console.out(id + "\n");
-  if (!options.detach) ES_CHECK(wait_until_converged(call.console, engine, id, options.quiet));
+  ES_CHECK(finish_change(call, engine, id, changed_of(answer, id), options));
   return kDone;
 }
 

@@ -49,17 +49,9 @@ Result<Source> find_source(Engine& engine, const std::string& name) {
                 std::to_string(number_at(*task, "/Slot")).size()};
 }
 
-// Converts a duration such as "42m" to the time that long ago. Returns a time unchanged. Errors:
-// kInvalid.
-Result<std::string> since_parameter(const std::string& text, WallTime now) {
-  if (text.empty()) return text;
-  if (const auto ago = parse_duration(text); ago.ok() && text != "0") {
-    const int64_t ns = std::max<int64_t>((now.ns - ago->ns), 0);
-    const std::string fraction = std::to_string(1'000'000'000 + ns % 1'000'000'000).substr(1);
-    return std::to_string(ns / 1'000'000'000) + "." + fraction;
-  }
-  if (json::parse_timestamp(text).ok()) return text;
-  return invalid("must be a time such as 2026-11-20T13:00:00Z, or a duration such as 42m");
+Result<Source> find_container(Engine& engine, const std::string& name) {
+  ES_TRY(const Json found, engine.get("/containers/" + path_part(name) + "/json"));
+  return Source{"/containers/" + text_at(found, "/Id"), flag_at(found, "/Config/Tty")};
 }
 
 // Returns the details that do not identify the task: the container's labels.
@@ -123,10 +115,17 @@ Status stream_logs(const Console& console, Engine& engine, Engine& names, const 
 Result<int> service_logs(Call& call) {
   LogsOptions options;
   std::vector<std::string> names;
-  Syntax syntax(call, {"service logs web", "service logs -f --tail 20 web",
-                       "service logs --since 10m --timestamps web"});
+  const bool is_container = call.command.group() == "container";
+  const std::string command(call.command.name);
+  const std::string name = is_container ? " 3kx9" : " web";
+  Syntax syntax(call, {command + name, command + " -f --tail 20" + name,
+                       command + " --since 10m --timestamps" + name});
+  options.raw = is_container;
+  options.follow = command == "container attach";
+  if (options.follow) options.tail = "0";
   syntax.flag(options.follow, "f,follow", "Keep printing new output");
-  syntax.value("n,tail", "N", "Number of lines to show from the end of each log (default all)",
+  syntax.value("n,tail", "N",
+               "Number of lines to show from the end of each log (default " + options.tail + ")",
                [&](const std::string& text) -> Status {
                  if (text != "all") ES_CHECK(parse_count(text));
                  options.tail = text;
@@ -139,17 +138,19 @@ Result<int> service_logs(Call& call) {
                  return {};
                });
   syntax.flag(options.timestamps, "t,timestamps", "Show timestamps");
-  syntax.flag(options.raw, "raw", "Show lines without a prefix");
-  syntax.flag(options.details, "details", "Show container labels");
-  syntax.flag(options.prefix.no_task_ids, "no-task-ids", "Omit task IDs from the prefix");
-  syntax.flag(options.prefix.no_resolve, "no-resolve", "Show IDs instead of names");
-  syntax.flag(options.prefix.no_trunc, "no-trunc", "Do not shorten IDs");
+  if (!is_container) {
+    syntax.flag(options.raw, "raw", "Show lines without a prefix");
+    syntax.flag(options.details, "details", "Show container labels");
+    syntax.flag(options.prefix.no_task_ids, "no-task-ids", "Omit task IDs from the prefix");
+    syntax.flag(options.prefix.no_resolve, "no-resolve", "Show IDs instead of names");
+    syntax.flag(options.prefix.no_trunc, "no-trunc", "Do not shorten IDs");
+  }
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   Engine engine(call.socket_path);
   Engine for_names(call.socket_path);  // for requests while the stream is open
-  ES_TRY(const Source source, find_source(engine, names.front()));
+  ES_TRY(const Source source, (is_container ? find_container : find_source)(engine, names.front()));
   ES_CHECK(stream_logs(call.console, engine, for_names, source, options));
   return kDone;
 }

@@ -59,16 +59,18 @@ Result<int> service_ls(Call& call) {
             image.substr(0, image.find('@')),
             ports_text(everywhere(value_at(service, "/Endpoint/Ports")))};
   };
-  return list_objects(call,
-                      {"service ls", "service ls --filter name=web",
-                       "service ls --format '{{.Name}} {{.Replicas}}'"},
-                      {{"ID", "ID"},
-                       {"Name", "NAME", true, 12},
-                       {"Mode", "MODE"},
-                       {"Replicas", "REPLICAS"},
-                       {"Image", "IMAGE", true, 12},
-                       {"Ports", "PORTS"}},
-                      row_of, {.with_status = true});
+  const std::string example =
+      call.command.group() == "stack" ? "stack services shop" : "service ls";
+  return list_objects(
+      call,
+      {example, example + " --filter name=web", example + " --format '{{.Name}} {{.Replicas}}'"},
+      {{"ID", "ID"},
+       {"Name", "NAME", true, 12},
+       {"Mode", "MODE"},
+       {"Replicas", "REPLICAS"},
+       {"Image", "IMAGE", true, 12},
+       {"Ports", "PORTS"}},
+      row_of, {.with_status = true, .path = "/services"});
 }
 
 }  // namespace es::cli

@@ -1,6 +1,7 @@
 #include "services/cli/call_options.h"
 #include "services/cli/change.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/logins.h"
 #include "services/cli/network_names.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
@@ -11,7 +12,7 @@ Result<int> service_update(Call& call) {
   SpecEdits edits;
   WaitOptions options;
   bool roll_back = false;
-  bool is_accepted = false;
+  ImageOptions image;
   std::vector<std::string> names;
   Syntax syntax(call, {"service update --image app:2 app",
                        "service update --env-add LEVEL=debug --env-rm TRACE app",
@@ -20,10 +21,7 @@ Result<int> service_update(Call& call) {
   edits.declare_update(syntax);
   options.declare(syntax);
   syntax.flag(roll_back, "rollback", "Revert the service to its previous specification");
-  syntax.flag(is_accepted, "with-registry-auth",
-              "Accepted for compatibility with Docker; no effect yet");
-  syntax.flag(is_accepted, "no-resolve-image",
-              "Accepted for compatibility with Docker; no effect yet");
+  image.declare(syntax);
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (roll_back && !edits.empty())
@@ -36,9 +34,12 @@ Result<int> service_update(Call& call) {
   for (std::string* network : edits.values_of("--network-rm")) {
     ES_TRY(*network, network_name(engine, *network));
   }
+  image.keeps_name = image.keeps_name || edits.values_of("--image").empty();
   const auto edit = [&](Json& service) -> Status {
     ES_CHECK(use_network_names(engine, service["Spec"]));
-    return edits.apply(service["Spec"]);
+    ES_CHECK(edits.apply(service["Spec"]));
+    image.apply(call.console, engine, service["Spec"]);
+    return {};
   };
   ES_TRY(const Changed changed, change_object(engine, "/services/" + path_part(names.front()), edit,
                                               {{"rollback", roll_back ? "previous" : ""}}));

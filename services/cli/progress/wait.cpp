@@ -3,6 +3,7 @@
 #include <csignal>
 #include <ctime>
 
+#include "platform/linux/os/cancellation.h"
 #include "services/cli/progress/convergence.h"
 #include "services/cli/progress/display.h"
 #include "services/json/json.h"
@@ -36,18 +37,6 @@ class InterruptScope {
   struct sigaction before_ {};
 };
 
-Instant monotonic_now() {
-  timespec now{};
-  ::clock_gettime(CLOCK_MONOTONIC, &now);
-  return {static_cast<int64_t>(now.tv_sec) * 1'000'000'000 + now.tv_nsec};
-}
-
-void pause_for(Duration duration) {
-  const timespec time{static_cast<time_t>(duration.ns / 1'000'000'000),
-                      static_cast<long>(duration.ns % 1'000'000'000)};
-  ::nanosleep(&time, nullptr);  // Ctrl-C ends it early
-}
-
 // Gets a list, but removes `member` from each object: it is large and not needed to show progress.
 Result<Json> list_without(const char* member, Engine& engine, const std::string& target) {
   Json list = Json::array();
@@ -65,7 +54,7 @@ Result<Convergence::Step> look(Engine& engine, const std::string& service_id,
   const std::string filters = filters_document({"service=" + service_id, "_up-to-date=true"});
   ES_TRY(const Json tasks, list_without("Spec", engine, "/tasks" + query({{"filters", filters}})));
   ES_TRY(const Json nodes, list_without("Description", engine, "/nodes"));
-  return convergence.step(service, tasks, nodes, monotonic_now());
+  return convergence.step(service, tasks, nodes, os::steady_now());
 }
 
 }  // namespace
@@ -76,17 +65,17 @@ Status wait_until_converged(const Console& console, Engine& engine, const std::s
   engine.set_cancelled([] { return was_interrupted != 0; });
   Convergence convergence;
   ProgressDisplay display(console);
-  Instant last_answer = monotonic_now();
+  Instant last_answer = os::steady_now();
   while (was_interrupted == 0) {
     auto step = look(engine, service_id, convergence);
     if (step.ok()) {
-      last_answer = monotonic_now();
+      last_answer = os::steady_now();
       if (!quiet) display.show(step->lines);
       if (step->verdict == Convergence::Verdict::kConverged) return {};
       if (step->verdict == Convergence::Verdict::kFailure)
         return Error{Errc::kPrecondition, step->error};
     } else if (was_interrupted == 0 && (step.error().code != Errc::kUnavailable ||
-                                        monotonic_now() - last_answer > kPatience)) {
+                                        os::steady_now() - last_answer > kPatience)) {
       return std::move(step).error();
     }
     pause_for(kPollInterval);
@@ -95,5 +84,13 @@ Status wait_until_converged(const Console& console, Engine& engine, const std::s
               "` to check progress.\n");
   return {};
 }
+
+void pause_for(Duration duration) {
+  const timespec time{static_cast<time_t>(duration.ns / 1'000'000'000),
+                      static_cast<long>(duration.ns % 1'000'000'000)};
+  ::nanosleep(&time, nullptr);  // Ctrl-C ends it early
+}
+
+bool was_wait_interrupted() { return was_interrupted != 0; }
 
 }  // namespace es::cli

@@ -14,4 +14,9 @@ namespace es::cli {
 Status wait_until_converged(const Console& console, Engine& engine, const std::string& service_id,
                             bool quiet);
 
+// Ctrl-C has ended the last such wait.
+bool was_wait_interrupted();
+
+void pause_for(Duration duration);
+
 }  // namespace es::cli

@@ -11,6 +11,11 @@ namespace es::cli {
 
 namespace {
 
+auto flag_tables() {
+  return std::array{container_flags(), health_flags(), resource_flags(), scheduling_flags(),
+                    update_config_flags()};
+}
+
 Status set_image(Json& spec, const std::string& text) {
   if (text.empty()) return invalid("the image name is empty");
   ES_TRY(spec["TaskTemplate"]["ContainerSpec"]["Image"], parse_image(text));
@@ -57,8 +62,7 @@ void SpecEdits::declare(Syntax& syntax, const SpecFlag& flag) {
 }
 
 void SpecEdits::declare_common(Syntax& syntax, bool is_update) {
-  for (const auto& table : {container_flags(), health_flags(), resource_flags(), scheduling_flags(),
-                            update_config_flags()}) {
+  for (const auto& table : flag_tables()) {
     for (SpecFlag flag : table) {
       // An update keeps every setting that no flag changes, so its help shows no defaults.
       if (is_update) flag.help = flag.help.substr(0, flag.help.rfind(" (default"));
@@ -124,6 +128,18 @@ std::vector<std::string*> SpecEdits::values_of(std::string_view flag) {
 Status SpecEdits::apply(Json& spec) const {
   for (const Edit& edit : edits_) ES_CHECK(edit.apply(spec, edit.text));
   return {};
+}
+
+ApplyToSpec create_flag(std::string_view name) {
+  if (name == "mode") return set_mode;
+  for (const auto& table : flag_tables()) {
+    for (const SpecFlag& flag : table) {
+      if (flag.names.substr(flag.names.find(',') + 1) == name) return flag.apply;
+    }
+  }
+  const auto flag = std::ranges::find(list_flags(), name, &SpecListFlag::name);
+  ES_ASSERT(flag != list_flags().end());
+  return flag->add;
 }
 
 }  // namespace es::cli

@@ -45,6 +45,8 @@ std::span<const SpecFlag> update_config_flags();
 std::span<const SpecListFlag> list_flags();
 
 Status set_mode(Json& spec, const std::string& text);  // --mode
+// What the flag of `service create` with this long name does. Pre: there is one.
+ApplyToSpec create_flag(std::string_view name);
 
 // The part of a service's specification that describes its containers.
 Json& container(Json& spec);

@@ -1,4 +1,4 @@
-"""Invalid image archives."""
+"""Image archives, most of them invalid."""
 import gzip
 import hashlib
 import io
@@ -35,6 +35,31 @@ def to_json(value):
     return json.dumps(value).encode()
 
 
+def documents_of(layers, settings=None):
+    """The configuration and the manifest of an image. `layers`: pairs of stored bytes and diff ID."""
+    def described(kind, data):
+        return {"mediaType": "application/vnd.oci.image." + kind, "digest": digest(data), "size": len(data)}
+    config = to_json({"architecture": "amd64", "os": "linux", "config": {"Cmd": ["sh"], **(settings or {})},
+                      "rootfs": {"type": "layers", "diff_ids": [diff_id for _, diff_id in layers]}})
+    return config, to_json({
+        "schemaVersion": 2, "config": described("config.v1+json", config),
+        "layers": [described("layer.v1.tar" + ("+gzip" if stored.startswith(b"\x1f\x8b") else ""), stored)
+                   for stored, _ in layers]})
+
+
+def zipped_layer(tar):
+    return gzip.compress(tar, 1, mtime=0), digest(tar)
+
+
+def random_layer(size):
+    return zipped_layer(tar_of([member("noise", data=os.urandom(size))]))
+
+
+def busybox_layer(lab):
+    with tarfile.open(lab.image(compress="none")) as archive:
+        return zipped_layer(archive.extractfile(max(archive, key=lambda one: one.size)).read())
+
+
 def archive_of(layer, name="hostile:latest", diff_id=None, compressed=None, labels=None):
     """An OCI archive with one layer.
 
@@ -42,22 +67,18 @@ def archive_of(layer, name="hostile:latest", diff_id=None, compressed=None, labe
     `labels`: those of the image.
     """
     stored = compressed if compressed is not None else layer
-    kind = "application/vnd.oci.image.layer.v1.tar" + ("+gzip" if compressed is not None else "")
-    config = to_json({"architecture": "amd64", "os": "linux", "config": {"Cmd": ["sh"], "Labels": labels or {}},
-                      "rootfs": {"type": "layers", "diff_ids": [diff_id or digest(layer)]}})
-    manifest = to_json({"schemaVersion": 2,
-                        "config": {"mediaType": "application/vnd.oci.image.config.v1+json",
-                                   "digest": digest(config),
-                                                       "size": len(config)},
-                        "layers": [{"mediaType": kind, "digest": digest(stored),
-                                    "size": len(stored)}]})
+    return archive_of_layers([(stored, diff_id or digest(layer))], name, {"Labels": labels or {}})
+
+
+def archive_of_layers(layers, name="layers:latest", settings=None):
+    config, manifest = documents_of(layers, settings)
     index = to_json({"schemaVersion": 2, "manifests": [{
         "mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": digest(manifest),
         "size": len(manifest),
         "annotations": {"io.containerd.image.name": f"docker.io/library/{name}",
                         "org.opencontainers.image.ref.name": "latest"}}]})
     return tar_of([member("oci-layout", data=to_json({"imageLayoutVersion": "1.0.0"})),
-                   blob(stored), blob(config), blob(manifest),
+                   *(blob(stored) for stored, _ in layers), blob(config), blob(manifest),
                    member("index.json", data=index)])
 
 

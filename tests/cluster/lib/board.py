@@ -149,6 +149,11 @@ class Board:
             return [line.split()[1] for line in file
                     if line.split()[1].startswith(self.folder + "/")]
 
+    def files_with(self, text):
+        """The files of its data folder that contain the text."""
+        return subprocess.run(["grep", "-rlF", "-D", "skip", "-e", text, self.data_dir],
+                              capture_output=True, text=True, check=False).stdout.split()
+
     def shims(self):
         """Process ids, as the host sees them, of the monitors of its tasks."""
         machine = self.host or self.machine
@@ -177,7 +182,7 @@ class Board:
 
     def call(self, *words, timeout=60, **options):
         """Like es(), but returns the exit code and both outputs."""
-        environment = {**os.environ, "COLUMNS": "80"}
+        environment = {**os.environ, "COLUMNS": "80", "DOCKER_CONFIG": self.folder}
         environment.pop("EDGESWARM_HOST", None)
         options.setdefault("stdin", subprocess.DEVNULL)
         if "input" in options:
@@ -203,6 +208,12 @@ class Board:
             raise Failed(f"{shown('docker', *words)} on {self.name} ended with {done.returncode}: "
                          f"{(done.stderr or done.stdout).strip()}")
         return done.stdout.strip() if check else done
+
+    def expect_refusal(self, reason, *words, **options):
+        """Our client must fail, with `reason` in its message."""
+        done = self.call(*words, **options)
+        expect(done.returncode != 0 and reason in done.stderr, f"{reason!r} from {shown(*words)}",
+               done.stderr or done.stdout)
 
     def request(self, method, path, body=None, headers=None, timeout=30):
         """Sends one HTTP request. Returns the status and the body, parsed if it is JSON."""

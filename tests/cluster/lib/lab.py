@@ -101,7 +101,15 @@ class Lab:
             self._images[key] = path
         return self._images[key]
 
-    def form(self, managers=("m1", "m2", "m3"), workers=("w1", "w2"), flags=()):
+    def write(self, name, content):
+        """Writes text or bytes to a file in the lab's folder, and returns its path."""
+        path = os.path.join(self.folder, name)
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "w" if isinstance(content, str) else "wb") as file:
+            file.write(content)
+        return path
+
+    def form(self, managers=("m1", "m2", "m3"), workers=("w1", "w2"), flags=(), with_image=True):
         """Forms a cluster with only tokens, and loads busybox on each board. The first manager
         leads.
 
@@ -118,7 +126,8 @@ class Lab:
             self[name].es("join", tokens["manager"])
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda name: self[name].es("join", tokens["worker"]), workers))
-        self.load_everywhere(self.image())
+        if with_image:
+            self.load_everywhere(self.image())
         self.wait_ready(names, len(managers))
         return first
 

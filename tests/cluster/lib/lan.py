@@ -1,4 +1,5 @@
 """A Lan: one switch in its own namespace, without a connection to the outside."""
+import re
 import subprocess
 
 from .namespaces import Machine
@@ -14,6 +15,10 @@ class Lan:
         # Without an address of its own, a bridge uses that of a port, which may lose its power.
         self._ip("link add br0 address 02:00:0a:58:00:fe type bridge\nlink set br0 up\n"
                  f"addr add {SWITCH_ADDRESS}/24 dev br0\n")
+        # The switch refuses queries to this machine's name servers, so that lookups fail at once.
+        with open("/etc/resolv.conf") as file:
+            servers = re.findall(r"^nameserver\s+(?!127)([\d.]+)$", file.read(), re.M)
+        self._ip("".join(f"route replace local {one} dev lo\n" for one in servers))
 
     def _ip(self, batch, machine=None):
         command = (machine or self.machine).inside("ip", "-batch", "-", new_process_tree=False)

@@ -3,6 +3,7 @@ import ctypes
 import os
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from .waiting import wait_for
 
@@ -73,6 +74,16 @@ class Machine:
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=output,
                                 preexec_fn=None if self.outlives else die_with_parent,
                                 start_new_session=True)
+
+    def in_network(self, make):
+        """Returns make(). The sockets that it creates belong to this machine."""
+        def work():
+            with open(f"/proc/{self.pid}/ns/net") as space:
+                if LIBC.setns(space.fileno(), 0) != 0:
+                    raise OSError(ctypes.get_errno(), "setns")
+            return make()
+        with ThreadPoolExecutor(1) as thread:
+            return thread.submit(work).result()
 
     @property
     def is_on(self):

@@ -33,3 +33,11 @@ def expect(condition, expected, seen):
     if not condition:
         raise Failed(f"expected {expected}, saw {seen!r}" if not isinstance(seen, str)
                      else f"expected {expected}, saw: {seen}")
+
+
+def expect_equal(seen, expected):
+    expect(seen == expected, repr(expected), seen)
+
+
+def expect_in(part, whole):
+    expect(part in whole, repr(part), whole)

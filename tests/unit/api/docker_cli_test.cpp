@@ -117,7 +117,7 @@ TEST_CASE("docker: the node and the swarm") {
   const std::string token = server.docker("swarm join-token -q manager").text;
   CHECK(server.docker("swarm join-token --rotate -q manager").text != token);
   check_ok(server, "swarm update --task-history-limit 3", "Swarm updated.");
-  check_fails(server, "swarm update --autolock=true", "autolock is not supported yet");
+  check_ok(server, "swarm update --autolock=true", "SWMKEY-1-");
   check_fails(server, "swarm leave", "Use `--force` to suppress this message.");
   check_ok(server, "swarm leave --force", "Node left the swarm.");
   check_fails(server, "node ls", "This node is not a swarm manager.");
@@ -185,7 +185,7 @@ TEST_CASE("docker: images and events") {
            "service create");
   check_ok(server, "image rm tools:1 busybox", "Deleted: sha256:");
   check_fails(server, "image inspect busybox", "No such image: busybox");
-  check_fails(server, "pull busybox", "pulling from a registry is not supported yet");
+  check_fails(server, "pull busybox", "this daemon does not use registries");
   check_ok(server, "ps", "web.1.");
 }
 

@@ -90,6 +90,8 @@ class FakeCluster : public ClusterControl {
   void init(InitOptions options, Done<NodeId> done) override;
   void join(JoinOptions options, Done<void> done) override;
   void leave(bool force, Done<void> done) override;
+  Status unlock(std::string_view) override { return Error{Errc::kConflict, "swarm is not locked"}; }
+  Result<RootCa> new_authority() override { return RootCa{"certificate", "key"}; }
   ports::Images& images() override { return fake_images; }
   std::unique_ptr<ImageLoad> load_image(ImageLoad::Events events) override;
 

@@ -42,13 +42,6 @@ TEST_CASE("what init refuses") {
     std::string message;
   };
   const Case cases[] = {
-      {R"({"DataPathPort":7777})", 501,
-       "DataPathPort: this setting of overlay networks is not supported yet"},
-      {R"({"SubnetSize":26})", 501,
-       "SubnetSize: this setting of overlay networks is not supported yet"},
-      {R"({"AutoLockManagers":true})", 501, "AutoLockManagers: autolock is not supported yet"},
-      {R"({"Spec":{"EncryptionConfig":{"AutoLockManagers":true}}})", 501,
-       "EncryptionConfig.AutoLockManagers: autolock is not supported yet"},
       {R"({"Spec":{"Raft":{"SnapshotInterval":7}}})", 501,
        "Raft: these settings cannot be changed"},
       {R"({"Spec":{"CAConfig":{"ExternalCAs":[{"URL":"x"}]}}})", 501,
@@ -141,7 +134,7 @@ TEST_CASE("the swarm's document, its tokens and their rotation") {
   CHECK(it.ask("GET", "/swarm")->json()["Spec"] == swarm["Spec"]);
   too_long["CAConfig"]["NodeCertExpiry"] = hours(876'000).ns;
   CHECK(update("", too_long)->status == 200);
-  CHECK(update("&rotateManagerUnlockKey=true", swarm["Spec"])->status == 501);
+  CHECK(update("&rotateManagerUnlockKey=true", swarm["Spec"])->status == 200);
   CHECK(it.ask("POST", "/swarm/update", json::print(swarm["Spec"]))->message() ==
         "invalid swarm version ''");
   // No document contains a key or a secret.
@@ -210,7 +203,7 @@ TEST_CASE("images") {
   CHECK(
       json::print(it.ask("GET", "/distribution/busybox/json")->json()["Platforms"]) ==
       R"([{"architecture":"arm","os":"linux","variant":"v7"},{"architecture":"amd64","os":"linux"}])");
-  CHECK(it.ask("GET", "/distribution/other/json")->status == 404);
+  CHECK(it.ask("GET", "/distribution/other/json")->status == 501);  // the fake has no registries
   CHECK(it.ask("POST", "/images/create?fromImage=busybox")->status == 501);
   CHECK(it.ask("POST", "/images/busybox/tag?repo=registry%3A5000%2Fa&tag=1")->status == 201);
   CHECK(it.ask("GET", "/images/registry:5000/a:1/json")->json()["Id"] == id);
@@ -238,6 +231,7 @@ TEST_CASE("networks, and objects that edgeswarm does not have") {
 }
 
 // All other routes of Docker's API (moby, daemon/server/router): none answers "page not found".
+// Except those of services/local, which need a real node.
 TEST_CASE("every route of Docker's API has an answer") {
   ApiFixture it;
   struct Case {
@@ -250,30 +244,25 @@ TEST_CASE("every route of Docker's API has an answer") {
       "No such container: x (edgeswarm runs containers only as tasks; use `docker service ps` and "
       "`docker service logs`)";
   const Case cases[] = {
-      {"GET", "/exec/x/json /plugins/x/json /volumes/x /configs/x /networks/x /secrets/x", 404,
+      {"GET", "/plugins/x/json /volumes/x /configs/x /networks/x /secrets/x", 404,
        "secret x not found"},
       {"DELETE", "/secrets/x /configs/x /volumes/x /plugins/x /networks/x /containers/x", 404,
        no_container},
       // `docker inspect x` then looks for services
-      {"GET", "/containers/x/json", 404,
+      {"GET", "/containers/x/logs /containers/x/json", 404,
        "No such container: x (edgeswarm runs containers only as tasks; `docker ps` lists those of "
        "this node)"},
-      {"GET", "/containers/x/logs /containers/x/archive /containers/x/top", 501,
+      {"GET", "/containers/x/export /containers/x/changes", 501,
        "edgeswarm runs containers only as tasks of services; list them with `docker service ps` or "
        "`docker node ps`"},
-      {"PUT", "/containers/x/archive /volumes/x", 501,
-       "only cluster volumes can be updated, and they are not supported"},
-      {"POST", "/exec/x/start /exec/x/resize", 501,
-       "running commands in containers is not supported yet"},
+      {"PUT", "/volumes/x", 501, "only cluster volumes can be updated, and they are not supported"},
       {"POST", "/networks/x/connect /networks/x/disconnect", 501,
        "edgeswarm connects only tasks of services; use `docker service update --network-add`"},
-      {"POST", "/commit /session /grpc /build/cancel /build/prune", 501,
+      {"POST", "/commit /session /grpc /build/cancel", 501,
        "building images is not supported; build the image elsewhere and load it"},
-      {"GET", "/images/get /images/a/b/get", 501, "saving images is not supported yet"},
-      {"POST", "/auth /images/a/b:1/push", 501,
-       "registries are not supported yet; load images with `docker load` or `edgeswarm image "
-       "load`"},
-      {"GET", "/images/busybox/history", 501, "the history of images is not supported"},
+      {"POST", "/images/a/b:1/push", 501,
+       "pushing images is not supported; push from the machine that built the image, or use "
+       "`docker save` and `skopeo copy`"},
       {"POST", "/images/load", 400, "the request has no body; send an image archive"},
   };
   for (const Case& one : cases) {

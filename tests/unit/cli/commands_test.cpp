@@ -467,26 +467,18 @@ std::string advice_on(const std::string& line) {
 TEST_CASE(
     "commands that only Docker has get a hint to the edgeswarm command, or the reason why it is "
     "missing") {
-  CHECK(advice_on("swarm init --advertise-addr 10.0.0.1") == "use `edgeswarm init`");
-  CHECK(advice_on("swarm").starts_with("use `edgeswarm init`, `edgeswarm join`"));
-  CHECK(advice_on("ps -a") == "use `edgeswarm node ps` or `edgeswarm service ps`");
-  CHECK(advice_on("container logs web") == "use `edgeswarm service logs`");
-  CHECK(advice_on("image pull busybox") == advice_on("pull busybox"));
-  CHECK(advice_on("stack deploy -c x.yml x") ==
-        "not supported yet; use `docker stack deploy` with the daemon's socket");
-  CHECK(advice_on("container ls") ==
+  CHECK(advice_on("run -it busybox") == "use `edgeswarm service create`");
+  CHECK(advice_on("compose up") == "use `edgeswarm stack deploy`");
+  CHECK(advice_on("image push busybox") == advice_on("push busybox"));
+  CHECK(advice_on("container diff") ==
         "containers run only as tasks of services; list them with `edgeswarm node ps`");
 }
 
 TEST_CASE("every Docker command gets a hint that names existing commands") {
   // The commands in `docker --help`, except those that edgeswarm has, too.
   std::istringstream all(
-      "run exec ps build pull push images login logout search builder buildx compose container "
-      "context manifest "
-      "plugin system trust stack swarm attach commit cp create diff events "
-      "export history import "
-      "inspect kill load logs pause port rename restart rm rmi save start stats stop tag top "
-      "unpause update wait");
+      "run build push search builder buildx compose context manifest plugin trust commit create "
+      "diff export import pause port rename restart rm start unpause update");
   for (std::string name; all >> name;) {
     const std::string advice = advice_on(name);
     CAPTURE(advice);

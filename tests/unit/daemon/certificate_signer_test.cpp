@@ -29,7 +29,8 @@ struct SigningBench {
     auto identity = crypto::NodeIdentity::make(std::move(certificate).value(), std::move(key),
                                                {authority.certificate()});
     signer = std::make_unique<CertificateSigner>(
-        std::move(identity).value(), folder,
+        std::move(identity).value(),
+        [this](const crypto::NodeIdentity& renewed) { return renewed.save(folder); },
         [this](std::function<void()> work) {
           const std::lock_guard lock(mutex);
           posted = std::move(work);
@@ -68,7 +69,7 @@ struct SigningBench {
 TEST_CASE("the old certificate stays in use until the new one is on the disk") {
   SigningBench bench;
   std::optional<Status> installed;
-  bench.signer->install(bench.promotion(), NodeRole::kManager,
+  bench.signer->install(bench.promotion(), NodeRole::kManager, {},
                         [&](Status status) { installed = std::move(status); });
   CHECK_FALSE(installed.has_value());
   CHECK(bench.signer->role() == NodeRole::kWorker);
@@ -84,12 +85,12 @@ TEST_CASE("if the new certificate is invalid or cannot be stored, the old one st
   std::optional<Status> installed;
   const auto keep = [&](Status status) { installed = std::move(status); };
   const std::string certificate = bench.promotion();
-  bench.signer->install(certificate, NodeRole::kWorker, keep);
+  bench.signer->install(certificate, NodeRole::kWorker, {}, keep);
   REQUIRE(installed.has_value());
   CHECK(installed->error().message == "the certificate is for another node or role");
   installed.reset();
   std::filesystem::remove_all(bench.folder);
-  bench.signer->install(certificate, NodeRole::kManager, keep);
+  bench.signer->install(certificate, NodeRole::kManager, {}, keep);
   bench.turn();
   REQUIRE(installed.has_value());
   CHECK(installed->error().code == Errc::kIo);

@@ -126,7 +126,8 @@ class Bench final : private ports::Transport,
     return std::string("certificate");
   }
   std::string make_request() override { return "request"; }
-  void install(const std::string&, NodeRole, std::function<void(Status)> done) override {
+  void install(const std::string&, NodeRole, const std::vector<std::string>&,
+               std::function<void(Status)> done) override {
     done(invalid("it is for another node"));
   }
   ports::CertificateSpan span() const override { return {}; }
@@ -153,8 +154,8 @@ class Bench final : private ports::Transport,
   void mark_node(NodeId, bool) override {}
   void log(std::string line) override { lines.push_back(std::move(line)); }
   void changed(const state::Event&) override {}
-  void log_message(NodeId, Envelope envelope) override { logs.push_back(std::move(envelope)); }
-  void log_peer_lost(NodeId) override {}
+  void received_aside(NodeId, Envelope envelope) override { logs.push_back(std::move(envelope)); }
+  void bulk_lost(NodeId) override {}
   void ended(std::string) override {}
   void working_on(const node::Event& event) override { worked_on.push_back(event.body.index()); }
 

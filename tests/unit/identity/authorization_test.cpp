@@ -54,6 +54,11 @@ constexpr Row kTable[] = {
     {"LogCredit", "ml", "ml", "ml"},
     {"LogStop", "ml", "ml", "ml"},
     {"LogPiece", "-", "wuml", "wuml"},
+    {"ImageSearch", "-", "wuml", "wuml"},
+    {"ImagePoll", "ml", "ml", "ml"},
+    {"ImageOffers", "wuml", "wuml", "wuml"},
+    {"BlobRequest", "wuml", "wuml", "wuml"},
+    {"BlobPiece", "wuml", "wuml", "wuml"},
 };
 
 const char* senders_of(const Row& row, Receiver receiver) {
@@ -89,7 +94,7 @@ TEST_CASE("every kind of message, sender and receiver") {
 }
 
 TEST_CASE("no sender may send a kind of message that this version does not know") {
-  for (const int kind : {0, 25, 64, 65, 70, 255}) {
+  for (const int kind : {0, 25, 64, 65, 75, 255}) {
     CAPTURE(kind);
     const auto unknown = static_cast<MessageKind>(kind);
     CHECK(rule_of(unknown) == nullptr);

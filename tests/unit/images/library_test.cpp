@@ -30,7 +30,7 @@ struct Library {
   Result<std::vector<std::string>> load(const std::string& archive) {
     TextSource source(archive);
     ES_TRY(const UnpackedArchive unpacked, unpack_archive(source, library.layers(), node, limits));
-    return library.adopt(unpacked);
+    return library.adopt(unpacked.images);
   }
   std::string images_dir() const { return dir.path() + "/images"; }
 };
@@ -133,7 +133,7 @@ TEST_CASE("an empty layer may be an empty file") {
   TestImage image;
   image.layers.push_back("");
   for (const Pack pack : {as_is, gzip, zstd}) {
-    Library store({.keep_blobs = true});
+    Library store;
     const auto loaded = store.load(oci_archive({image}, pack));
     REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
     store.reopen();
@@ -352,17 +352,40 @@ TEST_CASE("names move, images without names stay, and unused layers are removed"
   CHECK(store.library.images().empty());
 }
 
-TEST_CASE("blobs of layers are only kept on request") {
+TEST_CASE("a layer is stored once, and gives back its archive from any offset") {
   if (!is_root()) return;
-  Library store({.keep_blobs = true});
-  const TestImage image;
+  Library store;
+  TestImage image;
+  image.layers = {TarBuilder()
+                      .folder("etc")
+                      .file("etc/.wh.gone", "")
+                      .file("large", std::string(300'001, 'x'))
+                      .pax({{"path", std::string(200, 'n')}})
+                      .file("short", "text", 0)
+                      .hard_link("same", "large")
+                      .symlink("link", "/etc")
+                      .finish() +
+                  std::string(9'000, 0)};
+  const std::string& tar = image.layers[0];
   REQUIRE(store.load(oci_archive({image}, gzip)).ok());
-  CHECK(store.library.layers().blob(digest_of(gzip(image.layers[0])), 1 << 20).value_or("") ==
-        gzip(image.layers[0]));
   store.reopen();
-  CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 2);
+  CHECK_FALSE(store.library.layers().blob(digest_of(gzip(tar)), 1 << 20).ok());
+  for (const size_t offset : std::array<size_t, 5>{0, 1, 1'536, 70'000, tar.size()}) {
+    const auto archive = store.library.layers().layer_archive(digest_of(tar)).value();
+    REQUIRE(archive->skip(offset).ok());
+    CHECK((read_all(*archive, 1 << 20).value() == tar.substr(offset)));
+  }
   CHECK(store.library.remove(digest_of(image.config())).ok());
+  CHECK_FALSE(store.library.layers().layer_archive(digest_of(tar)).ok());
   CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 0);
+}
+
+TEST_CASE("a zstd layer may end where a piece ends") {
+  if (!is_root()) return;
+  TestImage image;
+  image.layers = {TarBuilder().file("a", "text").finish()};
+  image.layers[0].resize(kPieceBytes);
+  CHECK(Library().load(oci_archive({image}, zstd)).ok());
 }
 
 TEST_CASE("invalid archives are refused and change nothing") {

@@ -1,0 +1,103 @@
+#pragma once
+// Messages with which nodes find and copy images (docs/decisions/0017-images-from-elsewhere.md). Like logs,
+// they pass by the node's step function. `request` is a number of the asker, which the answer repeats.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/id.h"
+#include "core/base/time.h"
+#include "core/model/address.h"
+#include "core/model/platform.h"
+
+namespace es::wire {
+
+constexpr uint32_t kImageExchangeLevel = 4;  // the feature level that knows these messages
+// Raft's entries wait behind a piece: for a quarter of a second at 2 Mbit/s.
+constexpr size_t kBlobPieceBytes = 64 << 10;
+
+// To the leader: which nodes have this image?
+struct ImageSearch {
+  uint64_t request = 0;
+  std::string key;  // a digest, or "name:tag"
+  Platform platform;
+
+  static constexpr auto fields() {
+    using I = ImageSearch;
+    return field_list(field(1, "Request", &I::request), field(2, "Key", &I::key),
+                      field(3, "Platform", &I::platform));
+  }
+  bool operator==(const ImageSearch&) const = default;
+};
+
+// From the leader: do you have it?
+struct ImagePoll {
+  ImageSearch search;
+
+  static constexpr auto fields() { return field_list(field(1, "Search", &ImagePoll::search)); }
+  bool operator==(const ImagePoll&) const = default;
+};
+
+struct ImageOffer {
+  std::string image_id;      // empty: the node is pulling the image
+  bool is_original = false;  // a user has given the image this name on that node
+  WallTime created_at;
+  // The leader fills in these.
+  NodeId node;
+  SocketAddress address;
+  bool is_manager = false;
+
+  static constexpr auto fields() {
+    using I = ImageOffer;
+    return field_list(field(1, "ImageID", &I::image_id), field(2, "IsOriginal", &I::is_original),
+                      field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
+                      field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager));
+  }
+  bool operator==(const ImageOffer&) const = default;
+};
+
+// Answers a search or a poll.
+struct ImageOffers {
+  uint64_t request = 0;
+  std::vector<ImageOffer> offers;
+  bool lacks_manager = false;  // one of them has not answered the poll
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Request", &ImageOffers::request),
+                      field(2, "Offers", &ImageOffers::offers),
+                      field(3, "LacksManager", &ImageOffers::lacks_manager));
+  }
+  bool operator==(const ImageOffers&) const = default;
+};
+
+// To any node: send a piece of a document, or of a layer as an uncompressed tar archive.
+struct BlobRequest {
+  uint64_t request = 0;
+  std::string digest;
+  uint64_t offset = 0;
+
+  static constexpr auto fields() {
+    using B = BlobRequest;
+    return field_list(field(1, "Request", &B::request), field(2, "Digest", &B::digest),
+                      field(3, "Offset", &B::offset));
+  }
+  bool operator==(const BlobRequest&) const = default;
+};
+
+struct BlobPiece {
+  uint64_t request = 0;
+  std::string bytes;  // fewer than kBlobPieceBytes: the blob ends here
+  bool is_missing = false;
+  bool is_coming = false;  // the node is pulling an image with this digest; ask again
+
+  static constexpr auto fields() {
+    using B = BlobPiece;
+    return field_list(field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
+                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming));
+  }
+  bool operator==(const BlobPiece&) const = default;
+};
+
+}  // namespace es::wire

@@ -1,0 +1,120 @@
+#include "platform/linux/crypto/vault.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+
+namespace es::crypto {
+
+namespace {
+
+constexpr Cipher kVaultCipher = Cipher::kChaCha20Poly1305;
+constexpr size_t kSealedKeyBytes = key_size(kVaultCipher) + kSealOverhead;
+constexpr std::string_view kKeyPurpose = "data.key";
+
+// A file system keeps the blocks of a replaced file. So may a flash card, even after this.
+void overwrite(const os::FileHandle& file) {
+  const off_t size = lseek(file.get(), 0, SEEK_END);
+  struct stat facts {};
+  if (fstat(file.get(), &facts) != 0 || facts.st_nlink != 0)
+    return;  // a backup has a hard link to it
+  if (size > 0 && lseek(file.get(), 0, SEEK_SET) == 0 &&
+      os::write_all(file.get(), std::string(static_cast<size_t>(size), 0)))
+    fsync(file.get());
+}
+
+}  // namespace
+
+bool Vault::is_key_sealed() const {
+  const auto stored = read_secret(key_path(), kSealedKeyBytes);
+  return stored.ok() && stored->size() == kSealedKeyBytes;
+}
+
+bool Vault::is_locked() const {
+  const std::lock_guard lock(mutex_);
+  return data_key_.empty() && is_key_sealed();
+}
+
+Result<Secret> Vault::read_key(std::string_view unlock_key) const {
+  ES_TRY(Secret stored, read_secret(key_path(), kSealedKeyBytes));
+  if (stored.size() != kSealedKeyBytes) return stored;
+  const auto cipher = Aead::make(kVaultCipher, unlock_key);
+  std::string plain = cipher.ok() ? cipher->open(stored.view(), kKeyPurpose).value_or("") : "";
+  if (plain.empty())
+    return invalid("swarm could not be unlocked: invalid key provided");  // Docker's words
+  Secret key(plain);
+  wipe_memory(plain.data(), plain.size());
+  return key;
+}
+
+Status Vault::unlock(std::string_view unlock_key) {
+  const std::lock_guard lock(mutex_);
+  ES_TRY(data_key_, read_key(unlock_key));
+  unlock_key_ = Secret(unlock_key);
+  return {};
+}
+
+Result<Aead> Vault::read_cipher() const { return Aead::make(kVaultCipher, data_key_.view()); }
+
+Result<Aead> Vault::data_key(bool may_create) {
+  const std::lock_guard lock(mutex_);
+  auto key = read_key(unlock_key_.view());
+  if (!key.ok() && key.error().code == Errc::kNotFound && may_create) {
+    key = Secret(random_bytes(key_size(kVaultCipher)));
+    ES_CHECK(os::write_file_atomically(key_path(), key->view(), 0600));
+  }
+  ES_TRY(data_key_, std::move(key));
+  return read_cipher();
+}
+
+Result<NodeIdentity> Vault::load_identity() const {
+  const std::lock_guard lock(mutex_);
+  ES_TRY(const Aead cipher, read_cipher());
+  return NodeIdentity::load(directory_, &cipher);
+}
+
+Status Vault::save_identity(const NodeIdentity& identity) const {
+  const std::lock_guard lock(mutex_);
+  ES_TRY(const Aead cipher, read_cipher());
+  return identity.save(directory_, unlock_key_.empty() ? nullptr : &cipher);
+}
+
+// Does not wait for save_identity(): only the caller's thread changes these two.
+bool Vault::has_lock(std::string_view unlock_key) const {
+  return !is_changing_lock_ && unlock_key_.view() == unlock_key;
+}
+
+// The identity comes first. If the power fails after it, the next start finds the old lock, and changes it again.
+Status Vault::set_lock(std::string_view unlock_key) {
+  const std::lock_guard lock(mutex_);
+  is_changing_lock_ = true;
+  ES_TRY(const Aead cipher, read_cipher());
+  ES_TRY(const NodeIdentity identity, NodeIdentity::load(directory_, &cipher));
+  ES_TRY(const os::FileHandle old_identity, os::open_file(directory_ + "/node.pem", O_WRONLY));
+  ES_TRY(const os::FileHandle old_key, os::open_file(key_path(), O_WRONLY));
+  ES_CHECK(identity.save(directory_, unlock_key.empty() ? nullptr : &cipher));
+  overwrite(old_identity);
+  Secret stored(data_key_.view());
+  if (!unlock_key.empty()) {
+    ES_TRY(const Aead outer, Aead::make(kVaultCipher, unlock_key));
+    stored = Secret(outer.seal(data_key_.view(), kKeyPurpose));
+  }
+  ES_CHECK(os::write_file_atomically(key_path(), stored.view(), 0600));
+  overwrite(old_key);
+  unlock_key_ = Secret(unlock_key);
+  is_changing_lock_ = false;
+  return {};
+}
+
+Status Vault::erase() {
+  const std::lock_guard lock(mutex_);
+  ES_CHECK(NodeIdentity::erase(directory_));
+  if (is_key_sealed()) ES_CHECK(os::remove_file(key_path()));
+  unlock_key_ = {};
+  return {};
+}
+
+}  // namespace es::crypto

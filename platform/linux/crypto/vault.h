@@ -1,0 +1,49 @@
+#pragma once
+// Vault: the two secrets on a node's disk, `data.key` for its store, and its identity. With autolock, the unlock
+// key encrypts the data key, and the data key encrypts the identity. Each file says whether it is encrypted, so a power
+// cut between the two does no harm. Only save_identity() may be called from another thread.
+
+#include <mutex>
+#include <string>
+#include <string_view>
+
+#include "platform/linux/crypto/node_identity.h"
+
+namespace es::crypto {
+
+class Vault {
+ public:
+  explicit Vault(std::string directory) : directory_(std::move(directory)) {}
+
+  // The data key is encrypted, and this process has not been given the unlock key.
+  bool is_locked() const;
+  // Errors: kInvalid for a wrong key, kIo.
+  Status unlock(std::string_view unlock_key);
+
+  // Errors: kNotFound, unless it may create the key; kInvalid, kIo.
+  Result<Aead> data_key(bool may_create);
+  Result<NodeIdentity> load_identity() const;
+  Status save_identity(const NodeIdentity& identity) const;
+
+  // An empty key means that there is no lock.
+  bool has_lock(std::string_view unlock_key) const;
+  // Pre: there is an identity. Errors: kIo; call it again then.
+  Status set_lock(std::string_view unlock_key);
+
+  // Removes the identity, and an encrypted data key. Errors: kIo.
+  Status erase();
+
+ private:
+  std::string key_path() const { return directory_ + "/data.key"; }
+  bool is_key_sealed() const;
+  Result<Secret> read_key(std::string_view unlock_key) const;
+  Result<Aead> read_cipher() const;
+
+  const std::string directory_;
+  mutable std::mutex mutex_;
+  Secret unlock_key_;              // guarded by mutex_, like the files
+  Secret data_key_;                // the same; empty until it is read
+  bool is_changing_lock_ = false;  // set_lock() has failed
+};
+
+}  // namespace es::crypto

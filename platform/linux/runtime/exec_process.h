@@ -1,0 +1,46 @@
+#pragma once
+// ExecProcess: a command that a client runs in a container. A shim is its parent, and ends with its exit code.
+
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "platform/linux/os/file_handle.h"
+
+namespace es::runtime {
+
+struct ExecPlan {
+  std::string folder;   // does not exist yet
+  os::FileHandle shim;  // the program
+  std::vector<std::string> command;
+};
+
+class ExecProcess {
+ public:
+  ExecProcess() = default;
+  ExecProcess(const ExecProcess&) = delete;
+  ExecProcess& operator=(const ExecProcess&) = delete;
+  ~ExecProcess();  // leaves the command running
+
+  // `process`: the member with this name of an OCI configuration. Errors: kIo.
+  Status start(const ExecPlan& plan, const std::string& process, bool has_terminal);
+  // Makes `input` and `output` the terminal. Pre: `console` is readable.
+  void receive_terminal();
+  // Pre: `end` is readable.
+  int exit_code() const;
+
+  // None of them blocks. The user may close the first three.
+  os::FileHandle input;
+  os::FileHandle output;
+  os::FileHandle errors;
+  os::FileHandle console;  // until the terminal has arrived
+  os::FileHandle end;
+
+ private:
+  std::string path_;
+  os::FileHandle folder_;
+  bool is_connected_ = false;  // `console`
+  int shim_pid_ = 0;
+};
+
+}  // namespace es::runtime

@@ -1,0 +1,80 @@
+#include "platform/linux/volumes/nfs_mount.h"
+
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+
+#include "core/base/text.h"
+#include "platform/linux/os/folder.h"
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/web/connection.h"
+#include "platform/linux/web/host_lookup.h"
+
+namespace es::volumes {
+
+namespace {
+
+constexpr uint16_t kNfsPort = 2049;
+
+// Other options go to the file system. The container's own mount handles "ro".
+constexpr std::pair<std::string_view, unsigned long> kMountFlags[] = {{"nosuid", MS_NOSUID},
+                                                                      {"nodev", MS_NODEV},
+                                                                      {"noexec", MS_NOEXEC},
+                                                                      {"noatime", MS_NOATIME},
+                                                                      {"nodiratime", MS_NODIRATIME},
+                                                                      {"relatime", 0},
+                                                                      {"defaults", 0},
+                                                                      {"exec", 0},
+                                                                      {"ro", 0},
+                                                                      {"rw", 0}};
+
+// Does not ask the server.
+bool is_mount_point(const std::string& path) {
+  struct statx facts {};
+  return statx(AT_FDCWD, path.c_str(), AT_STATX_DONT_SYNC, 0, &facts) == 0 &&
+         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+// The kernel takes only addresses, and would wait minutes for a server that is off.
+Result<std::string> find_server(const Volume& volume) {
+  const os::Cancellation never;
+  const auto port = static_cast<uint16_t>(std::atoi(volume.flag_value("port").c_str()));
+  ES_TRY(const auto addresses, web::look_up(volume.flag_value("addr"), never));
+  for (const std::string& address : addresses) {
+    if (web::connect_tcp(address, port == 0 ? kNfsPort : port, seconds(3), never).ok())
+      return address;
+  }
+  return unavailable("the NFS server " + volume.flag_value("addr") + " does not answer");
+}
+
+}  // namespace
+
+Status mount_nfs(const Volume& volume, const std::string& path) {
+  if (is_mount_point(path)) return {};
+  ES_CHECK(os::make_folders(path, 0700));
+  ES_TRY(const std::string address, find_server(volume));
+  const std::string given = volume.option("o");
+  std::string options = "addr=" + address;
+  unsigned long flags = 0;
+  for (const std::string_view option : parts_of(given, ',')) {
+    const auto* flag =
+        std::ranges::find(kMountFlags, option, [](const auto& one) { return one.first; });
+    if (flag != std::end(kMountFlags))
+      flags |= flag->second;
+    else if (!option.starts_with("addr="))
+      options.append(",").append(option);
+  }
+  const std::string device = volume.option("device");
+  if (mount(device.c_str(), path.c_str(), volume.option("type").c_str(), flags, options.c_str()) ==
+      0)
+    return {};
+  if (errno == ENODEV)
+    return Error{Errc::kUnsupported, "the kernel of this node does not have NFS"};
+  return os::os_error("cannot mount " + device + " from " + address);
+}
+
+}  // namespace es::volumes

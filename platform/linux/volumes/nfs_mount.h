@@ -1,0 +1,14 @@
+#pragma once
+// Mounts NFS without mount.nfs(8), as Docker does.
+
+#include <string>
+
+#include "core/model/volume.h"
+
+namespace es::volumes {
+
+// Does nothing if `path` is a mount point already. Blocks, but only for seconds if the server is away.
+// Errors: kUnavailable, kUnsupported, kIo.
+Status mount_nfs(const Volume& volume, const std::string& path);
+
+}  // namespace es::volumes

@@ -1,0 +1,81 @@
+#include "core/base/text.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/document.h"
+#include "services/cli/each.h"
+#include "services/cli/engine.h"
+#include "services/cli/human.h"
+#include "services/cli/object_list.h"
+#include "services/cli/syntax.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<int> container_ls(Call& call) {
+  const auto row_of = [](const Json& one) -> std::vector<std::string> {
+    return {short_id(text_at(one, "/Id")), std::string(cut_at(text_at(one, "/Image"), '@').first),
+            text_at(one, "/Status"), text_at(one, "/Names/0").erase(0, 1)};
+  };
+  return list_objects(call, {"ps", "ps -q --filter name=web"},
+                      {{"ID", "CONTAINER ID"},
+                       {"Image", "IMAGE", true, 12},
+                       {"Status", "STATUS"},
+                       {"Names", "NAMES", true, 20}},
+                      row_of,
+                      {.path = "/containers/json",
+                       .order = "Names",
+                       .all = "Also show containers that do not run"});
+}
+
+Result<int> container_top(Call& call) {
+  std::vector<std::string> names;
+  Syntax syntax(call, {"top 3kx9"});
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(const Json answer,
+         Engine(call.socket_path).get("/containers/" + path_part(names[0]) + "/top"));
+  Listing listing;
+  for (const Json& title : value_at(answer, "/Titles"))
+    listing.columns.push_back({text_of(title), text_of(title), true, 20});
+  for (const Json& process : value_at(answer, "/Processes")) {
+    std::vector<std::string>& row = listing.rows.emplace_back();
+    for (const Json& cell : process) row.push_back(text_of(cell));
+    row.resize(listing.columns.size());
+  }
+  ES_CHECK(listing.print(call.console, ""));
+  return kDone;
+}
+
+// stop, kill and wait
+Result<int> container_end(Call& call) {
+  const std::string verb(call.command.alias);
+  std::string signal;
+  std::string timeout;
+  std::vector<std::string> names;
+  Syntax syntax(call, {verb + " 3kx9"});
+  if (verb != "wait")
+    syntax.text(signal, "s,signal", "SIGNAL",
+                verb == "kill" ? "Signal to send (default KILL)"
+                               : "Signal to send (default: the service's stop signal)");
+  if (verb == "stop")
+    syntax.text(timeout, "t,timeout", "SECONDS",
+                "Time before SIGKILL (default: the service's grace period)");
+  syntax.arguments(names, 1, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+
+  Engine engine(call.socket_path);
+  return for_each_name(call.console, names, [&](const std::string& name) -> Status {
+    std::string result = name;
+    ES_CHECK(engine.follow(
+        "POST",
+        "/containers/" + path_part(name) + "/" + verb + query({{"signal", signal}, {"t", timeout}}),
+        [&](const Json& end) {
+          result = std::to_string(number_at(end, "/StatusCode"));
+          return Status();
+        }));
+    call.console.out(result + "\n");
+    return {};
+  });
+}
+
+}  // namespace es::cli

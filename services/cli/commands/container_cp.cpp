@@ -1,0 +1,140 @@
+#include <fcntl.h>
+#include <signal.h>
+
+#include <thread>
+
+#include "core/base/text.h"
+#include "platform/linux/images/tree_archive.h"
+#include "platform/linux/images/tree_extractor.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/document.h"
+#include "services/cli/engine.h"
+#include "services/cli/syntax.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+namespace {
+
+struct CopyPlace {
+  std::string container;  // empty: this machine
+  std::string path;
+
+  explicit CopyPlace(const std::string& text) : path(text) {
+    if (text.find(':') >= text.find('/')) return;
+    container = cut_at(text, ':').first;
+    path = cut_at(text, ':').second;
+  }
+
+  std::string bare() const { return path.substr(0, path.find_last_not_of('/') + 1); }
+  std::string name() const {
+    const std::string last = bare().substr(bare().rfind('/') + 1);
+    return last.empty() || last == ".." ? "." : last;
+  }
+  std::string parent() const { return bare().substr(0, bare().rfind('/') + 1) + "."; }
+  http::ClientRequest request(const char* method, const std::string& at) const {
+    http::ClientRequest made;
+    made.method = method;
+    made.target = "/containers/" + path_part(container) + "/archive" + query({{"path", at}});
+    return made;
+  }
+};
+
+class PipeSource final : public images::ByteSource {
+ public:
+  explicit PipeSource(int pipe) : pipe_(pipe) {}
+  Result<std::string_view> next() override {
+    ES_TRY(piece_, os::read_rest(pipe_, "the archive", 64 << 10));
+    return std::string_view(piece_);
+  }
+
+ private:
+  int pipe_;
+  std::string piece_;
+};
+
+// Like "write | read" in a shell. The error of the first one counts.
+Status through_pipe(const std::function<Status(int)>& write,
+                    const std::function<Status(int)>& read) {
+  int ends[2];
+  if (pipe(ends) != 0) return os::os_error("cannot create a pipe");
+  signal(SIGPIPE, SIG_IGN);
+  Status written;
+  std::thread writer([&] { written = write(os::FileHandle(ends[1]).get()); });
+  const Status was_read = read(os::FileHandle(ends[0]).get());
+  writer.join();
+  return written.ok() ? was_read : written;
+}
+
+// As with cp(1), a target that is not a directory is the new name.
+Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlace& to) {
+  const auto download = [&](int pipe) -> Status {
+    http::ClientRequest request = from.request("GET", from.path);
+    Status written;
+    request.on_body = [&](std::string_view piece) {
+      if (os::write_all(pipe, piece)) return true;
+      if (errno != EPIPE) written = os::os_error("cannot write the archive");
+      return false;
+    };
+    ES_CHECK(engine.request(std::move(request)));
+    return written;
+  };
+  if (to.path == "-") return download(STDOUT_FILENO);
+  const bool is_folder = to.path.ends_with('/') || os::exists(to.path + "/.");
+  ES_TRY(const os::FileHandle folder,
+         os::open_file(is_folder ? to.path : to.parent(), O_RDONLY | O_DIRECTORY));
+  return through_pipe(download, [&](int pipe) {
+    PipeSource archive(pipe);
+    return images::extract_tree(archive, folder.get(), "", [&](images::TarEntry& entry) {
+      if (!is_folder) entry.path.replace(0, entry.path.find('/'), to.name());
+      // They belong to this user, so a container must not choose set-ID bits.
+      entry.uid = entry.gid = UINT32_MAX;
+      entry.mode =
+          (entry.mode & 0777) | (entry.kind == images::TarEntry::Kind::kDirectory ? 0700 : 0);
+    });
+  });
+}
+
+Status copy_to_container(Engine& engine, const CopyPlace& from, const CopyPlace& to) {
+  const bool is_folder = from.path == "-" || to.path.ends_with('/') ||
+                         engine.request(to.request("HEAD", to.path + "/")).ok();
+  const auto upload = [&](int pipe) -> Status {
+    http::ClientRequest request = to.request("PUT", is_folder ? to.path : to.parent());
+    request.upload_fd = pipe;
+    ES_CHECK(engine.request(std::move(request)));
+    return {};
+  };
+  if (from.path == "-") return upload(STDIN_FILENO);
+  ES_TRY(os::FileHandle top, os::open_file(from.path, O_PATH | O_NOFOLLOW));
+  images::TreeArchive archive(std::move(top), (is_folder ? from : to).name());
+  const auto pack = [&](int pipe) -> Status {
+    for (;;) {
+      ES_TRY(const std::string_view piece, archive.next());
+      if (piece.empty() || !os::write_all(pipe, piece)) return {};
+    }
+  };
+  return through_pipe(pack, upload);
+}
+
+}  // namespace
+
+Result<int> container_cp(Call& call) {
+  std::vector<std::string> words;
+  Syntax syntax(call,
+                {"cp 3kx9:/var/log/app .", "cp site.conf 3kx9:/etc/", "cp 3kx9:/data - | tar -t"});
+  syntax.arguments(words, 2, 2);
+  if (const auto code = syntax.parse()) return *code;
+  const CopyPlace from(words[0]);
+  const CopyPlace to(words[1]);
+  if (from.container.empty() == to.container.empty())
+    return syntax.misuse("exactly one of the two paths must begin with CONTAINER:");
+
+  Engine engine(call.socket_path);
+  ES_CHECK(to.container.empty() ? copy_from_container(engine, from, to)
+                                : copy_to_container(engine, from, to));
+  return kDone;
+}
+
+}  // namespace es::cli

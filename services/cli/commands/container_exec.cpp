@@ -1,0 +1,153 @@
+#include <poll.h>
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+
+#include <array>
+
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/document.h"
+#include "services/cli/engine.h"
+#include "services/cli/logs/stream_decoder.h"
+#include "services/cli/syntax.h"
+#include "services/cli/terminal.h"
+#include "services/cli/values.h"
+#include "services/http/listen_socket.h"
+#include "services/http/response_parser.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+namespace {
+
+// Returns the connection, once it no longer speaks HTTP.
+Result<os::FileHandle> upgrade(const std::string& socket_path, const std::string& target,
+                               const std::string& body) {
+  ES_TRY(os::FileHandle socket, http::connect_unix(socket_path));
+  os::write_all(socket.get(),
+                "POST " + target +
+                    " HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n"
+                    "Content-Type: application/json\r\nContent-Length: " +
+                    std::to_string(body.size()) + "\r\n\r\n" + body);
+  http::ResponseParser refusal(false, {});
+  std::string head;
+  // Byte by byte, because the command's output follows at once.
+  for (char c = 0; !refusal.is_complete() && read(socket.get(), &c, 1) == 1;) {
+    head += c;
+    if (head.starts_with("HTTP/1.1 101 ") && head.ends_with("\r\n\r\n")) return socket;
+    ES_CHECK(refusal.feed({&c, 1}));
+  }
+  ES_CHECK(refusal.feed_end());
+  return error_of(refusal.take());
+}
+
+struct ExecSession {
+  const Console& console;
+  std::string socket_path;
+  std::string path;
+  bool has_input;
+  bool has_terminal;
+  std::string unsent = {};
+  std::array<char, 32 << 10> buffer = {};
+
+  std::string_view receive(int from) {
+    return {buffer.data(),
+            static_cast<size_t>(std::max<ssize_t>(read(from, buffer.data(), buffer.size()), 0))};
+  }
+
+  void resize() const {
+    const Console now = system_console();
+    static_cast<void>(Engine(socket_path)
+                          .post(path + "/resize?h=" + std::to_string(now.rows) +
+                                "&w=" + std::to_string(now.columns)));
+  }
+
+  void pass_input(int socket) {
+    if (unsent.empty()) unsent = receive(STDIN_FILENO);
+    const ssize_t sent = send(socket, unsent.data(), unsent.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    has_input = sent > 0 || (sent < 0 && errno == EAGAIN);
+    unsent.erase(0, has_input ? static_cast<size_t>(std::max<ssize_t>(sent, 0)) : unsent.size());
+    if (!has_input) shutdown(socket, SHUT_WR);
+  }
+
+  Status run(int socket) {
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGWINCH);
+    sigprocmask(SIG_BLOCK, &signals, nullptr);
+    const os::FileHandle resized(has_terminal ? signalfd(-1, &signals, SFD_CLOEXEC) : -1);
+    std::optional<TerminalMode> raw;
+    if (has_terminal && has_input) raw.emplace(TerminalMode::Kind::kRaw);
+    const auto print = [this](const StreamPiece& piece) {
+      (piece.from_stderr ? console.err : console.out)(piece.text);
+      return Status();
+    };
+    for (StreamDecoder decoder;;) {
+      const pollfd input = unsent.empty() ? pollfd{has_input ? STDIN_FILENO : -1, POLLIN, 0}
+                                          : pollfd{socket, POLLOUT, 0};
+      std::array all{pollfd{socket, POLLIN, 0}, input, pollfd{resized.get(), POLLIN, 0}};
+      if (poll(all.data(), all.size(), -1) < 0 && errno != EINTR) return os::os_error("poll");
+      if (all[2].revents != 0 && !receive(resized.get()).empty()) resize();
+      if (all[1].revents != 0) pass_input(socket);
+      if (all[0].revents == 0) continue;
+      const std::string_view output = receive(socket);
+      if (output.empty()) return {};
+      ES_CHECK(has_terminal ? print({false, output}) : decoder.feed(output, print));
+    }
+  }
+};
+
+}  // namespace
+
+Result<int> container_exec(Call& call) {
+  bool has_input = false;
+  bool has_terminal = false;
+  bool detach = false;
+  std::string user;
+  std::string dir;
+  std::vector<std::string> env;
+  std::vector<std::string> words;
+  Syntax syntax(call, {"exec -it 3kx9 sh", "exec -i -u postgres 3kx9 psql < dump.sql"});
+  syntax.flag(has_input, "i,interactive", "Pass standard input to the command");
+  syntax.flag(has_terminal, "t,tty", "Give the command a terminal");
+  syntax.flag(detach, "d,detach", "Do not wait for the command");
+  syntax.text(user, "u,user", "USER", "User to run as: a name or UID, or USER:GROUP");
+  syntax.text(dir, "w,workdir", "DIR", "Working directory in the container");
+  syntax.texts(env, "e,env", "KEY=VALUE", "Set an environment variable");
+  syntax.arguments(words, 2, SIZE_MAX);
+  syntax.stop_at_first_argument();
+  if (const auto code = syntax.parse()) return *code;
+  if (has_input && has_terminal && isatty(STDIN_FILENO) != 1)
+    return syntax.misuse("standard input is not a terminal; leave out -t");
+
+  Json body;
+  body["Cmd"] = std::vector(words.begin() + 1, words.end());
+  body["User"] = user;
+  body["WorkingDir"] = dir;
+  for (const std::string& one : env) body["Env"].push_back(resolve_env(one));
+  for (const int size : {call.console.rows, call.console.columns})
+    body["ConsoleSize"].push_back(size);
+  for (const auto& [name, is_on] : {std::pair("AttachStdin", has_input),
+                                    {"AttachStdout", true},
+                                    {"AttachStderr", true},
+                                    {"Tty", has_terminal},
+                                    {"Detach", detach}})
+    body[name] = is_on;
+  Engine engine(call.socket_path);
+  ES_TRY(const Json created, engine.post("/containers/" + path_part(words[0]) + "/exec", body));
+  const std::string path = "/exec/" + text_at(created, "/Id");
+  if (detach) {
+    ES_CHECK(engine.post(path + "/start", body));
+    return kDone;
+  }
+  ES_TRY(const os::FileHandle socket,
+         upgrade(call.socket_path, path + "/start", json::print(body)));
+  ES_CHECK((ExecSession{call.console, call.socket_path, path, has_input, has_terminal}.run(
+      socket.get())));
+  ES_TRY(const Json ended, engine.get(path + "/json"));
+  return static_cast<int>(number_at(ended, "/ExitCode"));
+}
+
+}  // namespace es::cli

@@ -1,0 +1,35 @@
+#include "services/cli/call_options.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/document.h"
+#include "services/cli/engine.h"
+#include "services/cli/human.h"
+#include "services/cli/listing.h"
+#include "services/cli/syntax.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<int> image_history(Call& call) {
+  std::string format;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"image history app:2", "image history --format '{{.CreatedBy}}' app:2"});
+  declare_format(syntax, format);
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(const Json steps,
+         Engine(call.socket_path).get("/images/" + path_part(names[0]) + "/history"));
+  Listing listing;
+  listing.columns = {
+      {"CreatedSince", "CREATED"}, {"CreatedBy", "CREATED BY", true, 20}, {"Size", "SIZE"}};
+  for (const Json& step : steps) {
+    const WallTime created{seconds(number_at(step, "/Created")).ns};
+    listing.rows.push_back(
+        {created.ns == 0 ? "N/A" : human_duration(call.console.now() - created) + " ago",
+         text_at(step, "/CreatedBy"), size_at(step, "/Size")});
+  }
+  ES_CHECK(listing.print(call.console, format));
+  return kDone;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,53 @@
+#include "services/cli/commands/all.h"
+#include "services/cli/document.h"
+#include "services/cli/engine.h"
+#include "services/cli/human.h"
+#include "services/cli/logins.h"
+#include "services/cli/syntax.h"
+#include "services/cli/terminal.h"
+#include "services/cli/values.h"
+#include "services/images/reference.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<int> login(Call& call) {
+  std::string user;
+  bool reads_input = false;
+  std::vector<std::string> words;
+  Syntax syntax(call, {"login registry.lan:5000", "login -u alice --password-stdin < token.txt"});
+  syntax.text(user, "u,username", "NAME", "User name");
+  syntax.flag(reads_input, "password-stdin", "Read the password from standard input");
+  syntax.refuse("p,password",
+                "other users could read it in the process list; use --password-stdin");
+  syntax.arguments(words, 0, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  if (user.empty() && !reads_input) user = prompt(call.console, "Username: ", false);
+  if (user.empty()) return syntax.misuse("missing user name; use --username");
+  ES_TRY(std::string password,
+         reads_input ? read_input("-", 16 << 10) : prompt(call.console, "Password: ", true));
+  password.erase(password.find_last_not_of("\r\n") + 1);
+  if (password.empty() || !is_utf8(password))
+    return invalid("the password is empty, or is not UTF-8 text");
+  const std::string registry = images::registry_of_address(words.empty() ? "" : words[0]);
+  ES_CHECK(Engine(call.socket_path)
+               .post("/auth",
+                     {{"username", user}, {"password", password}, {"serveraddress", registry}}));
+  ES_TRY(const std::string path, store_login(registry, user, password));
+  call.console.err("The password is stored without encryption in " + path + ".\n");
+  call.console.out("Login Succeeded\n");
+  return kDone;
+}
+
+Result<int> logout(Call& call) {
+  std::vector<std::string> words;
+  Syntax syntax(call, {"logout registry.lan:5000"});
+  syntax.arguments(words, 0, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_CHECK(store_login(images::registry_of_address(words.empty() ? "" : words[0]), "", ""));
+  return kDone;
+}
+
+}  // namespace es::cli

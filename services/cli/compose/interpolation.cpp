@@ -1,0 +1,101 @@
+#include "services/cli/compose/interpolation.h"
+
+#include <algorithm>
+#include <set>
+
+#include "core/base/ascii.h"
+#include "core/base/utf8.h"
+
+namespace es::cli::compose {
+
+namespace {
+
+constexpr int kDefaultsDepthMax = 8;
+constexpr size_t kInsertedBytesMax = 8 << 20;
+
+std::string_view take_name(std::string_view& text) {
+  const auto end =
+      std::ranges::find_if(text, [](char c) { return !is_alphanumeric(c) && c != '_'; });
+  const std::string_view name(text.begin(), text.empty() || text[0] <= '9' ? text.begin() : end);
+  text.remove_prefix(name.size());
+  return name;
+}
+
+// Pre: the text begins with a brace.
+size_t closing_brace(std::string_view text) {
+  for (size_t at = 0, open = 0; at < text.size(); ++at) {
+    if (text[at] == '{') ++open;
+    if (text[at] == '}' && --open == 0) return at;
+  }
+  return text.npos;
+}
+
+struct Interpolator {
+  const Variables& variables;
+  std::vector<std::string>& warnings;
+  std::set<std::string> unset = {};
+  size_t inserted_bytes = 0;
+
+  Status walk(Value& value) {
+    for (Value& child : value.children) ES_CHECK(walk(child));
+    return expand(std::exchange(value.text, {}), value, 0);
+  }
+
+  // Appends to the text of `value`.
+  Status expand(std::string_view text, Value& value, int depth) {
+    for (size_t at = text.find('$'); at != text.npos; at = text.find('$')) {
+      value.text += text.substr(0, at);
+      text.remove_prefix(at + 1);
+      const size_t end = text.starts_with('{') ? closing_brace(text) : text.npos;
+      if (text.starts_with('$')) {
+        value.text += '$';
+        text.remove_prefix(1);
+      } else if (end != text.npos) {
+        ES_CHECK(insert(text.substr(1, end - 1), value, depth));
+        text.remove_prefix(end + 1);
+      } else {
+        ES_CHECK(insert(take_name(text), value, depth));
+      }
+    }
+    value.text += text;
+    return {};
+  }
+
+  Status insert(std::string_view rest, Value& value, int depth) {
+    const std::string name(take_name(rest));
+    const bool has_colon = rest.starts_with(':') && rest.size() > 1;
+    if (has_colon) rest.remove_prefix(1);
+    const char sign = rest.empty() ? '=' : rest[0];
+    if (name.empty() || depth == kDefaultsDepthMax ||
+        (!rest.empty() && sign != '-' && sign != '?' && sign != '+'))
+      return value.wrong(
+          "invalid use of $; write ${NAME} or ${NAME:-default} for a variable, and $$ for a dollar "
+          "sign");
+    const auto found = variables.find(name);
+    const bool is_set = found != variables.end() && !(has_colon && found->second.empty());
+    if (sign == (is_set ? '+' : '-')) return expand(rest.substr(1), value, depth + 1);
+    if (is_set) {
+      value.text += found->second;
+      inserted_bytes += found->second.size();
+      return inserted_bytes <= kInsertedBytesMax
+                 ? Status()
+                 : value.wrong("variables add more than 8 MiB to the file");
+    }
+    if (sign == '?')
+      return value.wrong("the variable " + shortened(name) + " must be set" +
+                         (rest.size() > 1 ? ": " : "") + shortened(rest.substr(1)));
+    if (sign == '=' && unset.insert(name).second)
+      warnings.push_back(
+          value.say("the variable " + shortened(name) + " is not set, so it is empty"));
+    return {};
+  }
+};
+
+}  // namespace
+
+Status interpolate(Value& document, const Variables& variables,
+                   std::vector<std::string>& warnings) {
+  return Interpolator{variables, warnings}.walk(document);
+}
+
+}  // namespace es::cli::compose

@@ -1,0 +1,18 @@
+#pragma once
+// Replaces $NAME, ${NAME}, ${NAME:-default}, ${NAME:?error} and ${NAME:+other} in values (Compose specification,
+// "Interpolation"). Without the colon, an empty variable counts as set. $$ is a dollar sign.
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "services/cli/compose/yaml.h"
+
+namespace es::cli::compose {
+
+using Variables = std::map<std::string, std::string, std::less<>>;
+
+// Warns of variables that are not set. Errors: kInvalid.
+Status interpolate(Value& document, const Variables& variables, std::vector<std::string>& warnings);
+
+}  // namespace es::cli::compose

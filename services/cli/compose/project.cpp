@@ -1,0 +1,201 @@
+#include "services/cli/compose/project.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <climits>
+
+#include "core/base/ascii.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/cli/advice.h"
+#include "services/cli/values.h"
+
+namespace es::cli::compose {
+
+namespace {
+
+using enum Value::Kind;
+
+// These can also be lists of KEY=VALUE. As maps, they can be merged.
+void turn_into_maps(Value& value, int depth) {
+  for (Value& child : value.children) turn_into_maps(child, depth + 1);
+  const std::string& key = value.key;
+  const bool has_pairs =
+      key == "environment" || key == "labels" || key == "sysctls" || key == "networks";
+  const auto is_text = [](const Value& one) { return one.kind == kText; };
+  if (depth < 3 || !has_pairs || value.kind != kList ||
+      !std::ranges::all_of(value.children, is_text))
+    return;
+  value.kind = kMap;
+  for (Value& one : std::exchange(value.children, {})) {
+    KeyValue pair = split_key_value(one.text);
+    std::erase_if(value.children, [&](const Value& earlier) { return earlier.key == pair.key; });
+    one.kind = pair.has_value ? kText : kNull;
+    one.is_quoted = true;
+    one.key = std::move(pair.key);
+    one.text = std::move(pair.value);
+    value.children.push_back(std::move(one));
+  }
+}
+
+// Empty if the cluster chooses it.
+std::string published_port(const Value& port) {
+  const auto [numbers, protocol] = cut_at(port.text, '/');
+  const auto parts = parts_of(numbers, ':');
+  const std::string number(parts.size() > 1 ? parts[parts.size() - 2] : port["published"].text);
+  return !number.empty() && (protocol == "udp" || port["protocol"].text == "udp") ? number + "/udp"
+                                                                                  : number;
+}
+
+// What an entry of a list replaces; empty: nothing. Volumes with the same target replace each other later.
+std::string identity_in(const Value& list, const Value& entry) {
+  if (list.key == "ports") return published_port(entry);
+  return entry.kind == kMap && (list.key == "secrets" || list.key == "configs")
+             ? entry["source"].text
+             : entry.text;
+}
+
+void merge_into(Value& base, Value later) {
+  const bool is_command = base.kind == kList &&
+                          (base.key == "command" || base.key == "entrypoint" || base.key == "test");
+  const bool is_other_log =
+      base.key == "logging" && later["driver"] && later["driver"].text != base["driver"].text;
+  if (!later && base.kind > kText) return;
+  if (later.kind != base.kind || later.kind <= kText || is_command || is_other_log) {
+    base = std::move(later);
+    return;
+  }
+  for (Value& child : later.children) {
+    const std::string identity = base.kind == kMap ? child.key : identity_in(base, child);
+    const auto same = std::ranges::find_if(base.children, [&](const Value& one) {
+      return identity == (base.kind == kMap ? one.key : identity_in(base, one));
+    });
+    if (same == base.children.end() || identity.empty())
+      base.children.push_back(std::move(child));
+    else if (base.kind == kMap)
+      merge_into(*same, std::move(child));
+    else
+      *same = std::move(child);
+  }
+}
+
+// Unlike env_file, `.env` may have "export", quotes, and comments at the end of a line.
+void add_dotenv(std::string_view text, Variables& variables) {
+  for (std::string_view line : parts_of(text, '\n')) {
+    line = trimmed(line);
+    if (line.starts_with("export ")) line.remove_prefix(7);
+    if (line.starts_with('#') || line.find('=') == line.npos) continue;
+    const std::string_view value = trimmed(cut_at(line, '=').second);
+    const bool has_quotes = value.starts_with('"') || value.starts_with('\'');
+    variables[std::string(trimmed(cut_at(line, '=').first))] =
+        has_quotes ? cut_at(value.substr(1), value[0]).first
+                   : trimmed(value.substr(0, value.find(" #")));
+  }
+}
+
+}  // namespace
+
+Status Project::add_file(std::string_view text, const std::string& file) {
+  ES_TRY(Value added, read_yaml(text, file));
+  if (added.kind != kMap)
+    return added.wrong("a compose file must be a mapping with the key services");
+  std::erase_if(added.children, [](const Value& one) { return one.key.starts_with("x-"); });
+  ES_CHECK(interpolate(added, variables, warnings));
+  ES_CHECK(check_keys(added, "version name services* networks* volumes* secrets* configs*"));
+  for (const Value& section : added.children) {
+    if (section.key.ends_with('s') && section && section.kind != kMap)
+      return section.wrong("must be a mapping");
+  }
+  if (const Value& version = added["version"]; version && cut_at(version.text, '.').first != "3")
+    return version.wrong("stacks need version 3.x of the format, or no version");
+  turn_into_maps(added, 0);
+  merge_into(document, std::move(added));
+  return {};
+}
+
+std::string Project::absolute(const std::string& path) const {
+  const auto home = variables.find("HOME");
+  const bool is_home = cut_at(path, '/').first == "~" && home != variables.end();
+  const std::string whole = is_home                 ? home->second + path.substr(1)
+                            : path.starts_with('/') ? path
+                                                    : folder + "/" + path;
+  std::string clean;
+  for (const std::string_view part : parts_of(whole, '/')) {
+    if (part == "..") clean.resize(std::min(clean.rfind('/'), clean.size()));
+    if (part != ".." && part != ".") clean.append("/").append(part);
+  }
+  return clean.empty() ? "/" : clean;
+}
+
+std::string Project::name_of(const Value& definition) const {
+  for (const char* key : {"name", "external.name"}) {
+    if (!definition[key].text.empty()) return definition[key].text;
+  }
+  return is_external(definition) ? definition.key : name + "_" + definition.key;
+}
+
+Result<const Value*> Project::find(const char* section, const std::string& key,
+                                   const Value& user) const {
+  if (const Value* definition = document[section].find(key)) return definition;
+  return user.wrong("\"" + shortened(key) + "\" is not defined; add it below the top-level key " +
+                    section);
+}
+
+Result<Project> load_project(const std::vector<std::string>& paths, std::string name) {
+  Project project;
+  project.name = std::move(name);
+  char here[PATH_MAX];
+  if (getcwd(here, sizeof here) == nullptr)
+    return os::os_error("cannot find the working directory");
+  project.folder = here;
+  project.folder = project.absolute(paths.front() + "/..");
+  if (const std::string dotenv = project.folder + "/.env";
+      os::exists(dotenv) && !os::exists(dotenv + "/.")) {
+    ES_TRY(const std::string text, os::read_file(dotenv, kFileBytesMax));
+    add_dotenv(text, project.variables);
+  }
+  for (char** one = environ; *one != nullptr; ++one)
+    project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
+  for (const std::string& path : paths) {
+    ES_TRY(const std::string text, read_input(path, kFileBytesMax + 1));
+    ES_CHECK(project.add_file(text, path == "-" ? "standard input" : path));
+  }
+  return project;
+}
+
+Result<bool> truth_of(const Value& value) {
+  const std::string word = lowered(value.text);
+  if (word == "true" || word == "yes" || word == "on") return true;
+  if (!value || word == "false" || word == "no" || word == "off") return false;
+  return value.wrong("must be true or false");
+}
+
+bool is_external(const Value& definition) {
+  return truth_of(definition["external"]).value_or(true);
+}
+
+Status check_keys(const Value& map, std::string_view known) {
+  if (map && map.kind != kMap) return map.wrong("must be a mapping");
+  const std::vector<std::string_view> words = parts_of(known, ' ');
+  for (const Value& child : map.children) {
+    if (child.key.starts_with("x-") || std::ranges::count(words, child.key + "*") > 0) continue;
+    if (std::ranges::count(words, child.key) == 0) {
+      std::vector<std::string> names;
+      for (const std::string_view word : words) names.emplace_back(cut_at(word, '*').first);
+      return unknown_key(child, names);
+    }
+    if (child.kind > kText) return child.wrong("must be a single value");
+  }
+  return {};
+}
+
+Error unknown_key(const Value& value, const std::vector<std::string>& known) {
+  const auto meant = nearest(value.key, known);
+  return value.wrong("stacks do not have this key" +
+                     (meant ? "; did you mean " + *meant + "?" : ""));
+}
+
+}  // namespace es::cli::compose

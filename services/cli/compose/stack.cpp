@@ -1,0 +1,122 @@
+#include "services/cli/compose/stack.h"
+
+#include <algorithm>
+#include <set>
+
+#include "core/base/ascii.h"
+#include "core/base/base64.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/document.h"
+
+namespace es::cli::compose {
+
+namespace {
+
+constexpr size_t kServiceNameMax = 63;
+
+Status check_service_name(const Value& service, const std::string& name) {
+  const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
+  if (name.size() <= kServiceNameMax && std::ranges::all_of(name, is_allowed) &&
+      is_alphanumeric(name.front()) && is_alphanumeric(name.back()))
+    return {};
+  return service.wrong(
+      "with the name of the stack, the name of a service can have at most 63 letters, digits, '-' "
+      "and '_'");
+}
+
+Result<Json> network_spec(const Project& project, const Value& network) {
+  ES_CHECK(check_keys(
+      network, "name external* labels* driver driver_opts* attachable internal enable_ipv6 ipam*"));
+  ES_CHECK(check_keys(network["ipam"], "driver config*"));
+  Json spec;
+  if (is_external(network)) return spec;
+  spec["Name"] = project.name_of(network);
+  spec["Driver"] = network["driver"] ? network["driver"].text : "overlay";
+  ES_TRY(spec["Labels"], labels_of(project, network));
+  ES_TRY(spec["Options"], object_of(network["driver_opts"]));
+  for (const auto& [key, member] : {std::pair("attachable", "Attachable"),
+                                    {"internal", "Internal"},
+                                    {"enable_ipv6", "EnableIPv6"}}) {
+    ES_TRY(spec[member], truth_of(network[key]));
+  }
+  spec["IPAM"]["Driver"] = network["ipam.driver"].text;
+  for (const Value& range : network["ipam.config"].children) {
+    ES_CHECK(check_keys(range, "subnet ip_range gateway"));
+    Json& out = spec["IPAM"]["Config"].emplace_back();
+    for (const auto& [key, member] :
+         {std::pair("subnet", "Subnet"), {"ip_range", "IPRange"}, {"gateway", "Gateway"}})
+      out[member] = range[key].text;
+  }
+  return spec;
+}
+
+Result<std::string> content_of(const Project& project, const Value& file) {
+  if (file["content"]) return file["content"].text;
+  if (file["file"]) return os::read_file(project.absolute(file["file"].text), kFileBytesMax);
+  if (!file["environment"])
+    return invalid("needs one of the keys file, environment, content and external");
+  const auto variable = project.variables.find(file["environment"].text);
+  if (variable == project.variables.end())
+    return invalid("the variable " + file["environment"].text + " is not set");
+  return variable->second;
+}
+
+Result<Json> file_spec(const Project& project, const Value& file) {
+  ES_CHECK(check_keys(file, "name external* labels* file environment content template_driver"));
+  Json spec;
+  if (is_external(file)) return spec;
+  const auto content = content_of(project, file);
+  if (!content.ok()) return file.wrong(content.error().message);
+  spec["Name"] = project.name_of(file);
+  spec["Data"] = base64(*content);
+  spec["Templating"]["Name"] = file["template_driver"].text;
+  ES_TRY(spec["Labels"], labels_of(project, file));
+  return spec;
+}
+
+// Only those that a service uses.
+Status add_networks(const Project& project, const std::vector<StackObject>& services,
+                    std::vector<StackObject>& objects) {
+  std::set<std::string> used;
+  for (const StackObject& service : services) {
+    for (const Json& one : value_at(service.spec, "/TaskTemplate/Networks"))
+      used.insert(text_at(one, "/Target"));
+  }
+  std::vector<Value> networks = project.document["networks"].children;
+  networks.emplace_back().key = "default";
+  for (const Value& network : networks) {
+    ES_TRY(Json spec, network_spec(project, network));
+    const std::string name = project.name_of(network);
+    if (used.erase(name) > 0)
+      objects.push_back({"network", name, network.say(""), std::move(spec)});
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<StackObject>> plan_stack(Project& project) {
+  const Value& document = project.document;
+  if (document["services"].children.empty()) return document.wrong("the stack has no services");
+  for (const Value& volume : document["volumes"].children)
+    ES_CHECK(check_keys(volume, "name external* labels* driver driver_opts*"));
+  std::vector<StackObject> services;
+  for (const Value& service : document["services"].children) {
+    const std::string name = project.name + "_" + service.key;
+    ES_CHECK(check_service_name(service, name));
+    ES_TRY(Json spec, ServiceBuilder(project, service).build());
+    services.push_back({"service", name, service.say(""), std::move(spec)});
+  }
+  std::vector<StackObject> objects;
+  ES_CHECK(add_networks(project, services, objects));
+  for (const std::string kind : {"secret", "config"}) {
+    for (const Value& file : document[kind + "s"].children) {
+      ES_TRY(Json spec, file_spec(project, file));
+      objects.push_back({kind, project.name_of(file), file.say(""), std::move(spec)});
+    }
+  }
+  for (StackObject& service : services) objects.push_back(std::move(service));
+  return objects;
+}
+
+}  // namespace es::cli::compose

@@ -1,0 +1,53 @@
+// Daemon: keeps the lock of its disk as the cluster wants it (docs/decisions/0019-locks-and-authorities.md).
+
+#include "services/daemon/daemon.h"
+
+namespace es::daemon {
+
+Status Daemon::unlock(std::string_view key) {
+  if (!is_locked()) return Error{Errc::kConflict, "swarm is not locked"};
+  ES_CHECK(vault_.unlock(key));
+  if (Status opened = open_membership(); !opened.ok()) {  // the user can try again
+    runtime_.reset();
+    store_.reset();
+    return opened;
+  }
+  if (is_locked()) passage_ = Passage::kSettled;
+  return {};
+}
+
+// Returns nothing if the disk has the right lock, or if this node does not know. As in Swarm, workers have none.
+std::optional<std::string> Daemon::wanted_lock() const {
+  if (!member_ || member_->node().has_left()) return std::nullopt;
+  const auto cluster = tables() == nullptr ? nullptr : tables()->cluster();
+  const bool is_worker =
+      tables() == nullptr && member_->identity().self().role == NodeRole::kWorker;
+  if (!cluster && !is_worker) return std::nullopt;
+  const std::string key = cluster ? cluster->unlock_key : "";
+  return vault_.has_lock(key) ? std::nullopt : std::optional(key);
+}
+
+// After a start, the tables pass through their history again. An earlier key, or none, must not get on the
+// disk, so a manager first makes sure that they are current.
+void Daemon::follow_lock() {
+  if (is_checking_lock_ || lock_pause_.armed() || !wanted_lock()) return;
+  // A demoted manager deletes its log first.
+  if (tables() == nullptr && member_->node().writes().waiting() > 0)
+    return lock_pause_.after(milliseconds(100));
+  const auto change = [this](const Status& current) {
+    is_checking_lock_ = false;
+    const auto key = current.ok() ? wanted_lock() : std::nullopt;
+    if (!key) return;
+    if (const Status changed = vault_.set_lock(*key); !changed.ok()) {
+      lock_pause_.after(seconds(10));
+      return warn("cannot change the lock of this node: " + changed.error().message);
+    }
+    log(key->empty() ? "this node no longer needs an unlock key"
+                     : "this manager needs the present unlock key at its next start");
+  };
+  is_checking_lock_ = true;
+  if (tables() == nullptr) return change({});
+  member_->driver().barrier(change);
+}
+
+}  // namespace es::daemon

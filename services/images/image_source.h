@@ -1,0 +1,45 @@
+#pragma once
+// ImageSource: a registry, or other nodes. Its functions block. Nothing that they return is verified yet.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "platform/linux/images/byte_source.h"
+#include "services/images/archive_plan.h"
+
+namespace es::images {
+
+constexpr size_t kDocumentBytesMax = 4 << 20;
+
+struct LayerBlob {
+  std::string diff_id;
+  std::string digest;       // in the registry; `diff_id` if the image has no manifest
+  uint64_t size_bytes = 0;  // in the registry
+};
+
+class ImageSource {
+ public:
+  virtual ~ImageSource() = default;
+
+  virtual Result<std::string> manifest(const std::string& digest) = 0;  // or index
+  virtual Result<std::string> config(const std::string& digest) = 0;
+  // May be compressed. This object must outlive the result.
+  virtual std::unique_ptr<ByteSource> layer(const LayerBlob& blob) = 0;
+};
+
+struct RemoteImage {
+  PlannedImage planned;  // without names, size and layers
+  std::vector<LayerBlob> layers;
+};
+
+// Follows `digest`, of an index, a manifest or a configuration, to the image for `node`. Verifies each
+// document. Errors: kInvalid, kUnsupported, kLimit; those of the source.
+Result<RemoteImage> describe_image(ImageSource& source, const std::string& digest,
+                                   const Platform& node);
+
+// The platforms of the images below `digest`. Errors: the same.
+Result<std::vector<Platform>> list_platforms(ImageSource& source, const std::string& digest);
+
+}  // namespace es::images

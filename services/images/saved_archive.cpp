@@ -1,0 +1,122 @@
+#include "services/images/saved_archive.h"
+
+#include <map>
+
+#include "platform/linux/images/tar_writer.h"
+#include "services/images/image_config.h"
+#include "services/images/reference.h"
+#include "services/json/json.h"
+
+namespace es::images {
+
+namespace {
+
+using json::Json;
+
+std::string path_in_layout(const std::string& digest) { return "blobs/sha256/" + digest.substr(7); }
+
+Json descriptor_of(const std::string& type, const std::string& digest, uint64_t size) {
+  return {{"mediaType", "application/vnd.oci.image." + type}, {"digest", digest}, {"size", size}};
+}
+
+// Fails at its end if the layer is not what it was.
+class VerifiedLayer final : public ByteSource {
+ public:
+  VerifiedLayer(std::unique_ptr<LayerArchive> archive, std::string diff_id)
+      : archive_(std::move(archive)), hashed_(*archive_), diff_id_(std::move(diff_id)) {}
+
+  Result<std::string_view> next() override {
+    ES_TRY(const std::string_view piece, hashed_.next());
+    if (!piece.empty() || hashed_.digest() == diff_id_) return piece;
+    return corrupt("layer " + diff_id_ + " has changed on this node's disk");
+  }
+
+ private:
+  std::unique_ptr<LayerArchive> archive_;
+  HashedSource hashed_;
+  std::string diff_id_;
+};
+
+class SavedArchive final : public TarWriter {
+ public:
+  SavedArchive(const LayerStore& store, std::vector<ports::Image> images)
+      : store_(store), images_(std::move(images)) {}
+
+ private:
+  Result<std::optional<Member>> next_member() override {
+    if (!images_.empty()) ES_CHECK(describe_all());
+    Member member;
+    member.entry.kind = TarEntry::Kind::kFile;
+    member.entry.mode = 0644;
+    if (!layer_sizes_.empty()) {
+      const auto layer = layer_sizes_.extract(layer_sizes_.begin());
+      ES_TRY(auto archive, store_.layer_archive(layer.key()));
+      member.entry.path = path_in_layout(layer.key());
+      member.entry.size = layer.mapped();
+      member.content = std::make_unique<VerifiedLayer>(std::move(archive), layer.key());
+    } else if (!documents_.empty()) {
+      const auto document = documents_.extract(documents_.begin());
+      member.entry.path = document.key();
+      member.entry.size = document.mapped().size();
+      member.content = std::make_unique<StringSource>(document.mapped());
+    }
+    return member.content ? std::optional(std::move(member)) : std::nullopt;
+  }
+
+  Status describe_all() {
+    Json index{{"schemaVersion", 2}};
+    Json list;
+    for (const ports::Image& image : std::exchange(images_, {})) {
+      ES_TRY(Json manifest, add_manifest(image));
+      if (image.tags.empty()) index["manifests"].push_back(manifest);
+      for (const std::string& tag : image.tags) {
+        ES_TRY(const RemoteName name, RemoteName::parse(tag));
+        manifest["annotations"]["io.containerd.image.name"] =
+            name.registry + "/" + name.path + ":" + name.tag;
+        manifest["annotations"]["org.opencontainers.image.ref.name"] = name.tag;
+        index["manifests"].push_back(manifest);
+      }
+      std::vector<std::string> paths;
+      for (const std::string& diff_id : image.layers) paths.push_back(path_in_layout(diff_id));
+      list.push_back(
+          {{"Config", path_in_layout(image.id)}, {"RepoTags", image.tags}, {"Layers", paths}});
+    }
+    documents_["index.json"] = json::print(index);
+    documents_["manifest.json"] = json::print(list);
+    documents_["oci-layout"] = R"({"imageLayoutVersion":"1.0.0"})";
+    return {};
+  }
+
+  // These return a descriptor.
+  Result<Json> add_manifest(const ports::Image& image) {
+    ES_TRY(const std::string config, store_.blob(image.id, kConfigBytesMax));
+    Json manifest{{"schemaVersion", 2},
+                  {"config", add_document("config.v1+json", config)},
+                  {"layers", Json::array()}};
+    for (const std::string& diff_id : image.layers) {
+      ES_TRY(const LayerArchive::Sizes sizes, store_.layer_sizes(diff_id));
+      layer_sizes_[diff_id] = sizes.archive_bytes;
+      manifest["layers"].push_back(descriptor_of("layer.v1.tar", diff_id, sizes.archive_bytes));
+    }
+    return add_document("manifest.v1+json", json::print(manifest));
+  }
+  Json add_document(const char* type, const std::string& text) {
+    const std::string digest = digest_of(text);
+    documents_[path_in_layout(digest)] = text;
+    return descriptor_of(type, digest, text.size());
+  }
+
+  const LayerStore& store_;
+  // What is still to be done
+  std::vector<ports::Image> images_;
+  std::map<std::string, uint64_t> layer_sizes_;   // by diff ID
+  std::map<std::string, std::string> documents_;  // by path
+};
+
+}  // namespace
+
+std::unique_ptr<ByteSource> save_images(const LayerStore& store, std::vector<ports::Image> images) {
+  return std::make_unique<SavedArchive>(store, std::move(images));
+}
+
+}  // namespace es::images

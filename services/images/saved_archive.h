@@ -1,0 +1,15 @@
+#pragma once
+// Makes the archive of `docker save`. Like that of Docker 25, it is also an OCI layout.
+
+#include <memory>
+#include <vector>
+
+#include "core/ports/images.h"
+#include "platform/linux/images/layer_store.h"
+
+namespace es::images {
+
+// Reads the disk only in next(), on any thread. `store` must outlive the result.
+std::unique_ptr<ByteSource> save_images(const LayerStore& store, std::vector<ports::Image> images);
+
+}  // namespace es::images

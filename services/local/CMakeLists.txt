@@ -1,0 +1,1 @@
+es_module(local DEPS api images linux)

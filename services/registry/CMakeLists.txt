@@ -1,0 +1,1 @@
+es_module(registry DEPS http images linux_web)

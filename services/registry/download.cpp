@@ -1,0 +1,47 @@
+#include "services/registry/download.h"
+
+#include <array>
+
+namespace es::registry {
+
+Download::Download(bool is_tunnel)
+    : is_tunnel_(is_tunnel), parser_(is_tunnel, [this](std::string_view piece) {
+        body_ += piece;
+        if (!piece.empty()) other_bytes_ = 0;
+        return true;
+      }) {}
+
+Result<std::unique_ptr<Download>> Download::start(std::unique_ptr<web::Connection> connection,
+                                                  const std::string& request, Keep keep) {
+  ES_CHECK(connection->write(request));
+  std::unique_ptr<Download> download(new Download(request.starts_with("CONNECT ")));
+  download->connection_ = std::move(connection);
+  download->keep_ = std::move(keep);
+  const http::ResponseParser& parser = download->parser_;
+  while (parser.head() == nullptr || !(download->is_ok() || parser.is_complete()))
+    ES_CHECK(download->receive());
+  return download;
+}
+
+Status Download::receive() {
+  constexpr size_t kOtherBytesMax = 256 << 10;
+  std::array<char, 32 << 10> bytes;
+  ES_TRY(const size_t size, connection_->read(bytes));
+  if (size == 0)
+    return parser_.feed_end().ok() ? Status() : unavailable("the server closed the connection");
+  other_bytes_ += size;
+  if (other_bytes_ > kOtherBytesMax) return Error{Errc::kLimit, "the server's answer is too long"};
+  if (!parser_.feed({bytes.data(), size}).ok())
+    return corrupt("the server's answer is not valid HTTP");
+  if (parser_.is_complete() && (is_tunnel_ || parser_.keep_alive())) keep_(std::move(connection_));
+  return {};
+}
+
+Result<std::string_view> Download::next() {
+  while (body_.empty() && !parser_.is_complete()) ES_CHECK(receive());
+  piece_.swap(body_);
+  body_.clear();
+  return std::string_view(piece_);
+}
+
+}  // namespace es::registry

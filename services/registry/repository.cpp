@@ -1,0 +1,189 @@
+#include "services/registry/repository.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "platform/linux/images/layer_store.h"
+#include "services/registry/challenge.h"
+
+namespace es::registry {
+
+namespace {
+
+constexpr const char* kAccepted =
+    "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
+    "application/vnd.docker.distribution.manifest.list.v2+json, "
+    "application/vnd.docker.distribution.manifest.v2+json, */*";
+constexpr int kRetriesMax = 9;       // in a row; the pauses add up to 128 s
+constexpr int kFirstRetriesMax = 3;  // a user may be waiting
+
+bool is_passing(const Error& error) {
+  return error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
+}
+
+Duration backoff(int failures) { return milliseconds(250 << failures); }
+
+}  // namespace
+
+// Continues a broken download where it ended (RFC 9110 §14.2).
+class Repository::Resuming final : public images::ByteSource {
+ public:
+  Resuming(Repository& repository, std::string path, uint64_t bytes_max)
+      : repository_(repository), path_(std::move(path)), bytes_max_(bytes_max) {}
+
+  Result<std::string_view> next() override {
+    for (int failures = 0;; ++failures) {
+      auto piece = try_next();
+      if (piece.ok() || !is_passing(piece.error()) || failures == kRetriesMax) return piece;
+      download_.reset();
+      ES_CHECK(repository_.cancellation_.sleep(backoff(failures)));
+    }
+  }
+
+ private:
+  Result<std::string_view> try_next() {
+    uint64_t repeated_bytes = 0;  // by a server that ignores Range
+    if (!download_) {
+      if (offset_ == bytes_max_) return std::string_view();
+      ES_TRY(download_, repository_.get(path_, offset_));
+      if (download_->answer().status != 206) repeated_bytes = offset_;
+    }
+    for (;;) {
+      ES_TRY(const std::string_view piece, download_->next());
+      if (piece.empty()) return piece;
+      if (piece.size() > repeated_bytes) return count(piece.substr(repeated_bytes));
+      repeated_bytes -= piece.size();
+    }
+  }
+
+  Result<std::string_view> count(std::string_view piece) {
+    offset_ += piece.size();
+    if (offset_ <= bytes_max_) return piece;
+    return Error{Errc::kLimit, "the registry sends more than the expected " +
+                                   std::to_string(bytes_max_) + " bytes"};
+  }
+
+  Repository& repository_;
+  std::string path_;
+  uint64_t bytes_max_;
+  uint64_t offset_ = 0;
+  std::unique_ptr<Download> download_;
+};
+
+Repository::Repository(images::RemoteName name, RegistryLogin login, const Settings& settings,
+                       const os::Cancellation& cancellation)
+    : name_(std::move(name)),
+      login_(login.registry == name_.registry ? std::move(login) : RegistryLogin()),
+      settings_(settings),
+      cancellation_(cancellation),
+      client_(settings, cancellation) {}
+
+// A token expires after some minutes, so each request may need a new one.
+Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint64_t offset) {
+  WebRequest request{server_, {{"Accept", kAccepted}}, authorization_};
+  request.url.target += (server_.target.ends_with('/') ? "v2/" : "/v2/") + path;
+  if (offset > 0) request.headers.push_back({"Range", "bytes=" + std::to_string(offset) + "-"});
+  ES_TRY(auto download, client_.send(request));
+  has_answered_ = true;
+  if (download->answer().status == 401) {
+    const std::string scope = name_.path.empty() ? "" : "repository:" + name_.path + ":pull";
+    ES_TRY(authorization_, answer_challenge(client_, server_,
+                                            Challenge::parse(download->header("WWW-Authenticate")),
+                                            is_mirror_ ? RegistryLogin() : login_, scope));
+    request.authorization = authorization_;
+    ES_TRY(download, client_.send(request));
+  }
+  if (download->is_ok()) return download;
+  return refusal_in(download->answer());
+}
+
+Result<std::unique_ptr<Download>> Repository::get_from(const Url& server, const std::string& path) {
+  server_ = server;
+  authorization_.clear();
+  for (int failures = 0;; ++failures) {
+    has_answered_ = false;
+    auto download = get(path, 0);
+    if (download.ok() || !has_answered_ || !is_passing(download.error()) ||
+        failures == kFirstRetriesMax)
+      return download;
+    ES_CHECK(cancellation_.sleep(backoff(failures)));
+  }
+}
+
+Result<std::unique_ptr<Download>> Repository::get_first(const std::string& path) {
+  const bool is_hub = name_.registry == "docker.io";
+  is_mirror_ = is_hub && !name_.path.empty();
+  for (const Url& mirror : is_mirror_ ? settings_.mirrors : std::vector<Url>()) {
+    if (auto download = get_from(mirror, path); download.ok()) return download;
+  }
+  is_mirror_ = false;
+  const std::string host = is_hub ? "registry-1.docker.io" : name_.registry;
+  ES_TRY(const Url secure, Url::parse("https://" + host));
+  ES_TRY(const Url plain, Url::parse("http://" + host));
+  auto download = get_from(secure, path);
+  if (download.ok() || has_answered_) return download;
+  if (settings_.is_insecure(plain)) return get_from(plain, path);
+  if (download.error().code != Errc::kCorrupt) return download;
+  return corrupt(download.error().message +
+                 "; if the registry uses plain HTTP, start the daemon with --insecure-registry " +
+                 host);
+}
+
+Result<ports::RegistryEntry> Repository::find() {
+  const auto download =
+      get_first(name_.path + "/manifests/" + (name_.digest.empty() ? name_.tag : name_.digest));
+  if (!download.ok()) {
+    Error error = download.error();
+    // Clients know Docker's words for these two.
+    if (error.code == Errc::kUnauthorized && has_answered_)
+      return not_found(
+          "pull access denied for " + name_.repository +
+          ", repository does not exist or may require 'docker login': " + error.message);
+    if (error.code == Errc::kNotFound && has_answered_)
+      return not_found("manifest for " + name_.repository +
+                       (name_.digest.empty() ? ":" + name_.tag : "@" + name_.digest) +
+                       " not found: " + error.message);
+    return error;
+  }
+  auto text = images::read_all(**download, images::kDocumentBytesMax);
+  if (!text.ok())
+    return Error{text.error().code, "cannot read the manifest: " + text.error().message};
+  found_ = std::move(*text);
+  const std::string digest = images::digest_of(found_);
+  if (!name_.digest.empty() && digest != name_.digest)
+    return invalid("the content of " + name_.digest + " does not match this digest");
+  return ports::RegistryEntry{digest,
+                              std::string(cut_at((*download)->header("Content-Type"), ';').first),
+                              found_.size(),
+                              {}};
+}
+
+Result<std::string> Repository::document(const std::string& path) {
+  Resuming source(*this, name_.path + path, images::kDocumentBytesMax);
+  return images::read_all(source, images::kDocumentBytesMax);
+}
+
+Result<std::string> Repository::manifest(const std::string& digest) {
+  return digest == images::digest_of(found_) ? found_ : document("/manifests/" + digest);
+}
+
+Result<std::string> Repository::config(const std::string& digest) {
+  return document("/blobs/" + digest);
+}
+
+std::unique_ptr<images::ByteSource> Repository::layer(const images::LayerBlob& blob) {
+  return std::make_unique<Resuming>(*this, name_.path + "/blobs/" + blob.digest, blob.size_bytes);
+}
+
+Status try_login(const RegistryLogin& login, const Settings& settings,
+                 const os::Cancellation& cancellation) {
+  images::RemoteName name;
+  name.registry = login.registry;
+  Repository registry(name, login, settings, cancellation);
+  const auto answer = registry.get_first("");
+  if (answer.ok()) return {};
+  return Error{answer.error().code,
+               "cannot log in to " + login.registry + ": " + answer.error().message};
+}
+
+}  // namespace es::registry

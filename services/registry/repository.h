@@ -1,0 +1,55 @@
+#pragma once
+// Repository: the images of one name in a registry (OCI distribution specification, "Pull"). Blocks.
+
+#include <memory>
+#include <string>
+
+#include "core/ports/image_supply.h"
+#include "services/images/image_source.h"
+#include "services/images/reference.h"
+#include "services/registry/web_client.h"
+
+namespace es::registry {
+
+// Logs in, to test the login. Errors: kUnauthorized; those of WebClient.
+Status try_login(const RegistryLogin& login, const Settings& settings,
+                 const os::Cancellation& cancellation);
+
+class Repository final : public images::ImageSource {
+ public:
+  // Ignores a login for another registry. The references must outlive the object.
+  Repository(images::RemoteName name, RegistryLogin login, const Settings& settings,
+             const os::Cancellation& cancellation);
+
+  // Finds the digest of the name, or else its tag, at a mirror or at the registry. Returns no platforms. Does not wait
+  // for a server that cannot be reached: many clusters have no uplink.
+  Result<ports::RegistryEntry> find();
+
+  // Pre: find() has succeeded. These try again for about two minutes after each progress.
+  Result<std::string> manifest(const std::string& digest) override;
+  Result<std::string> config(const std::string& digest) override;
+  std::unique_ptr<images::ByteSource> layer(const images::LayerBlob& blob) override;
+
+ private:
+  class Resuming;
+  friend Status try_login(const RegistryLogin&, const Settings&, const os::Cancellation&);
+
+  // `path` follows "/v2/".
+  Result<std::unique_ptr<Download>> get_first(const std::string& path);
+  Result<std::unique_ptr<Download>> get_from(const Url& server, const std::string& path);
+  Result<std::unique_ptr<Download>> get(const std::string& path, uint64_t offset);
+  Result<std::string> document(const std::string& path);
+
+  images::RemoteName name_;
+  RegistryLogin login_;
+  const Settings& settings_;
+  const os::Cancellation& cancellation_;
+  WebClient client_;
+  Url server_;
+  bool is_mirror_ = false;  // gets no login
+  bool has_answered_ = false;
+  std::string authorization_;
+  std::string found_;  // the document of find()
+};
+
+}  // namespace es::registry

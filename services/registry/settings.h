@@ -1,0 +1,28 @@
+#pragma once
+// Settings: how this node reaches registries.
+
+#include <string>
+#include <vector>
+
+#include "core/base/time.h"
+#include "services/registry/url.h"
+
+namespace es::registry {
+
+struct Settings {
+  std::string certificates_dir = "/etc/edgeswarm/certs.d";  // has a folder for each "host:port"
+  std::vector<std::string> insecure;                        // patterns of is_host_in()
+  std::vector<Url> mirrors;                                 // of docker.io
+  Proxies proxies;
+  Duration patience = seconds(30);  // with a silent server
+
+  // Plain HTTP and any certificate are accepted. As with Docker, this includes the node itself.
+  bool is_insecure(const Url& url) const {
+    for (const std::string& pattern : insecure) {
+      if (is_host_in(url, pattern)) return true;
+    }
+    return url.is_loopback();
+  }
+};
+
+}  // namespace es::registry

@@ -1,0 +1,24 @@
+#include "services/shim/exec.h"
+
+#include "services/shim/records.h"
+#include "services/shim/runtime_call.h"
+#include "services/shim/system_call.h"
+
+namespace es::shim {
+
+int run_exec(const Options& options, char** envp) {
+  constexpr int kExecInput = 4;
+  constexpr int kExecOutput = 5;
+  constexpr int kExecErrors = 6;
+  constexpr int kNotStarted = 126;
+  set_name("edgeswarm-exec");
+  if (become_subreaper() != 0 || duplicate(kExecInput, 0) < 0) return kNotStarted;
+  for (int file = kTaskDirectory; file <= kExecErrors; ++file) close_on_exec(file);
+  Reason unused;  // the client reads the engine's own message
+  const int command = run_runtime(options, envp, kExecOutput, kExecErrors, -1, unused);
+  int status = 0;
+  if (command <= 0 || wait_for(command, status, 0) != command) return kNotStarted;
+  return exit_of_status(status).code;
+}
+
+}  // namespace es::shim

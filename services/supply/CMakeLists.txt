@@ -1,0 +1,1 @@
+es_module(supply DEPS driver images registry linux_loop)

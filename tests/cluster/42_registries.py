@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+"""A node pulls from registries: real ones, and ones that are slow, broken or hostile."""
+import base64
+import json
+import os
+import ssl
+import subprocess
+import sys
+import threading
+import unittest.mock
+sys.dont_write_bytecode = True
+
+from lib.archives import archive_of_layers, digest, documents_of, random_layer, to_json
+from lib.lan import SWITCH_ADDRESS
+from lib.name_server import NAME_SERVER, name_servers_of
+from lib.registry import USER, Registry
+from lib.scripted_registry import ScriptedRegistry
+from lib.suite import Suite
+from lib.tasks import output_of
+from lib.waiting import expect, expect_equal, expect_in, wait_for
+
+
+def prepare(lab):
+    lab.real = Registry(lab)
+    lab.fake, lab.storage, lab.unlisted = (ScriptedRegistry(lab, port) for port in (6000, 6001, 6002))
+    lab.form(("m1",), (), with_image=False, flags=(
+        *lab.real.daemon_flags, "--insecure-registry", lab.fake.address, "--insecure-registry", lab.storage.address,
+        "--registry-mirror", f"http://{lab.fake.address}"))
+
+
+suite = Suite(prepare, before_each=lambda lab: lab.fake.reset())
+
+
+def fresh_archive(lab):
+    return lab.write("fresh.tar", archive_of_layers([random_layer(300_000)]))
+
+
+def expect_no_pull(lab, reason, image):
+    board = lab["m1"]
+    before = board.get("/images/json")
+    board.expect_refusal(reason, "pull", image)
+    expect_equal(board.get("/images/json"), before)
+
+
+@suite.test("a private image needs a login, which both clients share")
+def login(lab):
+    board = lab["m1"]
+    image = lab.real.push(lab.image(), "busybox:1")
+    expect_no_pull(lab, "pull access denied", image)
+    board.expect_refusal("cannot log in", "login", "-u", USER, "--password-stdin", lab.real.address, input="wrong")
+    expect_in("Login Succeeded", lab.real.log_in(board.es))
+    expect_in("No such image", output_of(board.es, image, "true")[0])
+    expect_equal(output_of(board.es, "--with-registry-auth", image, "echo", "here"), ["here"])
+    expect_in("Image is up to date", board.docker("pull", image))
+    expect_no_pull(lab, "manifest unknown", image + "0")
+    board.es("logout", lab.real.address)
+    expect_no_pull(lab, "pull access denied", image)
+    lab.real.log_in(board.docker)
+
+
+@suite.test("OCI and Docker manifests, gzip and zstd, by tag and by digest")
+def formats(lab):
+    board = lab["m1"]
+    for flags in (("--format", "v2s2"), ("--dest-compress-format", "zstd"), ()):
+        image = lab.real.push(fresh_archive(lab), "formats:1", *flags)
+        expect_in(": Pull complete", board.docker("pull", image))
+        (pinned,) = board.get(f"/images/{image}/json")["RepoDigests"]
+        board.docker("rmi", image)
+        expect_in("Downloaded newer image for " + pinned, board.es("pull", pinned))
+
+
+@suite.test("TLS: the certificate must have a known authority and the server's name; plain HTTP must be allowed")
+def trust(lab):
+    other = Registry(lab, False, 5001, key=("ec", "-pkeyopt", "ec_paramgen_curve:P-384"))
+    image = other.push(fresh_archive(lab), "open:1")
+    lab["m1"].es("pull", image)
+    os.remove(other.certificate)
+    expect_no_pull(lab, "ca.crt", image)
+    expect_no_pull(lab, "certificate", Registry(lab, False, 5002, certified="10.1.2.3").address + "/open:1")
+    expect_no_pull(lab, "--insecure-registry", lab.unlisted.add("1", random_layer(10)))
+
+
+CHAIN = """
+new() { name=$1; shift; openssl req -x509 -nodes -subj /CN=$name -keyout $name.key -out $name.crt "$@"; }
+new root -newkey rsa:4096
+new middle -newkey ec -pkeyopt ec_paramgen_curve:P-384 -CA root.crt -CAkey root.key -sha384
+new leaf -newkey rsa:2048 -CA middle.crt -CAkey middle.key -addext 'subjectAltName=DNS:*.docker.io'
+cat leaf.crt middle.crt leaf.key >server.pem
+cat /etc/ssl/certs/ca-certificates.crt root.crt >bundle.pem
+"""
+
+
+@suite.test("as on the web: a name from DNS, a chain to the system's authorities, TLS 1.3 and 1.2")
+def web(lab):
+    board, switch = lab.board("online"), lab.lan.machine
+    subprocess.run(["sh", "-ec", CHAIN], cwd=lab.folder, check=True, capture_output=True)
+    board.machine.run("mount", "--bind", f"{lab.folder}/bundle.pem", "/etc/ssl/certs/ca-certificates.crt")
+    switch.run("ip", "addr", "add", "192.0.2.1", "dev", "br0")
+    switch.start("python3", "-c", NAME_SERVER, SWITCH_ADDRESS, output=subprocess.DEVNULL)
+    wait_for("the name server", lambda: switch.run("ss", "-Huln", "sport = 53").stdout)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(f"{lab.folder}/server.pem")
+    hub = ScriptedRegistry(lab, 443, tls)
+    with name_servers_of(board, f"nameserver {SWITCH_ADDRESS}\n"):
+        for tls.maximum_version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2):
+            hub.add("latest", random_layer(500_000))
+            expect_in("Pull complete", board.docker("pull", "alpine"))
+            board.expect_refusal("certificate", "pull", "ghcr.io/alpine")
+
+
+@suite.test("an index gives this node's platform, and a service gets all platforms")
+def index(lab):
+    lab.fake.add("amd64", random_layer(10))
+    own = {"digest": digest(lab.fake.contents["amd64"]), "size": 1, "platform": {"os": "linux", "architecture": "amd64"}}
+    arm = {"digest": digest(b""), "size": 1, "platform": {"os": "linux", "architecture": "arm", "variant": "v7"}}
+    image = lab.fake.publish("both", to_json({"schemaVersion": 2, "manifests": [arm, own]}))
+    expect_in(digest(lab.fake.contents["both"]), lab["m1"].docker("pull", image))
+    for client in (lab["m1"].docker, lab["m1"].es):
+        service = client("service", "create", "-d", "--replicas", "0", image)
+        task = lab["m1"].get(f"/services/{service}")["Spec"]["TaskTemplate"]
+        expect_equal(task["ContainerSpec"]["Image"], image + "@" + digest(lab.fake.contents["both"]))
+        expect_equal(len(task["Placement"]["Platforms"]), 2)
+    expect_no_pull(lab, "only for linux/arm/v7", lab.fake.publish("arm", to_json({"schemaVersion": 2, "manifests": [arm]})))
+
+
+@suite.test("a token is renewed when it expires, and is not sent along a redirect")
+def token(lab):
+    valid = []
+
+    def as_docker_hub(request):
+        if request.path.startswith("/token?"):
+            valid.append("Bearer " + os.urandom(8).hex())
+            return request.answer(200, to_json({"token": valid[-1][7:]}))
+        if request.headers["Authorization"] not in valid:
+            return request.answer(401, headers={
+                "WWW-Authenticate": f'Bearer realm="http://{lab.fake.address}/token",service="lab"'})
+        valid.clear()
+        return "/blobs/" in request.path and request.answer(307, headers={
+            "Location": f"http://{lab.storage.address}{request.path}"})
+    lab.fake.script, lab.storage.contents = as_docker_hub, lab.fake.contents
+    login = base64.urlsafe_b64encode(to_json({"username": "a", "password": "b"})).decode()
+    _, answer = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("token", random_layer(10)),
+                                  headers={"X-Registry-Auth": login})
+    expect_in("Downloaded newer image", answer)
+    expect_equal([headers["Authorization"] for path, headers in lab.fake.seen if "/token?" in path], ["Basic YTpi"] * 3)
+    expect_equal([headers["Authorization"] for _, headers in lab.storage.seen], [None, None])
+
+
+@suite.test("a download continues after a broken link and a busy server")
+def resume(lab):
+    stored, _ = layer = random_layer(500_000)
+    troubles = [lambda request: request.answer(200, stored[:200_000], length=len(stored)),
+                lambda request: request.answer(503),
+                lambda request: request.answer(200, stored[:300_000], length=len(stored))]  # ignores Range
+    lab.fake.script = lambda request: request.content == stored and troubles and troubles.pop(0)(request)
+    lab["m1"].es("pull", lab.fake.add("resume", layer))
+    expect_equal([one["Range"] for one in lab.fake.requests_for(stored)],
+                 [None, "bytes=200000-", "bytes=200000-", "bytes=300000-"])
+
+
+@suite.test("a mirror stands for Docker Hub")
+def mirror(lab):
+    lab.fake.add("mirrored", random_layer(10))
+    lab["m1"].docker("pull", "alpine:mirrored")
+    expect_equal(lab.fake.seen[0][0], "/v2/library/alpine/manifests/mirrored")
+
+
+def flood(request):
+    request.answer(200, request.content, length=10 << 30)
+    while True:
+        request.wfile.write(bytes(1 << 16))
+
+
+@suite.test("a registry that lies, loops or sends 10 GB changes nothing")
+def hostile(lab):
+    stored, _ = layer = random_layer(1000)
+    config, manifest = documents_of([layer])
+    image = lab.fake.add("hostile", layer)
+    for reason, target, script in (
+            ("does not match", stored, lambda request: request.answer(200, random_layer(900)[0])),
+            ("does not match", config, lambda request: request.answer(200, config + b" ")),
+            ("more than", stored, flood), ("more than", config, flood), ("manifest", manifest, flood),
+            ("redirects more than", manifest, lambda request: request.answer(302, headers={"Location": request.path})),
+            ("not valid HTTP", manifest, lambda request: request.answer(200, headers={"X": "x" * 1_000_000}))):
+        lab.fake.script = lambda request: request.content == target and script(request)
+        expect_no_pull(lab, reason, image)
+    lab.fake.reset()
+    lab.fake.contents[digest(b"other")] = manifest
+    expect_no_pull(lab, "does not match", image + "@" + digest(b"other"))
+    huge = json.loads(manifest)
+    huge["layers"][0]["size"] = 10 << 30
+    for reason, text in (("8 GiB", to_json(huge)), ("obsolete", b'{"schemaVersion":1}'), ("image", b"[" * 100_000),
+                         ("digest", manifest.replace(digest(stored).encode(), b"sha256:../../etc"))):
+        expect_no_pull(lab, reason, lab.fake.publish("bad", text))
+
+
+@suite.test("a registry that hangs holds up nothing; a power cut meanwhile leaves no image")
+def hang(lab):
+    board, release = lab["m1"], threading.Event()
+    stored, _ = layer = random_layer(900_000)
+    image = lab.fake.add("hang", random_layer(10), layer)
+    lab.fake.script = lambda request: (request.content == stored
+                                       and request.answer(200, stored[:600_000], length=len(stored)) and release.wait())
+    service = board.es("service", "create", "-d", image)
+    wait_for("the download", lambda: lab.fake.requests_for(stored))
+    board.es("service", "rm", service)
+    wait_for("its end", lambda: board.metric("edgeswarm_image_jobs") == 0, 5)
+    threading.Thread(target=board.call, args=("pull", image)).start()
+    wait_for("another download", lambda: len(lab.fake.requests_for(stored)) == 2)
+    board.power_off()
+    release.set()
+    board.power_on().expect_refusal("No such image", "image", "inspect", image)
+    lab.fake.reset()
+    board.es("pull", image)
+
+
+@suite.test("the proxies of the environment carry HTTP and TLS")
+def proxy(lab):
+    url = f"http://a:b@{lab.fake.address}"
+    with unittest.mock.patch.dict(os.environ, HTTPS_PROXY=url, HTTP_PROXY=url):
+        board = lab.board("behind", *lab.real.daemon_flags, "--registry-mirror", "http://far.example")
+    lab.real.log_in(board.es)
+    board.es("pull", lab.real.push(fresh_archive(lab), "proxied:1"))
+    lab.fake.add("proxied", random_layer(10))
+    board.es("pull", "alpine:proxied")
+    expect_equal({(path.split("/v2")[0], headers["Proxy-Authorization"]) for path, headers in lab.fake.seen},
+                 {(lab.real.address, "Basic YTpi"), ("http://far.example", "Basic YTpi")})
+
+
+@suite.test("a full disk loses its oldest unused image, but none that a user has loaded")
+def eviction(lab):
+    board = lab.board("small", "--insecure-registry", lab.fake.address)
+    board.stop_daemon()
+    board.machine.run("mount", "-t", "tmpfs", "-o", "size=120m", "tmpfs", board.data_dir)
+    board.start_daemon()
+    board.es("load", "-i", lab.image())
+    names = []
+    while board.metric("edgeswarm_image_evictions_total") == 0:
+        names.append(lab.fake.add(f"big{len(names)}", random_layer(20 << 20)))
+        board.es("pull", names[-1])
+    left = {tag for image in board.get("/images/json") for tag in image["RepoTags"]}
+    expect(len(names) > 2 and left == {"busybox:latest", *names[1:]}, f"all but the first of {names}", left)
+
+
+suite.run()

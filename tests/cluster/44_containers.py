@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+"""Both clients reach into the containers of a node, with crun and with runc."""
+import fcntl
+import json
+import os
+import pty
+import select
+import shutil
+import signal
+import struct
+import subprocess
+import sys
+import termios
+import time
+sys.dont_write_bytecode = True
+
+from lib.programs import shell
+from lib.suite import Suite
+from lib.tasks import start_everywhere
+from lib.waiting import expect, expect_equal, expect_in, wait_for
+
+SCRIPT = "trap exit TERM; trap 'echo signalled' USR1; echo begun; sleep 1d & while true; do wait; done"
+
+
+def prepare(lab):
+    lab.board("m1")
+    lab.board("w1", "--runtime", shutil.which("runc"))
+    lab.form(("m1",), ("w1",))
+    lab.tasks = start_everywhere(lab, "box", "-e", "OWN=1", "--limit-memory", "64M", "--mount", "target=/data",
+                                 "--mount", "type=tmpfs,target=/fixed,readonly", *shell(SCRIPT))
+
+
+suite = Suite(prepare)
+
+
+class Client:
+    def __init__(self, program, board):
+        self.board = board
+        self.words = [program, "-H", f"unix://{board.socket_path}"]
+
+    def __call__(self, *words, status=0, input=b""):
+        done = subprocess.run([*self.words, *words], input=input, capture_output=True, timeout=60, check=False)
+        expect(done.returncode == status, f"status {status}", done)
+        return (done.stdout + done.stderr).decode("latin-1")
+
+    def start(self, *words, **options):
+        return subprocess.Popen([*self.words, *words], **{"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options})
+
+
+def for_each_client(name):
+    """The test gets the lab, a client and a container."""
+    def register(test):
+        for title, board in (("docker, crun", "m1"), ("docker, runc", "w1"), ("edgeswarm", "m1")):
+            def run(lab, title=title, board=board):
+                test(lab, Client(lab.binary if title == "edgeswarm" else "docker", lab[board]), lab.tasks[board]["ID"])
+            suite.test(f"{title}: {name}")(run)
+    return register
+
+
+def read_until(descriptor, text, poke=lambda: None):
+    seen = bytearray()
+
+    def has_it():
+        poke()
+        if select.select([descriptor], [], [], 0.1)[0]:
+            seen.extend(os.read(descriptor, 4096))
+        expect_in(text.encode(), seen)
+        return True
+    wait_for("the output", has_it)
+
+
+@for_each_client("exec has streams, a status, a user, and the limits of the task")
+def execute(_, client, box):
+    expect_equal(client("exec", box, "sh", "-c", "echo err >&2; echo $OWN; exit 7", status=7), "1\nerr\n")
+    expect_equal(client("exec", "-u", "nobody", "-w", "/tmp", "-e", "OWN=2", box, "sh", "-c", "echo $(id -u) $PWD $OWN"),
+                 "65534 /tmp 2\n")
+    expect_equal(*(client("exec", box, "sh", "-c", f"cd /proc/{pid}; cat cgroup; grep -E 'Cap|Seccomp:' status")
+                   for pid in ("self", "1")))
+    data = os.urandom(3_000_000)
+    expect(client("exec", "-i", box, "cat", input=data) == data.decode("latin-1"), "the same bytes", "others")
+    expect_in("not found", client("exec", box, "nothing", status=126))
+    client("exec", "-d", box, "sleep", "4321")
+    wait_for("the detached command", lambda: "sleep 4321" in client("top", box))
+    client("exec", box, "sh", "-c", "kill $(ps | awk '/[s]leep 4321/ {print $1}')")
+
+
+@for_each_client("exec -it follows the size of the terminal; a lost client leaves nothing")
+def terminal(_, client, box):
+    near, far = pty.openpty()
+    program = client.start("exec", "-it", box, "sh", stdin=far, stdout=far, stderr=far)
+    read_until(near, "# ")
+    for rows in (31, 47):
+        fcntl.ioctl(near, termios.TIOCSWINSZ, struct.pack("4H", rows, 99, 0, 0))
+        program.send_signal(signal.SIGWINCH)
+        read_until(near, f"{rows} 99", lambda: os.write(near, b"stty size\n"))
+    writer = client.start("exec", box, "yes")
+    writer.stdout.read(10)
+    for one in (program, writer):
+        one.kill()
+        one.wait()
+    wait_for("the end of both commands", lambda: client.board.metric("edgeswarm_local_jobs") == 0)
+
+
+@for_each_client("cp copies trees both ways, and no link leads out of the container")
+def copy(lab, client, box):
+    tree = os.path.dirname(lab.write(f"{os.urandom(4).hex()}/large", os.urandom(2_000_000)))
+    os.chmod(lab.write(f"{tree}/{'long' * 40}/run", "#!/bin/sh\necho ran"), 0o750)
+    os.symlink(lab.folder, f"{tree}/host")
+    client("cp", tree, f"{box}:/data/tree")
+    expect_equal(client("exec", box, f"/data/tree/{'long' * 40}/run"), "ran\n")
+    client("cp", f"{box}:/data/tree", tree + ".back")
+    subprocess.run(["diff", "-r", "--no-dereference", tree, tree + ".back"], check=True)
+    for path in ("/data/tree/host", f"/../..{lab.folder}", f"/proc/self/root{lab.folder}"):
+        client("cp", f"{box}:{path}/owner", f"{tree}/stolen", status=1)
+        client("cp", f"{tree}/large", f"{box}:{path}/planted", status=1)
+    client("cp", f"{tree}/large", f"{box}:/fixed/", status=1)
+    client("exec", box, "rm", "-r", "/data/tree")
+
+
+@for_each_client("ps, inspect, logs, top, stats, attach and kill")
+def watch(_, client, box):
+    expect_equal(client("ps", "-q", "-f", r"name=^/box\.").strip(), box[:12])
+    expect_equal(json.loads(client("container", "inspect", box))[0]["State"]["Status"], "running")
+    expect_in("begun\n", client("logs", box))
+    expect_in("sleep 1d", client("top", box))
+    expect_in("/ 64", json.loads(client("stats", "--no-stream", "--format", "json", box))["MemUsage"])
+    for words in (("attach",), ("logs", "-f", "--tail", "0")):
+        with client.start(*words, box) as program:
+            try:
+                read_until(program.stdout.fileno(), "signalled", lambda: client("kill", "-s", "USR1", box))
+            finally:
+                program.kill()
+
+
+@for_each_client("stop and kill end the task, wait tells how, and a new task takes its place")
+def stop(lab, client, _):
+    manager = lab["m1"]
+    service = manager.es("service", "create", "-d", "--restart-delay", "10ms", "--stop-grace-period", "10ms",
+                         "--constraint", f"node.hostname=={client.board.name}", "busybox", "sleep", "1d")
+    for words in (("stop", "-t", "1"), ("kill",)):
+        task = manager.wait_running(service, 1)[0]["ID"]
+        waiter = client.start("wait", task)
+        client(*words, task)
+        expect_equal(waiter.communicate(timeout=20)[0], b"137\n")
+        wait_for("the failure", lambda: manager.get(f"/tasks/{task}")["Status"]["State"] == "failed")
+        expect_in("is not running", client("exec", task, "true", status=1))
+    manager.wait_running(service, 1)
+    manager.es("service", "rm", service)
+    expect_in("container kill " + task, client("events", "--since", "5m", "--until", str(time.time()), "-f", "event=kill"))
+
+
+suite.run()

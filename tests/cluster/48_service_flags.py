@@ -1,0 +1,161 @@
+#!/usr/bin/env python3
+"""Each flag of `docker service create` has an effect or is refused, with both clients.
+
+docs/service-flags.md is made from the tables below. ES_REWRITE=1 updates it.
+"""
+import os
+import re
+import shlex
+import sys
+sys.dont_write_bytecode = True
+
+from lib.documents import leaves
+from lib.lab import ROOT
+from lib.suite import Suite
+from lib.tasks import output_of
+from lib.waiting import expect, expect_equal, expect_in
+
+# Flag, a command in the container, and its output.
+INSIDE = (
+    ("--cap-add NET_ADMIN", "ip link set lo mtu 9000 && echo allowed", "allowed"),
+    ("--cap-drop CHOWN", "chown 1 /tmp 2>&- || echo denied", "denied"),
+    ("--env A=1", "echo $A", "1"),
+    ("--env-file LAB/variables", "echo $B", "2"),
+    ("--entrypoint 'env C=3'", "echo $C", "3"),
+    ("--generic-resource radio=1", "echo $DOCKER_RESOURCE_RADIO", "1"),
+    ("--group 77", "id -G", "0 77"),
+    ("--host pump:10.1.2.3", "echo $(grep pump /etc/hosts)", "10.1.2.3 pump"),
+    ("--hostname pump", "hostname", "pump"),
+    ("--init", "echo $PPID", "1"),
+    ("--label tier=web -e 'T={{index .Service.Labels \"tier\"}}'", "echo $T", "web"),
+    ("--name pump -e N={{.Service.Name}}", "echo $N", "pump"),
+    ("--oom-score-adj 500", "cat /proc/self/oom_score_adj", "500"),
+    ("--read-only", "touch /a 2>&- || echo denied", "denied"),
+    ("--sysctl net.core.somaxconn=99", "cat /proc/sys/net/core/somaxconn", "99"),
+    ("--tty", "[ -t 1 ] && echo terminal", "terminal"),
+    ("--ulimit nofile=100:200", "echo $(ulimit -Sn) $(ulimit -Hn)", "100 200"),
+    ("--user nobody:daemon", "echo $(id -u) $(id -g)", "65534 1"),
+    ("--workdir /new", "pwd", "/new"),
+)
+
+# Flag, the field that it sets, and the scenario that shows the effect of this field.
+STEPS = (("delay 7s", "Delay=7000000000", "update_parallelism", "rollback_start_first"),
+         ("failure-action continue", "FailureAction=continue", "update_continue", "rollback_continue"),
+         ("max-failure-ratio 0.5", "MaxFailureRatio=0.5", "update_ratio", "rollback_ratio"),
+         ("monitor 7s", "Monitor=7000000000", "update_monitor", "rollback_start_first"),
+         ("order start-first", "Order=start-first", "update_start_first", "rollback_start_first"),
+         ("parallelism 7", "Parallelism=7", "update_parallelism", "rollback"))
+PLANNED = (
+    ("--constraint node.labels.a==b", "Constraints/0=node.labels.a==b", "constraint_labels"),
+    ("--max-concurrent 7 --mode replicated-job", "MaxConcurrent=7", "job_replicated"),
+    ("--mode replicated-job", "ReplicatedJob/TotalCompletions=1", "job_replicated"),
+    ("--placement-pref spread=node.labels.a", "SpreadDescriptor=node.labels.a", "spread_preference"),
+    ("--replicas 7", "Replicated/Replicas=7", "scale_slots"),
+    ("--replicas-max-per-node 7", "MaxReplicas=7", "max_per_node"),
+    ("--reserve-cpu 0.5", "Reservations/NanoCPUs=500000000", "reservations_cpu"),
+    ("--reserve-memory 8M", "Reservations/MemoryBytes=8388608", "reservations_exact"),
+    ("--restart-condition none", "RestartPolicy/Condition=none", "restart_condition"),
+    ("--restart-delay 7s", "RestartPolicy/Delay=7000000000", "restart_delay_given"),
+    ("--restart-max-attempts 7", "RestartPolicy/MaxAttempts=7", "restart_attempts"),
+    ("--restart-window 7s", "RestartPolicy/Window=7000000000", "restart_window"),
+    *((f"--update-{flag}", f"UpdateConfig/{field}", scenario) for flag, field, scenario, _ in STEPS),
+    *((f"--rollback-{flag}", f"RollbackConfig/{field}", scenario) for flag, field, _, scenario in STEPS),
+)
+
+REFUSED = (
+    ("--credential-spec file://a", "credential", "refused: only for Windows"),
+    ("--isolation hyperv", "isolation", "refused: only for Windows"),
+    ("--log-driver syslog", "syslog", "works with `json-file` and `none`; others are refused"),
+)
+
+OWN = os.path.basename(__file__)
+IN_SCRIPTS = {
+    "05_limits.py": "limit-cpu limit-memory limit-pids",
+    "27_networks.py": "network",
+    "28_names.py": "dns dns-option dns-search endpoint-mode",
+    "29_published_ports.py": "publish stop-grace-period stop-signal",
+    "38_health.py": "health-cmd health-interval health-retries health-start-interval health-start-period health-timeout "
+                    "no-healthcheck",
+    "39_secrets.py": "config secret",
+    "40_volumes.py": "mount",
+    "42_registries.py": "with-registry-auth",
+    OWN: "container-label detach log-opt no-resolve-image quiet",
+}
+
+
+def prepare(lab):
+    lab.write("variables", "B=2\n")
+    lab.form(("m1",), (), flags=("--node-generic-resource", "radio=9"))
+
+
+suite = Suite(prepare)
+
+
+def cases(lab, table):
+    return [(client, shlex.split(flag.replace("LAB", lab.folder)), *rest)
+            for flag, *rest in table for client in (lab["m1"].docker, lab["m1"].es)]
+
+
+@suite.test("flags with an effect inside the container")
+def inside(lab):
+    for client, words, command, wanted in cases(lab, INSIDE):
+        seen = output_of(client, *words, "busybox", "sh", "-c", command)
+        expect(seen == [wanted], f"{wanted!r} with {words}", seen)
+
+
+@suite.test("flags for placement, restarts and updates")
+def planned(lab):
+    for client, words, field, _ in cases(lab, PLANNED):
+        service = client("service", "create", "--detach", *words, "--constraint", "node.role==worker", "busybox")
+        seen = leaves(lab["m1"].get(f"/services/{service}")["Spec"])
+        expect(any(leaf.endswith("/" + field) for leaf in seen), field, seen)
+
+
+@suite.test("flags for logs, containers and the client itself")
+def others(lab):
+    board = lab["m1"]
+    for client in (board.docker, board.es):
+        service = client("service", "create", "--quiet", "--no-resolve-image", "--container-label", f"by={client.__name__}",
+                         "--update-monitor", "1ms", "--init", "busybox", "sleep", "1d")
+        (task,) = board.running(service)
+        expect_equal(board.docker("ps", "-q", "-f", f"label=by={client.__name__}"), task["ID"][:12])
+        expect_equal(task["Spec"].get("Placement", {}).get("Platforms"), None)
+        kept = output_of(client, "--log-driver", "json-file", "--log-opt", "max-size=100k", "busybox", "seq", "100000")
+        expect(kept[-1] == "100000" and len(kept) < 50_000, "only the end of the log", len(kept))
+
+
+@suite.test("flags that are refused")
+def refused(lab):
+    for flag, reason, _ in REFUSED:
+        words = ("service", "create", "-d", *flag.split(), "busybox")
+        for done in (lab["m1"].docker(*words, check=False), lab["m1"].call(*words)):
+            expect(done.returncode != 0 and reason in done.stderr.lower(), reason, done)
+
+
+def read(path):
+    with open(os.path.join(ROOT, path)) as file:
+        return file.read()
+
+
+@suite.test("docs/service-flags.md lists all flags of Docker's client")
+def document(lab):
+    rows = {flag.split()[0]: ("works", f"cluster/{OWN}") for flag, _, _ in INSIDE}
+    rows |= {flag.split()[0]: (verdict, f"cluster/{OWN}") for flag, _, verdict in REFUSED}
+    for flag, _, scenario in PLANNED:
+        expect_in("expect", read(f"tests/scenario/cluster/{scenario}.txt"))
+        rows[flag.split()[0]] = ("works", f"scenario/cluster/{scenario}.txt")
+    for script, flags in IN_SCRIPTS.items():
+        for flag in flags.split():
+            expect(f'"--{flag}"' in read(f"tests/cluster/{script}"), f"--{flag} in {script}", "no such flag")
+            rows[f"--{flag}"] = ("works", f"cluster/{script}")
+    known = re.findall(r"^  (?:-\w,|   ) (--[\w-]+)", lab["m1"].docker("service", "create", "--help"), re.M)
+    expect_equal(set(known) - set(rows), set())
+    text = (f"# Flags of `service create`\n\n`tests/cluster/{OWN}` makes this table, and checks it against "
+            "`docker service create --help`.\n\n| Flag | In edgeswarm | Test, below `tests/` |\n|---|---|---|\n"
+            + "".join(f"| `{flag}` | {verdict} | `{path}` |\n" for flag, (verdict, path) in sorted(rows.items())))
+    if os.environ.get("ES_REWRITE"):
+        lab.write(f"{ROOT}/docs/service-flags.md", text)
+    expect(read("docs/service-flags.md") == text, "the present table", "another one; run this with ES_REWRITE=1")
+
+
+suite.run()

@@ -1,0 +1,95 @@
+// Compose files. tests/cluster/46_compose.py compares the results with those of Docker's client.
+
+#include <doctest.h>
+
+#include "services/cli/compose/stack.h"
+#include "services/cli/document.h"
+
+namespace es::cli::compose {
+
+namespace {
+
+// The value at `pointer` in the container of the last service, or the error.
+std::string planned(const std::vector<std::string>& files, const std::string& pointer = "/Image") {
+  Project project{"s", "/project", {{"SET", "1"}, {"EMPTY", ""}}, {}, {}};
+  for (const std::string& text : files) {
+    if (const Status added = project.add_file(text, "f"); !added.ok()) return added.error().message;
+  }
+  const auto objects = plan_stack(project);
+  if (!objects.ok()) return objects.error().message;
+  return value_at(objects->back().spec, ("/TaskTemplate/ContainerSpec" + pointer).c_str()).dump();
+}
+
+std::string web_with(const std::string& line) {
+  return "services:\n web:\n  image: a\n  " + line + "\n";
+}
+
+TEST_CASE("variables have defaults, alternatives and errors") {
+  for (const auto& [text, wanted] : {std::pair("$SET${SET}$$SET", "11$SET"),
+                                     {"${NONE}", ""},
+                                     {"${EMPTY:-a}${EMPTY-b}${NONE-c}", "ac"},
+                                     {"${EMPTY:+a}${EMPTY+b}${NONE+c}", "b"},
+                                     {"${NONE:-${ALSO:-$SET}}", "1"},
+                                     {"${SET:-${NONE:?}}", "1"}}) {
+    CHECK(planned({web_with("command: ['" + std::string(text) + "']")}, "/Args/0") ==
+          Json(wanted).dump());
+  }
+}
+
+TEST_CASE("a later file replaces commands, and merges variables and mounts") {
+  const std::vector files{
+      web_with("command: [a, b]\n  environment: [A=1, B=1]\n  volumes: [./one:/x]"),
+      web_with("command: c 'd e'\n  environment: {B: 2}\n  volumes: [../two:/x]")};
+  CHECK(planned(files, "/Args") == R"(["c","d e"])");
+  CHECK(planned(files, "/Env") == R"(["A=1","B=2"])");
+  CHECK(planned(files, "/Mounts/0/Source") == R"("/two")");
+}
+
+TEST_CASE("an error names the file, the line and the key") {
+  for (const auto& [line, wanted] :
+       {std::pair(
+            "enviroment: {}",
+            "services.web.enviroment: stacks do not have this key; did you mean environment?"),
+        {"mem_limit: 1g",
+         "services.web.mem_limit: stacks do not allow this key; use deploy.resources"},
+        {"user: ${NONE:?ask Anna}", "services.web.user: the variable NONE must be set"},
+        {"user: ${", "services.web.user: invalid use of $"},
+        {"init: perhaps", "services.web.init: must be true or false"},
+        {"secrets: [key]", "\"key\" is not defined"},
+        {"volumes: [data:/d]", "\"data\" is not defined"},
+        {"networks: [back]", "\"back\" is not defined"},
+        {"deploy: {replicas: -1}", "services.web.deploy.replicas: "},
+        {"ports: [70000]", "services.web.ports: "},
+        {"image: b", "is there twice"},
+        {"x-a: &a [*a]", "must be complete before this alias"},
+        {"user: !x a", "is not supported"}}) {
+    const std::string error = planned({web_with(line)});
+    CHECK_MESSAGE((error.starts_with("f:4: ") && error.find(wanted) != error.npos), error);
+  }
+}
+
+TEST_CASE("alias bombs, deep nesting and large files are refused") {
+  std::string bomb = "x-0: &a0 [x]\n";
+  for (int i = 1; i < 30; ++i) {
+    const std::string last = "*a" + std::to_string(i - 1);
+    bomb +=
+        "x-" + std::to_string(i) + ": &a" + std::to_string(i) + " [" + last + ", " + last + "]\n";
+  }
+  CHECK(planned({bomb}).ends_with("its aliases repeat too many"));
+  CHECK(planned({std::string(100'000, '[')}).ends_with("32 levels deep"));
+  CHECK(planned({std::string(10 << 20, '#')}) == "f is larger than 1 MiB");
+}
+
+TEST_CASE("no shape of a value ends the program") {
+  for (const std::string key :
+       {"command", "environment", "env_file", "ulimits", "extra_hosts", "healthcheck", "ports",
+        "networks", "secrets", "volumes", "tmpfs", "restart", "deploy", "logging", "sysctls"}) {
+    for (const char* shape : {"", "''", "':'", "[]", "{}", "[~]", "['']", "[[a]]", "[{}]", "{a: ~}",
+                              "{a: {b: []}}", "[{target: [a]}]", "{test: []}", "{default: [a]}"})
+      CHECK_FALSE(planned({web_with(key + ": " + shape), web_with(key + ": " + shape)}).empty());
+  }
+}
+
+}  // namespace
+
+}  // namespace es::cli::compose

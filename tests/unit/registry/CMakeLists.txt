@@ -1,0 +1,1 @@
+es_unit_test(registry LIBS es_registry)
