@@ -72,6 +72,24 @@ NetworkAddress address_in(const Network& network, uint32_t address) {
           network.ipv6_prefix};
 }
 
+bool wants_virtual_addresses(const Service& service) {
+  return !service.spec.endpoint || service.spec.endpoint->mode != kRoundRobinMode;
+}
+
+// A service that found a network full gets its address there before its next task does.
+void add_services_without_address(const Draft& draft, const std::vector<Ref<Task>>& tasks,
+                                  std::vector<Ref<Service>>& services) {
+  for (const Ref<Task>& task : tasks) {
+    const Ref<Service> service = draft.service(task->service_id);
+    const bool lacks_one = service && wants_virtual_addresses(*service) &&
+                           service->endpoint.virtual_addresses.size() <
+                               existing_networks(draft, *service->spec.task).size();
+    if (lacks_one &&
+        std::ranges::none_of(services, [&](const auto& one) { return one->id == service->id; }))
+      services.push_back(service);
+  }
+}
+
 uint32_t highest_in_use(const Draft& draft, const Network& network) {
   const auto used = draft.base().addresses().find(network.id);
   return used == draft.base().addresses().end() ? 0 : used->second.rbegin()->first;
@@ -99,6 +117,7 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
     nodes = draft.nodes();
     services = draft.services();
   }
+  add_services_without_address(draft, tasks, services);
   std::erase_if(nodes, [](const Ref<Node>& node) { return node->network_address.address != 0; });
   const Ref<Network> ingress = ingress_of(draft, prng);
   if (nodes.empty() && services.empty() && tasks.empty()) return;
@@ -137,7 +156,7 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
 ServiceEndpoint Allocator::endpoint_for(const Draft& draft, AddressBook& book,
                                         const Service& service) {
   ServiceEndpoint endpoint{{}, choose_ports(draft, service)};
-  if (service.spec.endpoint && service.spec.endpoint->mode == kRoundRobinMode) return endpoint;
+  if (!wants_virtual_addresses(service)) return endpoint;
   for (const Ref<Network>& network : existing_networks(draft, *service.spec.task)) {
     const auto& before = service.endpoint.virtual_addresses;
     const auto kept = std::ranges::find(before, network->id, &NetworkAddress::network);

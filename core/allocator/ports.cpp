@@ -1,9 +1,9 @@
 #include "core/allocator/ports.h"
 
 #include <algorithm>
-#include <iterator>
 #include <string>
 
+#include "core/allocator/subnet.h"
 #include "core/model/limits.h"
 
 namespace es::allocator {
@@ -17,11 +17,16 @@ using state::Ref;
 constexpr uint32_t kFirstChosen = 30'000;
 constexpr uint32_t kLastChosen = 32'767;
 
-// Gossip and the tunnels between nodes. If a node uses others, it keeps them by itself.
-constexpr PortKey kOwnPorts[] = {{PortProtocol::kTcp, 7'946},
-                                 {PortProtocol::kUdp, 7'946},
-                                 {PortProtocol::kUdp, 4'789},
-                                 {PortProtocol::kUdp, 4'790}};
+// The control ports, gossip and the tunnels between nodes. If a node uses others, it keeps them by itself.
+bool is_used_by_nodes(const Draft& draft, const PortKey& key) {
+  constexpr uint32_t kGossipPort = 7'946;
+  const uint32_t port = key.second;
+  if (port == kGossipPort) return true;
+  if (key.first == PortProtocol::kUdp)
+    return port == kEncryptedPort || port == plan_of(draft).data_port;
+  return std::ranges::any_of(draft.nodes(),
+                             [&](const Ref<Node>& node) { return port == node->address.port; });
+}
 
 bool publishes(const Service& service, const PortKey& key, PublishMode mode) {
   const auto has = [&](const std::vector<PublishedPort>& ports) {
@@ -84,7 +89,8 @@ uint32_t choose_port(const Draft& draft, const Service& service, const Published
   }
   for (uint32_t next = kFirstChosen; next <= kLastChosen; ++next) {
     const PortKey key{port.protocol, next};
-    if (is_free(key) && !host_owner_of(draft, key, service.id)) return next;
+    if (is_free(key) && !host_owner_of(draft, key, service.id) && !is_used_by_nodes(draft, key))
+      return next;
   }
   return 0;
 }
@@ -126,14 +132,10 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
       if (const auto owner = host_owner_of(draft, key_of(port), id))
         return refuse(owner, "a host-published");
     }
-    const auto is_ours = [&](const Ref<Node>& node) {
-      return port.protocol == PortProtocol::kTcp && port.published == node->address.port;
-    };
     if (const auto node = node_that_uses(draft, port, id))
       return invalid("port '" + number + "' is already in use by a task on node " +
                      node->description.hostname);
-    if (std::ranges::find(kOwnPorts, key_of(port)) != std::end(kOwnPorts) ||
-        std::ranges::any_of(draft.nodes(), is_ours))
+    if (is_used_by_nodes(draft, key_of(port)))
       return invalid("port '" + number + "' cannot be published: the nodes of the cluster use it");
   }
   return {};
@@ -167,7 +169,8 @@ bool choose_host_ports(const Draft& draft, GivenPorts& given, Task& task) {
     for (uint32_t next = kFirstHostPort; port.published == 0 && next <= kLastHostPort; ++next) {
       const PortKey key{port.protocol, next};
       const bool is_free = use.count_of(key) == 0 && !given.contains({task.node_id, key}) &&
-                           !owner_of(draft, key, {}) && !host_owner_of(draft, key, {});
+                           !owner_of(draft, key, {}) && !host_owner_of(draft, key, {}) &&
+                           !is_used_by_nodes(draft, key);
       if (is_free) port.published = next;
     }
     if (port.published == 0) return false;

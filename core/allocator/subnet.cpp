@@ -74,10 +74,6 @@ bool is_near_node(const state::Draft& draft, const Subnet& subnet) {
   });
 }
 
-NetworkPlan plan_of(const state::Draft& draft) {
-  return draft.cluster() ? draft.cluster()->network_plan : NetworkPlan();
-}
-
 Status check_unreserved(const Subnet& subnet) {
   for (const Subnet& reserved : kReserved) {
     if (overlap(subnet, reserved))
@@ -110,6 +106,10 @@ std::optional<Subnet> free_in(const state::Draft& draft, const NetworkPlan& plan
 }
 
 }  // namespace
+
+NetworkPlan plan_of(const state::Draft& draft) {
+  return draft.cluster() ? draft.cluster()->network_plan : NetworkPlan();
+}
 
 Status check_plan(const NetworkPlan& plan) {
   if (plan.data_port < 1024 || plan.data_port > 49151 || plan.data_port == kEncryptedPort)

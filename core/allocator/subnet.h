@@ -23,6 +23,7 @@ Result<uint64_t> choose_ipv6_prefix(const state::Draft& draft, const Network& ne
 // nothing of the networks that nodes are connected to. Users choose the first ones.
 Subnet choose_ingress(const state::Draft& draft);
 
+NetworkPlan plan_of(const state::Draft& draft);
 // Errors: kInvalid.
 Status check_plan(const NetworkPlan& plan);
 

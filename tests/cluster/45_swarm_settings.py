@@ -67,6 +67,7 @@ def data_path(lab):
     counter = lab["w1"].machine.run("nft", "list table ip spy").stdout
     expect("packets 0" not in counter, "packets", counter)
     expect_in("Data Path Port: 7789", lab["m1"].docker("info"))
+    lab["m1"].expect_refusal("the nodes of the cluster use it", "service", "update", "--publish-add", "7789:53/udp", "web")
 
 
 @suite.test("a rotation of the CA gives all nodes new certificates and tokens, and restarts no task")
