@@ -163,6 +163,11 @@ std::vector<Invariants::Holding> Invariants::holdings_of(const Service& service)
   return holdings;
 }
 
+std::vector<Invariants::Holding> Invariants::holdings_of(const es::Node& node) {
+  if (node.network_address.address == 0) return {};
+  return {{"address", node.network_address.address}};
+}
+
 template <class Object>
 void Invariants::claim(const Object& object) {
   for (const Holding& holding : holdings_of(object)) {
@@ -196,12 +201,15 @@ void Invariants::check_state(const Board& board, const std::vector<state::Event>
     owners_.clear();
     for (const auto& [id, task] : tables.rows<Task>()) claim(*task);
     for (const auto& [id, service] : tables.rows<Service>()) claim(*service);
+    for (const auto& [id, node] : tables.rows<es::Node>()) claim(*node);
     return;
   }
   // An address or port may move from one object to another in one change.
   for (const state::Event& event : news) {
     const auto* task = std::get_if<state::Altered<Task>>(&event);
     const auto* service = std::get_if<state::Altered<Service>>(&event);
+    const auto* node = std::get_if<state::Altered<es::Node>>(&event);
+    if (node != nullptr && node->before) release(*node->before);
     if (task != nullptr && task->before) release(*task->before);
     if (service != nullptr && service->before) release(*service->before);
   }
@@ -215,6 +223,7 @@ void Invariants::check_state(const Board& board, const std::vector<state::Event>
     } else if (const auto* node = std::get_if<state::Altered<es::Node>>(&event);
                node && node->after) {
       nodes.insert(node->after->id);
+      claim(*node->after);
     } else if (const auto* service = std::get_if<state::Altered<Service>>(&event);
                service && service->after) {
       claim(*service->after);
@@ -232,14 +241,21 @@ void Invariants::check_task(const Task& task) {
   seen = task.status.state;
 }
 
-// No overcommit: the leader's tables never promise more of a node's resources than it offers.
+// No overcommit: the leader's tables never promise more of a node's resources than it offers, and
+// none of its ports twice.
 void Invariants::check_node(const state::Tables& tables, NodeId id) {
   const auto node = tables.node(id);
   if (!node) return;
   Resources promised;
+  std::set<PortKey> ports;
   for (const auto& task : tables.tasks_of_node(id)) {
     if (is_terminal(task->status.state) || task->status.state < TaskState::kAssigned) continue;
     state::add(promised, task->spec->resources.reservations);
+    for (const PublishedPort& port : task->host_ports) {
+      if (!ports.insert(key_of(port)).second || tables.published_ports().contains(key_of(port)))
+        broken("port " + std::to_string(port.published) + " of node " + node->description.hostname +
+               " is given out twice");
+    }
   }
   if (!is_within(promised, node->description.resources)) {
     broken("node " + node->description.hostname + " is promised " + text_of(promised));

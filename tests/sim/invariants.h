@@ -52,6 +52,7 @@ class Invariants {
   using Holding = std::pair<std::string_view, uint32_t>;
   static std::vector<Holding> holdings_of(const Task& task);
   static std::vector<Holding> holdings_of(const Service& service);
+  static std::vector<Holding> holdings_of(const es::Node& node);
   template <class Object>
   void claim(const Object& object);
   template <class Object>

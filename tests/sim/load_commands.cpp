@@ -147,8 +147,11 @@ void Load::join_network(Board& manager, ServiceSpec& spec) {
     if (prng_.chance(1, 3)) spec.task.own().networks.push_back({id.to_string(), {}});
   }
   // The cluster chooses the port, so that no service is refused because of it.
-  if (prng_.chance(1, 4))
-    spec.endpoint = EndpointSpec{{}, {{{}, PortProtocol::kTcp, 80, 0, PublishMode::kIngress}}};
+  if (prng_.chance(1, 4)) {
+    spec.endpoint = EndpointSpec{{},
+                                 {{{}, PortProtocol::kTcp, 80, 0, PublishMode::kIngress},
+                                  {{}, PortProtocol::kTcp, 81, 0, PublishMode::kHost}}};
+  }
 }
 
 void Load::use_secrets(Board& manager, ServiceSpec& spec) {
