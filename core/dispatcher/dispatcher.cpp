@@ -162,7 +162,8 @@ void Dispatcher::note(const state::Altered<Service>& service) {
 void Dispatcher::note(const state::Altered<Node>& node) {
   const bool same = node.before && node.after && node.before->data_ip() == node.after->data_ip() &&
                     node.before->network_address == node.after->network_address &&
-                    node.before->description.tunnel_key == node.after->description.tunnel_key;
+                    node.before->description.tunnel_key == node.after->description.tunnel_key &&
+                    node.before->description.own_addresses == node.after->description.own_addresses;
   if (!same) moved_nodes_.insert(wire::FactId{node.object().id.bits});
   if (node.before && node.after &&
       (node.before->description.ipv6_networks != node.after->description.ipv6_networks ||

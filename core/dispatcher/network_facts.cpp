@@ -130,14 +130,16 @@ std::optional<wire::NetworkFact> fact_for(const state::Tables& tables, NodeId no
                                           const std::set<NetworkId>& networks, wire::FactId id) {
   if (networks.empty()) return std::nullopt;
   if (const auto known = tables.node(NodeId{id.bits})) {
-    return wire::NodePlace{
-        known->id,
-        known->data_ip(),
-        known->network_address.address,
-        known->id == node,
-        known->description.tunnel_key,
-        known->network_address.ipv6_prefix,
-        tables.cluster() ? tables.cluster()->network_plan.data_port : kDefaultDataPort};
+    const NetworkPlan plan = tables.cluster() ? tables.cluster()->network_plan : NetworkPlan();
+    return wire::NodePlace{known->id,
+                           known->data_ip(),
+                           known->network_address.address,
+                           known->id == node,
+                           known->description.tunnel_key,
+                           known->network_address.ipv6_prefix,
+                           plan.data_port,
+                           plan.tunnel_secret,
+                           known->description.own_addresses};
   }
   if (networks.contains(NetworkId{id.bits}))
     return network_fact(state::find_row<Network>(tables.rows<Network>(), NetworkId{id.bits}));

@@ -215,4 +215,8 @@ std::string refuse(std::string_view message, Code code) {
   return respond(message, *query, Answer{code, {}, {}}, kDatagramMax);
 }
 
+bool has_code(std::string_view response, Code code) {
+  return response.size() >= kHeaderSize && (response[3] & 0xf) == static_cast<int>(code);
+}
+
 }  // namespace es::dns

@@ -68,5 +68,7 @@ std::string respond(std::string_view message, const Query& query, const Answer& 
 // A response without records. It repeats the question if that can be read: the resolver of Go
 // ignores other responses, and waits until it times out. Pre: is_query.
 std::string refuse(std::string_view message, Code code);
+// Pre: `code` fits into the header, as all but kBadVersion do.
+bool has_code(std::string_view response, Code code);
 
 }  // namespace es::dns

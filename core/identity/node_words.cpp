@@ -109,9 +109,10 @@ Status check_description(const NodeDescription& description) {
   if (description.refused_ports.size() > kMaxRefusedPorts ||
       !std::ranges::all_of(description.refused_ports, is_word))
     return invalid("the node reports invalid ports");
-  if (description.connected_ranges.size() > kMaxConnectedRanges ||
-      !std::ranges::all_of(description.connected_ranges, is_word))
-    return invalid("the node reports invalid networks");
+  for (const auto* list : {&description.connected_ranges, &description.own_addresses}) {
+    if (list->size() > kMaxConnectedRanges || !std::ranges::all_of(*list, is_word))
+      return invalid("the node reports invalid networks");
+  }
   ES_CHECK(check_resources(description.resources));
   return check_labels(description.engine_labels);
 }

@@ -49,6 +49,8 @@ struct NetworkPlan {
   std::vector<Subnet> chosen_pools;
   uint32_t prefix_bits = 24;  // of a network from the pools
   uint32_t data_port = kDefaultDataPort;
+  // Random; packets between nodes must contain it. 0: the cluster was created by an older version.
+  uint64_t tunnel_secret = 0;
 
   std::vector<Subnet> pools() const {
     return chosen_pools.empty() ? std::vector{Subnet{10u << 24, 8}} : chosen_pools;
@@ -56,9 +58,9 @@ struct NetworkPlan {
 
   static constexpr auto fields() {
     using N = NetworkPlan;
-    return field_list(field(1, "DefaultAddrPool", &N::chosen_pools),
-                      field(2, "SubnetSize", &N::prefix_bits),
-                      field(3, "DataPathPort", &N::data_port));
+    return field_list(
+        field(1, "DefaultAddrPool", &N::chosen_pools), field(2, "SubnetSize", &N::prefix_bits),
+        field(3, "DataPathPort", &N::data_port), field(4, "TunnelSecret", &N::tunnel_secret));
   }
   bool operator==(const NetworkPlan&) const = default;
 };

@@ -78,6 +78,8 @@ struct NodeDescription {
   std::vector<std::string> connected_ranges;
   std::string data_ip;      // for the traffic of tasks; empty: that of its control port
   uint64_t trust_mark = 0;  // of the authorities that it has on disk (core/model/cluster.h)
+  // Those of its interfaces. A published port does not keep the address of a client that is a node.
+  std::vector<std::string> own_addresses;
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),
@@ -95,7 +97,8 @@ struct NodeDescription {
                       field(13, "RefusedPorts", &NodeDescription::refused_ports, since(2)),
                       field(14, "ConnectedRanges", &NodeDescription::connected_ranges, since(2)),
                       field(15, "DataPathAddr", &NodeDescription::data_ip, since(4)),
-                      field(16, "TrustMark", &NodeDescription::trust_mark, since(4)));
+                      field(16, "TrustMark", &NodeDescription::trust_mark, since(4)),
+                      field(17, "OwnAddresses", &NodeDescription::own_addresses, since(4)));
   }
   bool operator==(const NodeDescription&) const = default;
 };

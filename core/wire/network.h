@@ -45,6 +45,8 @@ struct NodePlace {
   std::string tunnel_key = {};  // as in NodeDescription
   uint64_t ipv6_prefix = 0;     // of `address`
   uint32_t data_port = kDefaultDataPort;
+  uint64_t tunnel_secret = 0;                   // as in NetworkPlan
+  std::vector<std::string> own_addresses = {};  // as in NodeDescription
 
   static constexpr auto fields() {
     return field_list(field(1, "ID", &NodePlace::id), field(2, "IP", &NodePlace::ip),
@@ -52,7 +54,9 @@ struct NodePlace {
                       field(4, "IsHere", &NodePlace::is_here),
                       field(5, "TunnelKey", &NodePlace::tunnel_key),
                       field(6, "IPv6Prefix", &NodePlace::ipv6_prefix),
-                      field(7, "DataPort", &NodePlace::data_port));
+                      field(7, "DataPort", &NodePlace::data_port),
+                      field(8, "TunnelSecret", &NodePlace::tunnel_secret),
+                      field(9, "OwnAddresses", &NodePlace::own_addresses));
   }
   bool operator==(const NodePlace&) const = default;
 };

@@ -216,6 +216,7 @@ void Daemon::describe_networks() {
   description_.overlay_networks = overlay.ok();
   description_.ipv6_networks = ipv6.ok();
   description_.connected_ranges = connected_ranges();
+  description_.own_addresses = own_addresses();
   if (!tasks.ok()) {
     warn("tasks on this node cannot have networks, except host and none: " + tasks.error().message);
   } else if (!overlay.ok()) {

@@ -58,13 +58,15 @@ Status Member::use(const crypto::NodeIdentity& renewed) {
 }
 
 void Member::report_network(std::vector<std::string> refused_ports,
-                            std::vector<std::string> connected_ranges, std::string data_ip) {
+                            std::vector<std::string> connected_ranges,
+                            std::vector<std::string> own_addresses, std::string data_ip) {
   NodeDescription& reported = options_.node.description;
   if (reported.refused_ports == refused_ports && reported.connected_ranges == connected_ranges &&
-      reported.data_ip == data_ip)
+      reported.own_addresses == own_addresses && reported.data_ip == data_ip)
     return;
   reported.refused_ports = std::move(refused_ports);
   reported.connected_ranges = std::move(connected_ranges);
+  reported.own_addresses = std::move(own_addresses);
   reported.data_ip = std::move(data_ip);
   driver_->describe(reported);
 }

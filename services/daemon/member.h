@@ -54,7 +54,8 @@ class Member final : private driver::Host {
 
   // As in NodeDescription. Tells the leader if something has changed.
   void report_network(std::vector<std::string> refused_ports,
-                      std::vector<std::string> connected_ranges, std::string data_ip);
+                      std::vector<std::string> connected_ranges,
+                      std::vector<std::string> own_addresses, std::string data_ip);
 
   driver::Driver& driver() { return *driver_; }
   const driver::Driver& driver() const { return *driver_; }

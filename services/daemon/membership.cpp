@@ -92,6 +92,7 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
   cluster.id = ClusterId::draw(random);
   cluster.spec = options.spec;
   cluster.network_plan = options.network_plan;
+  cluster.network_plan.tunnel_secret = random.next();
   if (options.spec.auto_lock) cluster.unlock_key = crypto::random_bytes(kUnlockKeyBytes);
   cluster.join_secrets = {crypto::random_bytes(identity::kSecretBytes),
                           crypto::random_bytes(identity::kSecretBytes)};
@@ -287,7 +288,7 @@ void Daemon::watch_network() {
         present_address(membership.address, membership.advertise, listen_);
     if (present != membership.address) member_->driver().handle(node::AddressChanged{present});
     member_->report_network(runtime_->network().refused_ports(), connected_ranges(),
-                            data_ip_of(membership.data_path).value_or(""));
+                            own_addresses(), data_ip_of(membership.data_path).value_or(""));
     follow_lock();
     os::release_free_memory();  // here, because a timer of its own would wake the board again
     address_watch_->after(kAddressWatch);

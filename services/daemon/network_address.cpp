@@ -186,4 +186,12 @@ std::vector<std::string> connected_ranges() {
   return {ranges.begin(), ranges.end()};
 }
 
+std::vector<std::string> own_addresses() {
+  std::set<std::string> addresses;
+  for (const LocalAddress& address : local_addresses()) {
+    if (!address.loopback && addresses.size() < kMaxConnectedRanges) addresses.insert(address.ip);
+  }
+  return {addresses.begin(), addresses.end()};
+}
+
 }  // namespace es::daemon

@@ -35,5 +35,7 @@ SocketAddress present_address(const SocketAddress& known, const std::string& wis
 // The networks that this machine has routes to, such as "192.168.1.0/24" and "2001:db8::/64"; at most the first
 // ones.
 std::vector<std::string> connected_ranges();
+// The addresses with which it reaches other machines; at most as many.
+std::vector<std::string> own_addresses();
 
 }  // namespace es::daemon

@@ -68,6 +68,7 @@ int run(char** argv, char** envp) {
       (options.has_terminal && close_on_exec(kConsoleSocket) != 0)) {
     return 2;
   }
+  close_on_exec(kNameSocket);  // if there is one
   set_name("edgeswarm-shim");
   write_shim_record(kTaskDirectory);
   reserve_exit_record(kTaskDirectory);

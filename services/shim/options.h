@@ -11,6 +11,8 @@ constexpr int kTaskDirectory = 3;  // locked with flock as long as the shim runs
 constexpr int kLogDirectory = 4;
 constexpr int kStartingPipe = 5;   // closed once `started` or `exit` has been written
 constexpr int kConsoleSocket = 6;  // only with --terminal
+constexpr int kNameSocket =
+    7;  // only for a task with a network; the next daemon takes it from here
 
 constexpr size_t kSegmentBytesMin = 16 << 10;
 constexpr size_t kSegmentBytesMax = 1 << 30;

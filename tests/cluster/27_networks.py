@@ -10,7 +10,7 @@ from lib.lan import SWITCH_ADDRESS
 from lib.outside import PORT, Outside
 from lib.programs import UDP_ECHO, shell
 from lib.suite import Suite
-from lib.tasks import address_of, ask_from
+from lib.tasks import address_of, ask_from, tunnel_end
 from lib.tidy import tidy
 from lib.waiting import Failed, expect, wait_for
 
@@ -174,12 +174,11 @@ def forged(lab):
     def packets():
         counters = board.machine.run("ip", "-j", "-s", "link", "show", "edgeswarm").stdout
         return json.loads(counters)[0]["stats64"]["rx"]["packets"]
-    mac = json.loads(board.machine.run("ip", "-j", "link", "show",
-                                       "edgeswarm").stdout)[0]["address"]
+    number, mac = tunnel_end(board)
     outside = lab.outside
     before = packets()
     try:
-        for command in (f"ip link add forged type vxlan id {0x6573} dstport 4789 "
+        for command in (f"ip link add forged type vxlan id {number} dstport 4789 "
                         f"local {SWITCH_ADDRESS} nolearning", "ip link set forged up",
                         "ip addr add 10.1.0.77/32 dev forged",
                         f"ip neigh add {victim} lladdr {mac} dev forged",
@@ -199,10 +198,10 @@ def forged(lab):
         outside.run("ip", "link", "del", "forged")
 
 
-# A packet for the tunnel: VXLAN number 0x6573, with an empty frame.
+# A packet for the tunnel: VXLAN with this number, and an empty frame.
 FORGED = """
 import socket, sys
-packet = bytes([8, 0, 0, 0, 0, 0x65, 0x73, 0]) + bytes(60)
+packet = bytes([8, 0, 0, 0]) + int(sys.argv[2]).to_bytes(3, "big") + bytes(61)
 socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(packet, (sys.argv[1], 4789))
 """
 
@@ -212,15 +211,16 @@ def forged_by_task(lab):
     network(lab, "back")
     tasks = on_boards(lab, run_everywhere(lab, "db", "true", "--network", "back"))
     victim = lab["w2"]
+    number, _ = tunnel_end(victim)
 
     def arrived():
         listing = victim.machine.run("nft", "list", "table", "ip", "counts").stdout
         return int(re.search(r"counter packets (\d+)", listing)[1])
     victim.machine.run("nft", "add table ip counts; add chain ip counts input { type filter hook "
                        "input priority -10; }; add rule ip counts input udp dport 4789 "
-                       "@th,96,24 0x6573 counter")
+                       f"@th,96,24 {number} counter")
     for space, expected in ((f"{lab['w1'].run_dir}/networks/{tasks['w1']['ID']}", 0), (None, 1)):
-        command = ["python3", "-c", FORGED, victim.ip]
+        command = ["python3", "-c", FORGED, victim.ip, str(number)]
         lab["w1"].machine.run(*(["nsenter", f"--net={space}"] if space else []), *command)
         if expected:
             wait_for("the packet of the node itself", arrived, 1)

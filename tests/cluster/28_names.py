@@ -8,7 +8,7 @@ from lib.lan import SWITCH_ADDRESS
 from lib.name_server import NAME_SERVER, name_servers_of
 from lib.programs import LISTENS, STAYS, shell
 from lib.suite import Suite
-from lib.tasks import address_of, inside, start_everywhere, virtual_addresses
+from lib.tasks import address_of, enter, inside, start_everywhere, virtual_addresses
 from lib.tidy import tidy
 from lib.waiting import expect, wait_for
 
@@ -133,12 +133,31 @@ def own_servers(lab):
         expect(line in text.splitlines(), line, text)
 
 
+@suite.test("its name server can be another service, also in an internal network, or a part of the task")
+def servers_in_tasks(lab):
+    def serve(name, task, address):
+        lab[name].machine.start(*enter(lab[name], task), "python3", "-c", NAME_SERVER, address,
+                                output=subprocess.DEVNULL)
+    lab["m1"].es("network", "create", "--internal", "inner")
+    for name, task in run_everywhere(lab, "dns", "--network", "inner", program=STAYS).items():
+        serve(name, task, address_of(task))
+    far = run_everywhere(lab, "far", "--network", "inner", "--dns",
+                         virtual_addresses(lab["m1"], "dns")[0], program=STAYS)["w1"]
+    near = run_everywhere(lab, "near", "--dns", "127.0.0.1", program=STAYS)
+    serve("w1", near["w1"], "127.0.0.1")
+    for client in (far, near["w1"]):
+        for query in (["example.org"], ["+tcp", "example.org"]):
+            wait_for(f"the answer to {query}", lambda: dig(lab["w1"], client, *query) == ["192.0.2.1"])
+    found = dig(lab["w2"], near["w2"], "example.org")
+    expect(not found, "no answer for a task without a server", found)
+
+
 @suite.test("prune removes the networks that no service uses")
 def prune(lab):
     run_everywhere(lab, "client", "--network", "front", program=STAYS)
     lab["m1"].es("network", "create", "unused")
-    removed = lab["m1"].docker("network", "prune", "-f").split()
-    expect(sorted(removed[-2:]) == ["back", "unused"], "two networks", removed)
+    removed = lab["m1"].es("network", "prune", "-f").split()
+    expect(sorted(removed[-3:]) == ["back", "inner", "unused"], "three networks", removed)
     lab["m1"].es("network", "create", "back")
 
 

@@ -9,7 +9,7 @@ sys.dont_write_bytecode = True
 from lib.connections import build_connections
 from lib.lan import SWITCH_ADDRESS
 from lib.outside import Outside
-from lib.programs import LISTENS, STAYS, UDP_ECHO, shell
+from lib.programs import LISTENS, SHOWS_CLIENTS, STAYS, UDP_ECHO, clients_in, shell
 from lib.suite import Suite
 from lib.tasks import ask_from, enter, inside, stop, virtual_addresses
 from lib.tidy import tidy
@@ -84,6 +84,19 @@ def virtual(lab):
             expect(f"bytes from {address}" in said, "an answer to ping", said)
 
 
+# Ends at the first connection that has to repeat its first packet.
+REFUSED = """
+import socket, sys
+refused = 0
+for _ in range(100):
+    try:
+        socket.create_connection((sys.argv[1], 80), 0.9)
+    except ConnectionRefusedError:
+        refused += 1
+print(refused)
+"""
+
+
 @suite.test("nobody else connects to a virtual address, and without a task it refuses at once")
 def virtual_denied(lab):
     start(lab, "web", 1, "--network", "front")
@@ -98,11 +111,7 @@ def virtual_denied(lab):
     expect(lab.outside.ask(address, 80) == "", "no way from outside", "an answer")
     lab.outside.run("ip", "route", "del", address)
     lab["m1"].es("service", "scale", "-d", "web=0")
-
-    def refusal():
-        return board.machine.run(*enter(board, client),
-                                 "busybox", "nc", "-w", "5", address, "80", check=False).stderr
-    wait_for("a refusal", lambda: "refused" in refusal())
+    wait_for("100 refusals in a row", lambda: inside(board, client, "python3", "-c", REFUSED, address) == "100")
 
 
 # Resets its connections, because closed ones would occupy the port for a minute.
@@ -341,6 +350,24 @@ def udp(lab):
     lab["m1"].es("network", "rm", "other")
 
 
+@suite.test("host mode works with UDP, and leaves a port that another program uses to this program")
+def host_mode_udp(lab):
+    board = lab["w1"]
+    listener = board.machine.start("python3", "-c", OTHER_PROGRAM, output=subprocess.DEVNULL)
+    wait_for("the program to listen", lambda: ask(board, "127.0.0.1", 8080) == "mine")
+    (task,) = start(lab, "dns", 1, "--constraint", "node.hostname==w1", "--publish",
+                    "published=5353,target=53,protocol=udp,mode=host", "--publish",
+                    "published=8080,target=80,mode=host").values()
+    server = board.machine.start(*enter(board, task), "python3", "-c", UDP_ECHO, "53",
+                                 output=subprocess.DEVNULL)
+    wait_for("an answer", lambda: echoes(lab.lan.machine, board.ip, 5353))
+    expect(not echoes(lab.lan.machine, lab["w2"].ip, 5353), "none from another node", "an answer")
+    expect(lab.outside.ask(board.ip, 8080) == "mine", "the program", lab.outside.ask(board.ip, 8080))
+    wait_for("a warning", lambda: "node w1 uses port 8080/tcp" in str(lab["m1"].get("/info")["Warnings"]))
+    stop(server)
+    stop(listener)
+
+
 @suite.test("a program that listens at localhost only keeps its port there")
 def at_localhost(lab):
     board = lab["w1"]
@@ -355,17 +382,14 @@ def at_localhost(lab):
 
 @suite.test("with source=keep, tasks on all nodes see the address of a client outside")
 def keep_source(lab):
-    greets = shell("trap exit TERM; nc -ll -p 80 -e netstat -tn & sleep 1d & wait")
     tasks = start(lab, "web", 8, "--publish", "published=8080,target=80,source=keep",
-                  "--publish", "8081:80", program=greets)
+                  "--publish", "8081:80", program=SHOWS_CLIENTS)
     places = {task["NodeID"] for task in tasks.values()}
     expect(len(places) == len(NODES), "tasks on all nodes", places)
 
     def clients(connect):
         """The clients that the tasks see, one after the other."""
-        lines = [line.split() for _ in tasks for line in connect().splitlines()]
-        return {line[4].rsplit(":", 1)[0].removeprefix("::ffff:") for line in lines
-                if line[-1] in ("ESTABLISHED", "CLOSE_WAIT")}
+        return {client for _ in tasks for client in clients_in(connect())}
     for name in NODES:
         ip = lab[name].ip
         wait_for("each task", lambda ip=ip: all(lab.outside.ask(ip, 8080) for _ in tasks))

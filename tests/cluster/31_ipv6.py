@@ -6,7 +6,7 @@ import sys
 sys.dont_write_bytecode = True
 
 from lib.outside import Outside
-from lib.programs import LISTENS
+from lib.programs import LISTENS, SHOWS_CLIENTS, clients_in
 from lib.suite import Suite
 from lib.tasks import addresses_of, ask_from, inside, start_everywhere
 from lib.tidy import tidy
@@ -105,6 +105,23 @@ def lan_range(lab):
     wait_for("its return", lambda: "w2" in lab["m1"].node_names().values())
     answer = lab["m1"].call("network", "create", "--ipv6", "--subnet", f"{LAN}:/64", "clash").stderr
     expect(any(f"of node {name}" in answer for name in NODES), "a node with this range", answer)
+
+
+@suite.test("with source=keep, and in host mode, tasks see the IPv6 address of a client")
+def keep_source(lab):
+    tasks = start_everywhere(lab, "web", "--publish", "published=8080,target=80,source=keep", "--publish",
+                             "published=8081,target=80,mode=host", *SHOWS_CLIENTS)
+    for name in NODES:
+        address = lan_address(lab, name)
+        for port in (8080, 8081):
+            wait_for(f"the client's address at port {port} of {name}", lambda: all(
+                clients_in(lab.outside.ask(address, port)) == {OUTSIDE} for _ in tasks))
+        # A node learns the new addresses of others within ten seconds.
+        for other in NODES:
+            wait_for(f"each task for {other} and its task", lambda: all(
+                ask_from(lab[other], tasks[other], address, 8080) for _ in tasks) and all(
+                lab[other].machine.run("busybox", "nc", "-w", "2", address, "8080", check=False).stdout
+                for _ in tasks), 30)
 
 
 @suite.test("a task reaches the outside world, and its node keeps its way there")

@@ -11,9 +11,10 @@ import struct
 import sys
 sys.dont_write_bytecode = True
 
+from lib.lan import SWITCH_ADDRESS
 from lib.programs import STAYS
 from lib.suite import Suite
-from lib.tasks import address_of, addresses_of, enter, start_everywhere, virtual_addresses
+from lib.tasks import address_of, addresses_of, enter, start_everywhere, tunnel_end, virtual_addresses
 from lib.waiting import expect, wait_for
 
 NODES = ("m1", "w1", "w2", "w3")
@@ -139,21 +140,45 @@ def outside(lab):
     expect_only_members(lab)
 
 
-def tunnel_packet(lab, text):
-    """What w1 would send to w2 for a datagram between their tasks (RFC 7348 §5)."""
+def ip_packet(source, destination, text):
+    """With a UDP datagram."""
     datagram = struct.pack("!4H", PORT, PORT, 8 + len(text), 0) + text.encode()
-    ends = b"".join(socket.inet_aton(address_of(lab.victims[name])) for name in ("w1", "w2"))
+    ends = socket.inet_aton(source) + socket.inet_aton(destination)
     start = struct.pack("!BBHIBB", 0x45, 0, 20 + len(datagram), 0, 64, socket.IPPROTO_UDP)
     checksum = -sum(struct.unpack("!9H", start + ends)) % 0xffff
-    macs = b"".join(b"\x02\x42" + socket.inet_aton(addresses_on(lab[name].machine, "edgeswarm")[0])
-                    for name in ("w2", "w1"))
-    return (struct.pack("!II", 8 << 24, 0x6573 << 8) + macs + b"\x08\x00" + start +
-            struct.pack("!H", checksum) + ends + datagram).hex()
+    return start + struct.pack("!H", checksum) + ends + datagram
+
+
+def mac_bytes(text):
+    return bytes.fromhex(text.replace(":", ""))
+
+
+FRAME_SENDER = """
+import socket, sys
+socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM).sendto(
+    bytes.fromhex(sys.argv[1]), ("br0", 0x800, 0, 0, bytes.fromhex(sys.argv[2])))
+"""
+
+
+@suite.test("a machine on the LAN does not reach a port that is published only at localhost")
+def localhost(lab):
+    for name in NODES:
+        mac = json.loads(lab[name].machine.run("ip", "-j", "link", "show", "eth0").stdout)[0]["address"]
+        lab.lan.machine.run("python3", "-c", FRAME_SENDER,
+                            ip_packet(SWITCH_ADDRESS, "127.0.0.1", "neighbour").hex(), mac_bytes(mac).hex())
+    expect_only_members(lab)
+
+
+def tunnel_packet(lab, number, mac):
+    """What w1 would send to w2 for a datagram between their tasks (RFC 7348 §5)."""
+    inner = ip_packet(address_of(lab.victims["w1"]), address_of(lab.victims["w2"]), "forged")
+    return (struct.pack("!II", 8 << 24, number << 8) + mac_bytes(mac) +
+            mac_bytes(tunnel_end(lab["w1"])[1]) + b"\x08\x00" + inner).hex()
 
 
 @suite.test("only nodes can send packets into the tunnel")
 def tunnel(lab):
-    packet = tunnel_packet(lab, "forged")
+    packet = tunnel_packet(lab, *tunnel_end(lab["w2"]))
     ends = ipv4_only(lab.node_addresses)
     send_as_strangers(lab, [(source, to, TUNNEL_PORT, packet)
                             for source in ("", *ends) for to in ends])
@@ -161,6 +186,20 @@ def tunnel(lab):
     expect_only_members(lab)
     send(lab["w1"].machine, [], [("", lab["w2"].ip, TUNNEL_PORT, packet)])
     wait_for("the same packet from a node", lambda: "forged" in arrived(lab))
+
+
+@suite.test("a machine on the LAN that forges the address of a node must also know the cluster's secret")
+def forged_node(lab):
+    def forge(*end):
+        send(lab.lan.machine, [], [(lab["w1"].ip, lab["w2"].ip, TUNNEL_PORT, tunnel_packet(lab, *end))])
+    number, mac = tunnel_end(lab["w2"])
+    # What they would be without a secret
+    usual_mac = "02:42:" + socket.inet_aton(addresses_on(lab["w2"].machine, "edgeswarm")[0]).hex(":")
+    for end in ((0x6573, usual_mac), (0x6573, mac), (number, usual_mac), (number, "ff" * 6)):
+        forge(*end)
+    expect_only_members(lab)
+    forge(number, mac)
+    wait_for("the packet with the secret", lambda: "forged" in arrived(lab))
 
 
 suite.run()

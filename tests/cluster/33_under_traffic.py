@@ -4,6 +4,8 @@
 EDGESWARM_BEFORE may name an older binary. The cluster then begins with it, and the first test upgrades it.
 """
 import os
+import re
+import subprocess
 import sys
 import time
 sys.dont_write_bytecode = True
@@ -11,7 +13,7 @@ sys.dont_write_bytecode = True
 from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
-from lib.tasks import inside, virtual_addresses
+from lib.tasks import enter, inside, virtual_addresses
 from lib.traffic import Traffic
 from lib.waiting import expect, wait_for
 
@@ -52,6 +54,22 @@ def daemons(lab):
         traffic.wait_for_successes(50)
     expect(not traffic.failures(), "no failure", traffic.failures())
     return traffic.summary()
+
+
+@suite.test("a query that a task sends while its daemon is down is answered by the next one")
+def names(lab):
+    board, task, _ = lab.inner
+    # The daemon has not yet written this name to its disk.
+    lab["m1"].es("service", "create", "-d", "--name", "late", "--replicas", "0", "--network", "front", "busybox")
+    (address,) = virtual_addresses(lab["m1"], "late")
+    dig = ["dig", "+short", "+tries=1", "+time=20", "@127.0.0.11", "late"]
+    wait_for("the name", lambda: inside(board, task, *dig) == address)
+    board.kill_daemon()
+    asker = board.machine.start(*enter(board, task), *dig, output=subprocess.PIPE)
+    wait_for("the query to wait", lambda: re.search(r"UNCONN +[1-9]", inside(board, task, "ss", "-Huan")))
+    board.start_daemon()
+    answer = asker.stdout.read().decode().strip()
+    expect(answer == address, "the address, at the first try", answer)
 
 
 @suite.test("no connection through another node fails when the leader loses its power")

@@ -1,6 +1,7 @@
 // Messages of the kernel, which may be cut off.
 
 #include "platform/linux/network/kernel_messages.h"
+#include "platform/linux/network/nft_contents.h"
 #include "tests/fuzz/input.h"
 
 using namespace es;
@@ -11,7 +12,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(network::first_error(messages));
   static_cast<void>(network::counted_packets(messages));
   static_cast<void>(network::family_number(messages));
-  static_cast<void>(network::tables_that_drop(messages));
+  static_cast<void>(network::forward_chains(messages));
+  static_cast<void>(network::has_rule_that_drops_all(messages));
+  network::nft::Contents().read(messages);
   static_cast<void>(network::wireguard_keys(messages));
   static_cast<void>(network::route_destinations(messages));
   static_cast<void>(network::damaged_devices(messages));

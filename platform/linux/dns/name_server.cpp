@@ -24,22 +24,36 @@ Result<os::FileHandle> bound_socket(int type) {
   return os::os_error("cannot open the name server of a task");
 }
 
+bool has_server_port(const os::FileHandle& socket) {
+  sockaddr_in address{};
+  socklen_t size = sizeof address;
+  return getsockname(socket.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0 &&
+         address.sin_family == AF_INET && address.sin_port == htons(kServerPort);
+}
+
 }  // namespace
 
-Result<Sockets> Sockets::open() {
-  Sockets sockets;
-  ES_TRY(sockets.datagrams, bound_socket(SOCK_DGRAM));
+Result<Sockets> Sockets::open(os::FileHandle inherited) {
+  Sockets sockets{std::move(inherited), {}};
+  if (!has_server_port(sockets.datagrams)) {
+    ES_TRY(sockets.datagrams, bound_socket(SOCK_DGRAM));
+  }
   ES_TRY(sockets.streams, bound_socket(SOCK_STREAM));
   return sockets;
 }
 
-NameServer::NameServer(loop::Loop& loop, Upstream upstream)
+NameServer::NameServer(loop::Loop& loop, UpstreamOf upstream)
     : loop_(loop), upstream_(std::move(upstream)) {}
 NameServer::~NameServer() = default;
 
 void NameServer::serve(TaskId task, Sockets sockets) {
   tasks_[task] = std::make_unique<TaskResolver>(
       Context{loop_, names_, answers_, counters_, upstream_, ticket_, task}, std::move(sockets));
+}
+
+int NameServer::datagram_socket(TaskId task) const {
+  const auto resolver = tasks_.find(task);
+  return resolver == tasks_.end() ? -1 : resolver->second->datagram_socket();
 }
 
 void NameServer::stop_serving(TaskId task) { tasks_.erase(task); }

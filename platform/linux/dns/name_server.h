@@ -15,6 +15,7 @@
 #include "core/base/result.h"
 #include "core/dns/answer_cache.h"
 #include "core/dns/name_table.h"
+#include "platform/linux/dns/relayed_query.h"
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/os/file_handle.h"
 
@@ -29,8 +30,9 @@ struct Sockets {
   os::FileHandle datagrams;
   os::FileHandle streams;  // listens
 
-  // In the network namespace of the calling thread. Errors: kIo.
-  static Result<Sockets> open();
+  // In the network namespace of the calling thread. `inherited`: perhaps the socket for datagrams of an
+  // earlier daemon, with the queries that have arrived since; anything else is closed. Errors: kIo.
+  static Result<Sockets> open(os::FileHandle inherited);
 };
 
 struct Counters {
@@ -42,10 +44,9 @@ class TaskResolver;
 
 class NameServer {
  public:
-  // Returns a text as in resolv.conf(5) with the servers that know the other names for a task.
-  using Upstream = std::function<std::string(TaskId task)>;
+  using UpstreamOf = std::function<Upstream(TaskId task)>;
 
-  NameServer(loop::Loop& loop, Upstream upstream);
+  NameServer(loop::Loop& loop, UpstreamOf upstream);
   ~NameServer();
 
   std::vector<wire::Endpoint> update(const std::vector<wire::NetworkFact>& facts,
@@ -63,11 +64,14 @@ class NameServer {
   size_t cached() const { return answers_.size(); }
   // Replaces an earlier one.
   void serve(TaskId task, Sockets sockets);
+  // A process that lives as long as the task should hold a copy. Queries then wait there while no daemon runs,
+  // and the next one inherits them. -1: the task is not served.
+  int datagram_socket(TaskId task) const;
   void stop_serving(TaskId task);
 
  private:
   loop::Loop& loop_;
-  const Upstream upstream_;
+  const UpstreamOf upstream_;
   const std::shared_ptr<int> ticket_ = std::make_shared<int>();
   Counters counters_;
   NameTable names_;

@@ -18,8 +18,6 @@ constexpr size_t kIdSize = 2;
 // Clients ask again after five seconds. Until then, the second server has its turn.
 constexpr Duration kPatience = seconds(2);
 
-}  // namespace
-
 std::vector<SocketAddress> name_servers(std::string_view text) {
   constexpr std::string_view kKeyword = "nameserver";
   std::vector<SocketAddress> servers;
@@ -37,10 +35,13 @@ std::vector<SocketAddress> name_servers(std::string_view text) {
   return servers;
 }
 
-RelayedQuery::RelayedQuery(loop::Loop& loop, std::vector<SocketAddress> servers,
-                           std::string message, Carrier carrier, Done done)
+}  // namespace
+
+RelayedQuery::RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message,
+                           Carrier carrier, Done done)
     : loop_(loop),
-      servers_(std::move(servers)),
+      servers_(name_servers(upstream.servers)),
+      open_socket_(std::move(upstream.open_socket)),
       message_(std::move(message)),
       id_(message_.substr(0, kIdSize)),
       carrier_(carrier),
@@ -66,8 +67,16 @@ void RelayedQuery::ask_next() {
   finish({});
 }
 
+os::FileHandle RelayedQuery::open_socket(int family, int type) const {
+  type |= SOCK_CLOEXEC | SOCK_NONBLOCK;
+  return open_socket_ ? open_socket_(family, type) : os::FileHandle(::socket(family, type, 0));
+}
+
 bool RelayedQuery::send_datagram(const sockaddr* server) {
   udp_ = loop::Handle<uv_udp_t>(loop_.native(), this, uv_udp_init);
+  os::FileHandle socket = open_socket(server->sa_family, SOCK_DGRAM);
+  if (!socket || uv_udp_open(udp_.get(), socket.get()) != 0) return false;
+  socket.release();
   if (uv_udp_connect(udp_.get(), server) != 0) return false;
   const auto received = [](uv_udp_t* handle, ssize_t size, const uv_buf_t* buffer, const sockaddr*,
                            unsigned) noexcept {
@@ -87,6 +96,9 @@ void RelayedQuery::on_datagram(ssize_t size, const char* bytes) {
 
 bool RelayedQuery::connect_stream(const sockaddr_storage& server) {
   tcp_ = loop::Handle<uv_tcp_t>(loop_.native(), this, uv_tcp_init);
+  os::FileHandle socket = open_socket(server.ss_family, SOCK_STREAM);
+  if (!socket || uv_tcp_open(tcp_.get(), socket.get()) != 0) return false;
+  socket.release();
   return loop::connect<&RelayedQuery::on_connected>(tcp_, server) == 0;
 }
 

@@ -1,7 +1,6 @@
 #pragma once
-// RelayedQuery: a task's query about a name outside the cluster. It goes to the name servers of the
-// node, one after the other, until one answers (RFC 5625: unchanged). They may be programs on this
-// node, which the task itself could not reach.
+// RelayedQuery: a task's query about a name outside the cluster. It goes to other name
+// servers, one after the other, until one answers (RFC 5625: unchanged).
 
 #include <functional>
 #include <string>
@@ -12,14 +11,20 @@
 #include "platform/linux/loop/handle.h"
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/loop/timer.h"
+#include "platform/linux/os/file_handle.h"
 
 namespace es::dns {
 
 // How a message travels.
 enum class Carrier : uint8_t { kDatagram, kStream };
 
-// The addresses in the text of a resolv.conf(5), at most three of them.
-std::vector<SocketAddress> name_servers(std::string_view text);
+// The servers that know the other names for a task
+struct Upstream {
+  std::string servers;  // as in resolv.conf(5); the first three count
+  // Opens a socket in the network of the task, as socket(2) does, for servers that its service names. Empty: they
+  // are those of the node, and may be programs there which the task itself could not reach.
+  std::function<os::FileHandle(int family, int type)> open_socket = {};
+};
 
 class RelayedQuery {
  public:
@@ -28,13 +33,14 @@ class RelayedQuery {
 
   // `message` has at least the size of a DNS header. Without any servers, `done` is called in the
   // next iteration of the loop, too.
-  RelayedQuery(loop::Loop& loop, std::vector<SocketAddress> servers, std::string message,
-               Carrier carrier, Done done);
+  RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message, Carrier carrier,
+               Done done);
   RelayedQuery(const RelayedQuery&) = delete;
   RelayedQuery& operator=(const RelayedQuery&) = delete;
 
  private:
   void ask_next();
+  os::FileHandle open_socket(int family, int type) const;
   bool send_datagram(const sockaddr* server);
   bool connect_stream(const sockaddr_storage& server);
   void on_connected(int status);
@@ -45,6 +51,7 @@ class RelayedQuery {
 
   loop::Loop& loop_;
   const std::vector<SocketAddress> servers_;
+  const decltype(Upstream::open_socket) open_socket_;
   std::string message_;   // with an ID of our own
   const std::string id_;  // of the task
   const Carrier carrier_;

@@ -15,29 +15,51 @@ constexpr long kRelayedMaxOfNode = 256;  // each needs a socket
 constexpr size_t kRelayedSizeMax = 4'096;
 constexpr size_t kStreamsMax = 8;
 constexpr Duration kStreamPatience = seconds(10);
+// Clients give a server five seconds.
+constexpr Duration kStartPatience = seconds(4);
+constexpr Duration kStartRetry = milliseconds(50);
 constexpr int kBacklog = 8;
 constexpr size_t kReceivedMax = 2 + kStreamMessageMax;
 
 }  // namespace
 
+Answers::Answers(const Context& context, Carrier carrier)
+    : context_(context), carrier_(carrier), retry_(context.loop, [this] {
+        for (Postponed& one : std::exchange(postponed_, {}))
+          answer(one.message, std::move(one.send), one.deadline);
+      }) {}
+
 void Answers::answer(std::string_view message, Send send) {
   ++context_.counters.queries;
+  answer(message, std::move(send), context_.loop.now() + kStartPatience);
+}
+
+void Answers::answer(std::string_view message, Send send, Instant deadline) {
   const size_t size_max = carrier_ == Carrier::kStream ? kStreamMessageMax : 0;
-  if (auto response = context_.names.respond(context_.asker, message, size_max))
-    return send(std::move(*response));
-  const bool is_too_much = relayed_.size() >= kRelayedMax || message.size() > kRelayedSizeMax ||
+  auto response = context_.names.respond(context_.asker, message, size_max);
+  // NameTable fails only for a name that a daemon which has just started may still hear of.
+  const bool is_early = response && has_code(*response, Code::kServerFailure);
+  if (response && (!is_early || context_.loop.now() >= deadline)) return send(std::move(*response));
+  const bool is_too_much = relayed_.size() + postponed_.size() >= kRelayedMax ||
+                           message.size() > kRelayedSizeMax ||
                            context_.ticket.use_count() > kRelayedMaxOfNode;
-  if (!is_too_much) return relay(message, std::move(send));
-  ++context_.counters.refused;
-  send(refuse(message, Code::kServerFailure));
+  if (is_too_much) {
+    ++context_.counters.refused;
+    return send(refuse(message, Code::kServerFailure));
+  }
+  if (!is_early) return relay(message, std::move(send));
+  postponed_.push_back({std::string(message), std::move(send), deadline});
+  if (!retry_.armed()) retry_.after(kStartRetry);
 }
 
 void Answers::relay(std::string_view message, Send send) {
   // The file changes when the node gets another network. To read it takes some 20 µs.
-  const std::string upstream = context_.upstream(context_.asker);
+  Upstream upstream = context_.upstream(context_.asker);
   std::string key(message.substr(2));  // without the ID
   key += carrier_ == Carrier::kStream ? "\nstream\n" : "\ndatagram\n";
-  key += upstream;
+  key += upstream.servers;
+  // The same address may be another server for another task.
+  if (upstream.open_socket) key += context_.asker.to_string();
   if (auto known = context_.answers.find(context_.loop.now(), key, message))
     return send(std::move(*known));
   const auto place = relayed_.insert(relayed_.end(), nullptr);
@@ -47,8 +69,8 @@ void Answers::relay(std::string_view message, Send send) {
     relayed_.erase(place);
     send(response.empty() ? refuse(asked, Code::kServerFailure) : std::move(response));
   };
-  *place = std::make_unique<RelayedQuery>(context_.loop, name_servers(upstream),
-                                          std::string(message), carrier_, std::move(done));
+  *place = std::make_unique<RelayedQuery>(context_.loop, std::move(upstream), std::string(message),
+                                          carrier_, std::move(done));
 }
 
 ResolverStream::ResolverStream(const Context& context, loop::Handle<uv_tcp_t> tcp,
@@ -114,6 +136,12 @@ TaskResolver::TaskResolver(const Context& context, Sockets sockets)
     sockets.streams.release();
     loop::listen<&TaskResolver::on_connection>(tcp_, kBacklog);
   }
+}
+
+int TaskResolver::datagram_socket() const {
+  int socket = -1;
+  uv_fileno(udp_.handle(), &socket);
+  return socket;
 }
 
 void TaskResolver::on_datagram(ssize_t size, const char* bytes, const sockaddr* from,

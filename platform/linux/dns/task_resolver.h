@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/dns/name_table.h"
 #include "platform/linux/dns/name_server.h"
@@ -22,7 +23,7 @@ struct Context {
   NameTable& names;
   AnswerCache& answers;
   Counters& counters;
-  const NameServer::Upstream& upstream;
+  const NameServer::UpstreamOf& upstream;
   // Each relayed query of the node holds a copy, so that they can be counted.
   const std::shared_ptr<int>& ticket;
   TaskId asker;
@@ -33,18 +34,27 @@ class Answers {
  public:
   using Send = std::function<void(std::string response)>;
 
-  Answers(const Context& context, Carrier carrier) : context_(context), carrier_(carrier) {}
+  Answers(const Context& context, Carrier carrier);
 
   // `send` is called once, with an empty response if there is none, but not after the end of this
   // object.
   void answer(std::string_view message, Send send);
 
  private:
+  struct Postponed {
+    std::string message;
+    Send send;
+    Instant deadline;
+  };
+
+  void answer(std::string_view message, Send send, Instant deadline);
   void relay(std::string_view message, Send send);
 
   const Context context_;
   const Carrier carrier_;
   std::list<std::unique_ptr<RelayedQuery>> relayed_;  // at most kRelayedMax
+  std::vector<Postponed> postponed_;                  // the same; until the daemon knows all names
+  loop::Timer retry_;
 };
 
 // A TCP connection of the task. It gets one response after the other, as fast as it reads them.
@@ -70,6 +80,7 @@ class ResolverStream {
 class TaskResolver {
  public:
   TaskResolver(const Context& context, Sockets sockets);
+  int datagram_socket() const;
 
  private:
   void on_datagram(ssize_t size, const char* bytes, const sockaddr* from, unsigned flags);

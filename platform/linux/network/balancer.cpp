@@ -39,14 +39,6 @@ bool Balancer::Door::stays_as(const Door& next, Family family) const {
          is_at_localhost == next.is_at_localhost;
 }
 
-std::vector<Balancer::Target> Balancer::Door::targets_in(Family family) const {
-  std::vector<Target> found;
-  std::ranges::copy_if(targets, std::back_inserter(found), [&](const Target& target) {
-    return family == Family::kIpv4 || target.has_ipv6;
-  });
-  return found;
-}
-
 const char* Balancer::Door::map() const {
   return virtual_address != 0 ? kVirtualAddresses : kPublishedPorts;
 }
@@ -245,38 +237,38 @@ void Balancer::open(const Door& door, Family family, std::vector<Message>& messa
 // Established connections keep their targets.
 void Balancer::replace_rule(const Door& door, Family family, std::vector<Message>& messages) {
   messages.push_back(nft::delete_rules(family, door.chain));
-  const std::vector<Target> targets = door.targets_in(family);
-  const uint32_t rule_map = add_targets(door, family, targets, messages);
+  const nft::RuleMap targets = add_targets(door, family, messages);
   nft::Rule rule(family, door.chain);
-  const bool has_ports = door.virtual_address == 0;
   if (door.only_at.prefix_bits != 0) rule.to_range(door.only_at);
-  if (has_ports) rule.set_mark(kPublishedMark | (door.keeps_source ? kKeepsSourceMark : 0));
-  const auto count = static_cast<uint32_t>(targets.size());
-  messages.push_back(std::move(rule.send_to_next(count, rule_map, has_ports)).take());
+  if (targets.has_ports) rule.set_mark(kPublishedMark | (door.keeps_source ? kKeepsSourceMark : 0));
+  messages.push_back(std::move(rule.send_to_next(targets)).take());
 }
 
-// Returns the number of a map for the next rule.
-uint32_t Balancer::add_targets(const Door& door, Family family, const std::vector<Target>& targets,
-                               std::vector<Message>& messages) {
+nft::RuleMap Balancer::add_targets(const Door& door, Family family,
+                                   std::vector<Message>& messages) {
   const bool has_ports = door.virtual_address == 0;
-  const uint32_t rule_map = ++last_rule_map_;
+  std::vector<std::string> targets;
+  Hash64 digest;
+  for (const Target& target : door.targets) {
+    if (family == Family::kIpv6 && !target.has_ipv6) continue;
+    targets.push_back(ip_address(family, target.address, door.ipv6_prefix).bytes() +
+                      (has_ports ? nft::port_bytes(target.port) : std::string()));
+    digest.add(targets.back());
+  }
+  const nft::RuleMap map{++last_rule_map_, static_cast<uint32_t>(targets.size()), has_ports,
+                         digest.value()};
   messages.push_back(nft::new_rule_map(
-      family, has_ports ? nft::kNumberToTarget : nft::kNumberToAddress, rule_map, targets.size()));
+      family, has_ports ? nft::kNumberToTarget : nft::kNumberToAddress, map.number, map.size));
   // The kernel begins with the first one after each change. It must not always be the same task, and
   // not the same on all nodes.
-  const auto count = static_cast<uint32_t>(targets.size());
   const uint32_t start = first_target_++;
-  for (uint32_t first = 0; first < count; first += kTargetsPerMessage) {
-    nft::Elements elements = nft::Elements::add_to(family, nft::kRuleMap, rule_map);
-    for (uint32_t i = first; i < std::min(count, first + kTargetsPerMessage); ++i) {
-      const Target& target = targets[(start + i) % count];
-      elements.put(nft::number_bytes(i),
-                   ip_address(family, target.address, door.ipv6_prefix).bytes() +
-                       (has_ports ? nft::port_bytes(target.port) : std::string()));
-    }
+  for (uint32_t first = 0; first < map.size; first += kTargetsPerMessage) {
+    nft::Elements elements = nft::Elements::add_to(family, nft::kRuleMap, map.number);
+    for (uint32_t i = first; i < std::min(map.size, first + kTargetsPerMessage); ++i)
+      elements.put(nft::number_bytes(i), targets[(start + i) % map.size]);
     messages.push_back(std::move(elements).take());
   }
-  return rule_map;
+  return map;
 }
 
 void Balancer::close(const Door& door, Family family, std::vector<Message>& messages) {

@@ -17,6 +17,7 @@
 #include "platform/linux/network/flows.h"
 #include "platform/linux/network/ip_address.h"
 #include "platform/linux/network/netlink.h"
+#include "platform/linux/network/nftables.h"
 #include "platform/linux/network/reserved_ports.h"
 
 namespace es::network {
@@ -84,7 +85,6 @@ class Balancer {
     bool has(Family family) const;
     // The same elements of maps lead to both.
     bool stays_as(const Door& next, Family family) const;
-    std::vector<Target> targets_in(Family family) const;
     const char* map() const;  // in which it is found
     std::string key(Family family) const;
     bool takes_datagrams() const;
@@ -108,8 +108,7 @@ class Balancer {
   void add_new(const Rules& before, const Rules& after, std::vector<Message>& messages);
   static void open(const Door& door, Family family, std::vector<Message>& messages);
   void replace_rule(const Door& door, Family family, std::vector<Message>& messages);
-  uint32_t add_targets(const Door& door, Family family, const std::vector<Target>& targets,
-                       std::vector<Message>& messages);
+  nft::RuleMap add_targets(const Door& door, Family family, std::vector<Message>& messages);
   static void close(const Door& door, Family family, std::vector<Message>& messages);
 
   const dns::NameTable& known_;

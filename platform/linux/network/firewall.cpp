@@ -1,15 +1,15 @@
 #include "platform/linux/network/firewall.h"
 
+#include <netinet/in.h>
+
 #include <algorithm>
 #include <cstring>
 #include <iterator>
-#include <list>
 #include <string>
 #include <utility>
 
 #include "platform/linux/network/balancer.h"
-#include "platform/linux/network/kernel_messages.h"
-#include "platform/linux/network/nft_message.h"
+#include "platform/linux/network/nft_contents.h"
 #include "platform/linux/network/nft_set.h"
 #include "platform/linux/network/nftables.h"
 #include "platform/linux/network/return_path.h"
@@ -30,28 +30,37 @@ constexpr uint32_t kFromTask = 1u << 16;
 constexpr IpRange kLoopbackRange = Subnet{127u << 24, 8};
 constexpr IpRange kIpv6Loopback(0);  // also has some addresses that nobody uses
 
-constexpr const char* kNodes = "nodes";  // nft::kAddresses
+// nft::kAddresses
+constexpr const char* kNodes = "nodes";
+constexpr const char* kOwnAddresses = "addresses_of_nodes";
 
-// The rules of a chain that the kernel calls at a hook.
+// Writes the rules of a chain that the kernel calls at a hook.
 struct Chain {
   Family family;
-  std::string name;
-  nft::Hook hook;
-  std::vector<Message> rules;
+  const char* name;
+  std::vector<Message>& messages;
 
   nft::Rule rule() const { return nft::Rule(family, name); }
-  void add(nft::Rule& rule) { rules.push_back(std::move(rule).take()); }
+  void add(nft::Rule& rule) const { messages.push_back(std::move(rule).take()); }
+  // The kernel sends a client only one ICMP error a second, but any number of resets. A reset would end an
+  // open connection, which may only have lost its route for a moment.
+  void refuse(nft::Rule& rule) const {
+    add(nft::Rule(rule).of_protocol(IPPROTO_TCP).is_new().reject());
+    add(rule.reject());
+  }
 };
 
-// These chains of our table for one family.
+// Writes our table for one family.
 struct Table {
   const Rules& rules;
   Family family;
-  std::list<Chain> chains = {};
+  std::vector<Message>& messages;
 
-  Chain& add_chain(const char* name, const nft::Hook& hook) {
-    return chains.emplace_back(Chain{family, name, hook, {}});
+  Chain add_chain(const char* name, const nft::Hook& hook) const {
+    messages.push_back(nft::new_chain(family, name, hook));
+    return {family, name, messages};
   }
+  IpRange loopback() const { return family == Family::kIpv6 ? kIpv6Loopback : kLoopbackRange; }
 
   std::vector<IpRange> own(const std::set<IpRange>& ranges) const {
     std::vector<IpRange> own;
@@ -61,14 +70,11 @@ struct Table {
   }
 };
 
-void add_forward(Table& table) {
-  Chain& chain = table.add_chain("forward", {"filter", nft::Hook::kForward, kFilterPriority});
+void add_forward(const Table& table) {
+  const Chain chain = table.add_chain("forward", {"filter", nft::Hook::kForward, kFilterPriority});
   const std::vector<IpRange> networks = table.own(table.rules.networks);
   // It would come from the address of this node, like the packets that other nodes accept.
-  chain.add(chain.rule()
-                .from_device(kTaskDevicePrefix)
-                .to_tunnel(table.rules.data_port, kOverlayNumber)
-                .drop());
+  chain.add(chain.rule().from_device(kTaskDevicePrefix).to_tunnel(table.rules.tunnel).drop());
   // With the zero at its end, the name is not the start of another one.
   const std::string_view plain_tunnel(kOverlayDevice, std::strlen(kOverlayDevice) + 1);
   for (const IpRange& range : table.own(table.rules.encrypted)) {
@@ -87,11 +93,11 @@ void add_forward(Table& table) {
           .not_to_device(kOverlayDevice)
           .to_range(range);
     };
-    chain.add(away().from_device(kTaskDevicePrefix).reject());
+    chain.refuse(away().from_device(kTaskDevicePrefix));
     chain.add(away().drop());
   }
   chain.add(chain.rule().established().accept());
-  chain.add(chain.rule().from_device(kConfinedDevicePrefix).has_mark(kPublishedMark).reject());
+  chain.refuse(chain.rule().from_device(kConfinedDevicePrefix).has_mark(kPublishedMark));
   chain.add(chain.rule().has_mark(kPublishedMark | kReturnMark).accept());
   for (const IpRange& range : table.own(table.rules.ingress))
     chain.add(chain.rule().from_device(kOverlayDevice).from_range(range).to_range(range).accept());
@@ -103,66 +109,69 @@ void add_forward(Table& table) {
   chain.add(chain.rule().from_device(kOverlayDevice).drop());
   chain.add(chain.rule().to_device(kOverlayDevice).drop());
   chain.add(chain.rule().to_device(kTaskDevicePrefix).drop());
-  chain.add(chain.rule().from_device(kConfinedDevicePrefix).reject());
+  chain.refuse(chain.rule().from_device(kConfinedDevicePrefix));
   chain.add(chain.rule().from_device(kTaskDevicePrefix).set_mark(kFromTask).accept());
   if (table.rules.only_tasks.contains(table.family)) chain.add(chain.rule().drop());
 }
 
-// Anybody on the LAN could otherwise send packets in the name of a task.
-void add_input(Table& table) {
-  Chain& chain = table.add_chain("input", {"filter", nft::Hook::kInput, kFilterPriority});
+// Anybody on the LAN could otherwise send packets in the name of a task. Whoever forges the address of a
+// node must also guess the number and the MAC, both at once.
+void add_input(const Table& table) {
+  const Chain chain = table.add_chain("input", {"filter", nft::Hook::kInput, kFilterPriority});
   if (table.family == Family::kIpv4) {  // the tunnel uses no other
-    chain.add(
-        chain.rule().from_any(kNodes).to_tunnel(table.rules.data_port, kOverlayNumber).accept());
-    chain.add(chain.rule().to_tunnel(table.rules.data_port, kOverlayNumber).drop());
+    chain.add(chain.rule().from_any(kNodes).to_tunnel_end(table.rules.tunnel).accept());
+    chain.add(chain.rule().to_tunnel(table.rules.tunnel).drop());
   }
   // A task without a way out cannot use the programs of its node either.
   chain.add(chain.rule().from_device(kConfinedDevicePrefix).established().accept());
-  chain.add(chain.rule().from_device(kConfinedDevicePrefix).reject());
+  chain.refuse(chain.rule().from_device(kConfinedDevicePrefix));
 }
 
 // The tunnel uses another source port for each connection in it. Tracked, these would take two thirds of the
 // kernel's table of connections, which is small on a board.
-void untrack_tunnel(Table& table) {
+void untrack_tunnel(const Table& table) {
   if (table.family != Family::kIpv4) return;
-  Chain& in =
+  const Chain in =
       table.add_chain("tunnel_in", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
-  in.add(in.rule().to_tunnel(table.rules.data_port, kOverlayNumber).untracked());
-  Chain& out = table.add_chain("tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
-  out.add(out.rule().to_tunnel(table.rules.data_port, kOverlayNumber).untracked());
+  in.add(in.rule().to_tunnel(table.rules.tunnel).untracked());
+  const Chain out =
+      table.add_chain("tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
+  out.add(out.rule().to_tunnel(table.rules.tunnel).untracked());
 }
 
 // Programs of the node reach published ports at 127.0.0.1, so the devices of tasks route this range. Nobody
 // else may use it.
-void guard_loopback(Chain& guard) {
+void guard_loopback(const Chain& guard) {
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice}) {
     guard.add(guard.rule().from_device(device).to_range(kLoopbackRange).drop());
     guard.add(guard.rule().from_device(device).from_range(kLoopbackRange).drop());
   }
 }
 
-void add_doors(Table& table) {
+void add_doors(const Table& table) {
   const Family family = table.family;
-  const IpRange here = family == Family::kIpv6 ? kIpv6Loopback : kLoopbackRange;
-  Chain& inbound =
+  const IpRange here = table.loopback();
+  const Chain inbound =
       table.add_chain("inbound", {"nat", nft::Hook::kPreRouting, kDestinationNatPriority});
   inbound.add(inbound.rule().go_by_destination(kVirtualAddresses));
-  inbound.add(inbound.rule().go_by_own_port(kPublishedPorts));
-  Chain& from_node =
+  // A neighbour can send packets to 127.0.0.1, too. The kernel would drop them only after this chain.
+  inbound.add(inbound.rule().not_to_range(here).go_by_own_port(kPublishedPorts));
+  const Chain from_node =
       table.add_chain("from_node", {"nat", nft::Hook::kOutput, kDestinationNatPriority});
   from_node.add(from_node.rule().not_to_range(here).go_by_own_port(kPublishedPorts));
   from_node.add(from_node.rule().to_range(here).go_by_own_port(kPortsAtLocalhost));
-  Chain& guard = table.add_chain("guard", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
+  const Chain guard =
+      table.add_chain("guard", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
   if (family == Family::kIpv4) guard_loopback(guard);
   // A task could otherwise send packets in the name of others. The kernel has a setting for this
   // (rp_filter), which distributions change for all devices.
   guard.add(guard.rule().from_device(kTaskDevicePrefix).has_foreign_source().drop());
 }
 
-// Of connections from other nodes. IPv6 addresses of clients are not kept.
-void add_return_paths(Table& table) {
-  if (table.family == Family::kIpv6 || !table.rules.keeps_sources) return;
-  Chain& inbound =
+// Of connections from other nodes
+void add_return_paths(const Table& table) {
+  if (!table.rules.keeps_sources.contains(table.family)) return;
+  const Chain inbound =
       table.add_chain("return_paths", {"filter", nft::Hook::kPreRouting, nft::kBeforeRouting});
   inbound.add(inbound.rule().from_device(kTaskDevicePrefix).has_mark(kReturnMark).pass_mark());
   // With each packet: a client may go on through another node.
@@ -180,7 +189,7 @@ void add_return_paths(Table& table) {
                     .mark_with_sender(kReturnMark));
   }
   // The tunnel's own packets would inherit the mark, and go into the tunnel again.
-  Chain& tunnel =
+  const Chain tunnel =
       table.add_chain("tunnel", {"filter", nft::Hook::kPostRouting, nft::kBeforeRouting});
   tunnel.add(
       tunnel.rule().to_device(kOverlayDevice).has_packet_mark(kReturnMark).clear_packet_mark());
@@ -188,13 +197,13 @@ void add_return_paths(Table& table) {
 
 // A task on another node must not see a client that is on its own node, because its reply would not come
 // back here.
-void keep_sources(Table& table, Chain& chain) {
-  if (table.family == Family::kIpv6 || !table.rules.keeps_sources) return;
+void keep_sources(const Table& table, const Chain& chain) {
+  if (!table.rules.keeps_sources.contains(table.family)) return;
   const auto kept = [&] {
     return chain.rule().to_device(kOverlayDevice).has_mark(kKeepsSourceMark);
   };
   chain.add(kept().from_own_address().masquerade());  // other nodes may have it, too
-  chain.add(kept().from_any(kNodes).masquerade());
+  chain.add(kept().from_any(kOwnAddresses).masquerade());
   for (const auto* ranges : {&table.rules.networks, &table.rules.ingress}) {
     for (const IpRange& range : table.own(*ranges))
       chain.add(kept().from_range(range).masquerade());
@@ -202,12 +211,12 @@ void keep_sources(Table& table, Chain& chain) {
   chain.add(kept().accept());
 }
 
-void add_outbound(Table& table) {
-  Chain& chain = table.add_chain("outbound", {"nat", nft::Hook::kPostRouting, kSourceNatPriority});
+void add_outbound(const Table& table) {
+  const Chain chain =
+      table.add_chain("outbound", {"nat", nft::Hook::kPostRouting, kSourceNatPriority});
   chain.add(chain.rule().has_new_destination().of_protocol(IPPROTO_UDP).count(kDatagrams));
   chain.add(chain.rule().has_mark(kFromTask).masquerade());
-  const IpRange here = table.family == Family::kIpv6 ? kIpv6Loopback : kLoopbackRange;
-  chain.add(chain.rule().from_range(here).has_mark(kPublishedMark).masquerade());
+  chain.add(chain.rule().from_range(table.loopback()).has_mark(kPublishedMark).masquerade());
   keep_sources(table, chain);
   // The replies must come back through this node.
   chain.add(chain.rule().to_device(kOverlayDevice).has_mark(kPublishedMark).masquerade());
@@ -222,98 +231,74 @@ void add_outbound(Table& table) {
   }
 }
 
-std::list<Chain> chains_for(const Rules& rules, Family family) {
-  Table table{rules, family};
-  add_forward(table);
-  add_input(table);
-  untrack_tunnel(table);
-  add_doors(table);
-  add_outbound(table);
-  add_return_paths(table);
-  return std::move(table.chains);
+void add_address(const Table& table, const char* set, const std::string& bytes) {
+  if (bytes.size() != address_size(table.family)) return;
+  table.messages.push_back(std::move(nft::Elements::add_to(table.family, set).put(bytes)).take());
 }
 
-// Writes only the chains that differ.
-void change_chains(std::list<Chain> before, std::list<Chain> after,
-                   std::vector<Message>& messages) {
-  for (Chain& chain : after) {
-    const auto old = std::ranges::find(before, chain.name, &Chain::name);
-    if (old == before.end()) {
-      messages.push_back(nft::new_chain(chain.family, chain.name, chain.hook));
-    } else {
-      const bool is_same =
-          std::ranges::equal(old->rules, chain.rules, {}, &Message::bytes, &Message::bytes);
-      before.erase(old);
-      if (is_same) continue;
-      messages.push_back(nft::delete_rules(chain.family, chain.name));
-    }
-    std::ranges::move(chain.rules, std::back_inserter(messages));
-  }
-  for (const Chain& gone : before) {
-    messages.push_back(nft::delete_rules(gone.family, gone.name));
-    messages.push_back(nft::delete_chain(gone.family, gone.name));
-  }
-}
-
-void change_nodes(const std::set<uint32_t>& before, const std::set<uint32_t>& after,
-                  std::vector<Message>& messages) {
-  const auto put_missing = [&](const std::set<uint32_t>& from, const std::set<uint32_t>& in,
-                               nft::Elements elements) {
-    bool is_empty = true;
-    for (const uint32_t node : from) {
-      if (in.contains(node)) continue;
-      elements.put(IpAddress(node).bytes());
-      is_empty = false;
-    }
-    if (!is_empty) messages.push_back(std::move(elements).take());
+void add_sets(const Table& table) {
+  const auto add_set = [&](const char* name, const nft::SetKind& kind) {
+    table.messages.push_back(nft::new_set(table.family, name, kind));
   };
-  put_missing(before, after, nft::Elements::remove_from(Family::kIpv4, kNodes));
-  put_missing(after, before, nft::Elements::add_to(Family::kIpv4, kNodes));
+  add_set(kVirtualAddresses, nft::kAddressToChain);
+  add_set(kPublishedPorts, nft::kPortToChain);
+  add_set(kPortsAtLocalhost, nft::kPortToChain);
+  add_set(kEchoes, nft::kAddressPairs);
+  add_set(kOwnAddresses, nft::kAddresses);
+  for (const std::string& bytes : table.rules.own_addresses)
+    add_address(table, kOwnAddresses, bytes);
+  if (table.family != Family::kIpv4) return;
+  add_set(kNodes, nft::kAddresses);
+  for (const uint32_t node : table.rules.nodes) add_address(table, kNodes, IpAddress(node).bytes());
 }
 
-void add_sets(const Rules& rules, Family family, std::vector<Message>& messages) {
-  messages.push_back(nft::new_set(family, kVirtualAddresses, nft::kAddressToChain));
-  messages.push_back(nft::new_set(family, kPublishedPorts, nft::kPortToChain));
-  messages.push_back(nft::new_set(family, kPortsAtLocalhost, nft::kPortToChain));
-  messages.push_back(nft::new_set(family, kEchoes, nft::kAddressPairs));
-  messages.push_back(nft::new_counter(family, kDatagrams, rules.has_datagrams ? 1 : 0));
-  if (family != Family::kIpv4) return;
-  messages.push_back(nft::new_set(family, kNodes, nft::kAddresses));
-  change_nodes({}, rules.nodes, messages);
+// The messages that create our tables, without Balancer's part.
+std::vector<Message> tables_for(const Rules& rules, bool has_datagrams = false) {
+  std::vector<Message> messages;
+  for (const Family family : families(rules.has_ipv6)) {
+    const Table table{rules, family, messages};
+    messages.push_back(nft::new_table(family));
+    messages.push_back(nft::new_counter(family, kDatagrams, has_datagrams ? 1 : 0));
+    add_sets(table);
+    add_forward(table);
+    add_input(table);
+    untrack_tunnel(table);
+    add_doors(table);
+    add_outbound(table);
+    add_return_paths(table);
+  }
+  return messages;
 }
 
 }  // namespace
 
 void change_firewall(const Rules& before, const Rules& after, std::vector<Message>& messages) {
-  ES_ASSERT(before.has_ipv6 == after.has_ipv6);
-  change_nodes(before.nodes, after.nodes, messages);
-  if (before.has_same_chains(after)) return;
-  for (const Family family : kFamilies) {
-    if (family == Family::kIpv6 && !after.has_ipv6) break;
-    change_chains(chains_for(before, family), chains_for(after, family), messages);
+  if (before == after) return;
+  auto changes = nft::difference(nft::contents_of(tables_for(before)), tables_for(after));
+  ES_ASSERT(changes.has_value());  // only has_ipv6 changes the frame
+  std::ranges::move(*changes, std::back_inserter(messages));
+}
+
+Result<bool> install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<Message> doors,
+                              bool has_datagrams) {
+  constexpr const char* kWhat = "cannot install the firewall rules for tasks";
+  std::vector<Message> wanted = tables_for(rules, has_datagrams);
+  std::ranges::move(doors, std::back_inserter(wanted));
+  if (const auto installed = nft::installed_contents(socket, families(rules.has_ipv6));
+      installed.ok()) {
+    auto changes = nft::difference(*installed, wanted);
+    if (changes && changes->empty()) return false;
+    if (changes && nft::commit(socket, std::move(*changes), kWhat).ok()) return true;
   }
-}
-
-std::set<std::string> tables_that_drop_forwarded() {
-  NetlinkSocket socket(NETLINK_NETFILTER);
-  constexpr uint16_t kListChains = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN;
-  return tables_that_drop(
-      socket.list({kListChains, NLM_F_DUMP, nfgenmsg{AF_UNSPEC, NFNETLINK_V0, 0}}).value_or(""));
-}
-
-Status install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<Message> doors) {
+  // There are no tables yet, or somebody has changed more than their rules and elements.
   std::vector<Message> messages;
-  for (const Family family : kFamilies) {
-    if (family == Family::kIpv6 && !rules.has_ipv6) break;
-    // The first one makes sure that there is something to delete.
-    messages.push_back(nft::new_table(family));
+  for (const Family family : families(rules.has_ipv6)) {
+    messages.push_back(nft::new_table(family));  // so that there is something to delete
     messages.push_back(nft::delete_table(family));
-    messages.push_back(nft::new_table(family));
-    add_sets(rules, family, messages);
-    change_chains({}, chains_for(rules, family), messages);
   }
-  std::ranges::move(doors, std::back_inserter(messages));
-  return nft::commit(socket, std::move(messages), "cannot install the firewall rules for tasks");
+  std::ranges::move(wanted, std::back_inserter(messages));
+  ES_CHECK(nft::commit(socket, std::move(messages), kWhat));
+  return true;
 }
 
 void remove_firewall(NetlinkSocket& socket) {

@@ -12,6 +12,7 @@
 #include "platform/linux/network/ip_address.h"
 #include "platform/linux/network/names.h"
 #include "platform/linux/network/netlink.h"
+#include "platform/linux/network/tunnel_end.h"
 
 namespace es::network {
 
@@ -20,32 +21,28 @@ struct Rules {
   std::set<IpRange> encrypted;  // those whose packets must not leave the node in clear
   std::set<IpRange> ingress;    // nodes pass connections to published ports on to tasks there
   std::set<uint32_t> nodes;     // which may send packets of their tasks
-  bool keeps_sources = false;   // some ports do (platform/linux/network/return_path.h)
+  TunnelEnd tunnel;             // of this node
+  // Some ports do (platform/linux/network/return_path.h), unless the client has one of the addresses of
+  // other nodes, which are bytes as in a packet.
+  std::set<Family> keeps_sources;
+  std::set<std::string> own_addresses;
   bool has_ipv6 = false;        // also for the host: it has this family
   std::set<Family> only_tasks;  // the node forwards no other packets
-  bool has_datagrams = false;   // kDatagrams begins with 1
-  uint16_t data_port = kDefaultDataPort;
 
-  // Only the nodes and the counter differ, if anything.
-  bool has_same_chains(const Rules& other) const {
-    return networks == other.networks && encrypted == other.encrypted && ingress == other.ingress &&
-           keeps_sources == other.keeps_sources && has_ipv6 == other.has_ipv6 &&
-           only_tasks == other.only_tasks && data_port == other.data_port;
-  }
+  bool operator==(const Rules&) const = default;
 };
 
-// Replaces our tables, in one step. `doors`: messages for Balancer's part of them. Errors: kIo.
+// Reads our tables, and changes what differs, in one step. Returns whether anything did. `doors`: the
+// messages that create Balancer's part. `has_datagrams`: a new counter kDatagrams begins with 1. Errors:
+// kIo.
 //
 // - Tasks can open connections to the outside world, with the address of the node, unless they are
 //   only in internal networks.
 // - Everybody else can open connections to published ports.
 // - Nobody else can open a connection to a task.
-Status install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<Message> doors);
+Result<bool> install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<Message> doors,
+                              bool has_datagrams);
 void remove_firewall(NetlinkSocket& socket);
-
-// Tables of others, such as "inet filter", that drop forwarded packets unless one of their rules accepts
-// them.
-std::set<std::string> tables_that_drop_forwarded();
 
 // Adds the messages that change installed tables. Balancer's part stays as it is.
 void change_firewall(const Rules& before, const Rules& after, std::vector<Message>& messages);

@@ -3,8 +3,10 @@
 
 #include <sys/socket.h>
 
+#include <array>
 #include <compare>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -15,10 +17,17 @@
 
 namespace es::network {
 
+using Mac = std::array<uint8_t, 6>;
+
 // Netlink and nftables use the same numbers.
 enum class Family : uint8_t { kIpv4 = AF_INET, kIpv6 = AF_INET6 };
 
 constexpr Family kFamilies[] = {Family::kIpv4, Family::kIpv6};
+
+// Those that a node uses
+constexpr std::span<const Family> families(bool has_ipv6) {
+  return std::span(kFamilies).first(has_ipv6 ? 2 : 1);
+}
 
 constexpr uint32_t address_size(Family family) { return family == Family::kIpv6 ? 16 : 4; }
 

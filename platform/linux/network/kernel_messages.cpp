@@ -17,69 +17,12 @@
 #include <optional>
 
 #include "core/base/big_endian.h"
+#include "platform/linux/network/attributes.h"
 #include "platform/linux/network/names.h"
 
 namespace es::network {
 
 namespace {
-
-// Calls visit(type, value) for each attribute until it returns false.
-template <class Visit>
-void each_attribute(std::string_view attributes, Visit visit) {
-  nlattr header;
-  while (attributes.size() >= sizeof header) {
-    std::memcpy(&header, attributes.data(), sizeof header);
-    if (header.nla_len < sizeof header || header.nla_len > attributes.size()) return;
-    const std::string_view value = attributes.substr(sizeof header, header.nla_len - sizeof header);
-    if (!visit(header.nla_type & NLA_TYPE_MASK, value)) return;
-    attributes.remove_prefix(std::min<size_t>(attributes.size(), NLA_ALIGN(header.nla_len)));
-  }
-}
-
-// Returns the value of the first attribute of this type; empty if there is none.
-std::string_view attribute(std::string_view attributes, uint16_t type) {
-  std::string_view found;
-  each_attribute(attributes, [&](int other, std::string_view value) {
-    if (other != type) return true;
-    found = value;
-    return false;
-  });
-  return found;
-}
-
-// What the bytes begin with; zero if they are too few.
-template <class T>
-T native(std::string_view bytes) {
-  T value{};
-  if (bytes.size() >= sizeof value) std::memcpy(&value, bytes.data(), sizeof value);
-  return value;
-}
-
-template <class Body>
-struct Listed {
-  uint16_t type;
-  Body body;
-  std::string_view attributes;
-};
-
-static_assert(GENL_HDRLEN == sizeof(nfgenmsg));  // so the default also fits generic netlink
-
-// Takes the next message from the front. Returns nothing at the end, or if the rest is cut off.
-template <class Body = nfgenmsg>
-std::optional<Listed<Body>> take_next(std::string_view& messages) {
-  constexpr size_t kHeaders = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(Body));
-  const auto header = native<nlmsghdr>(messages);
-  if (header.nlmsg_len < kHeaders || header.nlmsg_len > messages.size()) return std::nullopt;
-  const Listed<Body> next{header.nlmsg_type, native<Body>(messages.substr(NLMSG_HDRLEN)),
-                          messages.substr(kHeaders, header.nlmsg_len - kHeaders)};
-  messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
-  return next;
-}
-
-bool is_number(std::string_view bytes, uint32_t number) {
-  const uint32_t wanted = htonl(number);
-  return bytes == std::string_view(reinterpret_cast<const char*>(&wanted), sizeof wanted);
-}
 
 bool is_udp(std::string_view tuple) {
   const std::string_view number = attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
@@ -98,13 +41,6 @@ uint32_t source_of(std::string_view tuple) {
 
 uint16_t source_port_of(std::string_view tuple) {
   return ntohs(native<uint16_t>(attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT)));
-}
-
-// As in nft(8); empty if its tables do not see our packets.
-std::string family_name(uint8_t family) {
-  if (family == NFPROTO_INET) return "inet";
-  if (family == NFPROTO_IPV6) return "ip6";
-  return family == NFPROTO_IPV4 ? "ip" : "";
 }
 
 }  // namespace
@@ -196,18 +132,33 @@ WireGuardKeys wireguard_keys(std::string_view messages) {
   return keys;
 }
 
-std::set<std::string> tables_that_drop(std::string_view messages) {
-  std::set<std::string> tables;
+std::vector<ForwardChain> forward_chains(std::string_view messages) {
+  std::vector<ForwardChain> chains;
   while (const auto chain = take_next(messages)) {
     const std::string_view hook = attribute(chain->attributes, NFTA_CHAIN_HOOK);
-    const std::string family = family_name(chain->body.nfgen_family);
-    if (family.empty() || !is_number(attribute(hook, NFTA_HOOK_HOOKNUM), NF_INET_FORWARD) ||
-        !is_number(attribute(chain->attributes, NFTA_CHAIN_POLICY), NF_DROP))
-      continue;
-    const std::string_view name = attribute(chain->attributes, NFTA_CHAIN_TABLE);
-    tables.insert(family + " " + std::string(name.substr(0, name.find('\0'))));
+    if (!is_number(attribute(hook, NFTA_HOOK_HOOKNUM), NF_INET_FORWARD)) continue;
+    chains.push_back({chain->body.nfgen_family, text_attribute(chain->attributes, NFTA_CHAIN_TABLE),
+                      text_attribute(chain->attributes, NFTA_CHAIN_NAME),
+                      is_number(attribute(chain->attributes, NFTA_CHAIN_POLICY), NF_DROP)});
   }
-  return tables;
+  return chains;
+}
+
+bool has_rule_that_drops_all(std::string_view messages) {
+  bool drops = false;
+  const auto look_at = [&](int, std::string_view expression) {
+    const std::string name = text_attribute(expression, NFTA_EXPR_NAME);
+    const std::string_view verdict = attribute(
+        attribute(attribute(expression, NFTA_EXPR_DATA), NFTA_IMMEDIATE_DATA), NFTA_DATA_VERDICT);
+    drops = name == "reject" ||
+            (name == "immediate" && is_number(attribute(verdict, NFTA_VERDICT_CODE), NF_DROP));
+    return name == "counter" || name == "log";  // anything else may be a condition
+  };
+  while (const auto rule = take_next(messages)) {
+    each_attribute(attribute(rule->attributes, NFTA_RULE_EXPRESSIONS), look_at);
+    if (drops) return true;
+  }
+  return false;
 }
 
 std::vector<std::string> find_flows(const StaleFlows& stale, std::string_view messages) {

@@ -17,9 +17,17 @@ int first_error(std::string_view messages);
 // A message of nftables is about our table.
 bool is_about_table(std::string_view messages);
 
-// Tables of nftables, such as "inet filter", that drop forwarded packets unless a rule accepts them. Reads
-// the kernel's list of chains.
-std::set<std::string> tables_that_drop(std::string_view messages);
+// A chain of nftables that sees forwarded packets
+struct ForwardChain {
+  uint8_t family;  // NFPROTO_INET and the like
+  std::string table;
+  std::string name;
+  bool drops_by_policy;
+};
+// Reads the kernel's list of chains.
+std::vector<ForwardChain> forward_chains(std::string_view messages);
+// A rule in the kernel's list drops or rejects packets without any condition.
+bool has_rule_that_drops_all(std::string_view messages);
 
 // Where the routes in a list of the kernel lead. Only usual ones (unicast) count.
 std::vector<IpRange> route_destinations(std::string_view messages);

@@ -57,10 +57,10 @@ Status install_sample(uint64_t ipv6_prefix) {
   rules.encrypted = rules.ingress = rules.networks;
   rules.nodes = {kNode};
   rules.has_ipv6 = ipv6_prefix != 0;
-  rules.keeps_sources = true;
-  rules.only_tasks = {std::begin(kFamilies), std::end(kFamilies)};
+  rules.keeps_sources = rules.only_tasks = {std::begin(kFamilies), std::end(kFamilies)};
   NetlinkSocket socket(NETLINK_NETFILTER);
-  return install_firewall(socket, rules, sample_doors(ipv6_prefix));
+  const auto installed = install_firewall(socket, rules, sample_doors(ipv6_prefix), false);
+  return installed.ok() ? Status() : installed.error();
 }
 
 Status request(Message message) {
@@ -82,8 +82,7 @@ NetworkSupport try_networks() {
       os::read_small_file("/proc/sys/net/ipv6/conf/lo/disable_ipv6").value_or("1").starts_with('0');
   const Status tried = NetworkNamespace::try_out([&]() -> Status {
     support.tasks = try_tasks();
-    support.overlay = request(create_tunnel(
-        {kOverlayDevice, mac_of(kNode), kMtu, kOverlayNumber, kDefaultDataPort, kNode}));
+    support.overlay = request(create_tunnel({kOverlayDevice, {.mac = mac_of(kNode)}, kMtu, kNode}));
     support.ipv6 =
         has_ipv6 ? install_sample(kIpv6Prefix) : Status(not_found("this node does not use IPv6"));
     return {};

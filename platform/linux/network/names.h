@@ -4,8 +4,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "core/model/network.h"
-
 namespace es::network {
 
 // Also in the namespace of each task
@@ -16,7 +14,6 @@ constexpr const char* kTaskDevicePrefix = "es-";
 constexpr const char* kConfinedDevicePrefix = "es-_";
 // The device to the tasks on other nodes.
 constexpr const char* kOverlayDevice = "edgeswarm";
-constexpr uint32_t kOverlayNumber = 0x6573;
 // The same for encrypted networks. The name begins with that of the other device.
 constexpr const char* kEncryptedDevice = "edgeswarm-wg";
 

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "core/base/assert.h"
@@ -66,6 +67,12 @@ Status NetworkNamespace::run(const std::function<Status()>& work) const {
   if (!excursion || setns(file_.get(), CLONE_NEWNET) != 0)
     return os::os_error("cannot enter a network namespace");
   return work();
+}
+
+os::FileHandle NetworkNamespace::open_socket(int family, int type) const {
+  const Excursion excursion;
+  const bool is_inside = excursion && setns(file_.get(), CLONE_NEWNET) == 0;
+  return os::FileHandle(is_inside ? ::socket(family, type, 0) : -1);
 }
 
 }  // namespace es::network

@@ -26,6 +26,8 @@ class NetworkNamespace {
   int descriptor() const { return file_.get(); }
   // Runs `work` in the namespace. Sockets that it opens stay there. Errors: those of `work`, kIo.
   Status run(const std::function<Status()>& work) const;
+  // As socket(2). Empty after an error.
+  os::FileHandle open_socket(int family, int type) const;
 
  private:
   explicit NetworkNamespace(os::FileHandle file) : file_(std::move(file)) {}

@@ -4,7 +4,7 @@
 
 #include <array>
 #include <cerrno>
-#include <cstring>
+#include <cstddef>
 #include <utility>
 
 #include "platform/linux/network/kernel_messages.h"
@@ -34,15 +34,12 @@ Message::Message(uint16_t type, uint16_t flags) {
 void Message::append(std::string_view value) {
   bytes_.append(value);
   bytes_.resize(NLMSG_ALIGN(bytes_.size()));
+  put_at(offsetof(nlmsghdr, nlmsg_len), static_cast<uint32_t>(bytes_.size()));
 }
 
 void Message::add(uint16_t attribute, std::string_view value) {
-  const size_t start = bytes_.size();
-  const nlattr header{0, attribute};
-  append({reinterpret_cast<const char*>(&header), sizeof header});
-  bytes_.append(value);
-  set_length(start);
-  bytes_.resize(NLMSG_ALIGN(bytes_.size()));
+  add_body(nlattr{static_cast<uint16_t>(sizeof(nlattr) + value.size()), attribute});
+  append(value);
 }
 
 void Message::add_text(uint16_t attribute, std::string_view text) {
@@ -55,17 +52,8 @@ size_t Message::begin_nested(uint16_t attribute) {
   return start;
 }
 
-void Message::set_length(size_t start) {
-  const auto length = static_cast<uint16_t>(bytes_.size() - start);
-  std::memcpy(bytes_.data() + start, &length, sizeof length);
-}
-
-void Message::finish(uint32_t sequence) {
-  nlmsghdr header;
-  std::memcpy(&header, bytes_.data(), sizeof header);
-  header.nlmsg_len = static_cast<uint32_t>(bytes_.size());
-  header.nlmsg_seq = sequence;
-  std::memcpy(bytes_.data(), &header, sizeof header);
+void Message::end_nested(size_t start) {
+  put_at(start, static_cast<uint16_t>(bytes_.size() - start));
 }
 
 Status NetlinkSocket::request(Message message, std::string_view what) {
@@ -81,7 +69,7 @@ Status NetlinkSocket::exchange(std::vector<Message> messages, std::string_view w
   if (!socket_) return os::os_error("cannot open a netlink socket");
   std::string bytes;
   for (Message& message : messages) {
-    message.finish(++sequence_);
+    message.put_at(offsetof(nlmsghdr, nlmsg_seq), ++sequence_);
     bytes += message.bytes();
   }
   // The kernel takes a message only if it fits into the buffer.

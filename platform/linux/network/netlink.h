@@ -8,6 +8,7 @@
 #include <linux/netlink.h>
 
 #include <cstdint>
+#include <cstring>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -46,7 +47,7 @@ class Message {
   }
   // The same in two steps; the second one gets the result of the first.
   size_t begin_nested(uint16_t attribute);
-  void end_nested(size_t start) { set_length(start); }
+  void end_nested(size_t start);
 
   const std::string& bytes() const { return bytes_; }
 
@@ -55,8 +56,7 @@ class Message {
 
   Message(uint16_t type, uint16_t flags);
   void append(std::string_view value);  // and pads it
-  void set_length(size_t start);        // of an attribute, up to the end of the message
-  void finish(uint32_t sequence);
+  void put_at(size_t offset, auto number) { std::memcpy(&bytes_[offset], &number, sizeof number); }
 
   std::string bytes_;
 };

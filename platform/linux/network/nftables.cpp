@@ -24,6 +24,7 @@ void add_native(Message& message, uint16_t attribute, uint32_t value) {
 
 // The bits of ct_state for connections that were accepted before, and their relatives.
 constexpr uint32_t kKnownStates = 1u << (IP_CT_ESTABLISHED + 1) | 1u << (IP_CT_RELATED + 1);
+constexpr uint32_t kNewState = 1u << (IP_CT_NEW + 1);
 
 uint32_t hook_number(Hook::Place place) {
   switch (place) {
@@ -47,6 +48,7 @@ constexpr uint32_t kIpv4Source = 12;
 constexpr uint32_t kIpv6Source = 8;
 // The same in that of UDP (RFC 768), and of VXLAN after it (RFC 7348 §5)
 constexpr uint32_t kVxlanNumber = 8 + 4;
+constexpr uint32_t kVxlanReceiver = 8 + 8;
 constexpr uint32_t kTcpChecksum = 16;  // RFC 9293 §3.1
 constexpr uint32_t kUdpChecksum = 6;
 
@@ -70,15 +72,21 @@ Rule::Rule(Family family, const std::string& chain)
 
 Message Rule::take() && {
   message_.end_nested(expressions_);
+  // A type that nft(8) does not know, so that it neither shows the digest nor copies it.
+  const uint64_t digest = digest_.value();
+  const std::string header{'e', sizeof digest};
+  message_.add(NFTA_RULE_USERDATA, header + std::string(bytes_of(digest)));
   return std::move(message_);
 }
 
 template <class Fill>
 Rule& Rule::add(const char* expression, Fill fill) {
+  const size_t start = message_.bytes().size();
   message_.add_nested(NFTA_LIST_ELEM, [&] {
     message_.add_text(NFTA_EXPR_NAME, expression);
     message_.add_nested(NFTA_EXPR_DATA, fill);
   });
+  digest_.add(std::string_view(message_.bytes()).substr(start));
   return *this;
 }
 
@@ -154,12 +162,18 @@ Rule& Rule::to_range(const IpRange& range) {
   return compare_range(kDestination, range, NFT_CMP_EQ);
 }
 
-Rule& Rule::to_tunnel(uint16_t port, uint32_t number) {
-  const uint32_t wanted_number = htonl(number << 8);  // it has 24 bits
+Rule& Rule::to_tunnel(const TunnelEnd& end) {
+  const uint32_t wanted_number = htonl(end.number << 8);  // it has 24 bits
   return of_protocol(IPPROTO_UDP)
-      .to_port(port)
+      .to_port(end.port)
       .load_packet(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanNumber, 3, kRegister)
       .compare(NFT_CMP_EQ, bytes_of(wanted_number).substr(0, 3));
+}
+
+Rule& Rule::to_tunnel_end(const TunnelEnd& end) {
+  return to_tunnel(end)
+      .load_packet(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanReceiver, sizeof end.mac, kRegister)
+      .compare(NFT_CMP_EQ, bytes_of(end.mac));
 }
 
 Rule& Rule::of_protocol(uint8_t protocol) {
@@ -229,23 +243,14 @@ Rule& Rule::not_to_device(std::string_view prefix) {
   return load_meta(NFT_META_OIFNAME).compare(NFT_CMP_NEQ, prefix);
 }
 
-Rule& Rule::established() {
-  return load_connection(NFT_CT_STATE)
-      .keep_bits(kKnownStates, 0)
-      .compare(NFT_CMP_NEQ, std::string_view("\0\0\0\0", 4));
+Rule& Rule::has_any(uint32_t bits) {
+  return keep_bits(bits, 0).compare(NFT_CMP_NEQ, bytes_of(uint32_t{0}));
 }
 
-Rule& Rule::has_new_destination() {
-  return load_connection(NFT_CT_STATUS)
-      .keep_bits(IPS_DST_NAT, 0)
-      .compare(NFT_CMP_NEQ, std::string_view("\0\0\0\0", 4));
-}
-
-Rule& Rule::has_mark(uint32_t bit) {
-  return load_connection(NFT_CT_MARK)
-      .keep_bits(bit, 0)
-      .compare(NFT_CMP_NEQ, std::string_view("\0\0\0\0", 4));
-}
+Rule& Rule::established() { return load_connection(NFT_CT_STATE).has_any(kKnownStates); }
+Rule& Rule::is_new() { return load_connection(NFT_CT_STATE).has_any(kNewState); }
+Rule& Rule::has_new_destination() { return load_connection(NFT_CT_STATUS).has_any(IPS_DST_NAT); }
+Rule& Rule::has_mark(uint32_t bits) { return load_connection(NFT_CT_MARK).has_any(bits); }
 
 Rule& Rule::set_mark(uint32_t bit) {
   return load_connection(NFT_CT_MARK).keep_bits(~bit, bit).store_mark();
@@ -277,11 +282,7 @@ Rule& Rule::clear_packet_mark() {
   return set_register(std::string_view("\0\0\0\0", 4)).store_packet_mark();
 }
 
-Rule& Rule::has_packet_mark(uint32_t bit) {
-  return load_meta(NFT_META_MARK)
-      .keep_bits(bit, 0)
-      .compare(NFT_CMP_NEQ, std::string_view("\0\0\0\0", 4));
-}
+Rule& Rule::has_packet_mark(uint32_t bit) { return load_meta(NFT_META_MARK).has_any(bit); }
 
 Rule& Rule::look_up(const std::string& set, uint32_t number, std::optional<uint32_t> value_to) {
   return add("lookup", [&] {
@@ -338,21 +339,23 @@ Rule& Rule::is_between_any(const std::string& pairs) {
   return look_up(pairs, 0, std::nullopt);
 }
 
-Rule& Rule::send_to_next(uint32_t count, uint32_t targets, bool has_ports) {
-  return add("numgen",
-             [&] {
-               add_u32(message_, NFTA_NG_DREG, kRegister);
-               add_u32(message_, NFTA_NG_MODULUS, count);
-               add_u32(message_, NFTA_NG_TYPE, NFT_NG_INCREMENTAL);
-               add_u32(message_, NFTA_NG_OFFSET, 0);
-             })
-      .look_up(kRuleMap, targets, kRegister)
-      .add("nat", [&] {
-        add_u32(message_, NFTA_NAT_TYPE, NFT_NAT_DNAT);
-        add_u32(message_, NFTA_NAT_FAMILY, static_cast<uint32_t>(family_));
-        add_u32(message_, NFTA_NAT_REG_ADDR_MIN, kRegister);
-        if (has_ports) add_u32(message_, NFTA_NAT_REG_PROTO_MIN, after_address());
-      });
+Rule& Rule::send_to_next(const RuleMap& targets) {
+  add("numgen", [&] {
+    add_u32(message_, NFTA_NG_DREG, kRegister);
+    add_u32(message_, NFTA_NG_MODULUS, targets.size);
+    add_u32(message_, NFTA_NG_TYPE, NFT_NG_INCREMENTAL);
+    add_u32(message_, NFTA_NG_OFFSET, 0);
+  });
+  const Hash64 before = digest_;
+  look_up(kRuleMap, targets.number, kRegister);
+  digest_ = before;  // the same map has another number in each batch
+  digest_.add(targets.digest);
+  return add("nat", [&] {
+    add_u32(message_, NFTA_NAT_TYPE, NFT_NAT_DNAT);
+    add_u32(message_, NFTA_NAT_FAMILY, static_cast<uint32_t>(family_));
+    add_u32(message_, NFTA_NAT_REG_ADDR_MIN, kRegister);
+    if (targets.has_ports) add_u32(message_, NFTA_NAT_REG_PROTO_MIN, after_address());
+  });
 }
 
 Rule& Rule::set_source(const IpAddress& address) {
@@ -366,6 +369,7 @@ Rule& Rule::set_source(const IpAddress& address) {
 Rule& Rule::reject() {
   const uint8_t port_unreachable = family_ == Family::kIpv6 ? 4 : 3;  // RFC 4443 §3.1, RFC 792
   return add("reject", [&] {
+    if (protocol_ == IPPROTO_TCP) return add_u32(message_, NFTA_REJECT_TYPE, NFT_REJECT_TCP_RST);
     add_u32(message_, NFTA_REJECT_TYPE, NFT_REJECT_ICMP_UNREACH);
     message_.add_number(NFTA_REJECT_ICMP_CODE, port_unreachable);
   });

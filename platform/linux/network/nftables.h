@@ -12,8 +12,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/hash.h"
 #include "platform/linux/network/ip_address.h"
 #include "platform/linux/network/netlink.h"
+#include "platform/linux/network/tunnel_end.h"
 
 namespace es::network::nft {
 
@@ -27,6 +29,14 @@ struct Hook {
 // Chains with this priority see packets before the kernel finds their connection.
 constexpr int32_t kBeforeTracking = -300;
 constexpr int32_t kBeforeRouting = -150;  // nft(8) calls it "mangle"
+
+// A map from numbers to targets that new_rule_map() has made.
+struct RuleMap {
+  uint32_t number;  // in its batch
+  uint32_t size;
+  bool has_ports;
+  uint64_t digest;  // of the targets, whichever comes first
+};
 
 // A rule that is being written. It applies to a packet if all its conditions hold; expressions are
 // evaluated in order.
@@ -43,8 +53,9 @@ class Rule {
   Rule& has_foreign_source();
   Rule& from_range(const IpRange& range);
   Rule& to_range(const IpRange& range);
-  // A packet of this virtual network (VXLAN) to this UDP port.
-  Rule& to_tunnel(uint16_t port, uint32_t number);
+  // A packet with this port and number; or one that also has this MAC.
+  Rule& to_tunnel(const TunnelEnd& end);
+  Rule& to_tunnel_end(const TunnelEnd& end);
   Rule& of_protocol(uint8_t protocol);  // IPPROTO_TCP or IPPROTO_UDP
   // After of_protocol():
   Rule& from_port(uint16_t port) { return has_port(kSourcePort, port); }
@@ -57,6 +68,7 @@ class Rule {
   Rule& has_new_destination();
   // The packet belongs to a known connection.
   Rule& established();
+  Rule& is_new();                 // it opens one
   Rule& has_mark(uint32_t bits);  // any of these, of the connection
   Rule& set_mark(uint32_t bits);
   // The connection remembers the last two bytes of the MAC that sent the packet, and these bits.
@@ -72,9 +84,10 @@ class Rule {
   // of the node (kPortToChain).
   Rule& go_by_destination(const std::string& map);
   Rule& go_by_own_port(const std::string& map);
-  // Each connection goes to the next one of `count` targets. `targets`: the number of a rule map.
-  Rule& send_to_next(uint32_t count, uint32_t targets, bool has_ports);
-  Rule& reject();  // and tells the sender
+  // Each connection goes to the next target.
+  Rule& send_to_next(const RuleMap& targets);
+  // Tells the sender: by a reset after of_protocol(IPPROTO_TCP), otherwise by ICMP.
+  Rule& reject();
   Rule& accept();
   Rule& drop();
   Rule& masquerade();
@@ -82,6 +95,7 @@ class Rule {
   Rule& not_to_range(const IpRange& range);
   Rule& not_from_range(const IpRange& range);
 
+  // The kernel keeps a digest of the rule with it (platform/linux/network/nft_contents.h).
   Message take() &&;
 
  private:
@@ -108,12 +122,14 @@ class Rule {
   Rule& compare(uint32_t how, std::string_view value);
   Rule& set_register(std::string_view value);
   Rule& keep_bits(uint32_t mask, uint32_t toggled);
+  Rule& has_any(uint32_t bits);  // the register
   Rule& verdict(uint32_t code);
 
   Family family_;
   Message message_;
   size_t expressions_;    // where the list of expressions begins
   uint8_t protocol_ = 0;  // 0: any
+  Hash64 digest_;
 };
 
 Message new_table(Family family);

@@ -44,12 +44,13 @@ uint32_t device_mtu(uint32_t address) {
   return kUsualMtu;
 }
 
-}  // namespace
-
-Mac mac_of(uint32_t address) {
-  const auto byte = [&](int shift) { return static_cast<uint8_t>(address >> shift); };
-  return {0x02, 0x42, byte(24), byte(16), byte(8), byte(0)};
+// As in a packet; empty if it is no address.
+std::string bytes_of(const std::string& ip) {
+  const auto ipv4 = parse_ipv4(ip);
+  return ipv4 ? IpAddress(*ipv4).bytes() : parse_ipv6(ip).value_or("");
 }
+
+}  // namespace
 
 void Overlay::learn(const std::vector<wire::NetworkFact>& facts,
                     const std::vector<wire::FactId>& removed,
@@ -79,6 +80,8 @@ void Overlay::learn(const wire::NodePlace& place) {
     return;
   }
   const auto known = places_.find(place.id);
+  if (known != places_.end())
+    known->second.own_addresses = place.own_addresses;  // only for rules()
   if (known != places_.end() && known->second == place) return;
   if (known != places_.end()) forget_place(known->second);
   places_[place.id] = place;
@@ -106,10 +109,11 @@ void Overlay::forget(wire::FactId fact) {
 void Overlay::forget_place(const wire::NodePlace& place) {
   const auto ip = parse_ipv4(place.ip);
   if (device_ != 0 && ip && place.address != 0)
-    removals_.push_back(remove_tunnel_end(device_, mac_of(place.address), *ip));
-  if (!keeping_.empty()) {
-    removals_.push_back(remove_return_rule(place.address));
-    removals_.push_back(remove_return_route(place.address));
+    removals_.push_back(remove_tunnel_end(device_, tunnel_end_of(place).mac, *ip));
+  if (keeping_.empty()) return;
+  for (const IpAddress& node : addresses_of(place.address, place.ipv6_prefix)) {
+    removals_.push_back(remove_return_rule(node));
+    removals_.push_back(remove_return_route(node));
   }
 }
 
@@ -173,7 +177,7 @@ void Overlay::add_place(const wire::NodePlace& place, std::vector<Message>& mess
   for (const wire::Endpoint* task : known_.tasks_on(place.id)) new_tasks_.insert(task->id);
   const auto ip = parse_ipv4(place.ip);
   if (device_ == 0 || !ip || place.address == 0) return;
-  const Mac mac = mac_of(place.address);
+  const Mac mac = tunnel_end_of(place).mac;
   messages.push_back(add_tunnel_end(device_, mac, *ip));
   for (const IpAddress& address : addresses_of(place.address, place.ipv6_prefix)) {
     messages.push_back(add_neighbour(device_, address, mac));
@@ -202,8 +206,10 @@ void Overlay::settle_return_paths() {
   if (keeping_.empty()) {
     if (!std::exchange(has_return_rules_, false)) return;
     remove_return_rules();
-    for (const auto& [id, place] : places_)
-      static_cast<void>(routes_.request(remove_return_route(place.address), "").ok());
+    for (const auto& [id, place] : places_) {
+      for (const IpAddress& node : addresses_of(place.address, place.ipv6_prefix))
+        static_cast<void>(routes_.request(remove_return_route(node), "").ok());
+    }
     return;
   }
   has_return_rules_ = true;
@@ -211,10 +217,12 @@ void Overlay::settle_return_paths() {
   for (const NodeId id : new_places_) {
     const auto place = places_.find(id);
     if (device_ == 0 || place == places_.end() || place->second.address == 0) continue;
-    routes.push_back(add_return_route(device_, place->second.address));
-    const Status added = routes_.request(add_return_rule(place->second.address),
-                                         "cannot route to the clients of published ports");
-    if (!added.ok() && added.error().code != Errc::kConflict) note(added);
+    for (const IpAddress& node : addresses_of(place->second.address, place->second.ipv6_prefix)) {
+      routes.push_back(add_return_route(device_, node));
+      const Status added =
+          routes_.request(add_return_rule(node), "cannot route to the clients of published ports");
+      if (!added.ok() && added.error().code != Errc::kConflict) note(added);
+    }
   }
   if (!routes.empty())
     note(routes_.request(std::move(routes), "cannot route to the clients of published ports"));
@@ -235,8 +243,8 @@ void Overlay::note(const Status& done) {
 
 Rules Overlay::rules() const {
   Rules rules;
-  rules.keeps_sources = !keeping_.empty();
-  rules.data_port = static_cast<uint16_t>(here_.data_port);
+  rules.tunnel = tunnel_end_of(here_);
+  if (!keeping_.empty()) rules.keeps_sources = {Family::kIpv4, Family::kIpv6};
   for (const auto& [id, range] : ranges_) {
     std::set<IpRange> both{range.subnet};
     if (range.ipv6_prefix != 0) both.insert(IpRange(range.ipv6_prefix));
@@ -245,6 +253,11 @@ Rules Overlay::rules() const {
   }
   for (const auto& [id, place] : places_) {
     if (const auto ip = parse_ipv4(place.ip)) rules.nodes.insert(*ip);
+    if (keeping_.empty()) continue;
+    rules.own_addresses.insert(bytes_of(place.ip));
+    for (const std::string& ip : place.own_addresses) rules.own_addresses.insert(bytes_of(ip));
+    // A node of an older version knows no return paths for IPv6.
+    if (place.own_addresses.empty()) rules.keeps_sources.erase(Family::kIpv6);
   }
   return rules;
 }
@@ -268,15 +281,11 @@ void Overlay::open() {
   const auto ip = parse_ipv4(here_.ip);
   if (!ip || here_.address == 0) return close();
   const uint32_t mtu = usable_mtu(device_mtu(*ip) - kTunnelHeaders);
-  const Tunnel tunnel{kOverlayDevice,
-                      mac_of(here_.address),
-                      mtu,
-                      kOverlayNumber,
-                      static_cast<uint16_t>(here_.data_port),
-                      *ip};
+  const Tunnel tunnel{kOverlayDevice, tunnel_end_of(here_), mtu, *ip};
   // An earlier daemon may have left the same device, with connections that go on.
   const std::string mark =
-      ipv4_text(here_.address) + " " + here_.ip + " " + std::to_string(mtu) + "\n";
+      ipv4_text(here_.address) + " " + here_.ip + " " + std::to_string(mtu) +
+      (here_.tunnel_secret == 0 ? "" : " " + std::to_string(tunnel.end.number)) + "\n";
   if (os::read_small_file(mark_).value_or("") != mark) close();
   mtu_ = mtu;
   if (if_nametoindex(kOverlayDevice) == 0) {
@@ -287,7 +296,7 @@ void Overlay::open() {
   }
   device_ = static_cast<int>(if_nametoindex(kOverlayDevice));
   if (device_ == 0) return;
-  static_cast<void>(os::write_file_atomically(mark_, mark, 0644).ok());
+  static_cast<void>(os::write_file_atomically(mark_, mark, 0600).ok());
   note(prepare_device(kOverlayDevice, has_ipv6_));
   note(routes_.request(bring_up(device_), "cannot start the overlay network"));
   if (has_ipv6_)

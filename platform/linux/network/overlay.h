@@ -19,9 +19,6 @@
 
 namespace es::network {
 
-// As Docker does: the address tells the MAC.
-Mac mac_of(uint32_t address);
-
 class Overlay {
  public:
   // `mark`: a file that describes the present device for the next daemon. `known`: the tasks.

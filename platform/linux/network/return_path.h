@@ -6,6 +6,7 @@
 
 #include <cstdint>
 
+#include "platform/linux/network/ip_address.h"
 #include "platform/linux/network/netlink.h"
 
 namespace es::network {
@@ -15,11 +16,11 @@ namespace es::network {
 constexpr uint32_t kReturnMark = 1u << 28;
 
 // Packets with the mark for `node` go there. `node`: its address in the tunnel.
-Message add_return_route(int device, uint32_t node);
-Message remove_return_route(uint32_t node);
+Message add_return_route(int device, const IpAddress& node);
+Message remove_return_route(const IpAddress& node);
 // kConflict: there is such a rule already.
-Message add_return_rule(uint32_t node);
-Message remove_return_rule(uint32_t node);
+Message add_return_rule(const IpAddress& node);
+Message remove_return_rule(const IpAddress& node);
 // Of all nodes. Their routes end with the device.
 void remove_return_rules();
 

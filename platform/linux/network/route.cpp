@@ -137,13 +137,13 @@ Message remove_route(const IpAddress& destination) {
 Message create_tunnel(const Tunnel& tunnel) {
   Message message(RTM_NEWLINK, kCreateNew, ifinfomsg{});
   message.add_text(IFLA_IFNAME, tunnel.name);
-  message.add(IFLA_ADDRESS, bytes_of(tunnel.mac));
+  message.add(IFLA_ADDRESS, bytes_of(tunnel.end.mac));
   message.add_number(IFLA_MTU, tunnel.mtu);
   message.add_nested(IFLA_LINKINFO, [&] {
     message.add_text(IFLA_INFO_KIND, "vxlan");
     message.add_nested(IFLA_INFO_DATA, [&] {
-      message.add_number(IFLA_VXLAN_ID, tunnel.number);
-      message.add_number(IFLA_VXLAN_PORT, htons(tunnel.port));
+      message.add_number(IFLA_VXLAN_ID, tunnel.end.number);
+      message.add_number(IFLA_VXLAN_PORT, htons(tunnel.end.port));
       message.add_number(IFLA_VXLAN_LOCAL, htonl(tunnel.local));
       message.add_number(IFLA_VXLAN_LEARNING, uint8_t{0});
     });

@@ -1,7 +1,6 @@
 #pragma once
 // Messages that change network devices, addresses, neighbours and routes. See rtnetlink(7).
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,10 +9,9 @@
 
 #include "platform/linux/network/ip_address.h"
 #include "platform/linux/network/netlink.h"
+#include "platform/linux/network/tunnel_end.h"
 
 namespace es::network {
-
-using Mac = std::array<uint8_t, 6>;
 
 // A pair of virtual devices: what one sends, the other receives. The inner one is in the namespace
 // with this descriptor.
@@ -45,10 +43,8 @@ Message remove_route(const IpAddress& destination);
 // functions below say where each node is.
 struct Tunnel {
   std::string name;
-  Mac mac;
+  TunnelEnd end;
   uint32_t mtu;
-  uint32_t number;  // of the virtual network
-  uint16_t port;
   uint32_t local;  // address of this node
 };
 Message create_tunnel(const Tunnel& tunnel);

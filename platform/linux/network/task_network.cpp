@@ -10,6 +10,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/network/firewall.h"
 #include "platform/linux/network/flows.h"
+#include "platform/linux/network/foreign_tables.h"
 #include "platform/linux/network/forwarding.h"
 #include "platform/linux/network/name_port.h"
 #include "platform/linux/network/nftables.h"
@@ -89,10 +90,6 @@ Status TaskNetwork::set_up_outside(const std::string& name,
   return socket.request(std::move(messages), "cannot set up the route to the task");
 }
 
-std::span<const Family> TaskNetwork::families() const {
-  return std::span(kFamilies).first(has_ipv6_ ? 2 : 1);
-}
-
 Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) const {
   NetlinkSocket socket(NETLINK_ROUTE);
   ES_TRY(const int loopback, index_of(kLoopback));
@@ -128,14 +125,13 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
   return redirect_name_port();
 }
 
-TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory,
-                         dns::NameServer::Upstream upstream, Log log, bool has_ipv6)
+TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Log log,
+                         bool has_ipv6)
     : directory_(std::move(directory)),
       log_(std::move(log)),
       has_ipv6_(has_ipv6),
-      // Queries would carry data out of an internal network.
-      names_(loop, [upstream = std::move(upstream)](
-                       TaskId task) { return is_confined(task) ? std::string() : upstream(task); }),
+      names_(loop, [this, own_servers = std::move(own_servers)](
+                       TaskId task) { return upstream_of(task, own_servers(task)); }),
       overlay_(directory_ + ".tunnel", names_.names(), has_ipv6),
       balancer_(names_.names(), static_cast<uint32_t>(crypto::OsRandom().next())),
       retry_(loop,
@@ -175,7 +171,7 @@ void TaskNetwork::look_at_forwarding() {
   if (only_tasks_) return;
   static_cast<void>(forwarding_watch_.restart().ok());  // first, or a change could be missed
   only_tasks_.emplace();
-  for (const Family family : families()) {
+  for (const Family family : families(has_ipv6_)) {
     if (!is_router(family)) only_tasks_->insert(family);
   }
 }
@@ -199,7 +195,7 @@ Status TaskNetwork::open_up() {
   ES_CHECK(install_rules());
   if (has_heard_) ES_CHECK(install_routes());
   if (is_forwarding_) return {};
-  for (const Family family : families()) ES_CHECK(start_forwarding(family));
+  for (const Family family : families(has_ipv6_)) ES_CHECK(start_forwarding(family));
   is_forwarding_ = true;
   return forwarding_watch_.restart();
 }
@@ -222,19 +218,22 @@ Status TaskNetwork::install_rules() {
   installed_.reset();  // in case of an error
   StaleFlows stale = balancer_.take_stale();
   if (!has_table || !stale.tasks.empty())
-    has_datagrams_ = has_datagrams_ || std::ranges::any_of(families(), [this](Family family) {
-                       return nft::counted_packets(netfilter_, family, kDatagrams) > 0;
-                     });
-  rules.has_datagrams = has_datagrams_;
-  if (!has_table)
-    ES_CHECK(install_firewall(netfilter_, rules, std::move(changes)));
-  else
+    has_datagrams_ =
+        has_datagrams_ || std::ranges::any_of(families(has_ipv6_), [this](Family family) {
+          return nft::counted_packets(netfilter_, family, kDatagrams) > 0;
+        });
+  bool has_written = true;
+  if (has_table) {
     ES_CHECK(
         nft::commit(netfilter_, std::move(changes), "cannot change the firewall rules of tasks"));
+  } else {
+    ES_CHECK(table_watch_.restart());  // first, or a change could be missed
+    ES_TRY(has_written, install_firewall(netfilter_, rules, std::move(changes), has_datagrams_));
+  }
   installed_ = std::move(rules);
   if (!has_datagrams_) stale.tasks.clear();
   forget_flows(netfilter_, stale);
-  return table_watch_.restart();
+  return has_written ? table_watch_.restart() : Status();
 }
 
 Status TaskNetwork::install_routes() {
@@ -263,7 +262,7 @@ void TaskNetwork::clean_up() {
   is_clean_ = true;
   only_tasks_.reset();
   is_forwarding_ = false;
-  for (const Family family : families()) stop_forwarding(family);
+  for (const Family family : families(has_ipv6_)) stop_forwarding(family);
   static_cast<void>(overlay_.settle().ok());
   last_rules_ = {};
   balancer_.changes();  // gives the ports back
@@ -294,7 +293,7 @@ Result<std::string> TaskNetwork::create(TaskId task, std::vector<NetworkAddress>
                                         mac_of(addresses.front().address), space.descriptor()}),
                            "cannot create the network device of the task"));
     ES_CHECK(space.run([&] { return set_up_inside(addresses); }));
-    ES_CHECK(serve_names(task, space));
+    ES_CHECK(serve_names(task, space, {}));
     return set_up_outside(device, addresses);
   };
   if (const Status built = build(); !built.ok()) {
@@ -304,23 +303,30 @@ Result<std::string> TaskNetwork::create(TaskId task, std::vector<NetworkAddress>
   return path;
 }
 
-Status TaskNetwork::serve_names(TaskId task, const NetworkNamespace& space) {
+Status TaskNetwork::serve_names(TaskId task, const NetworkNamespace& space,
+                                os::FileHandle inherited) {
   return space.run([&]() -> Status {
-    ES_TRY(dns::Sockets sockets, dns::Sockets::open());
+    ES_TRY(dns::Sockets sockets, dns::Sockets::open(std::move(inherited)));
     names_.serve(task, std::move(sockets));
     return {};
   });
 }
 
-void TaskNetwork::adopt() {
-  os::FolderReader tasks(directory_);
-  while (const dirent* one = tasks ? tasks.next() : nullptr) {
-    const auto task = TaskId::parse(one->d_name);
-    if (!task) continue;
-    const auto space = NetworkNamespace::open(path_of(*task));
-    // Without an answer, programs of the task ask again.
-    if (space.ok()) static_cast<void>(serve_names(*task, *space).ok());
-  }
+dns::Upstream TaskNetwork::upstream_of(TaskId task, std::string own_servers) const {
+  // The node's servers would carry data out of an internal network.
+  if (own_servers.empty())
+    return {is_confined(task) ? "" : os::read_small_file("/etc/resolv.conf").value_or("")};
+  return {std::move(own_servers), [path = path_of(task)](int family, int type) {
+            const auto space = NetworkNamespace::open(path);
+            return space.ok() ? space->open_socket(family, type) : os::FileHandle();
+          }};
+}
+
+void TaskNetwork::adopt(TaskId task, os::FileHandle name_socket) {
+  const auto space = NetworkNamespace::open(path_of(task));
+  if (!space.ok()) return;
+  if (const Status served = serve_names(task, *space, std::move(name_socket)); !served.ok())
+    log_(served.error().message);
 }
 
 void TaskNetwork::remove(TaskId task) {

@@ -9,7 +9,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,17 +30,20 @@ namespace es::network {
 class TaskNetwork {
  public:
   using Log = std::function<void(std::string_view sentence)>;
+  // Returns the name servers that the service of a task names, as in resolv.conf(5); empty: none.
+  using OwnServers = std::function<std::string(TaskId task)>;
 
   // `directory`: absolute; holds a file for each namespace. `has_ipv6`: this kernel has it. Otherwise, this
   // node knows nothing of the others' IPv6 addresses.
-  TaskNetwork(loop::Loop& loop, std::string directory, dns::NameServer::Upstream upstream, Log log,
+  TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Log log,
               bool has_ipv6);
 
   // Without a key, packets of encrypted networks do not leave the node.
   void use_tunnel_key(crypto::Secret key);
 
-  // Serves the tasks that an earlier daemon has started.
-  void adopt();
+  // Serves a task that an earlier daemon has started. `name_socket`: see dns::Sockets::open(). No effect if the
+  // task has no network.
+  void adopt(TaskId task, os::FileHandle name_socket);
 
   // Returns the file of the namespace. The first one also lets the node forward packets, and installs
   // the firewall. Errors: kIo. Leaves nothing behind after an error.
@@ -69,7 +71,8 @@ class TaskNetwork {
   void learn(const std::vector<wire::NetworkFact>& facts, const std::vector<wire::FactId>& removed,
              wire::FactScope scope);
   void remove_existing(TaskId task);
-  Status serve_names(TaskId task, const NetworkNamespace& space);
+  Status serve_names(TaskId task, const NetworkNamespace& space, os::FileHandle inherited);
+  dns::Upstream upstream_of(TaskId task, std::string own_servers) const;
   Rules wanted_rules();
   bool is_needed() const;
   void look_at_forwarding();
@@ -83,8 +86,6 @@ class TaskNetwork {
   Status set_up_inside(const std::vector<NetworkAddress>& addresses) const;
   Status set_up_outside(const std::string& name,
                         const std::vector<NetworkAddress>& addresses) const;
-  // Those that this node uses
-  std::span<const Family> families() const;
   std::string path_of(TaskId task) const;
 
   const std::string directory_;

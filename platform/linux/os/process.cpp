@@ -13,6 +13,10 @@ FileHandle open_process(int pid) {
   return FileHandle(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
 }
 
+FileHandle copy_descriptor(const FileHandle& process, int number) {
+  return FileHandle(static_cast<int>(syscall(SYS_pidfd_getfd, process.get(), number, 0)));
+}
+
 size_t descriptor_limit() { return static_cast<size_t>(sysconf(_SC_OPEN_MAX)); }
 
 void raise_descriptor_limit(size_t wanted) {

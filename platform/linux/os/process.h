@@ -10,6 +10,8 @@ namespace es::os {
 // The descriptor becomes readable when the process ends. Empty on failure, and errno says why:
 // ENOSYS before Linux 5.3, ESRCH if there is no such process. See pidfd_open(2).
 FileHandle open_process(int pid);
+// A copy of a descriptor of that process. Empty on failure, for example before Linux 5.6. See pidfd_getfd(2).
+FileHandle copy_descriptor(const FileHandle& process, int number);
 
 // How many descriptors this process can have open.
 size_t descriptor_limit();

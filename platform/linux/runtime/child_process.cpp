@@ -12,7 +12,6 @@ namespace es::runtime {
 
 namespace {
 
-constexpr int kFirstFile = 3;
 constexpr int kFilesMax = 8;
 
 void set_attributes(posix_spawnattr_t& attributes) {
@@ -41,9 +40,10 @@ Result<int> spawn_child(const std::string& program, const std::vector<std::strin
   // another.
   std::vector<os::FileHandle> copies;
   for (const int file : files) {
-    copies.emplace_back(fcntl(file, F_DUPFD_CLOEXEC, kFirstFile + kFilesMax));
+    copies.emplace_back(fcntl(file, F_DUPFD_CLOEXEC, kFirstGivenFile + kFilesMax));
+    if (file < 0) continue;
     posix_spawn_file_actions_adddup2(&actions, copies.back().get(),
-                                     kFirstFile + static_cast<int>(copies.size()) - 1);
+                                     kFirstGivenFile + static_cast<int>(copies.size()) - 1);
   }
   posix_spawnattr_t attributes;
   set_attributes(attributes);

@@ -46,7 +46,6 @@ Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
     ES_TRY(ports::ContainerEvent last, adopt_one(task));
     adopted.push_back({task, std::move(last)});
   }
-  network_.adopt();
   cgroups_.update_guarantee();
   return adopted;
 }
@@ -74,6 +73,7 @@ Result<ports::ContainerEvent> ContainerRuntime::adopt_one(TaskId task) {
 
 ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& directory, TaskId task,
                                                       int shim_pid, os::FileHandle shim_process) {
+  network_.adopt(task, os::copy_descriptor(shim_process, kShimNameSocket));
   const StopRecord stop = parse_stop(os::read_small_file(directory.path() + "/stop").value_or(""));
   RunningContainer& container = watch(directory, task, stop, shim_pid, std::move(shim_process));
   // It is still starting: a later event reports the process id.

@@ -128,7 +128,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
           loop, options_.run_directory + "/networks",
           [this](TaskId task) {
             const std::string own = TaskDirectory(options_, task).path() + "/" + kNameServersFile;
-            return os::read_small_file(os::exists(own) ? own : "/etc/resolv.conf").value_or("");
+            return os::read_small_file(own).value_or("");
           },
           [this](std::string_view sentence) { log(sentence); }, options_.has_ipv6),
       volumes_(loop, options_.volumes_directory),
@@ -244,6 +244,8 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   ES_TRY(ShimFiles opened, open_shim_files(directory, config.tty));
   std::vector<int> given;
   for (const os::FileHandle& file : opened.given) given.push_back(file.get());
+  given.resize(kShimNameSocket - kFirstGivenFile, -1);
+  given.push_back(network_.name_server().datagram_socket(config.task));
   const auto pid = spawn_child(shim_.path(), shim_command(context_, directory, config), given);
   opened.given.clear();
   os::FileHandle process = pid.ok() ? os::open_process(*pid) : os::FileHandle();

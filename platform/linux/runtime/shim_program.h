@@ -10,6 +10,9 @@
 
 namespace es::runtime {
 
+// The descriptor under which a shim holds the socket of its task's name server (docs/formats/shim.md).
+constexpr int kShimNameSocket = 7;
+
 class ShimProgram {
  public:
   // `bytes`: the executable. `directory`: for the file, if it is needed. Errors: kIo.

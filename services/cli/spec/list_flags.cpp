@@ -333,7 +333,9 @@ constexpr std::array kListFlags{
                  },
                  ""},
     SpecListFlag{"publish", 'p', "PORT", "a published port", "TARGET[/PROTOCOL]", add_port,
-                 remove_port, ", for example 8080:80"},
+                 remove_port,
+                 ", for example 8080:80, 53:53/udp, 127.0.0.1:8080:80, or published=80,target=80 "
+                 "with mode=host or source=keep"},
     SpecListFlag{"host", 0, "NAME:IP", "an /etc/hosts entry", "NAME[:IP]", add_host, remove_host},
     SpecListFlag{"dns", 0, "IP", "a name server for names outside the cluster", "IP",
                  add_dns<kServers>, remove_dns<kServers>},

@@ -24,3 +24,12 @@ def shell(script, image="busybox"):
 
 # Tells each client at port 80 which task this is.
 LISTENS = shell("trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait")
+
+# Lists its connections for each client at port 80.
+SHOWS_CLIENTS = shell("trap exit TERM; nc -ll -p 80 -e netstat -tn & sleep 1d & wait")
+
+
+def clients_in(answer):
+    """The addresses in an answer of SHOWS_CLIENTS."""
+    return {line[4].rsplit(":", 1)[0].removeprefix("::ffff:") for line in map(str.split, answer.splitlines())
+            if line[-1] in ("ESTABLISHED", "CLOSE_WAIT")}

@@ -1,4 +1,5 @@
 """Finds tasks and their addresses, and runs programs in their networks."""
+import json
 import os
 import signal
 
@@ -25,6 +26,12 @@ def address_of(task):
 def virtual_addresses(manager, service):
     return [one["Addr"].split("/")[0]
             for one in manager.get(f"/services/{service}")["Endpoint"]["VirtualIPs"]]
+
+
+def tunnel_end(board):
+    """The number of the virtual network, and the MAC of the board in it."""
+    (device,) = json.loads(board.machine.run("ip", "-j", "-d", "link", "show", "edgeswarm").stdout)
+    return device["linkinfo"]["info_data"]["id"], device["address"]
 
 
 def enter(board, task):

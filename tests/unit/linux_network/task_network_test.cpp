@@ -17,7 +17,7 @@
 #include "core/base/prng.h"
 #include "core/model/ipv4.h"
 #include "doctest.h"
-#include "platform/linux/network/firewall.h"
+#include "platform/linux/network/foreign_tables.h"
 #include "platform/linux/network/kernel_support.h"
 #include "platform/linux/network/namespace.h"
 #include "platform/linux/network/reserved_ports.h"
@@ -170,11 +170,11 @@ class Wire {
   }
   TaskNetwork& tasks() { return *tasks_; }
   // As a daemon that starts again.
-  void restart() {
+  void restart(os::FileHandle name_socket = {}) {
     tasks_.reset();
     loop_.run_until(loop_.now() + milliseconds(1), [] { return false; });  // sockets close
     tasks_.emplace(loop_, folder_ + "/tasks", no_servers, no_log, true);
-    tasks_->adopt();
+    for (const TaskId task : made_) tasks_->adopt(task, std::move(name_socket));
   }
   loop::Loop& loop() { return loop_; }
   const std::string& folder() const { return folder_; }
@@ -297,9 +297,12 @@ TEST_CASE("this kernel can do what tasks need, and foreign tables that drop pack
     CHECK(tables_that_drop_forwarded().empty());
     CHECK(std::system("nft 'add table inet strict; add chain inet strict forward "
                       "{ type filter hook forward priority 0; policy drop; }; "
+                      "add table inet zones; add chain inet zones forward "
+                      "{ type filter hook forward priority 10; ct state established accept; "
+                      "counter reject with icmpx admin-prohibited; }; "
                       "add table ip easy; add chain ip easy forward "
-                      "{ type filter hook forward priority 0; }'") == 0);
-    CHECK(tables_that_drop_forwarded() == std::set<std::string>{"inet strict"});
+                      "{ type filter hook forward priority 0; ct state invalid drop; }'") == 0);
+    CHECK(tables_that_drop_forwarded() == std::set<std::string>{"inet strict", "inet zones"});
     return {};
   });
   CHECK(seen.ok());
@@ -383,7 +386,8 @@ TEST_CASE("a task asks its name server at port 53, and can bind this port itself
   Wire wire;
   const NetworkAddress address{{{1, 1}}, kFirst, 24};
   const std::string task = wire.create(task_number(1), std::vector<NetworkAddress>{address});
-  const auto asks = [&](int type) {
+  const auto asks = [&](
+                        int type, const std::function<void()>& meanwhile = [] {}) {
     os::FileHandle socket;
     wire.inside(task, [&] {
       const os::FileHandle own(::socket(AF_INET, type | SOCK_CLOEXEC, 0));
@@ -397,6 +401,7 @@ TEST_CASE("a task asks its name server at port 53, and can bind this port itself
     const std::string query("\x12\x34\x01\0\0\1\0\0\0\0\0\0\3web\0\0\1\0\1", 21);
     const std::string size = type == SOCK_STREAM ? std::string("\0\x15", 2) : "";
     CHECK(send(socket.get(), (size + query).data(), size.size() + query.size(), 0) > 0);
+    meanwhile();
     char response[512] = {};
     ssize_t received = -1;
     wire.loop().run_until(wire.loop().now() + seconds(5), [&] {
@@ -419,6 +424,17 @@ TEST_CASE("a task asks its name server at port 53, and can bind this port itself
   wire.restart();
   CHECK(wire.tasks().update(facts, {}).ok());
   CHECK(asks(SOCK_DGRAM) == "10.0.0.2");
+
+  // With a copy of the socket, it answers what has arrived before, as soon as it knows the name.
+  os::FileHandle copy(dup(wire.tasks().name_server().datagram_socket(task_number(1))));
+  const auto restarts = [&] {
+    wire.restart(std::exchange(copy, {}));
+    CHECK(wire.tasks().update({}, {}, wire::FactScope::kForNames).ok());
+    wire.loop().run_until(wire.loop().now() + seconds(5),
+                          [&] { return wire.tasks().name_server().counters().queries == 1; });
+    CHECK(wire.tasks().update(facts, {}, wire::FactScope::kComplete).ok());
+  };
+  CHECK(asks(SOCK_DGRAM, restarts) == "10.0.0.2");
 }
 
 TEST_CASE("a virtual address sends UDP packets of the same client to another task after a change") {
@@ -473,6 +489,81 @@ TEST_CASE("the next daemon installs the rules for its tasks, too") {
   TaskNetwork next(wire.loop(), wire.folder() + "/tasks", no_servers, no_log, true);
   CHECK(next.update({wire::NetworkRange{{{1, 1}}, *parse_subnet("10.1.0.0/24")}}, {}).ok());
   CHECK(std::system("nft list table ip edgeswarm | grep -q 10.1.0.0/24") == 0);
+}
+
+TEST_CASE("a resync writes only what differs from the kernel's tables") {
+  if (!can_make_networks()) return;
+  Wire wire;
+  const NetworkId front{{1, 1}};
+  constexpr uint64_t kPrefix = uint64_t{0xfd} << 56;
+  std::vector<wire::NetworkFact> facts = {wire::NetworkRange{
+      .id = front, .subnet = *parse_subnet("10.1.0.0/24"), .ipv6_prefix = kPrefix}};
+  for (uint32_t i = 0; i < 6; ++i) {
+    const ServiceId service{{3, i % 2}};
+    const uint32_t first = *parse_ipv4("10.1.0.2");
+    facts.emplace_back(wire::ServiceEntry{service, "web", {{front, {}, first + i % 2}}, {}});
+    facts.emplace_back(wire::Endpoint{task_number(1 + i),
+                                      {},
+                                      service,
+                                      1,
+                                      true,
+                                      {{front, first + 2 + i, 24, false, false, kPrefix}},
+                                      {}});
+  }
+  REQUIRE(wire.tasks().update(facts, {}).ok());
+  // A rule that is written again gets another handle. Its map may then begin with another task.
+  const auto listed = [&](const std::string& what) {
+    const std::string file = wire.folder() + "/listed";
+    REQUIRE(std::system(("nft -s " + what + " | sed 's/map {.*}//' | sort >" + file).c_str()) == 0);
+    return os::read_small_file(file).value();
+  };
+  const std::string all = listed("list ruleset");
+  const std::string other = listed("--handle list chain ip edgeswarm to-10.1.0.3");
+
+  SUBCASE("nothing after a restart of the daemon") {
+    KernelWatch table(wire.loop(), our_table(), [] {});
+    REQUIRE(table.restart().ok());
+    wire.restart();
+    CHECK(wire.tasks().update(facts, {}, wire::FactScope::kComplete).ok());
+    CHECK_FALSE(table.has_news());
+  }
+  SUBCASE("one chain, if a task has ended in the meantime") {
+    wire.restart();
+    facts.erase(facts.begin() + 2);
+    CHECK(wire.tasks().update(facts, {}, wire::FactScope::kComplete).ok());
+    CHECK(listed("list ruleset").find("10.1.0.4") == std::string::npos);
+    CHECK(listed("list chain ip edgeswarm to-10.1.0.2").find("mod 2") != std::string::npos);
+    CHECK(listed("--handle list chain ip edgeswarm to-10.1.0.3") == other);
+  }
+  SUBCASE("what somebody has changed by hand") {
+    struct Case {
+      const char* command;
+      bool keeps_others;
+    };
+    const Case cases[] = {
+        {"flush chain ip edgeswarm to-10.1.0.2", true},
+        {"insert rule ip6 edgeswarm forward accept", true},
+        {"add chain ip edgeswarm forward { policy drop; }", true},
+        {"flush chain ip edgeswarm guard; delete chain ip edgeswarm guard", true},
+        {"add chain ip edgeswarm mine; add rule ip edgeswarm input jump mine", true},
+        {"add element ip edgeswarm nodes { 192.0.2.9 }", true},
+        {"delete element ip edgeswarm virtual_addresses { 10.1.0.2 }; "
+         "add element ip edgeswarm virtual_addresses { 10.1.0.2 : goto to-10.1.0.3 }",
+         true},
+        {"add set ip edgeswarm mine { type ipv4_addr; }", false},
+        {"add table ip edgeswarm { flags dormant; }", false},
+        {"flush ruleset", false},
+    };
+    for (const auto& [command, keeps_others] : cases) {
+      const std::string line = std::string("nft '") + command + "'";
+      CAPTURE(line);
+      REQUIRE(std::system(line.c_str()) == 0);
+      REQUIRE(listed("list ruleset") != all);
+      CHECK(wire.tasks().update({}, {}).ok());
+      CHECK(listed("list ruleset") == all);
+      if (keeps_others) CHECK(listed("--handle list chain ip edgeswarm to-10.1.0.3") == other);
+    }
+  }
 }
 
 TEST_CASE("nothing remains after the last task") {

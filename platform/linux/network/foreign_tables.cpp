@@ -1,0 +1,45 @@
+#include "platform/linux/network/foreign_tables.h"
+
+#include <utility>
+
+#include "platform/linux/network/kernel_messages.h"
+#include "platform/linux/network/nft_message.h"
+
+namespace es::network {
+
+namespace {
+
+// As in nft(8); empty if its tables do not see our packets.
+std::string family_name(uint8_t family) {
+  if (family == NFPROTO_INET) return "inet";
+  if (family == NFPROTO_IPV6) return "ip6";
+  return family == NFPROTO_IPV4 ? "ip" : "";
+}
+
+Message list_request(uint16_t type, uint8_t family) {
+  return Message(NFNL_SUBSYS_NFTABLES << 8 | type, NLM_F_DUMP, nfgenmsg{family, NFNETLINK_V0, 0});
+}
+
+bool drops(NetlinkSocket& socket, const ForwardChain& chain) {
+  if (chain.drops_by_policy) return true;
+  Message request = list_request(NFT_MSG_GETRULE, chain.family);
+  request.add_text(NFTA_RULE_TABLE, chain.table);
+  request.add_text(NFTA_RULE_CHAIN, chain.name);
+  return has_rule_that_drops_all(socket.list(std::move(request)).value_or(""));
+}
+
+}  // namespace
+
+std::set<std::string> tables_that_drop_forwarded() {
+  NetlinkSocket socket(NETLINK_NETFILTER);
+  std::set<std::string> tables;
+  for (const ForwardChain& chain :
+       forward_chains(socket.list(list_request(NFT_MSG_GETCHAIN, AF_UNSPEC)).value_or(""))) {
+    const std::string family = family_name(chain.family);
+    if (!family.empty() && chain.table != kTable && drops(socket, chain))
+      tables.insert(family + " " + chain.table);
+  }
+  return tables;
+}
+
+}  // namespace es::network
