@@ -73,8 +73,6 @@ struct Table {
 void add_forward(const Table& table) {
   const Chain chain = table.add_chain("forward", {"filter", nft::Hook::kForward, kFilterPriority});
   const std::vector<IpRange> networks = table.own(table.rules.networks);
-  // It would come from the address of this node, like the packets that other nodes accept.
-  chain.add(chain.rule().from_device(kTaskDevicePrefix).to_tunnel(table.rules.tunnel).drop());
   // With the zero at its end, the name is not the start of another one.
   const std::string_view plain_tunnel(kOverlayDevice, std::strlen(kOverlayDevice) + 1);
   for (const IpRange& range : table.own(table.rules.encrypted)) {
@@ -84,6 +82,9 @@ void add_forward(const Table& table) {
   // Most packets end here, before the rules of each network.
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice})
     chain.add(chain.rule().to_device(device).established().accept());
+  // It would come from the address of this node, like the packets that other nodes accept. It is never
+  // established, because it is not tracked.
+  chain.add(chain.rule().from_device(kTaskDevicePrefix).to_tunnel(table.rules.tunnel).drop());
   // No task has this address any more, or it is the virtual address of a service without a running task.
   // The packet would leave the cluster, perhaps in clear.
   for (const IpRange& range : networks) {
@@ -127,29 +128,29 @@ void add_input(const Table& table) {
   chain.refuse(chain.rule().from_device(kConfinedDevicePrefix));
 }
 
-// The tunnel uses another source port for each connection in it. Tracked, these would take two thirds of the
-// kernel's table of connections, which is small on a board.
-void untrack_tunnel(const Table& table) {
-  if (table.family != Family::kIpv4) return;
+// Each packet of the node passes here, so rules begin with the condition that costs least.
+void add_guard(const Table& table) {
   const Chain in =
-      table.add_chain("tunnel_in", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
+      table.add_chain("guard", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
+  // A task could otherwise send packets in the name of others. The kernel has a setting for this
+  // (rp_filter), which distributions change for all devices.
+  in.add(in.rule().from_device(kTaskDevicePrefix).has_foreign_source().drop());
+  if (table.family != Family::kIpv4) return;
+  // Programs of the node reach published ports at 127.0.0.1, so the devices of tasks route this range. Nobody
+  // else may use it.
+  for (const char* device : {kTaskDevicePrefix, kOverlayDevice}) {
+    in.add(in.rule().to_range(kLoopbackRange).from_device(device).drop());
+    in.add(in.rule().from_range(kLoopbackRange).from_device(device).drop());
+  }
+  // The tunnel uses another source port for each connection in it. Tracked, these would take two thirds of the
+  // kernel's table of connections, which is small on a board.
   in.add(in.rule().to_tunnel(table.rules.tunnel).untracked());
   const Chain out =
       table.add_chain("tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
   out.add(out.rule().to_tunnel(table.rules.tunnel).untracked());
 }
 
-// Programs of the node reach published ports at 127.0.0.1, so the devices of tasks route this range. Nobody
-// else may use it.
-void guard_loopback(const Chain& guard) {
-  for (const char* device : {kTaskDevicePrefix, kOverlayDevice}) {
-    guard.add(guard.rule().from_device(device).to_range(kLoopbackRange).drop());
-    guard.add(guard.rule().from_device(device).from_range(kLoopbackRange).drop());
-  }
-}
-
 void add_doors(const Table& table) {
-  const Family family = table.family;
   const IpRange here = table.loopback();
   const Chain inbound =
       table.add_chain("inbound", {"nat", nft::Hook::kPreRouting, kDestinationNatPriority});
@@ -160,12 +161,6 @@ void add_doors(const Table& table) {
       table.add_chain("from_node", {"nat", nft::Hook::kOutput, kDestinationNatPriority});
   from_node.add(from_node.rule().not_to_range(here).go_by_own_port(kPublishedPorts));
   from_node.add(from_node.rule().to_range(here).go_by_own_port(kPortsAtLocalhost));
-  const Chain guard =
-      table.add_chain("guard", {"filter", nft::Hook::kPreRouting, nft::kBeforeTracking});
-  if (family == Family::kIpv4) guard_loopback(guard);
-  // A task could otherwise send packets in the name of others. The kernel has a setting for this
-  // (rp_filter), which distributions change for all devices.
-  guard.add(guard.rule().from_device(kTaskDevicePrefix).has_foreign_source().drop());
 }
 
 // Of connections from other nodes
@@ -262,7 +257,7 @@ std::vector<Message> tables_for(const Rules& rules, bool has_datagrams = false) 
     add_sets(table);
     add_forward(table);
     add_input(table);
-    untrack_tunnel(table);
+    add_guard(table);
     add_doors(table);
     add_outbound(table);
     add_return_paths(table);

@@ -137,7 +137,7 @@ uint32_t Rule::offset_of(AddressPlace place) const {
 Rule& Rule::compare_range(AddressPlace place, const IpRange& range, uint32_t how) {
   ES_ASSERT(range.first.family == family_);
   const std::string first = range.first.bytes();
-  if (family_ == Family::kIpv6) {
+  if (range.prefix_bits % 8 == 0) {  // as all of IPv6
     const uint32_t size = range.prefix_bits / 8;
     return load_packet(NFT_PAYLOAD_NETWORK_HEADER, offset_of(place), size, kRegister)
         .compare(how, first.substr(0, size));
