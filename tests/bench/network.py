@@ -23,6 +23,7 @@ SERVICES, REPLICAS = 200, 5
 UPDATES = 40  # of one measurement
 SAVED = 72  # seconds until a node has written what is new, and no longer keeps it twice
 SECONDS = "1"  # of each measurement
+PAIRS = 5  # for each round: a single ratio varies by a tenth
 
 
 class Place:
@@ -45,7 +46,7 @@ def place_of(board, task):
 
 def ratio(rounds, first, second):
     """The median of first() / second(), which take turns, so that both see the same load."""
-    return median([first() / second() for _ in range(rounds)])
+    return median([first() / second() for _ in range(PAIRS * rounds)])
 
 
 def create(manager, name, *words):
