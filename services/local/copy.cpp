@@ -114,9 +114,9 @@ class CopyIn final : public http::BodySink {
         [inside, reader, pipe = pipe_](const loop::Job& job) {
           *reader = &job;
           const auto folder = inside.open_folder(inside.path);
-          Status extracted = folder.ok()
-                                 ? images::extract_tree(*pipe, inside.root->get(), inside.path)
-                                 : folder.error();
+          Status extracted = folder.ok() ? images::extract_tree(*pipe, inside.root->get(),
+                                                                inside.path, os::Links::kFollowed)
+                                         : folder.error();
           pipe->close_reader();
           return extracted;
         },

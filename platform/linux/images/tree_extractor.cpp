@@ -14,21 +14,30 @@ namespace es::images {
 
 namespace {
 
+struct Root {
+  int descriptor;
+  os::Links links;
+
+  os::FileHandle open_folder(const std::string& path) const {
+    return os::open_inside(descriptor, path, O_RDONLY | O_DIRECTORY, links);
+  }
+};
+
 // Creates missing parents. Pre: `path` has a slash.
-RootedDir::Place place_inside(int root, const std::string& path) {
+RootedDir::Place place_inside(const Root& root, const std::string& path) {
   const std::string parent = path.substr(0, path.rfind('/'));
-  const auto open = [&] {
-    return os::open_inside(root, parent, O_RDONLY | O_DIRECTORY, os::Links::kFollowed);
-  };
-  RootedDir::Place place{open(), path.substr(parent.size() + 1)};
+  RootedDir::Place place{root.open_folder(parent), path.substr(parent.size() + 1)};
   if (place.parent || errno != ENOENT || parent.find('/') == parent.npos) return place;
   const RootedDir::Place above = place_inside(root, parent);
-  if (mkdirat(above.parent.get(), above.name.c_str(), 0755) == 0) place.parent = open();
+  if (mkdirat(above.parent.get(), above.name.c_str(), 0755) == 0)
+    place.parent = root.open_folder(parent);
   return place;
 }
 
 Status check_call(bool has_succeeded) {
-  return has_succeeded ? Status() : os::os_error("cannot write");
+  if (has_succeeded) return {};
+  return errno == ELOOP ? invalid("a symbolic link is in the way; remove it")
+                        : os::os_error("cannot write");
 }
 
 Status finish_file(const os::FileHandle& file, const TarEntry& entry) {
@@ -52,7 +61,8 @@ Status extract_file(const RootedDir::Place& place, const TarEntry& entry, TarRea
   return finish_file(file, entry);
 }
 
-Status extract_entry(int root, const std::string& folder, const TarEntry& entry, TarReader& tar) {
+Status extract_entry(const Root& root, const std::string& folder, const TarEntry& entry,
+                     TarReader& tar) {
   using enum TarEntry::Kind;
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   if (path.empty()) return {};
@@ -63,8 +73,7 @@ Status extract_entry(int root, const std::string& folder, const TarEntry& entry,
   ES_CHECK(check_call(parent >= 0));
   if (entry.kind == kDirectory) {
     ES_CHECK(check_call(mkdirat(parent, name, 0700) == 0 || errno == EEXIST));
-    return finish_file(
-        os::open_inside(root, folder + path, O_RDONLY | O_DIRECTORY, os::Links::kFollowed), entry);
+    return finish_file(root.open_folder(folder + path), entry);
   }
   ES_CHECK(check_call(unlinkat(parent, name, 0) == 0 || errno == ENOENT));
   if (entry.kind == kFile) return extract_file(place, entry, tar);
@@ -81,7 +90,7 @@ Status extract_entry(int root, const std::string& folder, const TarEntry& entry,
 
 }  // namespace
 
-Status extract_tree(ByteSource& archive, int root, const std::string& folder,
+Status extract_tree(ByteSource& archive, int root, const std::string& folder, os::Links links,
                     const AdaptEntry& adapt) {
   Decompressor plain(archive);
   TarReader tar(plain);
@@ -89,7 +98,8 @@ Status extract_tree(ByteSource& archive, int root, const std::string& folder,
     ES_TRY(const bool has_more, tar.next(entry));
     if (!has_more) return skip_all(plain);
     if (adapt) adapt(entry);
-    if (const Status done = extract_entry(root, "./" + folder + "/", entry, tar); !done.ok())
+    if (const Status done = extract_entry({root, links}, "./" + folder + "/", entry, tar);
+        !done.ok())
       return Error{done.error().code, shortened(entry.path) + ": " + done.error().message};
   }
 }

@@ -87,13 +87,14 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
          os::open_file(is_folder ? to.path : to.parent(), O_RDONLY | O_DIRECTORY));
   return through_pipe(download, [&](int pipe) {
     PipeSource archive(pipe);
-    return images::extract_tree(archive, folder.get(), "", [&](images::TarEntry& entry) {
-      if (!is_folder) entry.path.replace(0, entry.path.find('/'), to.name());
-      // They belong to this user, so a container must not choose set-ID bits.
-      entry.uid = entry.gid = UINT32_MAX;
-      entry.mode =
-          (entry.mode & 0777) | (entry.kind == images::TarEntry::Kind::kDirectory ? 0700 : 0);
-    });
+    return images::extract_tree(
+        archive, folder.get(), "", os::Links::kRefused, [&](images::TarEntry& entry) {
+          if (!is_folder) entry.path.replace(0, entry.path.find('/'), to.name());
+          // They belong to this user, so a container must not choose set-ID bits.
+          entry.uid = entry.gid = UINT32_MAX;
+          entry.mode =
+              (entry.mode & 0777) | (entry.kind == images::TarEntry::Kind::kDirectory ? 0700 : 0);
+        });
   });
 }
 
