@@ -26,6 +26,7 @@ Result<std::string_view> RecipeWriter::next() {
   written_bytes_ += steps_.size();
   if (written_bytes_ > kRecipeBytesMax)
     return Error{Errc::kLimit, "the layer has more than 512 MiB outside its regular files"};
+  if (before_write) ES_CHECK(before_write(steps_.size()));
   if (!os::write_all(file_.get(), std::exchange(steps_, {}))) return os::os_error("cannot write");
   ES_TRY(piece_, tar_->next());
   return piece_;

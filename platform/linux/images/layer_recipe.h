@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -23,6 +24,9 @@ class RecipeWriter final : public ByteSource {
   Result<std::string_view> next() override;
   // These bytes of the archive will be in the layer's file `path`. Call it before reading them.
   void note_file(const std::string& path, uint64_t offset, uint64_t size);
+
+  // Its error ends the archive.
+  std::function<Status(uint64_t bytes)> before_write;
 
  private:
   void describe_until(uint64_t offset);

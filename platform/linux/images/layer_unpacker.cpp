@@ -20,6 +20,7 @@ namespace {
 constexpr std::string_view kWhiteout = ".wh.";
 constexpr std::string_view kOpaque = ".wh..wh..opq";
 constexpr uint64_t kFreeCheckBytes = 16 << 20;
+constexpr uint64_t kEntryBytes = 4 << 10;     // even an empty folder takes a block
 constexpr size_t kXattrBytesMax = 64 * 1024;  // XATTR_SIZE_MAX
 
 std::string path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
@@ -35,6 +36,8 @@ class Unpacker {
 
   Status entry(const TarEntry& entry, TarReader& tar);
   LayerFacts facts() const { return facts_; }
+  // Call this before writing that many bytes.
+  Status find_room(uint64_t bytes);
 
  private:
   Status whiteout(const std::string& path, const std::string& name);
@@ -71,6 +74,7 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
     return Error{Errc::kLimit,
                  "the layer has more than " + std::to_string(limits_.entries_max) + " entries"};
   }
+  ES_CHECK(find_room(kEntryBytes));
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   const std::string name = path.substr(path.rfind('/') + 1);
   const bool device =
@@ -223,6 +227,10 @@ Status Unpacker::spend(uint64_t bytes) {
     return Error{Errc::kLimit, "the layer unpacks to more than " +
                                    std::to_string(limits_.bytes_max >> 20) + " MiB"};
   }
+  return find_room(bytes);
+}
+
+Status Unpacker::find_room(uint64_t bytes) {
   unchecked_bytes_ += bytes;
   if (unchecked_bytes_ < kFreeCheckBytes) return {};
   unchecked_bytes_ = 0;
@@ -244,6 +252,8 @@ Result<LayerFacts> unpack_layer(ByteSource& source, const std::string& folder,
                                 const LayerLimits& limits, RecipeWriter* recipe) {
   ES_TRY(RootedDir root, RootedDir::open(folder));
   Unpacker unpacker(std::move(root), limits, recipe);
+  if (recipe != nullptr)
+    recipe->before_write = [&](uint64_t bytes) { return unpacker.find_room(bytes); };
   TarReader tar(source);
   TarEntry entry;
   for (;;) {
