@@ -20,14 +20,13 @@ bool Directory::may_ask(NodeId node, const std::string& key) const {
 }
 
 void Directory::receive(NodeId from, const wire::ImageSearch& search) {
+  if (!may_ask(from, search.key)) return answer(from, {search.request, {}});
+  if (searches_[from] >= kSearchesMax) return answer(from, {search.request, {}, true});
+  ++searches_[from];
   auto poll = std::ranges::find_if(polls_, [&](const auto& one) {
     return one.second.search.key == search.key && one.second.search.platform == search.platform;
   });
-  const bool is_new = poll == polls_.end();
-  const bool is_full =
-      is_new ? polls_.size() >= kPollsMax : poll->second.askers.size() >= kAskersMax;
-  if (is_full || !may_ask(from, search.key)) return answer(from, {search.request, {}});
-  if (is_new) {
+  if (poll == polls_.end()) {
     poll = polls_.try_emplace(crypto::OsRandom().next()).first;
     poll->second.search = {poll->first, search.key, search.platform};
     begin(poll->second);
@@ -41,7 +40,10 @@ void Directory::begin(Poll& poll) {
   const driver::Envelope question{wire::ImagePoll{poll.search}};
   for (const auto& [id, node] : link_.tables()->rows<Node>()) {
     if (node->feature_level < wire::kImageExchangeLevel || link_.is_down(id)) continue;
-    if (link_.send(id, question, node->address).ok()) poll.silent.insert(id);
+    if (link_.send(id, question, node->address).ok())
+      poll.silent.insert(id);
+    else
+      give_up(poll, id);
   }
 }
 
@@ -62,8 +64,16 @@ void Directory::add_offer(Poll& poll, NodeId from, wire::ImageOffer offer) const
 }
 
 void Directory::peer_lost(NodeId node) {
-  for (auto& [request, poll] : polls_) poll.silent.erase(node);
+  for (auto& [request, poll] : polls_) {
+    if (poll.silent.erase(node) != 0) give_up(poll, node);
+  }
   finish_due();
+}
+
+// The node will not answer.
+void Directory::give_up(Poll& poll, NodeId node) const {
+  if (link_.tables() == nullptr || link_.tables()->managers().contains(node))
+    poll.lacks_manager = true;
 }
 
 void Directory::finish_due() {
@@ -83,12 +93,10 @@ void Directory::finish(Poll& poll) {
     return std::tuple(one.is_manager, one.is_original, !one.image_id.empty());
   });
   if (poll.offers.size() > kOffersMax) poll.offers.resize(kOffersMax);
-  const bool lacks_manager =
-      link_.tables() == nullptr || std::ranges::any_of(poll.silent, [&](NodeId one) {
-        return link_.tables()->managers().contains(one);
-      });
+  for (const NodeId node : poll.silent) give_up(poll, node);
   for (const auto& [node, request] : poll.askers) {
-    wire::ImageOffers others{request, poll.offers, lacks_manager};
+    if (--searches_[node] == 0) searches_.erase(node);
+    wire::ImageOffers others{request, poll.offers, poll.lacks_manager || link_.tables() == nullptr};
     std::erase_if(others.offers,
                   [asker = node](const wire::ImageOffer& one) { return one.node == asker; });
     answer(node, std::move(others));

@@ -16,9 +16,9 @@ constexpr Duration kPollTime = seconds(3);
 
 class Directory {
  public:
-  static constexpr size_t kPollsMax = 256;     // at a time; other searches find nothing
-  static constexpr size_t kAskersMax = 2'048;  // of one poll; the same
-  static constexpr size_t kOffersMax = 32;     // in an answer
+  // Searches of one node at a time; twice as many as it has threads for. No node can keep others from searching.
+  static constexpr size_t kSearchesMax = 64;
+  static constexpr size_t kOffersMax = 32;  // in an answer
 
   Directory(loop::Loop& loop, ClusterLink& link)
       : loop_(loop), link_(link), timer_(loop, [this] { finish_due(); }) {}
@@ -35,11 +35,13 @@ class Directory {
     std::set<NodeId> silent;
     std::vector<wire::ImageOffer> offers;
     Instant deadline;
+    bool lacks_manager = false;
   };
 
   bool may_ask(NodeId node, const std::string& key) const;
   void begin(Poll& poll);
   void add_offer(Poll& poll, NodeId from, wire::ImageOffer offer) const;
+  void give_up(Poll& poll, NodeId node) const;
   void finish_due();
   void finish(Poll& poll);
   void answer(NodeId to, wire::ImageOffers offers) {
@@ -48,7 +50,8 @@ class Directory {
 
   loop::Loop& loop_;
   ClusterLink& link_;
-  std::map<uint64_t, Poll> polls_;  // by request
+  std::map<uint64_t, Poll> polls_;     // by request
+  std::map<NodeId, size_t> searches_;  // that wait for them
   loop::Timer timer_;
 };
 

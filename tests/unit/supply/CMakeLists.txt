@@ -1,0 +1,1 @@
+es_unit_test(supply LIBS es_supply)
