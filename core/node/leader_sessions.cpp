@@ -234,6 +234,7 @@ void Leader::answer_join(Step& step, const JoinTicket& ticket, const std::string
     reply.membership.gossip_keys = cluster->gossip_keys;
     reply.membership.time_floor = cluster->time_floor;
     reply.membership.removed_nodes = cluster->removed_nodes;
+    if (node->certificate_role == NodeRole::kManager) reply.unlock_key = cluster->unlock_key;
     reply.certificate = ticket.certificate;
     reply.ca_certificate = ticket.authorities.front();
     reply.other_authorities.assign(ticket.authorities.begin() + 1, ticket.authorities.end());

@@ -81,6 +81,8 @@ struct JoinReply {
   std::string ca_certificate;  // DER
   bool ask_another = false;    // the error is a problem of this manager, not of the board
   std::vector<std::string> other_authorities;  // during a rotation
+  std::string
+      unlock_key;  // with autolock, for a manager, so that its disk is locked from the start
 
   static constexpr auto fields() {
     using J = JoinReply;
@@ -88,7 +90,7 @@ struct JoinReply {
         field(1, "Request", &J::request), field(2, "Error", &J::error),
         field(3, "Membership", &J::membership), field(4, "Certificate", &J::certificate),
         field(5, "CACertificate", &J::ca_certificate), field(6, "AskAnother", &J::ask_another),
-        field(7, "OtherAuthorities", &J::other_authorities));
+        field(7, "OtherAuthorities", &J::other_authorities), field(8, "UnlockKey", &J::unlock_key));
   }
   bool operator==(const JoinReply&) const = default;
 };

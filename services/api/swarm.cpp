@@ -192,6 +192,7 @@ void update_swarm(const CallPtr& call) {
 // Catches up first if it can, but works without a quorum: the other managers may be locked.
 void show_unlock_key(const CallPtr& call) {
   call->control.barrier([call](const Status&) {
+    if (call->responder.gone()) return;  // the daemon may be ending
     const auto cluster =
         call->control.tables() == nullptr ? nullptr : call->control.tables()->cluster();
     if (!cluster)

@@ -16,6 +16,15 @@ Status Daemon::unlock(std::string_view key) {
   return {};
 }
 
+// The data key of the empty store has been on the disk in clear, and a card may keep old blocks.
+Status Daemon::start_locked(std::string_view unlock_key) {
+  ES_CHECK(close_and_erase());
+  ES_CHECK(vault_.start_locked(unlock_key));
+  ES_CHECK(open_store());
+  ES_CHECK(store_->load());
+  return {};
+}
+
 // Returns nothing if the disk has the right lock, or if this node does not know. As in Swarm, workers have none.
 std::optional<std::string> Daemon::wanted_lock() const {
   if (!member_ || member_->node().has_left()) return std::nullopt;

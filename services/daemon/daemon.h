@@ -117,8 +117,9 @@ class Daemon final : private supply::ClusterLink {
   }
   Status begin_membership(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                           const std::vector<ports::AdoptedContainer>& containers);
-  void enter(crypto::NodeIdentity identity, ports::Batch first_facts,
+  void enter(crypto::NodeIdentity identity, ports::Batch first_facts, std::string_view unlock_key,
              std::function<void(Status)> done);
+  Status start_locked(std::string_view unlock_key);
   void enter_joined(Joined joined, uint64_t incarnation, api::Done<void> done);
   void membership_ended(std::string reason);
   void end_membership(const std::string& reason);
@@ -126,6 +127,7 @@ class Daemon final : private supply::ClusterLink {
   void clear_away(TaskId task);
   void kill_orphans();
   void settle_outside();
+  Status close_and_erase();
   Status erase_membership();
   void force_new_cluster(const api::InitOptions& options, api::Done<NodeId> done);
   Status check_settled() const;

@@ -1,5 +1,6 @@
 // Daemon: forces a new cluster when most managers are permanently lost.
 
+#include <type_traits>
 #include <utility>
 
 #include "platform/linux/os/wall_clock.h"
@@ -31,10 +32,23 @@ ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
 // Ends the member, changes its data on disk, and starts it again. The new member adopts the
 // containers, as after a restart of the daemon.
 void Daemon::force_new_cluster(const api::InitOptions& options, api::Done<NodeId> done) {
-  if (member_->node().tables() == nullptr) {
+  if (tables() == nullptr || !tables()->cluster()) {
     return done(Error{
         Errc::kPrecondition,
         "only a manager can force a new cluster; this node does not have the cluster's state"});
+  }
+  const Cluster& cluster = *tables()->cluster();
+  const auto is_new = [](const auto& wish, const auto& present) {
+    return wish != std::remove_cvref_t<decltype(wish)>() && wish != present;
+  };
+  NetworkPlan plan = cluster.network_plan;
+  plan.tunnel_secret = 0;  // no flag sets it
+  if (is_new(options.spec, cluster.spec) || is_new(options.network_plan, plan) ||
+      is_new(options.data_path, member_->node().membership().data_path) ||
+      options.availability != NodeAvailability::kActive) {
+    return done(
+        invalid("a forced new cluster keeps the settings of the old one, except --advertise-addr; "
+                "change them afterwards with `swarm update` and `node update`"));
   }
   SocketAddress address;
   if (!options.advertise_address.empty()) {

@@ -100,7 +100,7 @@ void Joiner::welcome(const wire::JoinReply& reply) {
   else if (identity->self() != PeerIdentity{membership.cluster, membership.node, membership.role})
     finish(corrupt("the manager's reply and its certificate are for different nodes"));
   else
-    finish(Joined{membership, std::move(*identity)});
+    finish(Joined{membership, std::move(*identity), reply.unlock_key});
 }
 
 void Joiner::give_up() {

@@ -26,6 +26,7 @@ constexpr Duration kCallPatience = node::kAnswerPatience + seconds(5);
 struct Joined {
   wire::Membership membership;
   crypto::NodeIdentity identity;
+  std::string unlock_key = {};  // as in JoinReply
 };
 
 class Joiner {

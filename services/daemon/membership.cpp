@@ -123,7 +123,7 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
   enter(std::move(*identity),
         node::Firmware::first_manager(cluster, self, os::wall_now(), options.advertise_address,
                                       *wish, options.data_path),
-        [done = std::move(done), id = self.id](const Status& status) {
+        cluster.unlock_key, [done = std::move(done), id = self.id](const Status& status) {
           if (status.ok())
             done(id);
           else
@@ -184,6 +184,7 @@ void Daemon::join(const api::JoinOptions& options, api::Done<void> done) {
 void Daemon::enter_joined(Joined joined, uint64_t incarnation, api::Done<void> done) {
   const auto kept = std::make_shared<Joined>(Joined{joined.membership, joined.identity.copy()});
   enter(std::move(joined.identity), node::Firmware::joined(joined.membership, incarnation),
+        joined.unlock_key,
         [this, kept, incarnation, done = std::move(done)](const Status& entered) {
           if (entered.ok()) return done({});
           // Prevents another init or join in the meantime
@@ -206,8 +207,13 @@ void Daemon::enter_joined(Joined joined, uint64_t incarnation, api::Done<void> d
 // Saves the identity first: a membership without an identity cannot start, while an identity
 // without a membership is overwritten by the next one.
 void Daemon::enter(crypto::NodeIdentity identity, ports::Batch first_facts,
-                   std::function<void(Status)> done) {
-  if (const Status saved = vault_.save_identity(identity); !saved.ok()) return done(saved);
+                   std::string_view unlock_key, std::function<void(Status)> done) {
+  Status saved = unlock_key.empty() ? Status() : start_locked(unlock_key);
+  if (saved.ok()) saved = vault_.save_identity(identity);
+  if (!saved.ok()) {
+    if (!unlock_key.empty()) end_membership({});  // makes a store without a lock again
+    return done(saved);
+  }
   passage_ = Passage::kBegins;
   auto shared = std::make_shared<crypto::NodeIdentity>(std::move(identity));
   // A node starts from the data on its disk, which will be the data in `first_facts`.
@@ -333,11 +339,7 @@ void Daemon::end_membership(const std::string& reason) {
   trouble_ = reason;
   member_.reset();
   watchers_.tell(api::BeliefsChanged{});
-  store_.reset();
-  // If the disk is full, continue without the mark: removing the data frees space.
-  if (const Status marked = os::write_file_atomically(options_.left_mark(), {}, 0600); !marked.ok())
-    log(marked.error().message);
-  Status ended = erase_membership();
+  Status ended = close_and_erase();
   if (ended.ok()) ended = open_store();
   if (ended.ok()) {
     const auto loaded = store_->load();
@@ -347,6 +349,14 @@ void Daemon::end_membership(const std::string& reason) {
   log("cannot remove the cluster's data from this node: " + ended.error().message);
   strand(ended.error());
   if (leave_done_) std::exchange(leave_done_, nullptr)(std::move(ended));
+}
+
+Status Daemon::close_and_erase() {
+  store_.reset();
+  // If the disk is full, continue without the mark: removing the data frees space.
+  if (const Status marked = os::write_file_atomically(options_.left_mark(), {}, 0600); !marked.ok())
+    log(marked.error().message);
+  return erase_membership();
 }
 
 // Ends the containers of a cluster that this node has left. Most of them have already got their

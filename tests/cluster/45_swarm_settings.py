@@ -16,6 +16,7 @@ def prepare(lab):
     for name in (*MANAGERS, "w1"):
         board = lab.board(name)
         board.machine.run("ip", "addr", "add", f"10.99.0.{board.number}/24", "dev", "eth0")
+    lab.clear_keys = {name: key_file(lab[name]) for name in MANAGERS}
     first = lab["m1"]
     for flag, value in (("--data-path-port", "80"), ("--default-addr-pool", "10.0.0.0/30")):
         expect(first.docker("swarm", "init", "--advertise-addr", first.ip, flag, value, check=False).returncode, "a refusal", flag)
@@ -84,12 +85,17 @@ def rotation(lab):
     late.expect_refusal("token", "join", token, manager.ip)
     late.docker("swarm", "join", "--availability", "drain", "--advertise-addr", "eth0",
                 "--token", manager.es("join-token", "-q", "worker"), manager.ip)
+    expect_equal(manager.nodes()["late"]["Availability"], "Drain")
 
 
 @suite.test("a rotation waits for a node that is off")
 def rotation_waits(lab):
     lab["late"].power_off()
     lab["m1"].docker("swarm", "ca", "--rotate", "-d")
+    leader = lab.leader()
+    restart(leader)
+    lab.leader()  # the next one goes on with it
+    leader.es("swarm", "unlock", input=lab.key)
     wait_for("the loss", lambda: lab["m1"].nodes()["late"]["Status"] == "Down", 60)
     expect_equal(lab["m1"].get("/swarm")["RootRotationInProgress"], True)
     lab["late"].power_on()
@@ -131,6 +137,7 @@ def roles(lab):
     lab.leader()
     change_lock(lab["m2"], lambda: lab["m1"].es("swarm", "update", "--autolock=false"))
     expect_equal(restart(lab["m2"]), "active")
+    expect(key_file(lab["m2"]) != lab.clear_keys["m2"], "a key that was not on the disk before the lock", "the same")
 
 
 @suite.test("swarm update changes the history, the heartbeat and the life of certificates")
@@ -141,6 +148,14 @@ def update(lab):
                "--cert-expiry", f"{number}h")
         for line in (f"Retention Limit: {number}", f"Heartbeat Period: {number} seconds", f"Duration: {number} hours"):
             expect_in(line, board.docker("info"))
+
+
+@suite.test("a forced new cluster keeps the settings, and refuses flags that would change them")
+def forced(lab):
+    for flags in (["--autolock"], ["--availability", "drain"], ["--data-path-port", "7000"], ["--data-path-addr", "eth0"]):
+        lab["w1"].expect_refusal("keeps the settings", "init", "--force-new-cluster", *flags)
+    lab["w1"].docker("swarm", "init", "--force-new-cluster")
+    expect_in("Retention Limit: 8", lab["w1"].docker("info"))
 
 
 suite.run()

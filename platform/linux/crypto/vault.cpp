@@ -50,6 +50,21 @@ Result<Secret> Vault::read_key(std::string_view unlock_key) const {
   return key;
 }
 
+Status Vault::write_key(const Secret& key, std::string_view unlock_key) const {
+  if (unlock_key.empty()) return os::write_file_atomically(key_path(), key.view(), 0600);
+  ES_TRY(const Aead outer, Aead::make(kVaultCipher, unlock_key));
+  return os::write_file_atomically(key_path(), outer.seal(key.view(), kKeyPurpose), 0600);
+}
+
+Status Vault::start_locked(std::string_view unlock_key) {
+  const std::lock_guard lock(mutex_);
+  Secret key(random_bytes(key_size(kVaultCipher)));
+  ES_CHECK(write_key(key, unlock_key));
+  data_key_ = std::move(key);
+  unlock_key_ = Secret(unlock_key);
+  return {};
+}
+
 Status Vault::unlock(std::string_view unlock_key) {
   const std::lock_guard lock(mutex_);
   ES_TRY(data_key_, read_key(unlock_key));
@@ -64,7 +79,7 @@ Result<Aead> Vault::data_key(bool may_create) {
   auto key = read_key(unlock_key_.view());
   if (!key.ok() && key.error().code == Errc::kNotFound && may_create) {
     key = Secret(random_bytes(key_size(kVaultCipher)));
-    ES_CHECK(os::write_file_atomically(key_path(), key->view(), 0600));
+    ES_CHECK(write_key(*key, {}));
   }
   ES_TRY(data_key_, std::move(key));
   return read_cipher();
@@ -97,12 +112,7 @@ Status Vault::set_lock(std::string_view unlock_key) {
   ES_TRY(const os::FileHandle old_key, os::open_file(key_path(), O_WRONLY));
   ES_CHECK(identity.save(directory_, unlock_key.empty() ? nullptr : &cipher));
   overwrite(old_identity);
-  Secret stored(data_key_.view());
-  if (!unlock_key.empty()) {
-    ES_TRY(const Aead outer, Aead::make(kVaultCipher, unlock_key));
-    stored = Secret(outer.seal(data_key_.view(), kKeyPurpose));
-  }
-  ES_CHECK(os::write_file_atomically(key_path(), stored.view(), 0600));
+  ES_CHECK(write_key(data_key_, unlock_key));
   overwrite(old_key);
   unlock_key_ = Secret(unlock_key);
   is_changing_lock_ = false;

@@ -25,6 +25,9 @@ class Vault {
   Result<NodeIdentity> load_identity() const;
   Status save_identity(const NodeIdentity& identity) const;
 
+  // Replaces the data key with one that is never on the disk in clear. Pre: nothing that the old one has
+  // encrypted is left. Errors: kIo.
+  Status start_locked(std::string_view unlock_key);
   // An empty key means that there is no lock.
   bool has_lock(std::string_view unlock_key) const;
   // Pre: there is an identity. Errors: kIo; call it again then.
@@ -38,6 +41,7 @@ class Vault {
   bool is_key_sealed() const;
   Result<Secret> read_key(std::string_view unlock_key) const;
   Result<Aead> read_cipher() const;
+  Status write_key(const Secret& key, std::string_view unlock_key) const;
 
   const std::string directory_;
   mutable std::mutex mutex_;

@@ -81,6 +81,19 @@ TEST_CASE("a node's state follows the table for every pair of facts") {
   }
 }
 
+TEST_CASE("with a heartbeat above the default, a dead node keeps its tasks for three periods") {
+  NodeLiveness liveness(node_id(1));
+  liveness.set_heartbeat(seconds(60));
+  liveness.admit(kTermBegan, node_id(2));
+  liveness.heard(at(10), node_id(2));
+  liveness.gossip_says(node_id(2), GossipFinding::kDead, at(12));
+  liveness.refresh(at(189.9));
+  CHECK(liveness.states().of(node_id(2)) == NodeState::kDisconnected);
+  CHECK(liveness.next_deadline() == at(190));
+  liveness.refresh(at(190));
+  CHECK(liveness.states().of(node_id(2)) == NodeState::kDown);
+}
+
 TEST_CASE("without news every node is down in the end, whatever its state was") {
   for (const GossipFinding gossip : {GossipFinding::kUnheard, GossipFinding::kAlive,
                                      GossipFinding::kDead, GossipFinding::kLeft}) {
