@@ -55,8 +55,10 @@ Status check_volume_name(const std::string& name) {
 
 Status check_volume_driver(const std::string& driver) {
   if (driver.empty() || driver == kVolumeDriver) return {};
-  return Error{Errc::kUnsupported,
-               "the volume driver " + shortened(driver) + " is not supported; use local"};
+  return Error{
+      Errc::kUnsupported,
+      "the volume driver " + shortened(driver) +
+          " is not supported; use local, with the option type=nfs for data that all nodes share"};
 }
 
 Status check_volume(const Volume& volume) {
@@ -65,7 +67,8 @@ Status check_volume(const Volume& volume) {
   for (const auto& [key, value] : volume.labels) bytes += key.size() + value.size();
   for (const auto& [key, value] : volume.options) {
     if (key != "type" && key != "device" && key != "o")
-      return invalid("invalid volume option \"" + shortened(key) + "\": use type, device and o");
+      return invalid("invalid option \"" + shortened(key) + "\" of volume " + volume.name +
+                     ": use type, device and o");
     bytes += value.size();
   }
   if (bytes > kMaxVolumeSettingBytes)

@@ -182,9 +182,6 @@ Status validate_mode(const ServiceSpec& spec) {
   const bool job = mode.replicated_job || mode.global_job;
   if (job && (spec.update || spec.rollback))
     return invalid("job-mode services cannot have update or rollback options");
-  if (spec.task->placement.max_replicas > 0 && !mode.replicated && !mode.replicated_job) {
-    return invalid("only a replicated service can have a limit of replicas per node");
-  }
   if (mode.replicated_job && mode.replicated_job->max_concurrent == 0u &&
       mode.replicated_job->total_completions.value_or(1) > 0) {
     return invalid("a replicated job needs at least 1 concurrent task");

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "core/agent/container.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "services/api/filters.h"
@@ -71,23 +73,28 @@ Json network_settings(const ClusterControl& control, const Task& task) {
   return {{"Ports", std::move(ports)}, {"Networks", std::move(networks)}};
 }
 
-std::string command_line(const ContainerSpec& container) {
-  std::string text;
-  for (const auto* words : {&container.command, &container.args}) {
-    for (const std::string& word : *words) text += (text.empty() ? "" : " ") + word;
-  }
-  return text;
-}
-
 std::string image_id_of(ClusterControl& control, const Task& task) {
   const auto image = control.images().find(task.spec->container.image);
   return image ? image->id : "";
 }
 
-// As the service names them.
-Json mount_points(const Task& task) {
+// What the container runs with, also from its image. Without its secrets and configs, which would have to be
+// read.
+ports::ContainerConfig config_of(ClusterControl& control, Task task) {
+  ContainerSpec& container = task.spec.own().container;
+  container.secrets.clear();
+  container.configs.clear();
+  const ports::Image image = control.images().find(container.image).value_or(ports::Image());
+  ports::ContainerConfig known;  // if the image is not here yet
+  known.mounts = container.mounts;
+  known.env = container.env;
+  return agent::compose_container(task, image.config, {}, control.description())
+      .value_or(std::move(known));
+}
+
+Json mount_points(const ports::ContainerConfig& config) {
   Json list = Json::array();
-  for (const Mount& mount : task.spec->container.mounts) {
+  for (const Mount& mount : config.mounts) {
     Json& point = list.emplace_back();
     point["Type"] = to_string(mount.type);
     point[mount.is_volume() ? "Name" : "Source"] = mount.source;
@@ -97,10 +104,37 @@ Json mount_points(const Task& task) {
   return list;
 }
 
+// The filters for what a container uses
+bool uses_wanted(ClusterControl& control, const Filters& filters, const Task& task) {
+  const auto any = [&](std::string_view key, const auto& fits) {
+    return !filters.has(key) || std::ranges::any_of(filters.values(key), fits);
+  };
+  const auto is_image = [&](const std::string& name) {
+    const auto image = control.images().find(name);
+    return image && image->id == image_id_of(control, task);
+  };
+  const auto is_volume = [&](const std::string& name) {
+    return std::ranges::any_of(config_of(control, task).mounts, [&](const Mount& mount) {
+      return mount.source == name || mount.target == name;
+    });
+  };
+  const auto is_network = [&](const std::string& name) {
+    return is_in(*task.spec, name) ||
+           std::ranges::any_of(task.addresses, [&](const NetworkAddress& one) {
+             return name_of(control, one.network) == name;
+           });
+  };
+  return any("ancestor", is_image) && any("volume", is_volume) && any("network", is_network);
+}
+
 void list_containers(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
-               Filters::parse(call->query("filters"), {"id", "name", "label", "status", "health"}));
-  const bool shows_all = call->flag("all") || filters.has("status");
+               Filters::parse(call->query("filters"), {"id", "name", "label", "status", "health",
+                                                       "ancestor", "volume", "network"}));
+  const std::string_view wish = call->query("limit");
+  size_t limit = 0;  // none; Docker's client sends -1 for this
+  std::from_chars(wish.data(), wish.data() + wish.size(), limit);
+  const bool shows_all = call->flag("all") || filters.has("status") || limit != 0;
   std::vector<Task> tasks = call->control.local_tasks();
   std::ranges::stable_sort(tasks, std::ranges::greater(),
                            [](const Task& task) { return task.meta.created_at; });
@@ -113,8 +147,10 @@ void list_containers(const CallPtr& call) {
         filters.is_any_part("name", container_name(task)) &&
         filters.is_any("status", container_state(task)) &&
         filters.is_any("health", health != nullptr ? to_string(health->state) : "none") &&
-        filters.are_labels("label", container_labels(task));
-    if (fits) list.push_back(container_summary(call->control, task));
+        filters.are_labels("label", container_labels(task)) &&
+        uses_wanted(call->control, filters, task);
+    if (fits && (limit == 0 || list.size() < limit))
+      list.push_back(container_summary(call->control, task));
   }
   call->reply(list);
 }
@@ -138,34 +174,67 @@ Json state_document(const Task& task, const Health* health) {
   return state;
 }
 
+Json config_document(ClusterControl& control, const Task& task,
+                     const ports::ContainerConfig& config) {
+  const ContainerSpec& container = task.spec->container;
+  const auto image = control.images().find(container.image);
+  const std::vector<std::string>& entrypoint =
+      container.command.empty() && image ? image->config.entrypoint : container.command;
+  const bool begins_with_it =
+      std::ranges::mismatch(entrypoint, config.args).in1 == entrypoint.end();
+  Json out;
+  out["Hostname"] = config.hostname;
+  out["User"] = config.user;
+  out["Tty"] = container.tty;
+  out["OpenStdin"] = container.open_stdin;
+  out["Env"] = config.env;
+  out["Healthcheck"] =
+      json::write(container.health_check ? container.health_check : config.health_check);
+  out["Entrypoint"] = entrypoint.empty() ? Json() : Json(entrypoint);
+  out["Cmd"] = std::vector(config.args.begin() + (begins_with_it ? std::ssize(entrypoint) : 0),
+                           config.args.end());
+  out["Image"] = container.image;
+  out["WorkingDir"] = config.dir;
+  out["Labels"] = json::write(container_labels(task));
+  return out;
+}
+
+Json host_document(const TaskSpec& spec) {
+  Json out;
+  out["Memory"] = spec.resources.limits.memory_bytes;
+  out["MemoryReservation"] = spec.resources.reservations.memory_bytes;
+  out["NanoCpus"] = spec.resources.limits.cpu_nano;
+  out["PidsLimit"] = spec.resources.limits.pids;
+  out["ReadonlyRootfs"] = spec.container.read_only;
+  out["CapAdd"] = spec.container.capability_add;
+  out["CapDrop"] = spec.container.capability_drop;
+  out["NetworkMode"] = is_in(spec, kHostNetwork) ? kHostNetwork : "default";
+  const bool has_driver = spec.log_driver && !spec.log_driver->name.empty();
+  out["LogConfig"]["Type"] = has_driver ? spec.log_driver->name : "json-file";
+  return out;
+}
+
 void inspect_container(const CallPtr& call) {
-  const auto task = find_container(*call);
-  if (!task.ok()) return call->fail(task.error());
-  const ContainerSpec& container = task->spec->container;
-  call->reply({{"Id", task->id.to_string()},
-               {"Created", json::rfc3339(task->meta.created_at)},
-               {"Path", ""},
-               {"Args", Json::array()},
-               {"State", state_document(*task, call->control.health_of(task->id))},
-               {"Image", image_id_of(call->control, *task)},
-               {"Name", "/" + container_name(*task)},
-               {"RestartCount", 0},
-               {"Driver", "overlay2"},
-               {"Platform", "linux"},
-               {"HostConfig", Json::object()},
-               {"Mounts", mount_points(*task)},
-               {"Config",
-                {{"Hostname", container.hostname},
-                 {"User", container.user},
-                 {"Tty", container.tty},
-                 {"OpenStdin", container.open_stdin},
-                 {"Env", json::write(container.env)},
-                 {"Healthcheck", json::write(container.health_check)},
-                 {"Cmd", json::write(container.args)},
-                 {"Image", container.image},
-                 {"WorkingDir", container.dir},
-                 {"Labels", json::write(container_labels(*task))}}},
-               {"NetworkSettings", network_settings(call->control, *task)}});
+  ES_REPLY_TRY(const Task task, call, find_container(*call));
+  ClusterControl& control = call->control;
+  const ports::ContainerConfig config = config_of(control, task);
+  const auto arguments = config.args.begin() + (config.args.empty() ? 0 : 1);
+  Json out;
+  out["Id"] = task.id.to_string();
+  out["Created"] = json::rfc3339(task.meta.created_at);
+  out["Path"] = config.args.empty() ? "" : config.args.front();
+  out["Args"] = std::vector(arguments, config.args.end());
+  out["State"] = state_document(task, control.health_of(task.id));
+  out["Image"] = image_id_of(control, task);
+  out["Name"] = "/" + container_name(task);
+  out["RestartCount"] = 0;
+  out["Driver"] = "overlay2";
+  out["Platform"] = "linux";
+  out["HostConfig"] = host_document(*task.spec);
+  out["Mounts"] = mount_points(config);
+  out["Config"] = config_document(control, task, config);
+  out["NetworkSettings"] = network_settings(control, task);
+  call->reply(out);
 }
 
 // The head of the answer tells the client that the wait has begun.
@@ -210,6 +279,9 @@ Result<Task> find_running_container(const Call& call) {
 }
 
 Json container_summary(ClusterControl& control, const Task& task) {
+  const ports::ContainerConfig config = config_of(control, task);
+  std::string command;
+  for (const std::string& word : config.args) command += (command.empty() ? "" : " ") + word;
   Json ports = Json::array();
   for (const PublishedPort& port : task.host_ports) {
     ports.push_back({{"IP", "0.0.0.0"},
@@ -221,7 +293,7 @@ Json container_summary(ClusterControl& control, const Task& task) {
           {"Names", {"/" + container_name(task)}},
           {"Image", task.spec->container.image},
           {"ImageID", image_id_of(control, task)},
-          {"Command", command_line(task.spec->container)},
+          {"Command", command},
           {"Created", task.meta.created_at.ns / seconds(1).ns},
           {"Ports", std::move(ports)},
           {"Labels", json::write(container_labels(task))},
@@ -229,7 +301,7 @@ Json container_summary(ClusterControl& control, const Task& task) {
           {"Status", status_text(task, control.health_of(task.id), control.now())},
           {"HostConfig", Json::object()},
           {"NetworkSettings", {{"Networks", network_settings(control, task)["Networks"]}}},
-          {"Mounts", mount_points(task)}};
+          {"Mounts", mount_points(config)}};
 }
 
 void await_container(const CallPtr& call, TaskId task, ContainerStep step,

@@ -1,6 +1,7 @@
 #include "services/cli/image_name.h"
 
 #include "core/model/image_reference.h"
+#include "services/images/reference.h"
 
 namespace es::cli {
 
@@ -11,16 +12,11 @@ ImageName split_image_name(const std::string& text) {
   return {text.substr(0, colon), text.substr(colon + 1)};
 }
 
-std::string with_default_tag(const std::string& text) {
-  const bool has_digest = text.find('@') != std::string::npos;
-  return has_digest || !split_image_name(text).tag.empty() ? text : text + ":latest";
-}
-
 Result<std::string> parse_image(const std::string& text) {
   if (!ImageReference::parse(text))
     return invalid(
         "invalid reference format: must be NAME, NAME:TAG or NAME@DIGEST, with NAME in lower case");
-  return with_default_tag(text);
+  return images::familiar_reference(text);
 }
 
 }  // namespace es::cli

@@ -15,11 +15,7 @@ struct ImageName {
 // The colon before a tag is after the last slash.
 ImageName split_image_name(const std::string& text);
 
-// "busybox" -> "busybox:latest", as Docker's client does. Does not change a name with a tag or
-// digest.
-std::string with_default_tag(const std::string& text);
-
-// Checks the image name for a service, and applies with_default_tag(). Errors: kInvalid.
+// Checks the image name for a service, and returns its short form with a tag. Errors: kInvalid.
 Result<std::string> parse_image(const std::string& text);
 
 }  // namespace es::cli

@@ -79,7 +79,14 @@ void ImageOptions::declare(Syntax& syntax) {
 
 bool ImageOptions::apply(const Console& console, Engine& engine, Json& spec) const {
   const std::string image = text_at(spec, "/TaskTemplate/ContainerSpec/Image");
-  engine.use_login(sends_login ? login_for(image) : "");
+  const std::string login = sends_login ? login_for(image) : "";
+  engine.use_login(login);
+  const Json config = sends_login && login.empty() ? read_logins().value_or({}) : Json();
+  if (config.contains("credsStore") || config.contains("credHelpers"))
+    console.err(
+        one_line("no login is sent for " + image +
+                 ": edgeswarm does not use Docker's credential helpers; run `edgeswarm login`") +
+        "\n");
   if (keeps_name) return false;
   const auto found = engine.get("/distribution/" + http::percent_encode(image, true) + "/json");
   Json& task = spec["TaskTemplate"];

@@ -3,6 +3,7 @@
 #include "services/cli/call_options.h"
 #include "services/cli/compose/service_builder.h"
 #include "services/cli/document.h"
+#include "services/cli/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -17,6 +18,15 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   bool all = false;
   std::vector<std::string> stacks;
   if (source.all != nullptr) syntax.flag(all, "a,all", source.all);
+  std::string last;
+  if (source.has_last) {
+    syntax.value("n,last", "N", "Show only the N newest, in any state",
+                 [&](const std::string& text) -> Status {
+                   ES_CHECK(parse_count(text));
+                   last = text;
+                   return {};
+                 });
+  }
   if (call.command.group() == "stack") syntax.arguments(stacks, 1, 1);
   if (const auto code = syntax.parse()) return *code;
   for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
@@ -27,6 +37,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   const std::string target =
       (source.path != nullptr ? source.path : "/" + call.command.group() + "s") +
       query({{"all", all ? "1" : ""},
+             {"limit", last},
              {"status", source.with_status ? "true" : ""},
              {"filters", filters_document(options.filters)}});
   const auto add = [&](const Json& object) -> Status {
@@ -39,7 +50,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   } else {
     ES_CHECK(engine.for_each(target, add));
   }
-  listing.sort_by(source.order);
+  if (last.empty()) listing.sort_by(source.order);
   if (options.quiet)
     call.console.out(listing.ids());
   else

@@ -21,6 +21,7 @@ struct ListSource {
   const char* path = nullptr;    // default: the plural of the command's group
   const char* order = "Name";    // the column
   const char* all = nullptr;     // the help of --all, if there is such a flag
+  bool has_last = false;         // there is a flag --last
 };
 
 // "secret ls" lists /secrets. Returns the exit code. Errors: those of the daemon and of --format.

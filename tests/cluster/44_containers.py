@@ -25,8 +25,8 @@ SCRIPT = "trap exit TERM; trap 'echo signalled' USR1; echo begun; sleep 1d & whi
 def prepare(lab):
     lab.board("m1")
     lab.board("w1", "--runtime", shutil.which("runc"))
-    lab.form(("m1",), ("w1",))
-    lab.tasks = start_everywhere(lab, "box", "-e", "OWN=1", "--limit-memory", "64M", "--mount", "target=/data",
+    lab.form(("m1",), ("w1",)).es("network", "create", "net")
+    lab.tasks = start_everywhere(lab, "box", "--network", "net", "-e", "OWN=1", "--limit-memory", "64M", "--mount", "target=/data",
                                  "--mount", "type=tmpfs,target=/fixed,readonly", *shell(SCRIPT))
 
 
@@ -114,13 +114,25 @@ def copy(lab, client, box):
         client("cp", f"{box}:{path}/owner", f"{tree}/stolen", status=1)
         client("cp", f"{tree}/large", f"{box}:{path}/planted", status=1)
     client("cp", f"{tree}/large", f"{box}:/fixed/", status=1)
+    # A link from the first copy must not lead the second one to other files.
+    victim = lab.write(f"{tree}.backup/keys/root", "mine")
+    for change in ("ln -s ../keys /data/tree/way", "rm /data/tree/way; mkdir /data/tree/way; echo >/data/tree/way/root"):
+        client("exec", box, "sh", "-c", change)
+        subprocess.run([*client.words, "cp", f"{box}:/data/tree", f"{tree}.backup"], capture_output=True, check=False)
+    with open(victim) as file:
+        expect_equal(file.read(), "mine")
     client("exec", box, "rm", "-r", "/data/tree")
 
 
 @for_each_client("ps, inspect, logs, top, stats, attach and kill")
 def watch(_, client, box):
     expect_equal(client("ps", "-q", "-f", r"name=^/box\.").strip(), box[:12])
-    expect_equal(json.loads(client("container", "inspect", box))[0]["State"]["Status"], "running")
+    (shown,) = json.loads(client("container", "inspect", box))
+    expect_equal([shown["State"]["Status"], shown["Path"], shown["Args"], shown["HostConfig"]["Memory"]],
+                 ["running", "sh", ["-c", SCRIPT], 64 << 20])
+    expect_in(f"HOSTNAME={box[:12]}", shown["Config"]["Env"])
+    for wish in ("ancestor=busybox", "volume=/data", f"volume={shown['Mounts'][0]['Name']}", "network=net"):
+        expect_equal([client("ps", "-q", "-f", wish + more).strip() for more in ("", "2")], [box[:12], ""])
     expect_in("begun\n", client("logs", box))
     expect_in("sleep 1d", client("top", box))
     expect_in("/ 64", json.loads(client("stats", "--no-stream", "--format", "json", box))["MemUsage"])
@@ -144,7 +156,8 @@ def stop(lab, client, _):
         expect_equal(waiter.communicate(timeout=20)[0], b"137\n")
         wait_for("the failure", lambda: manager.get(f"/tasks/{task}")["Status"]["State"] == "failed")
         expect_in("is not running", client("exec", task, "true", status=1))
-    manager.wait_running(service, 1)
+    newest = manager.wait_running(service, 1)[0]["ID"]
+    expect_equal(client("ps", "-q", "-n", "2").split(), [newest[:12], task[:12]])
     manager.es("service", "rm", service)
     expect_in("container kill " + task, client("events", "--since", "5m", "--until", str(time.time()), "-f", "event=kill"))
 

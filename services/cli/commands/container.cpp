@@ -23,7 +23,8 @@ Result<int> container_ls(Call& call) {
                       row_of,
                       {.path = "/containers/json",
                        .order = "Names",
-                       .all = "Also show containers that do not run"});
+                       .all = "Also show containers that do not run",
+                       .has_last = true});
 }
 
 Result<int> container_top(Call& call) {

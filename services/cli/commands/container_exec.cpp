@@ -116,6 +116,12 @@ Result<int> container_exec(Call& call) {
   syntax.text(user, "u,user", "USER", "User to run as: a name or UID, or USER:GROUP");
   syntax.text(dir, "w,workdir", "DIR", "Working directory in the container");
   syntax.texts(env, "e,env", "KEY=VALUE", "Set an environment variable");
+  syntax.value("env-file", "FILE", "Read environment variables from a file",
+               [&](const std::string& path) -> Status {
+                 ES_TRY(const auto variables, read_env_file(path));
+                 env.insert(env.begin(), variables.begin(), variables.end());
+                 return {};
+               });
   syntax.arguments(words, 2, SIZE_MAX);
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;

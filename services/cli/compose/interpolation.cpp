@@ -73,7 +73,12 @@ struct Interpolator {
           "sign");
     const auto found = variables.find(name);
     const bool is_set = found != variables.end() && !(has_colon && found->second.empty());
-    if (sign == (is_set ? '+' : '-')) return expand(rest.substr(1), value, depth + 1);
+    if (sign == (is_set ? '+' : '-')) {
+      if (rest.find("${") != rest.npos) return expand(rest.substr(1), value, depth + 1);
+      // Docker's client takes it as it is. It is often the hash of a password, such as "$2y$05$…".
+      value.text += rest.substr(1);
+      return {};
+    }
     if (is_set) {
       value.text += found->second;
       inserted_bytes += found->second.size();

@@ -167,7 +167,13 @@ void ServiceBuilder::sort_lists() {
     holder[name].clear();
     for (const auto& [key, one] : sorted) holder[name].push_back(one);
   };
-  for (const char* name : {"Env", "CapabilityAdd", "CapabilityDrop"}) sort(container(), name, "");
+  for (const char* name : {"CapabilityAdd", "CapabilityDrop"}) {
+    if (std::ranges::count(value_at(container(), ("/" + std::string(name)).c_str()), Json("ALL")) >
+        0)
+      container()[name] = Json::array({"ALL"});
+    sort(container(), name, "");
+  }
+  sort(container(), "Env", "");
   sort(container(), "Ulimits", "/Name");
   sort(container(), "Secrets", "/SecretName");
   sort(container(), "Configs", "/ConfigName");

@@ -29,7 +29,8 @@ TEST_CASE("variables have defaults, alternatives and errors") {
                                      {"${NONE}", ""},
                                      {"${EMPTY:-a}${EMPTY-b}${NONE-c}", "ac"},
                                      {"${EMPTY:+a}${EMPTY+b}${NONE+c}", "b"},
-                                     {"${NONE:-${ALSO:-$SET}}", "1"},
+                                     {"${NONE:-${ALSO:-${SET}}}", "1"},
+                                     {"${NONE:-$2y$SET$$}", "$2y$SET$$"},
                                      {"${SET:-${NONE:?}}", "1"}}) {
     CHECK(planned({web_with("command: ['" + std::string(text) + "']")}, "/Args/0") ==
           Json(wanted).dump());
@@ -43,6 +44,13 @@ TEST_CASE("a later file replaces commands, and merges variables and mounts") {
   CHECK(planned(files, "/Args") == R"(["c","d e"])");
   CHECK(planned(files, "/Env") == R"(["A=1","B=2"])");
   CHECK(planned(files, "/Mounts/0/Source") == R"("/two")");
+}
+
+TEST_CASE("names of images and capabilities are written as Docker's client writes them") {
+  CHECK(planned({"services: {web: {image: docker.io/library/redis}}"}) == R"("redis:latest")");
+  const std::string pinned = "acme/app:1@sha256:" + std::string(64, 'a');
+  CHECK(planned({"services: {web: {image: 'docker.io/" + pinned + "'}}"}) == Json(pinned).dump());
+  CHECK(planned({web_with("cap_add: [net_admin, ALL]")}, "/CapabilityAdd") == R"(["ALL"])");
 }
 
 TEST_CASE("an error names the file, the line and the key") {

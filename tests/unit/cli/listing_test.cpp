@@ -228,10 +228,11 @@ TEST_CASE(
 }
 
 TEST_CASE("names of images") {
-  CHECK(with_default_tag("busybox") == "busybox:latest");
-  CHECK(with_default_tag("registry:5000/app") == "registry:5000/app:latest");
-  CHECK(with_default_tag("registry:5000/app:2") == "registry:5000/app:2");
-  CHECK(with_default_tag("app@sha256:00") == "app@sha256:00");
+  CHECK(parse_image("busybox").value() == "busybox:latest");
+  CHECK(parse_image("registry:5000/app").value() == "registry:5000/app:latest");
+  CHECK(parse_image("registry:5000/app:2").value() == "registry:5000/app:2");
+  const std::string pinned = "app@sha256:" + std::string(64, '0');
+  CHECK(parse_image(pinned).value() == pinned);
 }
 
 TEST_CASE("only similar names are suggested") {

@@ -238,6 +238,38 @@ TEST_CASE("update changes only what its flags say") {
         "replicas can only be used with replicated or replicated-job mode");
 }
 
+TEST_CASE("update adds to each list as create does, and removes from it again") {
+  struct Case {
+    std::string flag;
+    const char* value;
+    const char* key;
+  };
+  const Case cases[] = {
+      {"config", "source=site,target=/site", "site"},
+      {"container-label", "tier=web", "tier"},
+      {"dns", "192.0.2.1", "192.0.2.1"},
+      {"dns-option", "timeout:1", "timeout:1"},
+      {"dns-search", "example.org", "example.org"},
+      {"generic-resource", "radio=2", "radio"},
+      {"group", "dialout", "dialout"},
+      {"host", "pump:192.0.2.1", "pump"},
+      {"placement-pref", "spread=node.labels.rack", "spread=node.labels.rack"},
+      {"secret", "password", "password"},
+      {"sysctl", "net.core.somaxconn=99", "net.core.somaxconn"},
+      {"ulimit", "nofile=100:200", "nofile"},
+  };
+  for (const auto& [flag, value, key] : cases) {
+    const std::string name = "--" + flag;
+    CAPTURE(name);
+    const std::string added = edit("service update", {name + "-add", value}, "{}").spec.dump();
+    CHECK(added == created({name, value}));
+    const std::string removed =
+        edit("service update", {name + "-rm", key}, added.c_str()).spec.dump();
+    CHECK(removed.size() < added.size());
+    CHECK(removed.find(key) == std::string::npos);
+  }
+}
+
 TEST_CASE("mounts") {
   struct Case {
     const char* text;
