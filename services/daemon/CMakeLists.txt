@@ -18,5 +18,5 @@ endif()
 if(ES_PRODUCT AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   # gold merges identical functions (the codec has many), which saves 5 % of the file. For aarch64, it ends with an internal error
   # if the code happens to need its fix for an erratum of the Cortex-A53, the processor of the Raspberry Pi 3.
-  target_link_options(edgeswarm PRIVATE -fuse-ld=gold -Wl,--icf=safe)
+  target_link_options(edgeswarm PRIVATE -fuse-ld=gold -Wl,--icf=safe,--icf-iterations=10,-O2)
 endif()
