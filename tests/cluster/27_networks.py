@@ -12,7 +12,7 @@ from lib.programs import UDP_ECHO, shell
 from lib.suite import Suite
 from lib.tasks import address_of, ask_from, tunnel_end
 from lib.tidy import tidy
-from lib.waiting import Failed, expect, wait_for
+from lib.waiting import expect, expect_equal, wait_for
 
 NODES = ("m1", "w1", "w2")
 DEVICES = "trap exit TERM; ls /sys/class/net; sleep 1d & wait"
@@ -267,16 +267,7 @@ def nothing_remains(lab):
     board.start_daemon()
     lab["m1"].wait_running("web", len(NODES))
     lab["m1"].es("service", "rm", "web")
-
-    def left():
-        rules = board.machine.run("nft", "list", "ruleset").stdout
-        devices = [line for line in board.machine.run("ip", "-o", "link").stdout.splitlines()
-                   if "es-" in line]
-        spaces = [mount for mount in board.mounts() if "/networks/" in mount]
-        if rules or devices or spaces:
-            raise Failed(f"left: {rules} {devices} {spaces}")
-        return True
-    wait_for("everything to be gone", left)
+    wait_for("everything to be gone", lambda: not expect_equal(board.remains_of_tasks(), []))
 
 
 suite.run()

@@ -36,16 +36,6 @@ def on(node):
     return ("--constraint", f"node.hostname=={node}")
 
 
-def in_memory(board, text):
-    with open(f"/proc/{board.pid}/maps") as maps, open(f"/proc/{board.pid}/mem", "rb", 0) as memory:
-        for addresses, rights, *_ in map(str.split, maps):
-            first, end = (int(one, 16) for one in addresses.split("-"))
-            if rights == "rw-p" and end - first < 2**27:
-                if text.encode() in os.pread(memory.fileno(), end - first, first):
-                    return True
-    return False
-
-
 @suite.test("a task sees them read-only, at their targets, with their owners and modes")
 def targets(lab):
     for client, node in ((lab["m1"].docker, "m1"), (lab["m1"].es, "w1")):
@@ -94,7 +84,7 @@ def confined(lab):
     manager = lab["m1"]
     manager.es("service", "create", "-d", "--name", "db", *on("w1"), "--secret", "password", *STAYS)
     manager.wait_running("db", 1)
-    expect(in_memory(lab["w1"], PASSWORD) and not in_memory(lab["w2"], PASSWORD), "it only on w1", "otherwise")
+    expect(lab["w1"].has_in_memory(PASSWORD) and not lab["w2"].has_in_memory(PASSWORD), "it only on w1", "otherwise")
     forms = (PASSWORD, base64.b64encode(PASSWORD.encode()).decode())
     # From outside of the boards, only their disks are visible.
     found = subprocess.run(["grep", "-rlF", "\n".join(forms), *(one.folder for one in lab.boards.values())],

@@ -3,7 +3,9 @@
 
 The five nodes have no image. It is in a private registry.
 """
+import collections
 import sys
+import threading
 sys.dont_write_bytecode = True
 
 from lib.outside import Outside
@@ -55,7 +57,7 @@ def prepare(lab):
     lab.outside = Outside(lab)
 
 
-suite = Suite(prepare)
+suite = Suite(prepare, docker=26)
 
 
 def deploy(lab, version, port="80", password="hush-hush"):
@@ -65,15 +67,25 @@ def deploy(lab, version, port="80", password="hush-hush"):
     lab["m1"].docker("stack", "deploy", "-d", "--with-registry-auth", "-c", lab.write("compose.yaml", stack), "shop")
 
 
-def answers_until(lab, state):
-    """All that a client hears through any node until the update has this state."""
-    answers = set()
+def answers_until(lab, state, *version):
+    """Deploys a version. Returns what a busy client of each node hears until the update has this state, and a count."""
+    answers = collections.Counter()
+    ended = threading.Event()
 
-    def has_state():
-        answers.update(lab.outside.ask(board.ip, 8080) for board in lab.boards.values())
-        return lab["m1"].get("/services/shop_web").get("UpdateStatus", {}).get("State") == state
-    wait_for(state, has_state, 60)
-    return answers
+    def ask(board):
+        while not ended.is_set():
+            answers[board.name, lab.outside.ask(board.ip, 8080)] += 1
+    clients = [threading.Thread(target=ask, args=(board,)) for board in lab.boards.values()]
+    for client in clients:
+        client.start()
+    try:
+        deploy(lab, *version)
+        wait_for(state, lambda: lab["m1"].get("/services/shop_web").get("UpdateStatus", {}).get("State") == state, 60)
+    finally:
+        ended.set()
+        for client in clients:
+            client.join()
+    return {answer for _, answer in answers}, f"{sum(answers.values()):,} requests"
 
 
 def wait_for_page(lab, page):
@@ -112,17 +124,17 @@ def nothing_in_clear(lab):
 
 @suite.test("no request fails during a rolling update")
 def update(lab):
-    deploy(lab, "v2")
-    answers = answers_until(lab, "completed")
+    answers, count = answers_until(lab, "completed", "v2")
     expect(answers <= {"v1 shop hush-hush", "v2 shop hush-hush"}, "only these two versions", answers)
     wait_for_page(lab, "v2 shop hush-hush")
+    return count
 
 
 @suite.test("a version that never gets healthy gets no request, and is rolled back")
 def rollback(lab):
-    deploy(lab, "v3", port="81")
-    answers = answers_until(lab, "rollback_completed")
+    answers, count = answers_until(lab, "rollback_completed", "v3", "81")
     expect(answers == {"v2 shop hush-hush"}, "only the version before", answers)
+    return count
 
 
 @suite.test("a lost node's task moves to another one")
@@ -142,6 +154,9 @@ def remove(lab):
     manager = lab["m1"]
     manager.docker("stack", "rm", "shop")
     wait_for("the end of all tasks", lambda: not any(board.task_ids() for board in lab.boards.values()))
+    for board in lab.boards.values():
+        if board.is_running:
+            wait_for(f"nothing of it on {board.name}", lambda: not expect_equal(board.remains_of_tasks(), []))
     for kind in ("service", "network", "secret", "config"):
         expect("shop" not in manager.docker(kind, "ls"), f"no {kind}", manager.docker(kind, "ls"))
     deploy(lab, "v4", password="other")

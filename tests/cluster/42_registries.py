@@ -13,7 +13,8 @@ sys.dont_write_bytecode = True
 from lib.archives import archive_of_layers, digest, documents_of, random_layer, to_json
 from lib.lan import SWITCH_ADDRESS
 from lib.name_server import NAME_SERVER, name_servers_of
-from lib.registry import USER, Registry
+from lib.programs import STAYS
+from lib.registry import PASSWORD, USER, Registry
 from lib.scripted_registry import ScriptedRegistry
 from lib.suite import Suite
 from lib.tasks import output_of
@@ -56,6 +57,22 @@ def login(lab):
     board.es("logout", lab.real.address)
     expect_no_pull(lab, "pull access denied", image)
     lab.real.log_in(board.docker)
+
+
+@suite.test("a login goes only to the nodes of its tasks")
+def login_stays(lab):
+    manager = lab["m1"]
+    near, far = (lab.board(name, *lab.real.daemon_flags) for name in ("near", "far"))
+    for board in (near, far):
+        board.es("join", manager.es("join-token", "-q", "worker"))
+    image = lab.real.push(lab.image(), "busybox:2")
+    service = manager.es("service", "create", "-d", "--with-registry-auth", "--constraint", "node.hostname==near", image, *STAYS[1:])
+    manager.wait_running(service, 1)
+    expect_equal([board.has_in_memory(PASSWORD) for board in (near, far)], [True, False])
+    manager.es("service", "rm", service)
+    for board in (near, far):
+        board.es("leave")
+        manager.es("node", "rm", "--force", board.name)
 
 
 @suite.test("OCI and Docker manifests, gzip and zstd, by tag and by digest")
@@ -120,6 +137,7 @@ def index(lab):
         task = lab["m1"].get(f"/services/{service}")["Spec"]["TaskTemplate"]
         expect_equal(task["ContainerSpec"]["Image"], image + "@" + digest(lab.fake.contents["both"]))
         expect_equal(len(task["Placement"]["Platforms"]), 2)
+    expect_in("linux/s390x", lab["m1"].docker("pull", "--platform", "linux/s390x", image, check=False).stderr)
     expect_no_pull(lab, "only for linux/arm/v7", lab.fake.publish("arm", to_json({"schemaVersion": 2, "manifests": [arm]})))
 
 
@@ -153,7 +171,9 @@ def resume(lab):
                 lambda request: request.answer(503),
                 lambda request: request.answer(200, stored[:300_000], length=len(stored))]  # ignores Range
     lab.fake.script = lambda request: request.content == stored and troubles and troubles.pop(0)(request)
-    lab["m1"].es("pull", lab.fake.add("resume", layer))
+    _, progress = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("resume", layer))
+    for step in ("Downloading", f'"total":{len(stored)}', "Pull complete"):
+        expect_in(step, progress)
     expect_equal([one["Range"] for one in lab.fake.requests_for(stored)],
                  [None, "bytes=200000-", "bytes=200000-", "bytes=300000-"])
 

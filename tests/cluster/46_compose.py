@@ -19,7 +19,7 @@ def prepare(lab):
     lab.file = shutil.copy(f"{ROOT}/tests/cluster/lib/every_key.yaml", lab.folder)
 
 
-suite = Suite(prepare)
+suite = Suite(prepare, docker=26)
 
 
 def specifications(board):

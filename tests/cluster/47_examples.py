@@ -27,7 +27,7 @@ def prepare(lab):
     lab.outside = Outside(lab)
 
 
-suite = Suite(prepare)
+suite = Suite(prepare, docker=26)
 
 
 def deploy(client, name, wait="--detach=false"):

@@ -68,6 +68,13 @@ REFUSED = (
     ("--log-driver syslog", "syslog", "works with `json-file` and `none`; others are refused"),
 )
 
+# What is missing of a flag that works, a value that needs it, and a word of the refusal.
+PARTLY = {
+    "--generic-resource": ("named resources are refused", "radio=first", "resource"),
+    "--mount": ("subpaths, images and volume plugins are refused", "source=a,target=/a,volume-subpath=b", "subpath"),
+    "--network": ("`driver-opt` is refused", "name=host,driver-opt=a=b", "opt"),
+}
+
 OWN = os.path.basename(__file__)
 IN_SCRIPTS = {
     "05_limits.py": "limit-cpu limit-memory limit-pids",
@@ -88,7 +95,7 @@ def prepare(lab):
     lab.form(("m1",), (), flags=("--node-generic-resource", "radio=9"))
 
 
-suite = Suite(prepare)
+suite = Suite(prepare, docker=28)
 
 
 def cases(lab, table):
@@ -126,7 +133,8 @@ def others(lab):
 
 @suite.test("flags that are refused")
 def refused(lab):
-    for flag, reason, _ in REFUSED:
+    parts = [(f"{flag} {value}", reason, None) for flag, (_, value, reason) in PARTLY.items()]
+    for flag, reason, _ in (*REFUSED, *parts):
         words = ("service", "create", "-d", *flag.split(), "busybox")
         for done in (lab["m1"].docker(*words, check=False), lab["m1"].call(*words)):
             expect(done.returncode != 0 and reason in done.stderr.lower(), reason, done)
@@ -148,6 +156,9 @@ def document(lab):
         for flag in flags.split():
             expect(f'"--{flag}"' in read(f"tests/cluster/{script}"), f"--{flag} in {script}", "no such flag")
             rows[f"--{flag}"] = ("works", f"cluster/{script}")
+    for flag, (limit, _, _) in PARTLY.items():
+        rows[flag] = (f"works; {limit}", rows[flag][1])
+    rows["--log-opt"] = ("works with `max-size` and `max-file`; others are refused, or ignored with a warning", f"cluster/{OWN}")
     known = re.findall(r"^  (?:-\w,|   ) (--[\w-]+)", lab["m1"].docker("service", "create", "--help"), re.M)
     expect_equal(set(known) - set(rows), set())
     text = (f"# Flags of `service create`\n\n`tests/cluster/{OWN}` makes this table, and checks it against "

@@ -17,7 +17,10 @@ es_fuzz(frame SOURCES platform/linux/net/frame.cpp LIBS es_wire)
 es_fuzz(log_frame SOURCES platform/linux/runtime/log_frame.cpp LIBS es_base)
 es_fuzz(join_token LIBS es_identity)
 es_fuzz(dns LIBS es_dns)
-es_fuzz(netlink LIBS es_linux_network)
+es_fuzz(netlink
+        SOURCES platform/linux/network/kernel_messages.cpp platform/linux/network/nft_contents.cpp
+                platform/linux/network/nft_set.cpp
+        LIBS es_base)
 es_fuzz(constraint LIBS es_state)
 es_fuzz(http_request SOURCES services/http/request_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
 es_fuzz(wire LIBS es_wire es_model)
@@ -35,10 +38,12 @@ es_fuzz(http_response
         SOURCES services/http/response_parser.cpp services/http/message.cpp services/images/lenient_json.cpp
                 services/registry/challenge.cpp services/registry/download.cpp services/registry/url.cpp
         LIBS es_json es_linux_images tp_llhttp)
+file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/cli/compose/*.cpp
+     ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/*_text.cpp)
 es_fuzz(compose
-        SOURCES services/cli/compose/interpolation.cpp services/cli/compose/project.cpp services/cli/compose/yaml.cpp
-                services/cli/advice.cpp services/cli/human.cpp services/cli/values.cpp
-        LIBS es_json es_linux_os tp_yaml)
+        SOURCES ${stack_sources} services/cli/advice.cpp services/cli/document.cpp services/cli/human.cpp
+                services/cli/image_name.cpp services/cli/values.cpp services/images/reference.cpp
+        LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(store LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 

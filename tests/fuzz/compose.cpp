@@ -1,7 +1,7 @@
-// Compose files, with a form feed between them: read, merged and printed, as by `stack config`.
+// Compose files, with a form feed between them: read, merged, planned and printed, as by `stack config`.
 
 #include "core/base/text.h"
-#include "services/cli/compose/project.h"
+#include "services/cli/compose/stack.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -10,6 +10,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const std::string_view text : es::parts_of(es::fuzz::Input(data, size).view(), '\f')) {
     if (!project.add_file(text, "file").ok()) return 0;
   }
-  static_cast<void>(read_yaml(write_yaml(project.document), "again").ok());
+  const std::string whole = write_yaml(project.document);
+  static_cast<void>(read_yaml(whole, "again").ok());
+  // The keys `file` and `env_file` would read files of this machine.
+  if (whole.find("file") == whole.npos) static_cast<void>(plan_stack(project).ok());
   return 0;
 }

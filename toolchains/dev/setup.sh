@@ -40,10 +40,16 @@ install_packages() {
   fi
 }
 
-# The tests use our API through a docker client. If this machine has none, unpack only the client
-# from Debian's package, so that no Docker daemon starts here.
+# The tests use our API through a docker client. If this machine has none, take version 28 from
+# conda-forge if micromamba is there. Otherwise, unpack only the client from Debian's package, so that no Docker daemon
+# starts here; the tests of stacks need a newer one than Debian 12 has, and say so.
 fetch_docker_client() {
   command -v docker >/dev/null && return
+  if command -v micromamba >/dev/null &&
+    micromamba create -q -y -p "$EDGESWARM_CACHE/docker-cli" -c conda-forge docker-cli=28; then
+    install -D "$EDGESWARM_CACHE/docker-cli/bin/docker" "$EDGESWARM_CACHE/bin/docker"
+    return
+  fi
   fetch_from_package docker-cli usr/bin/docker "$EDGESWARM_CACHE/bin" ||
     fetch_from_package docker.io usr/bin/docker "$EDGESWARM_CACHE/bin" ||
     warn "cannot install a docker client; tests that need it are skipped"

@@ -154,6 +154,20 @@ class Board:
         return subprocess.run(["grep", "-rlF", "-D", "skip", "-e", text, self.data_dir],
                               capture_output=True, text=True, check=False).stdout.split()
 
+    def has_in_memory(self, text):
+        with open(f"/proc/{self.pid}/maps") as maps, open(f"/proc/{self.pid}/mem", "rb", 0) as memory:
+            for addresses, rights, *_ in map(str.split, maps):
+                first, end = (int(one, 16) for one in addresses.split("-"))
+                if rights == "rw-p" and end - first < 2**27:
+                    if text.encode() in os.pread(memory.fileno(), end - first, first):
+                        return True
+        return False
+
+    def remains_of_tasks(self):
+        """The firewall rules, network devices and mounts that the board has for tasks."""
+        lines = self.machine.run("sh", "-c", "nft list ruleset; ip -o link | grep -E ' es-| edgeswarm'", check=False).stdout
+        return lines.splitlines() + [mount for mount in self.mounts() if "/networks/" in mount or "/tasks/" in mount]
+
     def shims(self):
         """Process ids, as the host sees them, of the monitors of its tasks."""
         machine = self.host or self.machine

@@ -1,6 +1,8 @@
 """A Suite: runs tests one after the other in one lab, and prints a line for each."""
 import os
+import re
 import signal
+import subprocess
 import sys
 import time
 import traceback
@@ -16,10 +18,20 @@ class Skip(Exception):
     """Why this machine cannot run the test."""
 
 
+def missing_client(version):
+    if version == 0:
+        return None
+    said = subprocess.getoutput("docker --version")
+    found = re.search(r"version (\d+)\.", said)
+    return None if found and int(found[1]) >= version else f"needs Docker's client {version} or later, not: {said}"
+
+
 class Suite:
     """Each test is a function of the lab. The program's arguments select tests by name."""
 
-    def __init__(self, prepare=None, before_each=None):
+    def __init__(self, prepare=None, before_each=None, docker=0):
+        """`docker`: the oldest version of Docker's client that the tests work with."""
+        self._docker = docker
         self._prepare = prepare
         self._before_each = before_each or (lambda lab: None)
         self._tests = []
@@ -37,7 +49,7 @@ class Suite:
         signal.signal(signal.SIGINT, signal.default_int_handler)
         sys.stdout.reconfigure(line_buffering=True)
         wanted = [test for test in self._tests if all(word in test[0] for word in sys.argv[1:])]
-        reason = missing()
+        reason = missing() or missing_client(self._docker)
         if reason:
             for name, _ in wanted:
                 self._tell(SKIPPED, f"SKIP {name}: {reason}")
