@@ -14,6 +14,9 @@ Result<Task> find_running_container(const Call& call);
 
 Json container_summary(ClusterControl& control, const Task& task);
 
+// Answers `docker attach` with the output from now on. In logs.cpp.
+void attach_output(const CallPtr& call);
+
 // Calls `then` when the container takes this step, unless the client is gone by then. It must answer.
 void await_container(const CallPtr& call, TaskId task, ContainerStep step,
                      std::function<void(int64_t exit_code)> then);

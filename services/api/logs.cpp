@@ -69,27 +69,20 @@ void container_logs(const CallPtr& call) {
   stream_logs(call, std::make_shared<const Task>(task), task.spec->container.tty);
 }
 
-// Shows the output from now on.
-void attach_container(const CallPtr& call) {
-  ES_REPLY_TRY(const Task task, call, find_container(*call));
-  if (call->flag("stdin") && task.spec->container.open_stdin)
-    return call->fail({Errc::kUnsupported,
-                       "attaching to the input of a task is not supported; use --no-stdin, or "
-                       "`docker exec -it`"});
+constexpr std::array kLogRoutes{
+    Route{"GET", "/services/{}/logs", Access::kFresh, service_logs},
+    Route{"GET", "/tasks/{}/logs", Access::kFresh, task_logs},
+    Route{"GET", "/containers/{}/logs", Access::kAnyone, container_logs},
+};
+
+}  // namespace
+
+void attach_output(const CallPtr& call) {
   auto& query = call->request.target.query;
   query.emplace_back("follow", std::string(call->query("stream")));
   query.emplace_back("tail", call->flag("logs") ? "all" : "0");
   container_logs(call);
 }
-
-constexpr std::array kLogRoutes{
-    Route{"GET", "/services/{}/logs", Access::kFresh, service_logs},
-    Route{"GET", "/tasks/{}/logs", Access::kFresh, task_logs},
-    Route{"GET", "/containers/{}/logs", Access::kAnyone, container_logs},
-    Route{"POST", "/containers/{}/attach", Access::kAnyone, attach_container},
-};
-
-}  // namespace
 
 std::span<const Route> log_routes() { return kLogRoutes; }
 

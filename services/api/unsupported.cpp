@@ -28,11 +28,7 @@ struct Absent {
   std::string_view after;
   std::string_view method = {};  // empty: GET and DELETE
 };
-// For clients that look for a container before they read its logs or run a command in it.
-constexpr std::string_view kOnlyTasks =
-    " (edgeswarm runs containers only as tasks; use `docker service ps` and `docker service logs`)";
 constexpr std::array kAbsent{
-    Absent{"/containers/{}", "No such container: ", kOnlyTasks, "DELETE"},
     Absent{"/volumes/{...}", "get ", ": no such volume"},  // a name with a slash
     Absent{"/plugins/{}/json", "plugin ", " not found"},
     Absent{"/plugins/{}", "plugin ", " not found", "DELETE"},

@@ -112,7 +112,7 @@ constexpr std::array kCommands{
     Command{"container logs", "logs", "[OPTIONS] CONTAINER", "Show the output of a container",
             service_logs},
     Command{"container attach", "attach", "[OPTIONS] CONTAINER",
-            "Show the output of a container from now on", service_logs},
+            "Connect to the input and output of a container", container_attach},
     Command{"container exec", "exec", "[OPTIONS] CONTAINER COMMAND [ARG...]",
             "Run a command in a container", container_exec},
     Command{"container cp", "cp", "[CONTAINER:]SOURCE [CONTAINER:]TARGET",

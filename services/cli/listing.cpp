@@ -39,7 +39,8 @@ Status print_table(const Listing& listing, const Console& console) {
   table.notes = listing.notes;
   for (const ListingColumn& column : listing.columns) {
     if (column.in_table)
-      table.columns.push_back({column.header, column.min_width, column.has_notes});
+      table.columns.push_back(
+          {column.header, column.min_width, column.has_notes, column.has_paths});
   }
   for (const auto& row : listing.rows) {
     auto& cells = table.rows.emplace_back();

@@ -17,6 +17,7 @@ struct ListingColumn {
   bool in_table = true;  // without --format
   size_t min_width = 0;  // table.h
   bool has_notes = false;
+  bool has_paths = false;
 };
 
 struct Listing {

@@ -82,10 +82,21 @@ void cut(const Table& table, Layout& layout, size_t terminal_columns) {
   }
 }
 
-std::string render_row(const Layout& layout, const std::vector<std::string>& cells) {
+std::string fitted(const TableColumn& column, std::string text, size_t width) {
+  for (size_t start = 0; column.has_paths && text_width(text) > width; start = sizeof "…") {
+    const size_t slash = text.find('/', start);
+    if (slash == text.npos) break;
+    text.replace(0, slash, "…");
+  }
+  return ellipsis(text, width);
+}
+
+std::string render_row(const Table& table, const Layout& layout,
+                       const std::vector<std::string>& cells) {
   std::string line;
   for (size_t i = 0; i < layout.shown.size(); ++i) {
-    const std::string cell = ellipsis(cells[layout.shown[i]], layout.widths[i]);
+    const std::string cell =
+        fitted(table.columns[layout.shown[i]], cells[layout.shown[i]], layout.widths[i]);
     line += cell;
     line.append(layout.cell(i) - std::min(layout.cell(i), text_width(cell)), ' ');
   }
@@ -127,9 +138,9 @@ std::string Table::render_clean(size_t terminal_columns) const {
   if (is_too_wide()) cut(*this, layout, terminal_columns);
   std::vector<std::string> headers;
   for (const TableColumn& column : columns) headers.push_back(column.header);
-  std::string out = render_row(layout, headers);
+  std::string out = render_row(*this, layout, headers);
   for (size_t i = 0; i < rows.size(); ++i) {
-    out += render_row(layout, rows[i]);
+    out += render_row(*this, layout, rows[i]);
     if (shows_notes) out += render_note(notes[i], terminal_columns);
   }
   return out;

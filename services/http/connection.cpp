@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <cstdio>
 #include <utility>
 
@@ -19,6 +21,7 @@ constexpr size_t kMaxInputBytes = 64 << 10;
 constexpr uint64_t kMaxDiscardedBytes = 64 << 20;  // of a body that is no longer needed
 // The client of an upgraded connection ends its input at once. Only poll(2) tells when it is gone.
 constexpr int64_t kHangUpCheckMs = 2'000;
+constexpr Duration kInputRetry = milliseconds(20);  // while its reader is behind
 
 // Replaces control characters, so that a value cannot start another header.
 void put_header(std::string& out, const Header& header) {
@@ -35,6 +38,7 @@ bool has_no_body(int status) { return status < 200 || status == 204 || status ==
 Connection::Connection(loop::Loop& loop, Owner& owner)
     : owner_(owner),
       parser_(*this),
+      input_retry_(loop, [this] { write_input(); }),
       timer_(loop, [this] { on_timeout(); }),
       pipe_(loop.native(), this, loop::init_pipe) {}
 
@@ -60,6 +64,7 @@ void Connection::close() {
   phase_ = Phase::kClosed;
   pipe_.reset();
   timer_.cancel();
+  input_retry_.cancel();
   notify_gone();
   sink_.reset();
   owner_.on_closed();
@@ -110,6 +115,7 @@ void Connection::on_input(std::string_view bytes) {
   if (phase_ == Phase::kLingering) return discard(bytes.size());
   const bool had_begun = parser_.has_begun();
   input_.append(bytes);
+  if (input_to_) return write_input();
   pump();
   // A request has one deadline, which starts with its first byte, so a client cannot keep its
   // connection by sending a byte a minute.
@@ -288,6 +294,20 @@ Hijacked Connection::hijack() {
                  std::exchange(input_, {})};
   close();
   return taken;
+}
+
+void Connection::pass_input(os::FileHandle to) {
+  keep_alive_ = false;  // no request can follow
+  input_to_ = std::move(to);
+  write_input();
+}
+
+void Connection::write_input() {
+  const ssize_t written = ::write(input_to_.get(), input_.data(), input_.size());
+  if (written >= 0 || errno != EAGAIN)
+    input_.erase(0, written < 0 ? input_.size() : static_cast<size_t>(written));
+  if (!input_.empty()) input_retry_.after(kInputRetry);
+  update_reading();
 }
 
 void Connection::flush() {

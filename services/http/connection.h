@@ -65,6 +65,7 @@ class Connection final : public Exchange, private RequestParser::Events {
   size_t queued_bytes() const override { return output_.size() + in_flight_bytes_; }
   void pause_body(bool paused) override;
   Hijacked hijack() override;
+  void pass_input(os::FileHandle to) override;
   int descriptor() const;
 
   bool on_head(const Request& head, bool has_body) override;
@@ -77,6 +78,7 @@ class Connection final : public Exchange, private RequestParser::Events {
   void on_timeout();
 
   void pump();
+  void write_input();
   void on_request_complete();
   void reject(int status, std::string_view message);
   void put_head(int status, const Headers& headers, const std::string& framing);
@@ -116,6 +118,8 @@ class Connection final : public Exchange, private RequestParser::Events {
   std::string output_;
   size_t in_flight_bytes_ = 0;  // of the write in progress
 
+  os::FileHandle input_to_;  // see Responder::pass_input()
+  loop::Timer input_retry_;
   loop::Timer timer_;
   loop::Handle<uv_pipe_t> pipe_;
 };

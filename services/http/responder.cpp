@@ -43,6 +43,10 @@ void Responder::abort() const {
 
 Hijacked Responder::hijack() const { return gone() ? Hijacked() : answer_->exchange->hijack(); }
 
+void Responder::pass_input(os::FileHandle to) const {
+  if (!gone()) answer_->exchange->pass_input(std::move(to));
+}
+
 size_t Responder::queued_bytes() const { return gone() ? 0 : answer_->exchange->queued_bytes(); }
 
 void Responder::pause_body(bool paused) const {

@@ -31,6 +31,7 @@ class Exchange {
   virtual size_t queued_bytes() const = 0;
   virtual void pause_body(bool paused) = 0;
   virtual Hijacked hijack() { return {}; }
+  virtual void pass_input(os::FileHandle) {}
 };
 
 // Shared by all copies of a Responder. The exchange keeps a weak reference.
@@ -62,6 +63,8 @@ class Responder {
   void abort() const;
   // Takes the connection away from the server, instead of an answer.
   Hijacked hijack() const;
+  // Writes all that the client sends after its request to `to`, which must not block, as fast as it is read there.
+  void pass_input(os::FileHandle to) const;
 
   bool started() const { return answer_->started; }
   // The answer is finished, or the client is gone.

@@ -27,18 +27,47 @@ struct Exec {
   os::FileHandle terminal = {};  // to resize it
 
   bool is_running() const { return is_started && !exit_code; }
-  void resize() const {
-    if (!terminal || form.size.empty()) return;
-    const winsize size{static_cast<uint16_t>(form.size[0]), static_cast<uint16_t>(form.size[1]), 0,
-                       0};
-    ioctl(terminal.get(), TIOCSWINSZ, &size);
-  }
 };
 
 namespace {
 
 constexpr size_t kExecsMax =
     2 * Local::kJobsMax;  // then the oldest one that does not run is forgotten
+
+// Rows and columns
+Result<std::vector<uint32_t>> read_size(const api::Call& call) {
+  const auto rows = read_owner_id(call.query("h"));
+  const auto columns = read_owner_id(call.query("w"));
+  if (!rows || !columns) return invalid("the height and width of a terminal must be numbers");
+  return std::vector{*rows, *columns};
+}
+
+void resize_terminal(const os::FileHandle& terminal, const std::vector<uint32_t>& wanted) {
+  if (!terminal || wanted.empty()) return;
+  const winsize size{static_cast<uint16_t>(wanted[0]), static_cast<uint16_t>(wanted[1]), 0, 0};
+  ioctl(terminal.get(), TIOCSWINSZ, &size);
+}
+
+// As with Docker, only a service with OpenStdin takes input. It stays open when the client goes.
+void attach_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  if (call->flag("stdin") && task.spec->container.open_stdin) {
+    ES_REPLY_TRY(os::FileHandle input, call, local_of(call).runtime()->open_input(task.id));
+    call->responder.pass_input(std::move(input));
+  }
+  api::attach_output(call);
+}
+
+void resize_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_running_container(*call));
+  ES_REPLY_TRY(const auto size, call, read_size(*call));
+  if (task.spec->container.tty) {
+    ES_REPLY_TRY(const os::FileHandle terminal, call,
+                 local_of(call).runtime()->open_input(task.id));
+    resize_terminal(terminal, size);
+  }
+  call->reply_empty();
+}
 
 Result<std::shared_ptr<Exec>> find_exec(const CallPtr& call) {
   for (const std::shared_ptr<Exec>& exec : local_of(call).execs) {
@@ -99,7 +128,7 @@ struct ExecRun {
     return relay.run(job.cancellation(), [&](int terminal) {
       static_cast<void>(job.ask<void>([&](const auto& done) {
         exec->terminal = os::FileHandle(fcntl(terminal, F_DUPFD_CLOEXEC, 0));
-        exec->resize();
+        resize_terminal(exec->terminal, exec->form.size);
         done({});
       }));
     });
@@ -141,12 +170,8 @@ void start_exec(const CallPtr& call) {
 
 void resize_exec(const CallPtr& call) {
   ES_REPLY_TRY(const auto exec, call, find_exec(call));
-  const auto rows = read_owner_id(call->query("h"));
-  const auto columns = read_owner_id(call->query("w"));
-  if (!rows || !columns)
-    return call->fail(invalid("the height and width of a terminal must be numbers"));
-  exec->form.size = {*rows, *columns};
-  exec->resize();
+  ES_REPLY_TRY(exec->form.size, call, read_size(*call));
+  resize_terminal(exec->terminal, exec->form.size);
   call->reply_empty();
 }
 
@@ -173,6 +198,8 @@ constexpr std::array kExecRoutes{
     api::Route{"POST", "/containers/{}/exec", api::Access::kAnyone, create_exec},
     api::Route{"POST", "/exec/{}/start", api::Access::kAnyone, start_exec},
     api::Route{"POST", "/exec/{}/resize", api::Access::kAnyone, resize_exec},
+    api::Route{"POST", "/containers/{}/attach", api::Access::kAnyone, attach_container},
+    api::Route{"POST", "/containers/{}/resize", api::Access::kAnyone, resize_container},
     api::Route{"GET", "/exec/{}/json", api::Access::kAnyone, inspect_exec},
 };
 

@@ -1,4 +1,4 @@
-// `docker kill`, `stop` and `top`. As in Swarm, the task ends with its container, and its restart policy applies.
+// `docker kill`, `stop`, `rm` and `top`. As in Swarm, the task ends with its container, and its restart policy applies.
 
 #include <signal.h>
 
@@ -31,14 +31,31 @@ Status send_signal(const CallPtr& call, const Task& task, int number) {
   return {};
 }
 
-void kill_container(const CallPtr& call) {
-  ES_REPLY_TRY(const Task task, call, api::find_running_container(*call));
-  ES_REPLY_TRY(const int number, call, signal_in(*call, "KILL"));
+void kill_with(const CallPtr& call, const Task& task, int number) {
   if (const Status sent = send_signal(call, task, number); !sent.ok())
     return call->fail(sent.error());
   if (number != SIGKILL) return call->reply_empty(204);
   api::await_container(call, task.id, api::ContainerStep::kEnded,
                        [call](int64_t) { call->reply_empty(204); });
+}
+
+void kill_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_running_container(*call));
+  ES_REPLY_TRY(const int number, call, signal_in(*call, "KILL"));
+  kill_with(call, task, number);
+}
+
+// `rm --force` is a common way to get a new task. An ended container stays as the history of its slot.
+void remove_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  if (!container_runs(task.status))
+    return call->fail({Errc::kUnsupported,
+                       "the cluster removes ended containers itself; `docker swarm update "
+                       "--task-history-limit` sets how many it keeps"});
+  if (!call->flag("force"))
+    return call->fail({Errc::kConflict,
+                       "container is running: stop the container before removing or force remove"});
+  kill_with(call, task, SIGKILL);
 }
 
 std::string stop_signal_of(const api::Call& call, const ContainerSpec& container) {
@@ -121,6 +138,7 @@ void list_processes(const CallPtr& call) {
 constexpr std::array kProcessRoutes{
     api::Route{"POST", "/containers/{}/kill", api::Access::kAnyone, kill_container},
     api::Route{"POST", "/containers/{}/stop", api::Access::kAnyone, stop_container},
+    api::Route{"DELETE", "/containers/{}", api::Access::kAnyone, remove_container},
     api::Route{"GET", "/containers/{}/top", api::Access::kAnyone, list_processes},
 };
 

@@ -42,11 +42,14 @@ int watch(int pid, int child_signals) {
   return status;
 }
 
-// Gives the container a standard input that stays open without data, as Docker does while no client
-// is attached.
+bool offer_input(int fd) {
+  return duplicate(fd, kInput) >= 0 && close_on_exec(kInput) == 0 && make_nonblocking(kInput) == 0;
+}
+
+// Gives the container a standard input that stays open, also while no client is attached.
 bool open_input() {
   int ends[2];
-  return make_pipe(ends) == 0 && duplicate(ends[0], 0) >= 0;
+  return make_pipe(ends) == 0 && duplicate(ends[0], 0) >= 0 && offer_input(ends[1]);
 }
 
 void start_failed(const Reason& reason) {
@@ -97,6 +100,7 @@ int run(char** argv, char** envp) {
     return 1;
   }
   task_output.open('o', options.has_terminal ? receive_terminal(kConsoleSocket) : out[0]);
+  if (options.has_terminal) offer_input(task_output.fd());
   task_errors.open('e', err[0]);
   write_started_record(kTaskDirectory, pid);
   close(kStartingPipe);

@@ -13,6 +13,8 @@ constexpr int kStartingPipe = 5;   // closed once `started` or `exit` has been w
 constexpr int kConsoleSocket = 6;  // only with --terminal
 constexpr int kNameSocket =
     7;  // only for a task with a network; the next daemon takes it from here
+// The shim opens this one, for `docker attach`: what is written there is the container's input.
+constexpr int kInput = 32;
 
 constexpr size_t kSegmentBytesMin = 16 << 10;
 constexpr size_t kSegmentBytesMax = 1 << 30;

@@ -144,12 +144,38 @@ def watch(_, client, box):
                 program.kill()
 
 
+@for_each_client("attach passes input to a task that has OpenStdin, with and without a terminal")
+def attach(lab, client, _):
+    for has_terminal in (False, True):
+        lab["m1"].request("POST", "/services/create", {"Name": "console", "TaskTemplate": {
+            "Placement": {"Constraints": [f"node.hostname=={client.board.name}"]},
+            "ContainerSpec": {"Image": "busybox", "Args": ["sh"], "OpenStdin": True, "TTY": has_terminal,
+                              "StopGracePeriod": 10**7}}})
+        box = lab["m1"].wait_running("console", 1)[0]["ID"]
+        for number in (6, 7):  # the input stays open for the next client
+            near, far = pty.openpty()
+            with client.start("attach", box, stdin=far) as program:
+                try:
+                    read_until(program.stdout.fileno(), f"is {number * 7}",
+                               lambda: os.write(near, f"echo is $(({number} * 7))\n".encode()))
+                finally:
+                    program.kill()
+        if not has_terminal:  # more than all buffers hold
+            script = lab.write("script", "sleep 0.1\n" + 20_000 * ": 123456789\n" + "echo all read\n")
+            with open(script) as file, client.start("attach", box, stdin=file) as program:
+                try:
+                    read_until(program.stdout.fileno(), "all read")
+                finally:
+                    program.kill()
+        lab["m1"].es("service", "rm", "console")
+
+
 @for_each_client("stop and kill end the task, wait tells how, and a new task takes its place")
 def stop(lab, client, _):
     manager = lab["m1"]
     service = manager.es("service", "create", "-d", "--restart-delay", "10ms", "--stop-grace-period", "10ms",
                          "--constraint", f"node.hostname=={client.board.name}", "busybox", "sleep", "1d")
-    for words in (("stop", "-t", "1"), ("kill",)):
+    for words in (("stop", "-t", "1"), *[("rm", "-f")] * (client.words[0] == "docker"), ("kill",)):
         task = manager.wait_running(service, 1)[0]["ID"]
         waiter = client.start("wait", task)
         client(*words, task)

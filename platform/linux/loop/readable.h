@@ -16,6 +16,8 @@ class Readable {
   Readable(const Readable&) = delete;
   Readable& operator=(const Readable&) = delete;
 
+  const os::FileHandle& file() const { return file_; }
+
  private:
   void start();
   void on_ready(int status);

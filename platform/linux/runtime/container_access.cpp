@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/process.h"
 #include "platform/linux/runtime/container_runtime.h"
 #include "platform/linux/runtime/running_container.h"
 
@@ -20,6 +21,14 @@ Status ContainerRuntime::signal(TaskId task, int number) {
   ES_TRY(RunningContainer* const container, running(task));
   container->signal(number);
   return {};
+}
+
+Result<os::FileHandle> ContainerRuntime::open_input(TaskId task) const {
+  ES_TRY(const RunningContainer* const container, running(task));
+  if (auto input = os::copy_descriptor(container->shim_process(), kShimInput)) return input;
+  return Error{Errc::kUnsupported,
+               "cannot reach the input of this task: this needs Linux 5.6, and a task that this "
+               "version of edgeswarm has started"};
 }
 
 // Looks twice, because another process can get the number once the container has ended.

@@ -58,6 +58,8 @@ class ContainerRuntime final : public ports::Runtime {
 
   // --- for clients. Errors: kConflict if the container does not run, kIo.
   Status signal(TaskId task, int number);
+  // Its standard input or its terminal; does not block. Errors: also kUnsupported.
+  Result<os::FileHandle> open_input(TaskId task) const;
   // Opens a path below /proc/<its first process>, such as "root".
   Result<os::FileHandle> open_of_process(TaskId task, const char* path) const;
   // `name`: new for each command. The container's config.json is beside the plan's folder.

@@ -37,6 +37,7 @@ class RunningContainer {
   void signal(int number);  // to its first process
   bool started() const { return pid_ > 0; }
   int pid() const { return pid_; }
+  const os::FileHandle& shim_process() const { return shim_.file(); }
 
  private:
   enum class State { kStarting, kRunning, kEnded };

@@ -10,8 +10,9 @@
 
 namespace es::runtime {
 
-// The descriptor under which a shim holds the socket of its task's name server (docs/formats/shim.md).
+// Descriptors that a running shim holds for the daemon (docs/formats/shim.md)
 constexpr int kShimNameSocket = 7;
+constexpr int kShimInput = 32;
 
 class ShimProgram {
  public:

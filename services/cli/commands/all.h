@@ -72,6 +72,7 @@ Result<int> stack_ps(Call& call);
 Result<int> stack_rm(Call& call);
 
 Result<int> container_ls(Call& call);
+Result<int> container_attach(Call& call);
 Result<int> container_exec(Call& call);
 Result<int> container_cp(Call& call);
 Result<int> container_top(Call& call);

@@ -17,7 +17,7 @@ Result<int> container_ls(Call& call) {
   };
   return list_objects(call, {"ps", "ps -q --filter name=web"},
                       {{"ID", "CONTAINER ID"},
-                       {"Image", "IMAGE", true, 12},
+                       {"Image", "IMAGE", true, 12, false, true},
                        {"Status", "STATUS"},
                        {"Names", "NAMES", true, 20}},
                       row_of,

@@ -49,6 +49,7 @@ struct ExecSession {
   std::string path;
   bool has_input;
   bool has_terminal;
+  bool passes_keys = true;  // also Ctrl-C
   std::string unsent = {};
   std::array<char, 32 << 10> buffer = {};
 
@@ -79,7 +80,7 @@ struct ExecSession {
     sigprocmask(SIG_BLOCK, &signals, nullptr);
     const os::FileHandle resized(has_terminal ? signalfd(-1, &signals, SFD_CLOEXEC) : -1);
     std::optional<TerminalMode> raw;
-    if (has_terminal && has_input) raw.emplace(TerminalMode::Kind::kRaw);
+    if (has_terminal && has_input && passes_keys) raw.emplace(TerminalMode::Kind::kRaw);
     const auto print = [this](const StreamPiece& piece) {
       (piece.from_stderr ? console.err : console.out)(piece.text);
       return Status();
@@ -100,6 +101,27 @@ struct ExecSession {
 };
 
 }  // namespace
+
+// Passes whole lines, so that Ctrl-C ends this program and not the task.
+Result<int> container_attach(Call& call) {
+  bool ignores_input = false;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"attach 3kx9"});
+  syntax.flag(ignores_input, "no-stdin", "Do not pass standard input to the container");
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  const std::string path = "/containers/" + path_part(names[0]);
+  ES_TRY(const Json container, Engine(call.socket_path).get(path + "/json"));
+  const bool has_input = !ignores_input && value_at(container, "/Config/OpenStdin") == true;
+  const bool has_terminal = value_at(container, "/Config/Tty") == true;
+  ES_TRY(const os::FileHandle socket,
+         upgrade(call.socket_path,
+                 path + "/attach?stream=1&stdout=1&stderr=1" + (has_input ? "&stdin=1" : ""), ""));
+  ES_CHECK((ExecSession{call.console, call.socket_path, path, has_input, has_terminal, false}.run(
+      socket.get())));
+  return kDone;
+}
 
 Result<int> container_exec(Call& call) {
   bool has_input = false;

@@ -36,7 +36,7 @@ Result<int> image_ls(Call& call) {
 
   Engine engine(call.socket_path);
   Listing listing;
-  listing.columns = {{"Repository", "REPOSITORY", true, 16},
+  listing.columns = {{"Repository", "REPOSITORY", true, 16, false, true},
                      {"Tag", "TAG", true, 8},
                      {"ID", "IMAGE ID"},
                      {"CreatedSince", "CREATED"},

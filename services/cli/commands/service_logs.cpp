@@ -121,8 +121,6 @@ Result<int> service_logs(Call& call) {
   Syntax syntax(call, {command + name, command + " -f --tail 20" + name,
                        command + " --since 10m --timestamps" + name});
   options.raw = is_container;
-  options.follow = command == "container attach";
-  if (options.follow) options.tail = "0";
   syntax.flag(options.follow, "f,follow", "Keep printing new output");
   syntax.value("n,tail", "N",
                "Number of lines to show from the end of each log (default " + options.tail + ")",

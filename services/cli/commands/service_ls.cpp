@@ -68,7 +68,7 @@ Result<int> service_ls(Call& call) {
        {"Name", "NAME", true, 12},
        {"Mode", "MODE"},
        {"Replicas", "REPLICAS"},
-       {"Image", "IMAGE", true, 12},
+       {"Image", "IMAGE", true, 12, false, true},
        {"Ports", "PORTS"}},
       row_of, {.with_status = true, .path = "/services"});
 }

@@ -103,7 +103,7 @@ Status print_tasks(const Console& console, Engine& engine, const ListOptions& op
   Listing listing;
   listing.columns = {{"ID", "ID"},
                      {"Name", "NAME", true, 10},
-                     {"Image", "IMAGE", true, 5},
+                     {"Image", "IMAGE", true, 5, false, true},
                      {"Node", "NODE", true, 4},
                      {"DesiredState", "DESIRED STATE", true, 8},
                      {"CurrentState", "CURRENT STATE"},

@@ -240,14 +240,11 @@ TEST_CASE("every route of Docker's API has an answer") {
     int status;
     std::string message;  // for the last target
   };
-  const std::string no_container =
-      "No such container: x (edgeswarm runs containers only as tasks; use `docker service ps` and "
-      "`docker service logs`)";
   const Case cases[] = {
       {"GET", "/plugins/x/json /volumes/x /configs/x /networks/x /secrets/x", 404,
        "secret x not found"},
-      {"DELETE", "/secrets/x /configs/x /volumes/x /plugins/x /networks/x /containers/x", 404,
-       no_container},
+      {"DELETE", "/secrets/x /configs/x /volumes/x /plugins/x /networks/x", 404,
+       "network x not found"},
       // `docker inspect x` then looks for services
       {"GET", "/containers/x/logs /containers/x/json", 404,
        "No such container: x (edgeswarm runs containers only as tasks; `docker ps` lists those of "

@@ -227,6 +227,14 @@ TEST_CASE(
   CHECK(table.render(0) == "HOSTNAME         STATUS\nevil 0123   m2   Ready [8m\n");
 }
 
+TEST_CASE("a narrow table keeps the end of an image's name") {
+  const Table table{{{"IMAGE", 5, false, true}}, {{"registry.lan:5000/shop/web:2"}}, {}};
+  CHECK(table.render(28) == "IMAGE\nregistry.lan:5000/shop/web:2\n");
+  CHECK(table.render(27) == "IMAGE\n…/shop/web:2\n");
+  CHECK(table.render(11) == "IMAGE\n…/web:2\n");
+  CHECK(table.render(6) == "IMAGE\n…/web…\n");
+}
+
 TEST_CASE("names of images") {
   CHECK(parse_image("busybox").value() == "busybox:latest");
   CHECK(parse_image("registry:5000/app").value() == "registry:5000/app:latest");
