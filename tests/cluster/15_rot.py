@@ -22,12 +22,12 @@ def flip_a_bit(board):
             "SELECT idx, data FROM log WHERE length(data) < 2000 ORDER BY idx DESC LIMIT 1 OFFSET 2").fetchone()
     database.close()
     with open(path, "r+b") as file:
-        at = file.read().find(data)
-        expect(at >= 0, "the entry's bytes in the file", at)
-        file.seek(at + len(data) // 2)
-        byte = file.read(1)[0]
-        file.seek(at + len(data) // 2)
-        file.write(bytes([byte ^ 4]))
+        content = file.read()
+        expect(data in content, "the entry's bytes in the file", "none")
+        # SQLite may have left an old copy in the unused part of a page.
+        middle = len(data) // 2
+        file.seek(0)
+        file.write(content.replace(data, data[:middle] + bytes([data[middle] ^ 4]) + data[middle + 1:]))
     return index
 
 

@@ -17,13 +17,13 @@ MARKS = ("node.pem", "store/edge.db-wal", "store/edge.db", "store/edge.made", "s
 suite = Suite(lambda lab: lab.form())
 
 
-def kill_when(board, path, is_there, later_s=0):
-    """Kills the daemon `later_s` after the path appears or disappears. It polls without a pause,
-    because the work takes only a few milliseconds."""
+def kill_when(board, what, has_happened, later_s=0):
+    """Kills the daemon `later_s` after something has happened. It polls without a pause, because the
+    work takes only a few milliseconds."""
     deadline = time.monotonic() + PATIENCE_S
-    while os.path.exists(path) != is_there:
+    while not has_happened():
         if time.monotonic() > deadline:
-            raise Failed(f"{path}: is there: {not is_there}")
+            raise Failed(f"expected {what}")
     time.sleep(later_s)
     board.kill_daemon()
 
@@ -34,10 +34,12 @@ def is_ready(manager, board):
 
 
 def leave_and_be_killed(board, name):
-    path = os.path.join(board.data_dir, name)
+    # The daemon soon makes another file with this name, so watch the old one.
+    old = os.open(os.path.join(board.data_dir, name), os.O_PATH)
     asking = threading.Thread(target=lambda: board.call("leave", "--force"))
     asking.start()
-    kill_when(board, path, False)
+    kill_when(board, f"the removal of {name}", lambda: os.fstat(old).st_nlink == 0)
+    os.close(old)
     asking.join()
 
 
@@ -63,7 +65,7 @@ def killed_while_joining(lab):
         token = manager.es("join-token", "-q", "worker")
         asking = threading.Thread(target=lambda: worker.call("join", token))
         asking.start()
-        kill_when(worker, os.path.join(worker.data_dir, "node.pem"), True, later_s)
+        kill_when(worker, "an identity", lambda: os.path.exists(f"{worker.data_dir}/node.pem"), later_s)
         asking.join()
         worker.start_daemon()
         state = worker.get("/info")["Swarm"]["LocalNodeState"]
@@ -71,6 +73,22 @@ def killed_while_joining(lab):
         if state == "inactive":
             worker.es("join", token)
         wait_for("w1 to be ready", lambda: is_ready(manager, worker))
+
+
+@suite.test("a daemon killed during init --autolock does not ask for a key before it has a cluster")
+def killed_while_locking(lab):
+    board = lab.board("locked")
+    key = os.path.join(board.data_dir, "data.key")
+    clear_size = os.path.getsize(key)
+    asking = threading.Thread(target=lambda: board.call("init", "--autolock"))
+    asking.start()
+    kill_when(board, "a sealed key", lambda: os.path.getsize(key) != clear_size)
+    asking.join()
+    is_complete = not os.path.exists(os.path.join(board.data_dir, "left"))
+    expect(not is_complete or os.path.exists(os.path.join(board.data_dir, "node.pem")), "an identity", "none")
+    board.start_daemon()
+    state = board.get("/info")["Swarm"]["LocalNodeState"]
+    expect(state == ("locked" if is_complete else "inactive"), "a whole membership or none", state)
 
 
 suite.run()
