@@ -1,5 +1,6 @@
 // Daemon: keeps the lock of its disk as the cluster wants it (docs/decisions/0019-locks-and-authorities.md).
 
+#include "platform/linux/os/atomic_file.h"
 #include "services/daemon/daemon.h"
 
 namespace es::daemon {
@@ -16,9 +17,11 @@ Status Daemon::unlock(std::string_view key) {
   return {};
 }
 
-// The data key of the empty store has been on the disk in clear, and a card may keep old blocks.
+// The data key of the empty store has been on the disk in clear, and a card may keep old blocks. Until
+// enter() removes the mark, the next daemon erases everything, because nobody knows the unlock key yet.
 Status Daemon::start_locked(std::string_view unlock_key) {
   ES_CHECK(close_and_erase());
+  ES_CHECK(os::write_file_atomically(options_.left_mark(), {}, 0600));
   ES_CHECK(vault_.start_locked(unlock_key));
   ES_CHECK(open_store());
   ES_CHECK(store_->load());

@@ -1,6 +1,5 @@
 // Daemon: forces a new cluster when most managers are permanently lost.
 
-#include <type_traits>
 #include <utility>
 
 #include "platform/linux/os/wall_clock.h"
@@ -27,6 +26,22 @@ ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
   return before;
 }
 
+// A user may repeat the flags with which the cluster was created.
+bool changes_settings(const api::InitOptions& options, const Cluster& cluster,
+                      const wire::Membership& self) {
+  const auto differ = []<class T>(const T& wish, const T& present, auto... fields) {
+    return ((wish.*fields != T().*fields && wish.*fields != present.*fields) || ...);
+  };
+  using S = ClusterSpec;
+  using N = NetworkPlan;
+  return differ(options.spec, cluster.spec, &S::labels, &S::task_history,
+                &S::node_certificate_validity, &S::heartbeat, &S::auto_lock) ||
+         differ(options.network_plan, cluster.network_plan, &N::chosen_pools, &N::prefix_bits,
+                &N::data_port) ||
+         (!options.data_path.empty() && options.data_path != self.data_path) ||
+         options.availability != NodeAvailability::kActive;
+}
+
 }  // namespace
 
 // Ends the member, changes its data on disk, and starts it again. The new member adopts the
@@ -37,15 +52,7 @@ void Daemon::force_new_cluster(const api::InitOptions& options, api::Done<NodeId
         Errc::kPrecondition,
         "only a manager can force a new cluster; this node does not have the cluster's state"});
   }
-  const Cluster& cluster = *tables()->cluster();
-  const auto is_new = [](const auto& wish, const auto& present) {
-    return wish != std::remove_cvref_t<decltype(wish)>() && wish != present;
-  };
-  NetworkPlan plan = cluster.network_plan;
-  plan.tunnel_secret = 0;  // no flag sets it
-  if (is_new(options.spec, cluster.spec) || is_new(options.network_plan, plan) ||
-      is_new(options.data_path, member_->node().membership().data_path) ||
-      options.availability != NodeAvailability::kActive) {
+  if (changes_settings(options, *tables()->cluster(), member_->node().membership())) {
     return done(
         invalid("a forced new cluster keeps the settings of the old one, except --advertise-addr; "
                 "change them afterwards with `swarm update` and `node update`"));

@@ -6,6 +6,7 @@
 #include "platform/linux/crypto/authority.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
@@ -225,6 +226,8 @@ void Daemon::enter(crypto::NodeIdentity identity, ports::Batch first_facts,
   }
   store_->write(std::move(first_facts),
                 [this, shared, loaded = std::move(loaded), done = std::move(done)](Status status) {
+                  if (status.ok() && os::exists(options_.left_mark()))
+                    status = os::remove_file(options_.left_mark());  // of start_locked()
                   if (status.ok()) status = begin_membership(std::move(*shared), loaded, {});
                   if (status.ok()) {
                     passage_ = Passage::kSettled;

@@ -154,7 +154,7 @@ def update(lab):
 def forced(lab):
     for flags in (["--autolock"], ["--availability", "drain"], ["--data-path-port", "7000"], ["--data-path-addr", "eth0"]):
         lab["w1"].expect_refusal("keeps the settings", "init", "--force-new-cluster", *flags)
-    lab["w1"].docker("swarm", "init", "--force-new-cluster")
+    lab["w1"].docker("swarm", "init", "--force-new-cluster", "--task-history-limit", "8")
     expect_in("Retention Limit: 8", lab["w1"].docker("info"))
 
 
