@@ -21,6 +21,7 @@ constexpr int64_t kDefaultTaskHistory = 5;
 constexpr Duration kDefaultHeartbeat = seconds(5);
 constexpr size_t kUnlockKeyBytes = 32;
 constexpr uint32_t kTrustLevel = 4;  // the feature level of nodes that can change their authority
+constexpr uint32_t kNetworkPlanLevel = 4;  // and of those that know NetworkPlan
 
 struct ClusterSpec {
   std::string name = "default";

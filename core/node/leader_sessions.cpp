@@ -132,6 +132,12 @@ void Leader::join(Step& step, NodeId via, wire::JoinRequest request) {
   if (*role == NodeRole::kManager && ticket.request.feature_level < cluster->feature_level) {
     return answer_join(step, ticket, kTooOldToJoin);
   }
+  // Its packets would never enter the tunnels of the others.
+  if (cluster->network_plan != NetworkPlan() && ticket.request.feature_level < kNetworkPlanLevel) {
+    return answer_join(step, ticket,
+                       "this node runs an older version of edgeswarm than the one that created the "
+                       "cluster; update it first");
+  }
   if (cluster->is_rotating_ca && ticket.request.feature_level < kTrustLevel) {
     return answer_join(step, ticket,
                        "the cluster is rotating its CA, which this version of edgeswarm cannot "

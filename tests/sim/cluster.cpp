@@ -62,6 +62,7 @@ Board& Cluster::add(const std::string& name, NodeDescription description, NodeRo
     cluster.gossip_keys = {random_bytes(prng_, 16)};
     cluster.gossip_key_since = world_->wall();
     cluster.next_raft_id = 2;
+    cluster.network_plan = options_.network_plan;
     board.init(cluster, availability);
   } else {
     if (secret.empty()) secret = role == NodeRole::kManager ? secrets_.manager : secrets_.worker;

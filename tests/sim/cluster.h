@@ -20,6 +20,7 @@ struct ClusterOptions {
   // Small bounds make rare paths common.
   node::ReplicaBounds bounds = {};
   size_t store_queue_max = Disk::kQueueMax;
+  NetworkPlan network_plan = {};
 };
 
 class Cluster {

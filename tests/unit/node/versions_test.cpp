@@ -119,6 +119,20 @@ TEST_CASE("a node with an older version can be a worker, but not a manager") {
         "node worker runs an older version of edgeswarm; update it before you promote it");
 }
 
+TEST_CASE("a worker that does not know the secret of tunnels cannot join a cluster that has one") {
+  ClusterOptions options;
+  options.network_plan.tunnel_secret = 7;
+  Cluster cluster(options);
+  form(cluster, 1, 0);
+  Board& old = cluster.add("old", board_description(), NodeRole::kWorker, NodeAvailability::kActive,
+                           {}, "wrong");
+  REQUIRE(cluster.run_until(seconds(20), [&] { return !old.join_refusal().empty(); }));
+  old.install(kNetworkPlanLevel - 1);
+  old.join(0, cluster.tables()->cluster()->join_secrets.worker, NodeAvailability::kActive);
+  REQUIRE(cluster.run_until(seconds(20), [&] { return !old.join_refusal().empty(); }));
+  CHECK(old.join_refusal().ends_with("update it first"));
+}
+
 }  // namespace es::sim
 
 #endif
