@@ -143,7 +143,7 @@ def servers_in_tasks(lab):
         serve(name, task, address_of(task))
     far = run_everywhere(lab, "far", "--network", "inner", "--dns",
                          virtual_addresses(lab["m1"], "dns")[0], program=STAYS)["w1"]
-    near = run_everywhere(lab, "near", "--dns", "127.0.0.1", program=STAYS)
+    near = run_everywhere(lab, "near", "--dns", "127.0.0.11", "--dns", "127.0.0.1", program=STAYS)
     serve("w1", near["w1"], "127.0.0.1")
     for client in (far, near["w1"]):
         for query in (["example.org"], ["+tcp", "example.org"]):

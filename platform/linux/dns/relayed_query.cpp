@@ -4,6 +4,7 @@
 
 #include "core/dns/message.h"
 #include "platform/linux/crypto/random.h"
+#include "platform/linux/dns/name_server.h"
 #include "platform/linux/dns/stream_frame.h"
 #include "platform/linux/loop/stream.h"
 #include "platform/linux/net/native_address.h"
@@ -18,7 +19,7 @@ constexpr size_t kIdSize = 2;
 // Clients ask again after five seconds. Until then, the second server has its turn.
 constexpr Duration kPatience = seconds(2);
 
-std::vector<SocketAddress> name_servers(std::string_view text) {
+std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) {
   constexpr std::string_view kKeyword = "nameserver";
   std::vector<SocketAddress> servers;
   while (!text.empty() && servers.size() < kServersMax) {
@@ -30,6 +31,8 @@ std::vector<SocketAddress> name_servers(std::string_view text) {
     if (start == 0 || start == std::string_view::npos) continue;
     line.remove_prefix(start);
     SocketAddress server{std::string(line.substr(0, line.find_first_of(" \t\r#;"))), kPort};
+    // Some services name it with --dns. The query would come back here.
+    if (is_in_task && server.ip == kServerAddress) continue;
     if (linux_net::to_native(server).ok()) servers.push_back(std::move(server));
   }
   return servers;
@@ -40,7 +43,7 @@ std::vector<SocketAddress> name_servers(std::string_view text) {
 RelayedQuery::RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message,
                            Carrier carrier, Done done)
     : loop_(loop),
-      servers_(name_servers(upstream.servers)),
+      servers_(name_servers(upstream.servers, upstream.open_socket != nullptr)),
       open_socket_(std::move(upstream.open_socket)),
       message_(std::move(message)),
       id_(message_.substr(0, kIdSize)),

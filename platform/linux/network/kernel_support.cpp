@@ -9,6 +9,7 @@
 #include "platform/linux/network/firewall.h"
 #include "platform/linux/network/namespace.h"
 #include "platform/linux/network/overlay.h"
+#include "platform/linux/network/return_path.h"
 #include "platform/linux/network/route.h"
 #include "platform/linux/network/wireguard.h"
 #include "platform/linux/os/file.h"
@@ -58,6 +59,8 @@ Status install_sample(uint64_t ipv6_prefix) {
   rules.nodes = {kNode};
   rules.has_ipv6 = ipv6_prefix != 0;
   rules.keeps_sources = rules.only_tasks = {std::begin(kFamilies), std::end(kFamilies)};
+  if (ipv6_prefix != 0)
+    ES_CHECK(change_routes(add_return_rule({ipv6_prefix, kNode}), "cannot add a routing rule"));
   NetlinkSocket socket(NETLINK_NETFILTER);
   const auto installed = install_firewall(socket, rules, sample_doors(ipv6_prefix), false);
   return installed.ok() ? Status() : installed.error();

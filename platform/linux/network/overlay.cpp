@@ -218,10 +218,13 @@ void Overlay::settle_return_paths() {
     const auto place = places_.find(id);
     if (device_ == 0 || place == places_.end() || place->second.address == 0) continue;
     for (const IpAddress& node : addresses_of(place->second.address, place->second.ipv6_prefix)) {
-      routes.push_back(add_return_route(device_, node));
       const Status added =
           routes_.request(add_return_rule(node), "cannot route to the clients of published ports");
-      if (!added.ok() && added.error().code != Errc::kConflict) note(added);
+      // A kernel without routing rules has only one table, where this route would replace the default one.
+      if (added.ok() || added.error().code == Errc::kConflict)
+        routes.push_back(add_return_route(device_, node));
+      else
+        note(added);
     }
   }
   if (!routes.empty())
