@@ -13,6 +13,9 @@ namespace es::network {
 namespace {
 
 constexpr uint32_t kTargetsPerMessage = 1'000;
+constexpr Duration kDrainTime = seconds(2);  // as in Docker Swarm
+// Without another task, the service is down until the next one runs.
+constexpr Duration kLastDrainTime = milliseconds(300);
 
 std::string text_of(const PublishedPort& port) {
   return std::to_string(port.published) + "/" + std::string(to_string(port.protocol));
@@ -68,12 +71,18 @@ void Balancer::note(const std::vector<wire::NetworkFact>& facts,
   changed_.erase(ServiceId());
 }
 
-bool Balancer::leads_to(TaskId task) const {
+Duration Balancer::drain_time(TaskId task) const {
   const wire::ServiceEntry* const service =
       known_.service(known_.service_of(wire::FactId{task.bits}));
-  return service != nullptr &&
-         (!service->ports.empty() ||
-          std::ranges::any_of(service->places, &wire::ServicePlace::virtual_address));
+  const bool gets_connections =
+      service != nullptr &&
+      (!service->ports.empty() ||
+       std::ranges::any_of(service->places, &wire::ServicePlace::virtual_address));
+  if (!gets_connections) return {};
+  const bool has_others =
+      std::ranges::any_of(known_.running_tasks(service->id),
+                          [&](const wire::Endpoint* one) { return one->id != task; });
+  return has_others ? kDrainTime : kLastDrainTime;
 }
 
 void Balancer::forget_rules() {

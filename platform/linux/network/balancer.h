@@ -12,6 +12,7 @@
 
 #include "core/base/id.h"
 #include "core/base/result.h"
+#include "core/base/time.h"
 #include "core/dns/name_table.h"
 #include "core/wire/network.h"
 #include "platform/linux/network/flows.h"
@@ -54,8 +55,9 @@ class Balancer {
   // The table was made again, so that changes() must return everything.
   void forget_rules();
 
-  // Connections come to the task through a virtual address or a published port.
-  bool leads_to(TaskId task) const;
+  // How long a task that stops should go on: until all nodes lead connections elsewhere, and it has answered
+  // the last ones. Zero if none come through a virtual address or a published port.
+  Duration drain_time(TaskId task) const;
   // Ports that this node cannot publish, because another program uses them. retry() lets changes()
   // try again.
   const std::map<std::string, ServiceId>& refused_ports() const { return refused_; }

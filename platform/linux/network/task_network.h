@@ -51,8 +51,7 @@ class TaskNetwork {
   // No effect if there is none. The last one also removes the firewall.
   void remove(TaskId task);
 
-  // Other nodes may send the task new connections until they have heard that it stops.
-  bool gets_connections(TaskId task) const { return balancer_.leads_to(task); }
+  Duration drain_time(TaskId task) const { return balancer_.drain_time(task); }
 
   // Connections no longer go to tasks on a node that this one has lost, as long as there are others.
   void mark_node(NodeId node, bool is_lost);

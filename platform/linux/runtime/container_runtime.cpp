@@ -331,12 +331,11 @@ void ContainerRuntime::stop(TaskId task) {
   } else if (attaching_.contains(task)) {
     attaching_[task] = true;
   } else if (containers_.contains(task)) {
-    if (!network_.gets_connections(task)) return stop_now(task);
-    // New connections go to other tasks as soon as all nodes know that this one stops.
-    constexpr Duration kDrainTime = milliseconds(300);
+    const Duration drain_time = network_.drain_time(task);
+    if (drain_time == Duration()) return stop_now(task);
     if (draining_.contains(task)) return;
     auto timer = std::make_unique<loop::Timer>(loop_, [this, task] { stop_now(task); });
-    timer->after(kDrainTime);
+    timer->after(drain_time);
     draining_.emplace(task, std::move(timer));
   } else if (!os::exists(TaskDirectory(options_, task).path())) {
     remove_cgroup(task.to_string(), kCgroupTries);  // see end_remains()
