@@ -56,8 +56,8 @@ void Agent::started(WallTime wall, LocalTask& local, const ports::ContainerStart
   follow(wall, local);
 }
 
-// The log may say that the task was healthy under an earlier daemon. The leader then ignores reports
-// of earlier states, so the task is running, and only its health tells whether it serves.
+// The log may say that the task was healthy under an earlier daemon. The leader then ignores
+// reports of earlier states, so the task is running, and only its health tells whether it serves.
 void Agent::catch_up(WallTime wall, LocalTask& local) {
   const TaskStatus& logged = local.task.status;
   if (logged.state != TaskState::kRunning || !container_runs(local.status)) return;

@@ -24,7 +24,8 @@ struct MountImage {
   std::string image;
   RegistryLogin login;
 };
-// The task no longer needs its image. MountImage is still answered, but without waiting for a download.
+// The task no longer needs its image. MountImage is still answered, but without waiting for a
+// download.
 struct GiveUpImage {
   TaskId task;
 };

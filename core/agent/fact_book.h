@@ -16,7 +16,8 @@
 
 namespace es::agent {
 
-// SD cards wear out, so changes are written together with the next record of a task, or after this time.
+// SD cards wear out, so changes are written together with the next record of a task, or after this
+// time.
 constexpr Duration kFactSaveDelay = seconds(60);
 // Or when they take this much memory: some 10,000 changes.
 constexpr size_t kUnsavedFactBytesMax = 1 << 20;
@@ -38,8 +39,8 @@ class FactBook {
   // The same for the name server alone, which cannot wait for a leader. Call it after restore().
   UpdateNetwork recall_names() const { return {of_earlier_run_, {}, wire::FactScope::kForNames}; }
 
-  // Returns what the network of the containers must hear now. A complete set counts when all of it has
-  // arrived, and replaces all earlier facts.
+  // Returns what the network of the containers must hear now. A complete set counts when all of it
+  // has arrived, and replaces all earlier facts.
   std::optional<UpdateNetwork> learn(const wire::Assignments& assignments);
   // The rest of a complete set will not arrive.
   void drop_partial_set() { partial_set_.clear(); }
@@ -58,8 +59,9 @@ class FactBook {
 
   // Each with a hash of its record, in order. There may be thousands.
   std::vector<std::pair<wire::FactId, uint64_t>> known_;
-  // Changes in their order, with the sizes of their records; 0: a removal. The records are in one block.
-  // Single ones would lie between the facts that stay, and the system would never get their memory back.
+  // Changes in their order, with the sizes of their records; 0: a removal. The records are in one
+  // block. Single ones would lie between the facts that stay, and the system would never get their
+  // memory back.
   std::vector<std::pair<wire::FactId, size_t>> unsaved_;
   std::string unsaved_records_;
   Instant save_at_ = kNever;

@@ -1,6 +1,6 @@
 #pragma once
-// FileBook: the secrets and configs that the tasks of this node need. They are also in its encrypted
-// store, so that the tasks start after a reboot, even without a manager.
+// FileBook: the secrets and configs that the tasks of this node need. They are also in its
+// encrypted store, so that the tasks start after a reboot, even without a manager.
 
 #include <map>
 #include <set>

@@ -1,7 +1,7 @@
 #pragma once
 // Allocator: gives nodes, services and tasks their addresses, and services their ports. Each leader
-// has its own. It only remembers where it looks next, so that an address that became free is not used
-// again soon: other nodes may still have connections to it.
+// has its own. It only remembers where it looks next, so that an address that became free is not
+// used again soon: other nodes may still have connections to it.
 
 #include <cstdint>
 #include <map>

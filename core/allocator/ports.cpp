@@ -17,7 +17,8 @@ using state::Ref;
 constexpr uint32_t kFirstChosen = 30'000;
 constexpr uint32_t kLastChosen = 32'767;
 
-// The control ports, gossip and the tunnels between nodes. If a node uses others, it keeps them by itself.
+// The control ports, gossip and the tunnels between nodes. If a node uses others, it keeps them by
+// itself.
 bool is_used_by_nodes(const Draft& draft, const PortKey& key) {
   constexpr uint32_t kGossipPort = 7'946;
   const uint32_t port = key.second;
@@ -55,8 +56,8 @@ Ref<Service> owner_of(const Draft& draft, const PortKey& key, ServiceId except) 
   return owner;
 }
 
-// Another service whose tasks have the port on their nodes. This asks all services, but only when a user
-// publishes a port or the cluster chooses one.
+// Another service whose tasks have the port on their nodes. This asks all services, but only when a
+// user publishes a port or the cluster chooses one.
 Ref<Service> host_owner_of(const Draft& draft, const PortKey& key, ServiceId except) {
   for (const Ref<Service>& service : draft.services()) {
     if (service->id != except && publishes(*service, key, PublishMode::kHost)) return service;

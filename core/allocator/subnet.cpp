@@ -31,8 +31,8 @@ struct ConnectedRange {
   std::string hostname;
 };
 
-// A network of a node that overlaps with the subnet. Somebody who has a route to all of 10.0.0.0/8 uses only
-// some of it.
+// A network of a node that overlaps with the subnet. Somebody who has a route to all of 10.0.0.0/8
+// uses only some of it.
 std::optional<ConnectedRange> connected_range(const state::Draft& draft, const Subnet& subnet) {
   for (const state::Ref<Node>& node : draft.nodes()) {
     for (const std::string& text : node->description.connected_ranges) {

@@ -15,8 +15,8 @@ namespace es::allocator {
 // (not a range that a network can use), kConflict, kLimit (no range is left).
 Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& wished);
 
-// Returns the first 64 bits of the network's IPv6 addresses: those that its user wants, or random ones. 0: it
-// has none. Errors: kInvalid (not a range for networks), kConflict.
+// Returns the first 64 bits of the network's IPv6 addresses: those that its user wants, or random
+// ones. 0: it has none. Errors: kInvalid (not a range for networks), kConflict.
 Result<uint64_t> choose_ipv6_prefix(const state::Draft& draft, const Network& network);
 
 // The range of the ingress network: the last one of 65,536 addresses that contains no node, and

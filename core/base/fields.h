@@ -47,8 +47,8 @@ constexpr Field<Struct, Member> field(int number, std::string_view name, Member 
   return {number, name, member, since.level};
 }
 
-// The value of `fields()`. A std::tuple would do the same, but its constructors took most of the time
-// to compile a header of the model.
+// The value of `fields()`. A std::tuple would do the same, but its constructors took most of the
+// time to compile a header of the model.
 template <size_t Index, class Field>
 struct ListedField {
   Field field;

@@ -286,8 +286,8 @@ void Dispatcher::follow_networks(const state::Tables& tables, NodeId node, Sessi
   follow(node, session, std::move(networks));
 }
 
-// Returns false if there is no room for the rest. Removals first, because an address or a port may have
-// a new owner.
+// Returns false if there is no room for the rest. Removals first, because an address or a port may
+// have a new owner.
 bool Dispatcher::send_facts(const state::Tables& tables, NodeId node, Session& session,
                             SessionFlush& flush) {
   std::vector<wire::NetworkFact> facts;

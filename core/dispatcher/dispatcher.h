@@ -72,8 +72,8 @@ class Dispatcher {
                      std::vector<Outgoing>& out);
 
   std::map<NodeId, Session> sessions_;
-  // The nodes that were told about each network, and must hear of its changes: perhaps later than the
-  // tables say, because messages to them wait
+  // The nodes that were told about each network, and must hear of its changes: perhaps later than
+  // the tables say, because messages to them wait
   std::map<NetworkId, std::set<NodeId>> followers_;
   // By fact, since the last flush
   std::map<wire::FactId, Change> changed_facts_;

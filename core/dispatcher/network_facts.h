@@ -17,8 +17,8 @@ bool is_for_all(const state::Tables& tables, ServiceId service);
 // published.
 std::set<NetworkId> networks_of(const state::Tables& tables, NodeId node);
 
-// Everything that a node must know about this network: the network itself, and the services and tasks
-// in it.
+// Everything that a node must know about this network: the network itself, and the services and
+// tasks in it.
 std::set<wire::FactId> facts_about(const state::Tables& tables, NetworkId network);
 
 // Returns what a node with tasks in `networks` must know of this object. Nothing if it needs not

@@ -97,7 +97,8 @@ bool SessionFlush::make_room(size_t bytes) {
     send(false);
     return make_room(bytes);
   }
-  // A large message must not wait for a late acknowledgement. Our count of its bytes is a little higher.
+  // A large message must not wait for a late acknowledgement. Our count of its bytes is a little
+  // higher.
   const bool is_idle = session_.bytes_under_way <= 2 * wire::kLateAckBytes;
   if ((is_empty && is_idle) || session_.bytes_under_way + bytes_ + bytes <= kWindowBytes)
     return true;

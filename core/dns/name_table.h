@@ -48,8 +48,8 @@ class NameTable {
   // Null if it is not known.
   const wire::ServiceEntry* service(ServiceId id) const;
   const wire::Endpoint* task(TaskId id) const;
-  // Without those on lost nodes. If there are no others, it returns all of them, because this node may be
-  // the one that is cut off.
+  // Without those on lost nodes. If there are no others, it returns all of them, because this node
+  // may be the one that is cut off.
   std::vector<const wire::Endpoint*> running_tasks(ServiceId id) const;
   std::vector<const wire::Endpoint*> tasks_on(NodeId node) const;
   // The service that the fact is about; empty: none.

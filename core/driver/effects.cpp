@@ -116,8 +116,9 @@ void Driver::carry_out(node::InstallCertificate& effect) {
   ports_.signer.install(effect.certificate, effect.role, effect.authorities,
                         [this, alive = alive_](Status installed) {
                           if (!*alive) return;
-                          // The certificate is new, whatever this machine's clock says. With a clock that is far ahead,
-                          // the node would request the next one at once, forever.
+                          // The certificate is new, whatever this machine's clock says. With a
+                          // clock that is far ahead, the node would request the next one at once,
+                          // forever.
                           if (installed.ok())
                             arm_renewal(ports_.signer.span().not_before + identity::kBackdating);
                           handle(node::CertificateInstalled{std::move(installed)});

@@ -118,7 +118,8 @@ struct Cluster {
   uint32_t feature_level = kFirstFeatureLevel;  // the lowest of all managers
   NetworkPlan network_plan;
   std::string unlock_key;  // only with spec.auto_lock
-  // While the authority is being replaced (core/node/authority_rotation.h): the next one, or the previous one without its key
+  // While the authority is being replaced (core/node/authority_rotation.h): the next one, or the
+  // previous one without its key
   RootCa other_ca;
   bool is_rotating_ca = false;
 

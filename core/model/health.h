@@ -1,6 +1,6 @@
 #pragma once
-// Health: a command that tells whether a container works, and its results. One run of the command is
-// a probe.
+// Health: a command that tells whether a container works, and its results. One run of the command
+// is a probe.
 
 #include <array>
 #include <cstdint>

@@ -16,8 +16,8 @@ constexpr Duration kLongestDuration = hours(int64_t{100} * 365 * 24);
 // them.
 constexpr size_t kMaxTasksOfNode = 2'000;
 
-// Of a cluster; commands that would exceed them are refused. Each network and each port that all nodes
-// publish costs firewall rules, and each port a socket.
+// Of a cluster; commands that would exceed them are refused. Each network and each port that all
+// nodes publish costs firewall rules, and each port a socket.
 constexpr size_t kMaxNetworksOfCluster = 1'024;
 constexpr size_t kMaxPortsOfCluster = 2'048;
 

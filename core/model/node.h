@@ -68,8 +68,8 @@ struct NodeDescription {
   // The kernel can give tasks a network interface of their own, and connect them with other nodes.
   bool task_networks = true;
   bool overlay_networks = true;
-  // With this public key, others send it the packets of encrypted networks. Empty: its kernel has no
-  // WireGuard.
+  // With this public key, others send it the packets of encrypted networks. Empty: its kernel has
+  // no WireGuard.
   std::string tunnel_key;
   bool ipv6_networks = true;  // it uses IPv6, and can give tasks such addresses
   // Published ports that another program of the node uses, such as "8080/tcp".

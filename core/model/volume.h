@@ -1,6 +1,6 @@
 #pragma once
-// Volume: a folder with a name, on one node, that outlives the tasks that mount it. The cluster's log
-// knows nothing of it (docs/decisions/0016).
+// Volume: a folder with a name, on one node, that outlives the tasks that mount it. The cluster's
+// log knows nothing of it (docs/decisions/0016).
 
 #include <cstddef>
 #include <string>
@@ -13,7 +13,8 @@
 namespace es {
 
 constexpr const char* kVolumeDriver = "local";
-// Of a volume that nobody has given a name. `volume prune` removes only these, unless it is told otherwise.
+// Of a volume that nobody has given a name. `volume prune` removes only these, unless it is told
+// otherwise.
 constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
 
 struct Volume {

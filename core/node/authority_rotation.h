@@ -1,13 +1,15 @@
 #pragma once
-// Replaces the cluster's certificate authority in three steps, so that any two nodes always accept each other:
+// Replaces the cluster's certificate authority in three steps, so that any two nodes always accept
+// each other:
 //
 //   nodes trust    certificates are signed by
 //   old and new    old
 //   new and old    new
 //   new            new
 //
-// A node learns of a step from its session, renews its certificate, gets the authorities with it, and reports
-// them when they are on its disk. The next step begins when all nodes have done so, also those that are down.
+// A node learns of a step from its session, renews its certificate, gets the authorities with it,
+// and reports them when they are on its disk. The next step begins when all nodes have done so,
+// also those that are down.
 
 #include "core/state/draft.h"
 

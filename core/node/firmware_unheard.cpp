@@ -1,9 +1,9 @@
 // Nodes that this one knows only from its disk.
 //
-// After a reboot, gossip finds its members through the managers. Without one, it knows nobody, so it
-// finds nobody dead, and connections would go to the tasks of a board that never came back. Therefore,
-// a node that recalls its networks from disk counts the other nodes as lost until gossip hears of them,
-// and asks them directly.
+// After a reboot, gossip finds its members through the managers. Without one, it knows nobody, so
+// it finds nobody dead, and connections would go to the tasks of a board that never came back.
+// Therefore, a node that recalls its networks from disk counts the other nodes as lost until gossip
+// hears of them, and asks them directly.
 
 #include <algorithm>
 #include <utility>

@@ -116,7 +116,8 @@ void Leader::judge_nodes(Step& step) {
   }
 }
 
-// The tables do not have those fields of the nodes' descriptions that are new in this feature level.
+// The tables do not have those fields of the nodes' descriptions that are new in this feature
+// level.
 void Leader::register_again(Step& step) {
   for (const auto& [node, session] : dispatcher_.sessions()) {
     dispatcher_.close(node);

@@ -14,8 +14,8 @@ namespace es::orchestrator {
 
 namespace {
 
-// Swarm looks only at the present specification. Then a rollback fails, and so does an old task that its
-// node starts again after a reboot.
+// Swarm looks only at the present specification. Then a rollback fails, and so does an old task
+// that its node starts again after a reboot.
 bool needs_file(const state::Draft& draft, const Service& service, FileId file) {
   const auto refers = [&](const TaskSpec& spec) {
     return std::ranges::count(files_of(spec.container), file, &FileUse::id) > 0;

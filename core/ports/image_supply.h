@@ -1,6 +1,6 @@
 #pragma once
-// ImageSupply: brings images to this node, from other nodes and from registries. All functions call `done`
-// once, on the loop's thread, possibly at once.
+// ImageSupply: brings images to this node, from other nodes and from registries. All functions call
+// `done` once, on the loop's thread, possibly at once.
 
 #include <cstdint>
 #include <functional>

@@ -33,8 +33,8 @@ struct ImageConfig {
 struct Image {
   std::string id;                 // "sha256:…" of its configuration
   std::vector<std::string> tags;  // "busybox:latest"
-  // Those of `tags` that this node has taken from another node or a registry, for a task. They may mean a
-  // newer image there by now.
+  // Those of `tags` that this node has taken from another node or a registry, for a task. They may
+  // mean a newer image there by now.
   std::vector<std::string> copied_tags;
   std::vector<std::string> digests;  // "busybox@sha256:…", of manifests and indexes in registries
   bool is_copy = false;              // it was never loaded here, so it can be fetched again
@@ -52,8 +52,8 @@ class Images {
   virtual ~Images() = default;
 
   virtual std::vector<Image> list() const = 0;
-  // By name, name:tag, name@digest, full id or a unique id prefix. Returns nothing if the image is not
-  // on this node.
+  // By name, name:tag, name@digest, full id or a unique id prefix. Returns nothing if the image is
+  // not on this node.
   virtual std::optional<Image> find(const std::string& reference) const = 0;
   // Creates a writable root file system for the task. `done` gets its absolute path, on the loop's
   // thread.

@@ -106,8 +106,8 @@ class Runtime {
   // Sends the stop signal and, after the grace period, SIGKILL. The answer is ContainerExited. No
   // effect for an unknown task.
   virtual void stop(TaskId task) = 0;
-  // Runs the health check once, inside the container. Calls `done` on the loop's thread, possibly at
-  // once.
+  // Runs the health check once, inside the container. Calls `done` on the loop's thread, possibly
+  // at once.
   virtual void probe(TaskId task, std::function<void(Probe)> done) = 0;
   // Deletes the remains of an exited container (bundle, cgroup, logs).
   virtual void remove(TaskId task) = 0;

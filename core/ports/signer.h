@@ -30,7 +30,8 @@ class Signer {
   // Returns a certificate request for this node with a new key, so that a leaked old key becomes
   // useless. Uses the same key until a certificate for it is in use.
   virtual std::string make_request() = 0;
-  // The same with the present key, to change only the authority. A new key would interrupt encrypted networks.
+  // The same with the present key, to change only the authority. A new key would interrupt
+  // encrypted networks.
   virtual std::string repeat_request() { return make_request(); }
   // Installs the certificate that answers the last request. The node uses it from the moment when
   // `done` is called: at once, or in a later turn after the certificate is on disk. Only one call

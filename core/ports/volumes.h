@@ -1,6 +1,6 @@
 #pragma once
-// Volumes: the volumes of this node, for its clients. All functions call `done` later, on the loop's
-// thread. Errors of all: kIo; kLimit if too many requests wait.
+// Volumes: the volumes of this node, for its clients. All functions call `done` later, on the
+// loop's thread. Errors of all: kIo; kLimit if too many requests wait.
 
 #include <cstdint>
 #include <functional>

@@ -15,8 +15,8 @@
 
 namespace es::state {
 
-// By network and address: how many objects have it. While a change is being applied, an address that
-// moves has two owners for a moment. No number is 0, and no map is empty.
+// By network and address: how many objects have it. While a change is being applied, an address
+// that moves has two owners for a moment. No number is 0, and no map is empty.
 using Addresses = std::map<NetworkId, std::map<uint32_t, uint32_t>>;
 
 // The tasks that hold an address in a shared network, by node. Nothing in it is empty.

@@ -51,8 +51,8 @@ Refusal check_name(const Draft& staged, const Network& network) {
   return std::nullopt;
 }
 
-// The observed and the desired state of a task never move back, and its node and its addresses never
-// change.
+// The observed and the desired state of a task never move back, and its node and its addresses
+// never change.
 void keep_forward(const Task& before, Task& after) {
   if (after.status.state < before.status.state && !ES_PLANTED(observed_state_goes_back)) {
     after.status = before.status;

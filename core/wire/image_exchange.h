@@ -1,6 +1,7 @@
 #pragma once
-// Messages with which nodes find and copy images (docs/decisions/0017-images-from-elsewhere.md). Like logs,
-// they pass by the node's step function. `request` is a number of the asker, which the answer repeats.
+// Messages with which nodes find and copy images (docs/decisions/0017-images-from-elsewhere.md).
+// Like logs, they pass by the node's step function. `request` is a number of the asker, which the
+// answer repeats.
 
 #include <cstdint>
 #include <string>

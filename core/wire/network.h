@@ -1,7 +1,7 @@
 #pragma once
-// What a node must know so that its tasks reach others, by address and by name. A node gets only the
-// networks of its own tasks, and what is in them. If a service publishes a port, all nodes must pass
-// connections on to its tasks, so they get the ingress network with these tasks.
+// What a node must know so that its tasks reach others, by address and by name. A node gets only
+// the networks of its own tasks, and what is in them. If a service publishes a port, all nodes must
+// pass connections on to its tasks, so they get the ingress network with these tasks.
 
 #include <cstdint>
 #include <string>

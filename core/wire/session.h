@@ -92,11 +92,11 @@ struct SessionInfo {
   bool operator==(const SessionInfo&) const = default;
 };
 
-// Leader to agent: what the node must run, and whom its tasks can reach. The first set of a session is complete and replaces
-// everything before it. It can consist of several messages; all except the last one have `more`. If
-// something changes meanwhile, a later one of them says so: the last version of a task counts, and
-// `removed` also removes tasks from this set. All messages after the set contain changes. Ended
-// tasks come without their large parts.
+// Leader to agent: what the node must run, and whom its tasks can reach. The first set of a session
+// is complete and replaces everything before it. It can consist of several messages; all except the
+// last one have `more`. If something changes meanwhile, a later one of them says so: the last
+// version of a task counts, and `removed` also removes tasks from this set. All messages after the
+// set contain changes. Ended tasks come without their large parts.
 struct Assignments {
   uint64_t session = 0;
   uint64_t sequence = 0;  // from 1 without a gap; after a gap, the agent registers again

@@ -78,8 +78,8 @@ std::string image_id_of(ClusterControl& control, const Task& task) {
   return image ? image->id : "";
 }
 
-// What the container runs with, also from its image. Without its secrets and configs, which would have to be
-// read.
+// What the container runs with, also from its image. Without its secrets and configs, which would
+// have to be read.
 ports::ContainerConfig config_of(ClusterControl& control, Task task) {
   ContainerSpec& container = task.spec.own().container;
   container.secrets.clear();

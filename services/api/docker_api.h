@@ -10,7 +10,8 @@ namespace es::api {
 
 class DockerApi : public http::Handler {
  public:
-  // `control` outlives the handler, and the handler outlives all answers. `routes`: in addition to its own.
+  // `control` outlives the handler, and the handler outlives all answers. `routes`: in addition to
+  // its own.
   explicit DockerApi(ClusterControl& control, std::vector<Route> routes = {});
 
   std::unique_ptr<http::BodySink> stream(const http::Request& head,

@@ -96,7 +96,8 @@ bool Filters::are_labels(std::string_view key, const Labels& labels) const {
 }
 
 bool Filters::is_any_part(std::string_view key, std::string_view text) const {
-  // Docker takes regular expressions. Scripts use their anchors and escaped dots. Its names of containers begin with a slash.
+  // Docker takes regular expressions. Scripts use their anchors and escaped dots. Its names of
+  // containers begin with a slash.
   const std::string anchored = "^" + std::string(text) + "$";
   const auto is_part = [&](std::string part) {
     std::erase_if(part, [](char c) { return c == '\\' || c == '/'; });

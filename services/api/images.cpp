@@ -167,8 +167,8 @@ void prune_images(const CallPtr& call) {
   ES_REPLY_TRY(const std::optional<bool> only_dangling, call, filters.flag("dangling"));
   ES_REPLY_TRY(const WallTime until, call, prune_limit(filters, call->control.now()));
   if (call->control.status().state == SwarmState::kLocked) return call->fail(swarm_is_locked());
-  // As with Docker, tasks that have ended count while they are in the history. A manager may also have the only
-  // copy of an image that other nodes will need.
+  // As with Docker, tasks that have ended count while they are in the history. A manager may also
+  // have the only copy of an image that other nodes will need.
   std::set<std::string> used;
   const auto keep = [&](const TaskSpec& spec) {
     if (const auto image = call->control.images().find(spec.container.image))

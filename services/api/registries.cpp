@@ -45,7 +45,8 @@ Result<ports::ImageWish> wish_of(const Call& call, const std::string& image) {
 
 Error no_registries() { return {Errc::kUnsupported, "this daemon does not use registries"}; }
 
-// The answer to a pull: one JSON object in each line. An error before the first line gets a status of its own.
+// The answer to a pull: one JSON object in each line. An error before the first line gets a status
+// of its own.
 class PullAnswer {
  public:
   PullAnswer(CallPtr call, std::string reference)
@@ -122,8 +123,9 @@ void pull_image(const CallPtr& call) {
       [answer](const Result<std::string>& digest) { answer->finish(digest); }));
 }
 
-// Clients ask this before they create a service. They pin the digest, and take the platforms. An image that a user
-// has loaded here has priority over the registry; its "digest" is removed again (service_request.h).
+// Clients ask this before they create a service. They pin the digest, and take the platforms. An
+// image that a user has loaded here has priority over the registry; its "digest" is removed again
+// (service_request.h).
 void ask_distribution(const CallPtr& call) {
   const auto answer_here = [call](const Error& why) {
     const auto image = call->control.images().find(call->argument(0));

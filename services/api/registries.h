@@ -7,8 +7,8 @@
 
 namespace es::api {
 
-// Reads the header X-Registry-Auth, which is meant for the registry of `image`. The result is empty if the
-// header is. Errors: kInvalid, kLimit.
+// Reads the header X-Registry-Auth, which is meant for the registry of `image`. The result is empty
+// if the header is. Errors: kInvalid, kLimit.
 Result<RegistryLogin> login_of(const Call& call, const std::string& image);
 
 }  // namespace es::api

@@ -33,7 +33,8 @@ struct Route {
   std::string_view pattern;
   Access access;
   void (*handle)(const CallPtr& call);
-  // If set, it gets requests with a body instead, after their head. Returns null if it has answered.
+  // If set, it gets requests with a body instead, after their head. Returns null if it has
+  // answered.
   std::unique_ptr<http::BodySink> (*stream)(const CallPtr& call) = nullptr;
 };
 

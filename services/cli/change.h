@@ -22,8 +22,8 @@ struct Changed {
 // Reads the answer to a create or an update.
 Changed changed_of(const Json& answer, std::string id);
 
-// `path` is "/nodes/ID", "/services/NAME" or "/swarm". If the object changes in the meantime, reads and edits
-// it again, a few times. `parameters` are added to the query, after the version.
+// `path` is "/nodes/ID", "/services/NAME" or "/swarm". If the object changes in the meantime, reads
+// and edits it again, a few times. `parameters` are added to the query, after the version.
 Result<Changed> change_object(
     Engine& engine, const std::string& path, const EditObject& edit,
     const std::vector<std::pair<std::string, std::string>>& parameters = {});

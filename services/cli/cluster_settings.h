@@ -10,7 +10,8 @@ namespace es::cli {
 // The flags write to `changes`, as to the cluster's specification.
 void declare_cluster_settings(Syntax& syntax, Json& changes);
 
-// `edit` may be empty. `rotation`: the name of a query parameter to set, or empty. Errors: those of change_object().
+// `edit` may be empty. `rotation`: the name of a query parameter to set, or empty. Errors: those of
+// change_object().
 Status change_cluster(Engine& engine, const EditObject& edit, const std::string& rotation);
 
 // Errors: kPrecondition without autolock; those of the daemon.

@@ -52,7 +52,8 @@ class Engine {
   // For streamed bodies and answers. Errors: kUnavailable with advice; the daemon's error if the
   // status is not 2xx.
   Result<http::Response> request(http::ClientRequest request);
-  // For an answer with one object in each line, which may take any time. An object with "error" ends it.
+  // For an answer with one object in each line, which may take any time. An object with "error"
+  // ends it.
   Status follow(const char* method, const std::string& target,
                 const std::function<Status(const Json& object)>& take);
 

@@ -1,5 +1,6 @@
 #pragma once
-// Logins for registries, in the file of Docker's client: $DOCKER_CONFIG/config.json, or ~/.docker/config.json.
+// Logins for registries, in the file of Docker's client: $DOCKER_CONFIG/config.json, or
+// ~/.docker/config.json.
 
 #include <string>
 
@@ -20,8 +21,9 @@ struct ImageOptions {
   bool keeps_name = false;
 
   void declare(Syntax& syntax);
-  // Pins the digest that the image has in its registry, so that all tasks run the same one, and adds its platforms.
-  // Returns false if it could not. Afterwards, `engine` sends the login if the user wants that.
+  // Pins the digest that the image has in its registry, so that all tasks run the same one, and
+  // adds its platforms. Returns false if it could not. Afterwards, `engine` sends the login if the
+  // user wants that.
   bool apply(const Console& console, Engine& engine, Json& spec) const;
 };
 

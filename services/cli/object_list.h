@@ -1,6 +1,6 @@
 #pragma once
-// The `ls` commands that show one row for each object, in order. For the group "stack", they show only the
-// objects of the stack in their argument.
+// The `ls` commands that show one row for each object, in order. For the group "stack", they show
+// only the objects of the stack in their argument.
 
 #include <functional>
 #include <initializer_list>

@@ -13,8 +13,8 @@ namespace es::cli {
 using json::Json;
 
 // Reads "8080:80", "80", "53:53/udp", "8000-8010:9000-9010" or
-// "published=8080,target=80,protocol=tcp,mode=ingress". Returns an element of EndpointSpec.Ports for
-// each port. Errors: kInvalid.
+// "published=8080,target=80,protocol=tcp,mode=ingress". Returns an element of EndpointSpec.Ports
+// for each port. Errors: kInvalid.
 Result<std::vector<Json>> parse_ports(std::string_view text);
 
 // "*:8080->80/tcp, *:9000-9010->9000-9010/tcp, *:53->53/udp"

@@ -1,4 +1,5 @@
-// Daemon: keeps the lock of its disk as the cluster wants it (docs/decisions/0019-locks-and-authorities.md).
+// Daemon: keeps the lock of its disk as the cluster wants it
+// (docs/decisions/0019-locks-and-authorities.md).
 
 #include "platform/linux/os/atomic_file.h"
 #include "services/daemon/daemon.h"
@@ -17,8 +18,9 @@ Status Daemon::unlock(std::string_view key) {
   return {};
 }
 
-// The data key of the empty store has been on the disk in clear, and a card may keep old blocks. Until
-// enter() removes the mark, the next daemon erases everything, because nobody knows the unlock key yet.
+// The data key of the empty store has been on the disk in clear, and a card may keep old blocks.
+// Until enter() removes the mark, the next daemon erases everything, because nobody knows the
+// unlock key yet.
 Status Daemon::start_locked(std::string_view unlock_key) {
   ES_CHECK(close_and_erase());
   ES_CHECK(os::write_file_atomically(options_.left_mark(), {}, 0600));
@@ -28,7 +30,8 @@ Status Daemon::start_locked(std::string_view unlock_key) {
   return {};
 }
 
-// Returns nothing if the disk has the right lock, or if this node does not know. As in Swarm, workers have none.
+// Returns nothing if the disk has the right lock, or if this node does not know. As in Swarm,
+// workers have none.
 std::optional<std::string> Daemon::wanted_lock() const {
   if (!member_ || member_->node().has_left()) return std::nullopt;
   const auto cluster = tables() == nullptr ? nullptr : tables()->cluster();
@@ -39,8 +42,8 @@ std::optional<std::string> Daemon::wanted_lock() const {
   return vault_.has_lock(key) ? std::nullopt : std::optional(key);
 }
 
-// After a start, the tables pass through their history again. An earlier key, or none, must not get on the
-// disk, so a manager first makes sure that they are current.
+// After a start, the tables pass through their history again. An earlier key, or none, must not get
+// on the disk, so a manager first makes sure that they are current.
 void Daemon::follow_lock() {
   if (is_checking_lock_ || lock_pause_.armed() || !wanted_lock()) return;
   // A demoted manager deletes its log first.

@@ -227,7 +227,8 @@ void Daemon::describe_networks() {
   }
 }
 
-// A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such networks.
+// A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such
+// networks.
 std::string Daemon::use_tunnel_key(crypto::Secret key) {
   auto public_key = network::try_encrypted_networks(key.view());
   if (!public_key.ok()) {

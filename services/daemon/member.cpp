@@ -71,8 +71,8 @@ void Member::report_network(std::vector<std::string> refused_ports,
   driver_->describe(reported);
 }
 
-// The key for encrypted networks follows from that of the certificate. So it is renewed with it, and is
-// still known after a reboot without a manager. SHA-256 does not reveal the other key.
+// The key for encrypted networks follows from that of the certificate. So it is renewed with it,
+// and is still known after a reboot without a manager. SHA-256 does not reveal the other key.
 void Member::describe(const crypto::NodeIdentity& identity) {
   options_.node.description.trust_mark = trust_mark(identity.authorities_in_der());
   crypto::Sha256 hash;

@@ -29,8 +29,8 @@ struct MemberPorts {
   supply::ImageSupply& supply;
   const crypto::Vault& vault;
   std::function<std::string(TaskId)> log_directory;
-  // Takes the node's private key for encrypted networks, and returns the public one. Empty: the node
-  // cannot encrypt.
+  // Takes the node's private key for encrypted networks, and returns the public one. Empty: the
+  // node cannot encrypt.
   std::function<std::string(crypto::Secret)> use_tunnel_key;
   // Runs a function on the loop's thread. Called from any thread; must not lose any
   std::function<void(std::function<void()>)> post;

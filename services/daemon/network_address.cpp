@@ -107,8 +107,8 @@ Status try_to_bind(const SocketAddress& address, int type) {
   return os::os_error("cannot listen on " + address.to_string());
 }
 
-// Empty for a default route, which VPNs also write as two halves, and for a single host: a VPN may add and
-// remove one for each of its peers.
+// Empty for a default route, which VPNs also write as two halves, and for a single host: a VPN may
+// add and remove one for each of its peers.
 std::string routed_range(const network::IpRange& route) {
   constexpr uint64_t kLinkLocal = uint64_t{0xfe80} << 48;
   const auto& [first, bits] = route;

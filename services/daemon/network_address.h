@@ -32,8 +32,8 @@ Result<SocketAddress> advertised_address(const std::string& wish, const SocketAd
 SocketAddress present_address(const SocketAddress& known, const std::string& wish,
                               const SocketAddress& listen);
 
-// The networks that this machine has routes to, such as "192.168.1.0/24" and "2001:db8::/64"; at most the first
-// ones.
+// The networks that this machine has routes to, such as "192.168.1.0/24" and "2001:db8::/64"; at
+// most the first ones.
 std::vector<std::string> connected_ranges();
 // The addresses with which it reaches other machines; at most as many.
 std::vector<std::string> own_addresses();

@@ -54,8 +54,8 @@ class Responder {
   // Sends the whole answer. Pre: start() was not called.
   void send(Response response) const;
 
-  // Send an answer in pieces: start, write…, finish. Each piece is sent immediately. With status 101, they
-  // are sent as they are, and the connection ends with them.
+  // Send an answer in pieces: start, write…, finish. Each piece is sent immediately. With status
+  // 101, they are sent as they are, and the connection ends with them.
   void start(int status, Headers headers) const;
   void write(std::string_view piece) const;
   void finish() const;
@@ -63,7 +63,8 @@ class Responder {
   void abort() const;
   // Takes the connection away from the server, instead of an answer.
   Hijacked hijack() const;
-  // Writes all that the client sends after its request to `to`, which must not block, as fast as it is read there.
+  // Writes all that the client sends after its request to `to`, which must not block, as fast as it
+  // is read there.
   void pass_input(os::FileHandle to) const;
 
   bool started() const { return answer_->started; }

@@ -24,8 +24,8 @@ class ImageLibrary {
   // Errors: kLimit, kIo.
   Result<std::vector<std::string>> adopt(const std::vector<PlannedImage>& images);
 
-  // A pull adds its layers one by one, so that the next attempt finds them. A layer without an image stays
-  // until an image is removed or the daemon starts, or for as long as it is held.
+  // A pull adds its layers one by one, so that the next attempt finds them. A layer without an
+  // image stays until an image is removed or the daemon starts, or for as long as it is held.
   Status adopt_layer(const UnpackedLayer& layer) { return store_.adopt_layer(layer); }
   void hold(const std::vector<std::string>& diff_ids) {
     held_.insert(diff_ids.begin(), diff_ids.end());

@@ -1,5 +1,6 @@
 #pragma once
-// ImageSource: a registry, or other nodes. Its functions block. Nothing that they return is verified yet.
+// ImageSource: a registry, or other nodes. Its functions block. Nothing that they return is
+// verified yet.
 
 #include <cstdint>
 #include <memory>
@@ -34,8 +35,8 @@ struct RemoteImage {
   std::vector<LayerBlob> layers;
 };
 
-// Follows `digest`, of an index, a manifest or a configuration, to the image for `node`. Verifies each
-// document. Errors: kInvalid, kUnsupported, kLimit; those of the source.
+// Follows `digest`, of an index, a manifest or a configuration, to the image for `node`. Verifies
+// each document. Errors: kInvalid, kUnsupported, kLimit; those of the source.
 Result<RemoteImage> describe_image(ImageSource& source, const std::string& digest,
                                    const Platform& node);
 

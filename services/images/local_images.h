@@ -88,12 +88,13 @@ class LocalImages final : public ports::Images {
   static constexpr size_t kLoadsMax = 4;
   std::unique_ptr<ImageUpload> load(ImageUpload::Events events);
 
-  // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit; its own.
+  // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit;
+  // its own.
   Status change_and_wait(const std::function<Status(ImageLibrary&)>& change);
   const LayerStore& store() const { return library_.layers(); }
   const Platform& platform() const { return options_.node; }
-  // An image with this ID, or from a manifest or index with this digest. Prefers one that runs on `platform`.
-  // Do not keep the pointer.
+  // An image with this ID, or from a manifest or index with this digest. Prefers one that runs on
+  // `platform`. Do not keep the pointer.
   const ports::Image* find_digest(std::string_view digest, const Platform& platform) const;
 
   // Damage found at the start, one sentence each.

@@ -1,5 +1,6 @@
 #pragma once
-// The entries of an image index (OCI image specification, image-index.md; Docker calls it a manifest list).
+// The entries of an image index (OCI image specification, image-index.md; Docker calls it a
+// manifest list).
 
 #include <optional>
 #include <string>

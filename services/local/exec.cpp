@@ -93,8 +93,8 @@ void create_exec(const CallPtr& call) {
   call->reply({{"Id", id}}, 201);
 }
 
-// One start of a command. Its job has it alone; the loop's thread destroys it, and so closes the connection, after
-// it has recorded the exit code.
+// One start of a command. Its job has it alone; the loop's thread destroys it, and so closes the
+// connection, after it has recorded the exit code.
 struct ExecRun {
   CallPtr call;
   std::shared_ptr<Exec> exec;

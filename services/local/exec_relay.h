@@ -1,5 +1,6 @@
 #pragma once
-// ExecRelay: passes bytes between a client and a command, in both directions at once. Each side waits for a slow other one.
+// ExecRelay: passes bytes between a client and a command, in both directions at once. Each side
+// waits for a slow other one.
 
 #include <functional>
 #include <string>
@@ -24,8 +25,9 @@ class ExecRelay {
   ExecRelay(runtime::ExecProcess& process, const http::Hijacked& client, Streams streams,
             std::string head);
 
-  // Blocks until the command has ended, and the client has its output. `on_terminal` gets the descriptor of the terminal
-  // when it arrives, and -1 when it must be closed. Returns the exit code. Errors: a cancellation.
+  // Blocks until the command has ended, and the client has its output. `on_terminal` gets the
+  // descriptor of the terminal when it arrives, and -1 when it must be closed. Returns the exit
+  // code. Errors: a cancellation.
   Result<int> run(const os::Cancellation& cancellation,
                   const std::function<void(int)>& on_terminal);
 

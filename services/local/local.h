@@ -1,6 +1,6 @@
 #pragma once
-// The routes of the API that reach into this machine: into its containers, and its disk. What may block runs as a job.
-// Only the loop's thread touches a Call.
+// The routes of the API that reach into this machine: into its containers, and its disk. What may
+// block runs as a job. Only the loop's thread touches a Call.
 
 #include <list>
 #include <map>
@@ -42,7 +42,8 @@ Status check_room_for_job(const Local& local);
 
 // Answers with the result of a job.
 void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job&)> work);
-// Sends a tar archive as fast as the client reads it. Blocks the job. Call finish_archive() when that has ended.
+// Sends a tar archive as fast as the client reads it. Blocks the job. Call finish_archive() when
+// that has ended.
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
                     images::ByteSource& archive);
 void finish_archive(const api::Call& call, const Status& sent);

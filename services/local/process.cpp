@@ -1,4 +1,5 @@
-// `docker kill`, `stop`, `rm` and `top`. As in Swarm, the task ends with its container, and its restart policy applies.
+// `docker kill`, `stop`, `rm` and `top`. As in Swarm, the task ends with its container, and its
+// restart policy applies.
 
 #include <signal.h>
 
@@ -45,7 +46,8 @@ void kill_container(const CallPtr& call) {
   kill_with(call, task, number);
 }
 
-// `rm --force` is a common way to get a new task. An ended container stays as the history of its slot.
+// `rm --force` is a common way to get a new task. An ended container stays as the history of its
+// slot.
 void remove_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_container(*call));
   if (!container_runs(task.status))

@@ -1,5 +1,6 @@
 #pragma once
-// Answers the header WWW-Authenticate of a registry (RFC 9110 §11.6.1, and distribution.github.io/distribution/spec/auth).
+// Answers the header WWW-Authenticate of a registry (RFC 9110 §11.6.1, and
+// distribution.github.io/distribution/spec/auth).
 
 #include <map>
 #include <string>
@@ -17,8 +18,8 @@ struct Challenge {
   static Challenge parse(std::string_view header);
 };
 
-// Returns the value for the header Authorization. `scope`: "repository:library/busybox:pull", or empty. Errors:
-// kUnauthorized, kInvalid; those of the client.
+// Returns the value for the header Authorization. `scope`: "repository:library/busybox:pull", or
+// empty. Errors: kUnauthorized, kInvalid; those of the client.
 Result<std::string> answer_challenge(WebClient& client, const Url& registry, Challenge challenge,
                                      const RegistryLogin& login, const std::string& scope);
 

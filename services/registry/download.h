@@ -16,8 +16,8 @@ class Download final : public images::ByteSource {
   // Gets the connection back, if the answer is complete and another request may follow.
   using Keep = std::function<void(std::unique_ptr<web::Connection>)>;
 
-  // Sends `request`, and reads the head of a 2xx answer, or all of another one. Errors (also of next()): kCorrupt,
-  // kLimit, kUnavailable; those of the connection.
+  // Sends `request`, and reads the head of a 2xx answer, or all of another one. Errors (also of
+  // next()): kCorrupt, kLimit, kUnavailable; those of the connection.
   static Result<std::unique_ptr<Download>> start(std::unique_ptr<web::Connection> connection,
                                                  const std::string& request, Keep keep);
 

@@ -1,5 +1,6 @@
 #pragma once
-// Repository: the images of one name in a registry (OCI distribution specification, "Pull"). Blocks.
+// Repository: the images of one name in a registry (OCI distribution specification, "Pull").
+// Blocks.
 
 #include <memory>
 #include <string>
@@ -21,8 +22,8 @@ class Repository final : public images::ImageSource {
   Repository(images::RemoteName name, RegistryLogin login, const Settings& settings,
              const os::Cancellation& cancellation);
 
-  // Finds the digest of the name, or else its tag, at a mirror or at the registry. Returns no platforms. Does not wait
-  // for a server that cannot be reached: many clusters have no uplink.
+  // Finds the digest of the name, or else its tag, at a mirror or at the registry. Returns no
+  // platforms. Does not wait for a server that cannot be reached: many clusters have no uplink.
   Result<ports::RegistryEntry> find();
 
   // Pre: find() has succeeded. These try again for about two minutes after each progress.

@@ -17,7 +17,8 @@ struct Url {
   uint16_t port = 443;
   std::string target = "/";  // path and query, encoded
 
-  // No part of the result can end a line of a request. Errors: kInvalid, without the text, which may be secret.
+  // No part of the result can end a line of a request. Errors: kInvalid, without the text, which
+  // may be secret.
   static Result<Url> parse(std::string_view text);
   // Where the header Location of an answer from here leads. Errors: kInvalid.
   Result<Url> resolve(std::string_view location) const;

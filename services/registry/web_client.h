@@ -24,8 +24,8 @@ class WebClient {
   WebClient(const Settings& settings, const os::Cancellation& cancellation)
       : settings_(settings), cancellation_(cancellation) {}
 
-  // Returns the answer, whatever its status is, unless it is a redirect. Errors: kUnavailable and kTimeout, which
-  // are worth another attempt; kUnauthorized, kCorrupt, kInvalid, kLimit.
+  // Returns the answer, whatever its status is, unless it is a redirect. Errors: kUnavailable and
+  // kTimeout, which are worth another attempt; kUnauthorized, kCorrupt, kInvalid, kLimit.
   Result<std::unique_ptr<Download>> send(WebRequest request);
 
  private:

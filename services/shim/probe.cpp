@@ -73,7 +73,8 @@ int run_probe(const Options& options, char** envp) {
   // A slow engine must still tell which process to kill.
   Supervision overtime(child_signals, -1, kOvertimeMs);
   if (!is_in_time && !overtime.await(engine, status)) send_signal(-engine, SIGKILL);
-  // The engine leaves the check to this subreaper, so its number cannot belong to another process yet.
+  // The engine leaves the check to this subreaper, so its number cannot belong to another process
+  // yet.
   const int check = read_pid(kTaskDirectory, options.probe_pid_file);
   unlink_at(kTaskDirectory, options.probe_pid_file);
   if (check > 1) {

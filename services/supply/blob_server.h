@@ -1,5 +1,6 @@
 #pragma once
-// BlobServer: sends pieces of this node's images to other nodes, one after the other, at a limited rate.
+// BlobServer: sends pieces of this node's images to other nodes, one after the other, at a limited
+// rate.
 
 #include <cstdint>
 #include <deque>

@@ -9,7 +9,8 @@
 
 namespace es::supply {
 
-// Whoever knows a digest can have the image. So a node learns only those of the names in its own tasks.
+// Whoever knows a digest can have the image. So a node learns only those of the names in its own
+// tasks.
 bool Directory::may_ask(NodeId node, const std::string& key) const {
   if (link_.tables() == nullptr) return false;
   return is_digest(key) ||

@@ -1,6 +1,7 @@
 #pragma once
-// Directory: the leader's part in a search for an image. It asks all nodes each time, and so has no list that could be
-// out of date. Of the nodes that search for a digest that nobody has, it lets one go to the registry.
+// Directory: the leader's part in a search for an image. It asks all nodes each time, and so has no
+// list that could be out of date. Of the nodes that search for a digest that nobody has, it lets
+// one go to the registry.
 
 #include <cstdint>
 #include <map>
@@ -16,7 +17,8 @@ constexpr Duration kPollTime = seconds(3);
 
 class Directory {
  public:
-  // Searches of one node at a time; twice as many as it has threads for. No node can keep others from searching.
+  // Searches of one node at a time; twice as many as it has threads for. No node can keep others
+  // from searching.
   static constexpr size_t kSearchesMax = 64;
   static constexpr size_t kOffersMax = 32;  // in an answer
 

@@ -27,7 +27,8 @@ Exchange::Exchange(loop::Loop& loop, loop::Post post, ClusterLink& link,
       directory_(loop, link),
       server_(loop, std::move(post), link, images.store(), bytes_per_second) {}
 
-// The claim begins with the question: other nodes may hear the leader's decision before this one does.
+// The claim begins with the question: other nodes may hear the leader's decision before this one
+// does.
 void Exchange::search(const std::string& key, const Platform& platform, loop::Done<Found> done) {
   const auto claim = std::make_shared<Claim>(Claim{key});
   std::erase_if(claims_, [](const auto& one) { return one.expired(); });

@@ -23,7 +23,8 @@ class Exchange {
   Exchange(loop::Loop& loop, loop::Post post, ClusterLink& link, images::LocalImages& images,
            int64_t bytes_per_second);
 
-  // While a claim exists, other nodes wait for this one instead of going to the registry. It can be destroyed on any thread.
+  // While a claim exists, other nodes wait for this one instead of going to the registry. It can be
+  // destroyed on any thread.
   struct Claim {
     std::string digest;
     bool is_granted = false;  // no other node had the image

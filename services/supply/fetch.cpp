@@ -87,7 +87,8 @@ Status Fetch::by_tag(const std::optional<ports::Image>& copy) {
     return copy && copy->id == id ? Status() : from_nodes(std::move(holders), id);
   };
   if (const auto id = word_of_managers(offers)) return take(*id);
-  // A worker never replaces an image that this node has. Nor does a registry that it did not come from.
+  // A worker never replaces an image that this node has. Nor does a registry that it did not come
+  // from.
   if (copy && copy->digests.empty()) return {};
   const auto digest = find_in_registry();
   if (digest.ok()) return copy && has_digest(*copy, *digest) ? Status() : by_digest(*digest);

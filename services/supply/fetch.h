@@ -13,7 +13,8 @@ namespace es::supply {
 
 // The ID of the newest image to which a user has given the name on a manager.
 std::optional<std::string> word_of_managers(const Offers& offers);
-// The ID on which the offers agree; if a manager has a copy, workers do not count. Errors: kNotFound, kConflict.
+// The ID on which the offers agree; if a manager has a copy, workers do not count. Errors:
+// kNotFound, kConflict.
 Result<std::string> word_of_all(const Offers& offers);
 
 class Fetch {

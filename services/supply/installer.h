@@ -26,7 +26,8 @@ class Installer {
     ports::ImageSupply::OnProgress on_progress = [](const ports::LayerProgress&) {
     };  // on the job's thread
   };
-  // Fetches and verifies the layers that this node lacks. Errors: kInvalid, kLimit, kIo; those of the source.
+  // Fetches and verifies the layers that this node lacks. Errors: kInvalid, kLimit, kIo; those of
+  // the source.
   Status install(const Order& order, images::RemoteImage remote);
 
   uint64_t evictions() const { return evictions_; }

@@ -1,5 +1,6 @@
 #pragma once
-// PeerSource: reads an image from the first of several nodes. If that one fails, the next one continues.
+// PeerSource: reads an image from the first of several nodes. If that one fails, the next one
+// continues.
 
 #include <memory>
 #include <string>
@@ -15,7 +16,8 @@ class PeerSource final : public images::ImageSource {
   PeerSource(const loop::Job& job, Exchange& exchange, Offers nodes, Instant wait_until)
       : job_(job), exchange_(exchange), nodes_(std::move(nodes)), wait_until_(wait_until) {}
 
-  // These wait until `wait_until` while the node is pulling the image. Errors: kNotFound, kUnavailable, kLimit.
+  // These wait until `wait_until` while the node is pulling the image. Errors: kNotFound,
+  // kUnavailable, kLimit.
   Result<std::string> manifest(const std::string& digest) override;
   Result<std::string> config(const std::string& digest) override { return manifest(digest); }
   std::unique_ptr<images::ByteSource> layer(const images::LayerBlob& blob) override;

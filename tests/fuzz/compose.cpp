@@ -1,4 +1,5 @@
-// Compose files, with a form feed between them: read, merged, planned and printed, as by `stack config`.
+// Compose files, with a form feed between them: read, merged, planned and printed, as by `stack
+// config`.
 
 #include "core/base/text.h"
 #include "services/cli/compose/stack.h"

@@ -1,4 +1,5 @@
-// DNS queries of tasks: any bytes get a well-formed response that fits, or are passed on, or get none.
+// DNS queries of tasks: any bytes get a well-formed response that fits, or are passed on, or get
+// none.
 
 #include "core/dns/answer_cache.h"
 #include "core/dns/name_table.h"

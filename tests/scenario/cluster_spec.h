@@ -19,7 +19,8 @@ Status take_mode(Line& line, ServiceMode& mode);
 // Takes exits=, healthy=, their after=, and sickens= out of a line of `runtime`.
 Status take_fate(Line& line, sim::Behaviour& behaviour);
 
-// Takes cpus=, memory=, arch=, os=, encrypts=, ipv6=, engine.KEY= and generic.KIND= out of the line.
+// Takes cpus=, memory=, arch=, os=, encrypts=, ipv6=, engine.KEY= and generic.KIND= out of the
+// line.
 Result<NodeDescription> take_description(Line& line);
 
 // Takes availability=, role= and label.KEY= out of the line. Errors: kInvalid.

@@ -1,7 +1,8 @@
 #pragma once
 // ClusterStory: the cluster grammar of docs/scenarios.md, one method for each command.
 // cluster_story.cpp has the commands of users, cluster_members.cpp those about joining and
-// messages, cluster_networks.cpp those about networks, cluster_faults.cpp the faults, and cluster_expect.cpp the checks.
+// messages, cluster_networks.cpp those about networks, cluster_faults.cpp the faults, and
+// cluster_expect.cpp the checks.
 
 #include "tests/scenario/cluster_world.h"
 #include "tests/scenario/line.h"

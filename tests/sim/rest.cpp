@@ -93,7 +93,8 @@ bool has_just_its_secrets(const Board& board, const state::Tables& tables) {
                             [](const auto& file) { return file.first; });
 }
 
-// Each address and port is freed with its owner: the allocator counts exactly those that objects have.
+// Each address and port is freed with its owner: the allocator counts exactly those that objects
+// have.
 std::string leak_in(const state::Tables& tables) {
   state::Addresses addresses;
   std::map<PortKey, ServiceId> ports;

@@ -1,6 +1,6 @@
 #pragma once
-// TablesHash: a number that is equal for equal tables. It is the sum of the hashes of all rows, so that a
-// change costs only the hashes of its new rows.
+// TablesHash: a number that is equal for equal tables. It is the sum of the hashes of all rows, so
+// that a change costs only the hashes of its new rows.
 
 #include <cstdint>
 #include <map>

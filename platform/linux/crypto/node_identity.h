@@ -27,7 +27,8 @@ class NodeIdentity {
 
   // True if the file exists, even if it is damaged.
   static bool exists(const std::string& directory);
-  // Reads `DIRECTORY/node.pem`. `seal`: needed if the file is encrypted. Errors: kNotFound, kIo, kInvalid.
+  // Reads `DIRECTORY/node.pem`. `seal`: needed if the file is encrypted. Errors: kNotFound, kIo,
+  // kInvalid.
   static Result<NodeIdentity> load(const std::string& directory, const Aead* seal = nullptr);
   // Atomic, mode 0600, and encrypted if there is a `seal`. Errors: kIo.
   Status save(const std::string& directory, const Aead* seal = nullptr) const;

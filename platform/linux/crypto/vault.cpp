@@ -102,7 +102,8 @@ bool Vault::has_lock(std::string_view unlock_key) const {
   return !is_changing_lock_ && unlock_key_.view() == unlock_key;
 }
 
-// The identity comes first. If the power fails after it, the next start finds the old lock, and changes it again.
+// The identity comes first. If the power fails after it, the next start finds the old lock, and
+// changes it again.
 Status Vault::set_lock(std::string_view unlock_key) {
   const std::lock_guard lock(mutex_);
   is_changing_lock_ = true;

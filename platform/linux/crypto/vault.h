@@ -1,7 +1,8 @@
 #pragma once
-// Vault: the two secrets on a node's disk, `data.key` for its store, and its identity. With autolock, the unlock
-// key encrypts the data key, and the data key encrypts the identity. Each file says whether it is encrypted, so a power
-// cut between the two does no harm. Only save_identity() may be called from another thread.
+// Vault: the two secrets on a node's disk, `data.key` for its store, and its identity. With
+// autolock, the unlock key encrypts the data key, and the data key encrypts the identity. Each file
+// says whether it is encrypted, so a power cut between the two does no harm. Only save_identity()
+// may be called from another thread.
 
 #include <mutex>
 #include <string>
@@ -25,8 +26,8 @@ class Vault {
   Result<NodeIdentity> load_identity() const;
   Status save_identity(const NodeIdentity& identity) const;
 
-  // Replaces the data key with one that is never on the disk in clear. Pre: nothing that the old one has
-  // encrypted is left. Errors: kIo.
+  // Replaces the data key with one that is never on the disk in clear. Pre: nothing that the old
+  // one has encrypted is left. Errors: kIo.
   Status start_locked(std::string_view unlock_key);
   // An empty key means that there is no lock.
   bool has_lock(std::string_view unlock_key) const;

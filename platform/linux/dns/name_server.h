@@ -1,7 +1,7 @@
 #pragma once
 // NameServer: answers the DNS queries of the node's tasks. Each task has sockets of its own in its
-// network, so it is always known who asks. Names of the cluster are answered from NameTable; other name
-// servers get all other queries.
+// network, so it is always known who asks. Names of the cluster are answered from NameTable; other
+// name servers get all other queries.
 
 #include <cstdint>
 #include <functional>
@@ -21,8 +21,9 @@
 
 namespace es::dns {
 
-// Where a task finds its name server. Programs use port 53, but this port belongs to the task, so the
-// kernel changes the number on the way. This one is above those that the kernel gives to clients.
+// Where a task finds its name server. Programs use port 53, but this port belongs to the task, so
+// the kernel changes the number on the way. This one is above those that the kernel gives to
+// clients.
 constexpr const char* kServerAddress = "127.0.0.11";
 constexpr uint16_t kServerPort = 65'053;
 
@@ -30,8 +31,9 @@ struct Sockets {
   os::FileHandle datagrams;
   os::FileHandle streams;  // listens
 
-  // In the network namespace of the calling thread. `inherited`: perhaps the socket for datagrams of an
-  // earlier daemon, with the queries that have arrived since; anything else is closed. Errors: kIo.
+  // In the network namespace of the calling thread. `inherited`: perhaps the socket for datagrams
+  // of an earlier daemon, with the queries that have arrived since; anything else is closed.
+  // Errors: kIo.
   static Result<Sockets> open(os::FileHandle inherited);
 };
 
@@ -64,8 +66,8 @@ class NameServer {
   size_t cached() const { return answers_.size(); }
   // Replaces an earlier one.
   void serve(TaskId task, Sockets sockets);
-  // A process that lives as long as the task should hold a copy. Queries then wait there while no daemon runs,
-  // and the next one inherits them. -1: the task is not served.
+  // A process that lives as long as the task should hold a copy. Queries then wait there while no
+  // daemon runs, and the next one inherits them. -1: the task is not served.
   int datagram_socket(TaskId task) const;
   void stop_serving(TaskId task);
 

@@ -21,8 +21,9 @@ enum class Carrier : uint8_t { kDatagram, kStream };
 // The servers that know the other names for a task
 struct Upstream {
   std::string servers;  // as in resolv.conf(5); the first three count
-  // Opens a socket in the network of the task, as socket(2) does, for servers that its service names. Empty: they
-  // are those of the node, and may be programs there which the task itself could not reach.
+  // Opens a socket in the network of the task, as socket(2) does, for servers that its service
+  // names. Empty: they are those of the node, and may be programs there which the task itself could
+  // not reach.
   std::function<os::FileHandle(int family, int type)> open_socket = {};
 };
 

@@ -1,9 +1,11 @@
 #pragma once
-// A recipe turns an unpacked layer into its tar archive again, byte for byte. So a node can pass a layer on
-// under its digest without storing it twice. The idea is that of github.com/vbatts/tar-split.
+// A recipe turns an unpacked layer into its tar archive again, byte for byte. So a node can pass a
+// layer on under its digest without storing it twice. The idea is that of
+// github.com/vbatts/tar-split.
 //
-// A recipe is a list of steps: the sizes of a text (2 bytes) and of the output (6 bytes), then the text. If the
-// highest bit is set, the text is the path of a file with the output. Otherwise, the output is the text and zeros.
+// A recipe is a list of steps: the sizes of a text (2 bytes) and of the output (6 bytes), then the
+// text. If the highest bit is set, the text is the path of a file with the output. Otherwise, the
+// output is the text and zeros.
 
 #include <cstdint>
 #include <cstdio>
@@ -41,8 +43,8 @@ class RecipeWriter final : public ByteSource {
   uint64_t written_bytes_ = 0;
 };
 
-// The tar archive of an unpacked layer. It is wrong if a later entry has replaced a file, or if the disk has
-// changed one, so compare its digest. Errors: kNotFound, kCorrupt, kIo.
+// The tar archive of an unpacked layer. It is wrong if a later entry has replaced a file, or if the
+// disk has changed one, so compare its digest. Errors: kNotFound, kCorrupt, kIo.
 class LayerArchive final : public ByteSource {
  public:
   struct Sizes {

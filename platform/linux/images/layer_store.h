@@ -35,7 +35,8 @@ class LayerStore {
   Status sync() const;
 
   bool has_layer(std::string_view diff_id) const;
-  // Moves a synced layer to its final name. If that exists, the new one stays where it is. Errors: kIo.
+  // Moves a synced layer to its final name. If that exists, the new one stays where it is. Errors:
+  // kIo.
   Status adopt_layer(const UnpackedLayer& layer);
   // This and blob() may be called from any thread. Errors: kNotFound, kIo.
   Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;

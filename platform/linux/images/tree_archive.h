@@ -1,6 +1,7 @@
 #pragma once
-// TreeArchive: a tar archive of a file or folder that a hostile container may change at any moment. It never follows
-// a link, and opens only what it knows to be a regular file or a folder. It leaves out devices and sockets.
+// TreeArchive: a tar archive of a file or folder that a hostile container may change at any moment.
+// It never follows a link, and opens only what it knows to be a regular file or a folder. It leaves
+// out devices and sockets.
 
 #include <string>
 #include <vector>

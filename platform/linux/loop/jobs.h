@@ -1,5 +1,6 @@
 #pragma once
-// Jobs: runs functions that block, each on a thread of its own. A node without jobs has none of these threads.
+// Jobs: runs functions that block, each on a thread of its own. A node without jobs has none of
+// these threads.
 
 #include <pthread.h>
 
@@ -27,8 +28,8 @@ class Job {
   // Runs `work` on the loop's thread, unless the job is cancelled by then.
   void tell(std::function<void()> work) const;
 
-  // The same, but waits for an answer. After a cancellation, the job ends without it; so only `work` itself may use
-  // references to the job's variables, and not what it leaves for later.
+  // The same, but waits for an answer. After a cancellation, the job ends without it; so only
+  // `work` itself may use references to the job's variables, and not what it leaves for later.
   template <class T>
   Result<T> ask(std::function<void(Done<T>)> work) const {
     const auto answer = std::make_shared<std::optional<Result<T>>>();

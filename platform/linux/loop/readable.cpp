@@ -18,7 +18,8 @@ void Readable::start() {
 }
 
 void Readable::on_ready(int status) {
-  // libuv stops at an error. But a netlink socket reports an overrun as one, and works again after a read.
+  // libuv stops at an error. But a netlink socket reports an overrun as one, and works again after
+  // a read.
   if (status < 0) start();
   const auto ready = ready_;  // the call may destroy this object
   ready();

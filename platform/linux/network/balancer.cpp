@@ -268,8 +268,8 @@ nft::RuleMap Balancer::add_targets(const Door& door, Family family,
                          digest.value()};
   messages.push_back(nft::new_rule_map(
       family, has_ports ? nft::kNumberToTarget : nft::kNumberToAddress, map.number, map.size));
-  // The kernel begins with the first one after each change. It must not always be the same task, and
-  // not the same on all nodes.
+  // The kernel begins with the first one after each change. It must not always be the same task,
+  // and not the same on all nodes.
   const uint32_t start = first_target_++;
   for (uint32_t first = 0; first < map.size; first += kTargetsPerMessage) {
     nft::Elements elements = nft::Elements::add_to(family, nft::kRuleMap, map.number);

@@ -1,7 +1,8 @@
 #pragma once
-// Balancer: rules with which the kernel spreads connections over the running tasks of a service. They
-// come to a virtual address, or to a published port of this node. Each of these is a door, with a
-// chain of its own in the firewall's table, so that a change touches only the doors of its service.
+// Balancer: rules with which the kernel spreads connections over the running tasks of a service.
+// They come to a virtual address, or to a published port of this node. Each of these is a door,
+// with a chain of its own in the firewall's table, so that a change touches only the doors of its
+// service.
 
 #include <cstdint>
 #include <map>
@@ -55,8 +56,8 @@ class Balancer {
   // The table was made again, so that changes() must return everything.
   void forget_rules();
 
-  // How long a task that stops should go on: until all nodes lead connections elsewhere, and it has answered
-  // the last ones. Zero if none come through a virtual address or a published port.
+  // How long a task that stops should go on: until all nodes lead connections elsewhere, and it has
+  // answered the last ones. Zero if none come through a virtual address or a published port.
   Duration drain_time(TaskId task) const;
   // Ports that this node cannot publish, because another program uses them. retry() lets changes()
   // try again.

@@ -1,6 +1,6 @@
 #pragma once
-// EncryptedTunnel: takes the packets of encrypted networks to other nodes. It has a device of its own,
-// next to that of all other networks.
+// EncryptedTunnel: takes the packets of encrypted networks to other nodes. It has a device of its
+// own, next to that of all other networks.
 
 #include <cstdint>
 #include <map>
@@ -27,9 +27,9 @@ class EncryptedTunnel {
   void place(const wire::NodePlace& place);
   void forget(NodeId node);
 
-  // Makes the kernel do what was said since the last call. Takes over the device of an earlier daemon
-  // with its sessions. After an error, the next call does everything again. Errors: kIo, kNotFound
-  // without WireGuard.
+  // Makes the kernel do what was said since the last call. Takes over the device of an earlier
+  // daemon with its sessions. After an error, the next call does everything again. Errors: kIo,
+  // kNotFound without WireGuard.
   Status settle(uint32_t mtu, bool has_ipv6);
   void close();
   // The next settle() does everything again.

@@ -42,8 +42,8 @@ struct Chain {
 
   nft::Rule rule() const { return nft::Rule(family, name); }
   void add(nft::Rule& rule) const { messages.push_back(std::move(rule).take()); }
-  // The kernel sends a client only one ICMP error a second, but any number of resets. A reset would end an
-  // open connection, which may only have lost its route for a moment.
+  // The kernel sends a client only one ICMP error a second, but any number of resets. A reset would
+  // end an open connection, which may only have lost its route for a moment.
   void refuse(nft::Rule& rule) const {
     add(nft::Rule(rule).of_protocol(IPPROTO_TCP).is_new().reject());
     add(rule.reject());
@@ -82,11 +82,11 @@ void add_forward(const Table& table) {
   // Most packets end here, before the rules of each network.
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice})
     chain.add(chain.rule().to_device(device).established().accept());
-  // It would come from the address of this node, like the packets that other nodes accept. It is never
-  // established, because it is not tracked.
+  // It would come from the address of this node, like the packets that other nodes accept. It is
+  // never established, because it is not tracked.
   chain.add(chain.rule().from_device(kTaskDevicePrefix).to_tunnel(table.rules.tunnel).drop());
-  // No task has this address any more, or it is the virtual address of a service without a running task.
-  // The packet would leave the cluster, perhaps in clear.
+  // No task has this address any more, or it is the virtual address of a service without a running
+  // task. The packet would leave the cluster, perhaps in clear.
   for (const IpRange& range : networks) {
     const auto away = [&] {
       return chain.rule()
@@ -115,8 +115,8 @@ void add_forward(const Table& table) {
   if (table.rules.only_tasks.contains(table.family)) chain.add(chain.rule().drop());
 }
 
-// Anybody on the LAN could otherwise send packets in the name of a task. Whoever forges the address of a
-// node must also guess the number and the MAC, both at once.
+// Anybody on the LAN could otherwise send packets in the name of a task. Whoever forges the address
+// of a node must also guess the number and the MAC, both at once.
 void add_input(const Table& table) {
   const Chain chain = table.add_chain("input", {"filter", nft::Hook::kInput, kFilterPriority});
   if (table.family == Family::kIpv4) {  // the tunnel uses no other
@@ -136,14 +136,14 @@ void add_guard(const Table& table) {
   // (rp_filter), which distributions change for all devices.
   in.add(in.rule().from_device(kTaskDevicePrefix).has_foreign_source().drop());
   if (table.family != Family::kIpv4) return;
-  // Programs of the node reach published ports at 127.0.0.1, so the devices of tasks route this range. Nobody
-  // else may use it.
+  // Programs of the node reach published ports at 127.0.0.1, so the devices of tasks route this
+  // range. Nobody else may use it.
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice}) {
     in.add(in.rule().to_range(kLoopbackRange).from_device(device).drop());
     in.add(in.rule().from_range(kLoopbackRange).from_device(device).drop());
   }
-  // The tunnel uses another source port for each connection in it. Tracked, these would take two thirds of the
-  // kernel's table of connections, which is small on a board.
+  // The tunnel uses another source port for each connection in it. Tracked, these would take two
+  // thirds of the kernel's table of connections, which is small on a board.
   in.add(in.rule().to_tunnel(table.rules.tunnel).untracked());
   const Chain out =
       table.add_chain("tunnel_out", {"filter", nft::Hook::kOutput, nft::kBeforeTracking});
@@ -155,7 +155,8 @@ void add_doors(const Table& table) {
   const Chain inbound =
       table.add_chain("inbound", {"nat", nft::Hook::kPreRouting, kDestinationNatPriority});
   inbound.add(inbound.rule().go_by_destination(kVirtualAddresses));
-  // A neighbour can send packets to 127.0.0.1, too. The kernel would drop them only after this chain.
+  // A neighbour can send packets to 127.0.0.1, too. The kernel would drop them only after this
+  // chain.
   inbound.add(inbound.rule().not_to_range(here).go_by_own_port(kPublishedPorts));
   const Chain from_node =
       table.add_chain("from_node", {"nat", nft::Hook::kOutput, kDestinationNatPriority});
@@ -171,8 +172,8 @@ void add_return_paths(const Table& table) {
   inbound.add(inbound.rule().from_device(kTaskDevicePrefix).has_mark(kReturnMark).pass_mark());
   // With each packet: a client may go on through another node.
   for (const IpRange& range : table.own(table.rules.ingress)) {
-    // Somebody outside has forged the address of a task, and the node where this came in does not know its
-    // network.
+    // Somebody outside has forged the address of a task, and the node where this came in does not
+    // know its network.
     for (const IpRange& network : table.own(table.rules.networks)) {
       inbound.add(
           inbound.rule().from_device(kOverlayDevice).from_range(network).to_range(range).drop());
@@ -190,8 +191,8 @@ void add_return_paths(const Table& table) {
       tunnel.rule().to_device(kOverlayDevice).has_packet_mark(kReturnMark).clear_packet_mark());
 }
 
-// A task on another node must not see a client that is on its own node, because its reply would not come
-// back here.
+// A task on another node must not see a client that is on its own node, because its reply would not
+// come back here.
 void keep_sources(const Table& table, const Chain& chain) {
   if (!table.rules.keeps_sources.contains(table.family)) return;
   const auto kept = [&] {

@@ -22,8 +22,8 @@ struct Rules {
   std::set<IpRange> ingress;    // nodes pass connections to published ports on to tasks there
   std::set<uint32_t> nodes;     // which may send packets of their tasks
   TunnelEnd tunnel;             // of this node
-  // Some ports do (platform/linux/network/return_path.h), unless the client has one of the addresses of
-  // other nodes, which are bytes as in a packet.
+  // Some ports do (platform/linux/network/return_path.h), unless the client has one of the
+  // addresses of other nodes, which are bytes as in a packet.
   std::set<Family> keeps_sources;
   std::set<std::string> own_addresses;
   bool has_ipv6 = false;        // also for the host: it has this family
@@ -32,9 +32,9 @@ struct Rules {
   bool operator==(const Rules&) const = default;
 };
 
-// Reads our tables, and changes what differs, in one step. Returns whether anything did. `doors`: the
-// messages that create Balancer's part. `has_datagrams`: a new counter kDatagrams begins with 1. Errors:
-// kIo.
+// Reads our tables, and changes what differs, in one step. Returns whether anything did. `doors`:
+// the messages that create Balancer's part. `has_datagrams`: a new counter kDatagrams begins with
+// 1. Errors: kIo.
 //
 // - Tasks can open connections to the outside world, with the address of the node, unless they are
 //   only in internal networks.

@@ -1,15 +1,15 @@
 #pragma once
-// Flows: which connections the kernel remembers (conntrack). It sends all packets of a connection to
-// the task that got the first one. For UDP, a connection lasts as long as its client sends, so a client
-// that always uses the same port would never reach another task.
+// Flows: which connections the kernel remembers (conntrack). It sends all packets of a connection
+// to the task that got the first one. For UDP, a connection lasts as long as its client sends, so a
+// client that always uses the same port would never reach another task.
 
 #include "platform/linux/network/kernel_messages.h"
 #include "platform/linux/network/netlink.h"
 
 namespace es::network {
 
-// Lets the kernel forget UDP connections to these; their next packets go to others. TCP connections end
-// by themselves.
+// Lets the kernel forget UDP connections to these; their next packets go to others. TCP connections
+// end by themselves.
 void forget_flows(NetlinkSocket& socket, const StaleFlows& stale);
 
 }  // namespace es::network

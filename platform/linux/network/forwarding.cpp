@@ -28,8 +28,8 @@ bool is_on(Family family, const char* device) {
   return os::read_small_file(setting_of(family, device, kForwards)).value_or("").starts_with('1');
 }
 
-// Of single devices, and that for future ones. Changes only those with the value `before`, if there is one,
-// and returns them.
+// Of single devices, and that for future ones. Changes only those with the value `before`, if there
+// is one, and returns them.
 Result<std::vector<std::string>> set_devices(Family family, const char* name,
                                              std::string_view before, const char* after) {
   std::vector<std::string> changed;
@@ -45,8 +45,8 @@ Result<std::vector<std::string>> set_devices(Family family, const char* name,
   return changed;
 }
 
-// A router believes no other one, so the kernel would forget the default route of this node. With 2 instead
-// of 1, it does not.
+// A router believes no other one, so the kernel would forget the default route of this node. With 2
+// instead of 1, it does not.
 Status start_forwarding_ipv6() {
   ES_TRY(const auto believing, set_devices(Family::kIpv6, kBelieves, "1", "2"));
   ES_CHECK(os::write_small_file(setting_of(Family::kIpv6, kAll, kForwards), "1"));

@@ -1,6 +1,6 @@
 #pragma once
-// Finds out whether the kernel can do what the networks of tasks need. It loads its modules for this by
-// itself.
+// Finds out whether the kernel can do what the networks of tasks need. It loads its modules for
+// this by itself.
 
 #include <string>
 #include <string_view>
@@ -16,8 +16,8 @@ struct NetworkSupport {
 };
 // Errors in all: kIo. In `ipv6` also kNotFound: this node does not use it.
 NetworkSupport try_networks();
-// Packets between nodes can be encrypted. Returns the public key that belongs to `private_key`. Errors:
-// kNotFound, kIo.
+// Packets between nodes can be encrypted. Returns the public key that belongs to `private_key`.
+// Errors: kNotFound, kIo.
 Result<std::string> try_encrypted_networks(std::string_view private_key);
 
 }  // namespace es::network

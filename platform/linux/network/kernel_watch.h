@@ -1,6 +1,6 @@
 #pragma once
-// KernelWatch: finds out that somebody else has changed settings of the kernel that we depend on, for
-// example with `nft flush ruleset`.
+// KernelWatch: finds out that somebody else has changed settings of the kernel that we depend on,
+// for example with `nft flush ruleset`.
 
 #include <functional>
 #include <optional>

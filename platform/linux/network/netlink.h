@@ -63,8 +63,8 @@ class Message {
 
 class NetlinkSocket {
  public:
-  // `protocol`: NETLINK_ROUTE, NETLINK_NETFILTER or NETLINK_GENERIC. The socket belongs to the network namespace of
-  // its first request.
+  // `protocol`: NETLINK_ROUTE, NETLINK_NETFILTER or NETLINK_GENERIC. The socket belongs to the
+  // network namespace of its first request.
   explicit NetlinkSocket(int protocol) : protocol_(protocol) {}
 
   // Errors: kNotFound, kConflict (it exists), kUnsupported, kIo; `what` begins the sentence.
@@ -73,8 +73,8 @@ class NetlinkSocket {
   Status request(std::vector<Message> messages, std::string_view what);
   // Returns all answers, at most 16 MiB. Errors: kIo.
   Result<std::string> list(Message message);
-  // The same for lists of any length: calls `take` with some whole answers at a time. The attributes of
-  // the request select what is listed.
+  // The same for lists of any length: calls `take` with some whole answers at a time. The
+  // attributes of the request select what is listed.
   Status list(Message message, const std::function<void(std::string_view answers)>& take);
 
  private:

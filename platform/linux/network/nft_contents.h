@@ -1,7 +1,7 @@
 #pragma once
-// Contents: what is in our tables of nftables, as far as it takes to compare them. The messages that
-// create an object and those with which the kernel lists it have the same form, so one reader serves
-// both.
+// Contents: what is in our tables of nftables, as far as it takes to compare them. The messages
+// that create an object and those with which the kernel lists it have the same form, so one reader
+// serves both.
 
 #include <map>
 #include <optional>
@@ -22,8 +22,8 @@ struct Contents {
   using Name = std::pair<Family, std::string>;
   struct Chain {
     std::string hook;  // with its priority and policy
-    // The digests of its rules (Rule::take()). The kernel lists expressions in another form than it got
-    // them, so they cannot be compared. The rules of nft(8) have no digest.
+    // The digests of its rules (Rule::take()). The kernel lists expressions in another form than it
+    // got them, so they cannot be compared. The rules of nft(8) have no digest.
     std::string rules;
   };
 
@@ -41,8 +41,8 @@ Contents contents_of(const std::vector<Message>& messages);
 // What the kernel has now. Errors: kIo.
 Result<Contents> installed_contents(NetlinkSocket& socket, std::span<const Family> families);
 
-// Returns the messages that turn `installed` into what `wanted` creates in an empty kernel: only for
-// the chains and elements that differ. Returns nothing if the frames differ.
+// Returns the messages that turn `installed` into what `wanted` creates in an empty kernel: only
+// for the chains and elements that differ. Returns nothing if the frames differ.
 std::optional<std::vector<Message>> difference(const Contents& installed,
                                                const std::vector<Message>& wanted);
 

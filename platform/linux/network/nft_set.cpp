@@ -12,7 +12,8 @@ namespace {
 
 constexpr uint32_t kPart = 4;  // each part fills whole registers
 
-// The numbers of types in libnftables (include/datatype.h), which `nft list` needs to print the elements
+// The numbers of types in libnftables (include/datatype.h), which `nft list` needs to print the
+// elements
 uint32_t type_of(Family family, Part part) {
   switch (part) {
     case Part::kNone:

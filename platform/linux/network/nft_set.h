@@ -1,5 +1,6 @@
 #pragma once
-// Sets and maps of nftables: rules look up in them what a packet says. The names are those of nft(8).
+// Sets and maps of nftables: rules look up in them what a packet says. The names are those of
+// nft(8).
 
 #include <cstdint>
 #include <string>

@@ -80,8 +80,8 @@ class Rule {
   Rule& count(const std::string& counter);       // that new_counter() has made
   // The source and the destination are a pair in this set (kAddressPairs).
   Rule& is_between_any(const std::string& pairs);
-  // Goes on with the chain that the map names for the destination (kAddressToChain), or for this port
-  // of the node (kPortToChain).
+  // Goes on with the chain that the map names for the destination (kAddressToChain), or for this
+  // port of the node (kPortToChain).
   Rule& go_by_destination(const std::string& map);
   Rule& go_by_own_port(const std::string& map);
   // Each connection goes to the next target.
@@ -145,7 +145,8 @@ Message delete_chain(Family family, const std::string& chain);
 Message delete_rules(Family family, const std::string& chain);
 
 // Sends the messages as one batch. Errors: kIo; `what` begins the sentence.
-// Keep the socket (NETLINK_NETFILTER) open: close() waits some 15 ms until the kernel has freed old rules.
+// Keep the socket (NETLINK_NETFILTER) open: close() waits some 15 ms until the kernel has freed old
+// rules.
 Status commit(NetlinkSocket& socket, std::vector<Message> messages, std::string_view what);
 
 }  // namespace es::network::nft

@@ -220,7 +220,8 @@ void Overlay::settle_return_paths() {
     for (const IpAddress& node : addresses_of(place->second.address, place->second.ipv6_prefix)) {
       const Status added =
           routes_.request(add_return_rule(node), "cannot route to the clients of published ports");
-      // A kernel without routing rules has only one table, where this route would replace the default one.
+      // A kernel without routing rules has only one table, where this route would replace the
+      // default one.
       if (added.ok() || added.error().code == Errc::kConflict)
         routes.push_back(add_return_route(device_, node));
       else

@@ -35,8 +35,8 @@ class Overlay {
   Status settle();
   // Somebody has damaged a tunnel, so the next settle() does everything again.
   void forget_installed();
-  // The next settle() also removes routes to tasks that ended while no daemon ran. Call this only with the
-  // latest facts.
+  // The next settle() also removes routes to tasks that ended while no daemon ran. Call this only
+  // with the latest facts.
   void drop_unknown_routes() { drops_unknown_ = true; }
   bool uses(int device) const { return device == device_ || device == encrypted_.device(); }
 

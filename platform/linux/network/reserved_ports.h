@@ -1,7 +1,7 @@
 #pragma once
-// ReservedPorts: keeps published ports from other programs of the node. The kernel passes packets for
-// these ports on, so such a program would listen in vain; and one that listens already, perhaps the
-// only way to log in, must go on to get its packets.
+// ReservedPorts: keeps published ports from other programs of the node. The kernel passes packets
+// for these ports on, so such a program would listen in vain; and one that listens already, perhaps
+// the only way to log in, must go on to get its packets.
 
 #include <cstdint>
 #include <map>

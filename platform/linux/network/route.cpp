@@ -211,7 +211,8 @@ Message add_ipv6_loopback(int device) {
   Message message(RTM_NEWROUTE, kReplace, header);
   message.add(RTA_DST, loopback.bytes());
   message.add_number(RTA_OIF, device);
-  // The route of the loopback device comes first. Two with the same priority would replace each other.
+  // The route of the loopback device comes first. Two with the same priority would replace each
+  // other.
   constexpr int kLate = 2'048;
   message.add_number(RTA_PRIORITY, kLate + device);
   return message;
@@ -256,8 +257,8 @@ Status prepare_device(const std::string& device, bool has_ipv6) {
     ES_CHECK(os::write_small_file(ipv6 + "accept_ra", "0"));
     ES_CHECK(os::write_small_file(ipv6 + "disable_ipv6", has_ipv6 ? "0" : "1"));
   }
-  // Packets may come from another node than the one to which the route to their source leads. With 2, the
-  // kernel accepts this, also if the setting for all devices is 1.
+  // Packets may come from another node than the one to which the route to their source leads. With
+  // 2, the kernel accepts this, also if the setting for all devices is 1.
   ES_CHECK(os::write_small_file(settings + "ipv4/conf/" + device + "/rp_filter", "2"));
   // Programs of the node use published ports from 127.0.0.1.
   return os::write_small_file(settings + "ipv4/conf/" + device + "/route_localnet", "1");

@@ -55,13 +55,14 @@ Message add_tunnel_end(int device, const Mac& mac, uint32_t address);
 Message remove_tunnel_end(int device, const Mac& mac, uint32_t address);
 // To a single address behind a node in the tunnel.
 Message add_tunnel_route(int device, const IpAddress& destination, const IpAddress& node);
-// Of all other packets. There must be a route to the gateway. `source`: the usual source address; nothing:
-// the first one of the device.
+// Of all other packets. There must be a route to the gateway. `source`: the usual source address;
+// nothing: the first one of the device.
 Message add_default_route(int device, const IpAddress& gateway,
                           const std::optional<IpAddress>& source = {});
 
-// Lets packets from the device go to ::1, as route_localnet does for 127.0.0.0/8: programs of the node use
-// published ports from there. The kernel still drops packets that were sent to or from ::1.
+// Lets packets from the device go to ::1, as route_localnet does for 127.0.0.0/8: programs of the
+// node use published ports from there. The kernel still drops packets that were sent to or from
+// ::1.
 Message add_ipv6_loopback(int device);
 
 // Sends the messages of this file to the kernel. Errors: as NetlinkSocket::request().

@@ -103,8 +103,8 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
     if (!has_family) continue;
     messages.push_back(add_neighbour(device, gateway, kGatewayMac));
     messages.push_back(add_route(device, gateway));
-    // Published ports lead to the address in the ingress network, and a UDP server answers with the usual
-    // one.
+    // Published ports lead to the address in the ingress network, and a UDP server answers with the
+    // usual one.
     std::optional<IpAddress> usual;
     for (const NetworkAddress& one : addresses) {
       for (const IpAddress& own : addresses_of(one)) {
@@ -148,8 +148,8 @@ std::string TaskNetwork::path_of(TaskId task) const { return directory_ + "/" + 
 
 Rules TaskNetwork::wanted_rules() {
   Rules rules = overlay_.rules();
-  // The node may have left its cluster while tasks still end. Their packets must not look for others in
-  // the outside world.
+  // The node may have left its cluster while tasks still end. Their packets must not look for
+  // others in the outside world.
   if (overlay_.is_open()) {
     last_rules_ = rules;
   } else {
@@ -189,8 +189,8 @@ Status TaskNetwork::settle() {
   return settled;
 }
 
-// The rules come first: without them, a node that forwarded nothing before would become a router for
-// everybody.
+// The rules come first: without them, a node that forwarded nothing before would become a router
+// for everybody.
 Status TaskNetwork::open_up() {
   ES_CHECK(install_rules());
   if (has_heard_) ES_CHECK(install_routes());

@@ -33,35 +33,38 @@ class TaskNetwork {
   // Returns the name servers that the service of a task names, as in resolv.conf(5); empty: none.
   using OwnServers = std::function<std::string(TaskId task)>;
 
-  // `directory`: absolute; holds a file for each namespace. `has_ipv6`: this kernel has it. Otherwise, this
-  // node knows nothing of the others' IPv6 addresses.
+  // `directory`: absolute; holds a file for each namespace. `has_ipv6`: this kernel has it.
+  // Otherwise, this node knows nothing of the others' IPv6 addresses.
   TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Log log,
               bool has_ipv6);
 
   // Without a key, packets of encrypted networks do not leave the node.
   void use_tunnel_key(crypto::Secret key);
 
-  // Serves a task that an earlier daemon has started. `name_socket`: see dns::Sockets::open(). No effect if the
-  // task has no network.
+  // Serves a task that an earlier daemon has started. `name_socket`: see dns::Sockets::open(). No
+  // effect if the task has no network.
   void adopt(TaskId task, os::FileHandle name_socket);
 
-  // Returns the file of the namespace. The first one also lets the node forward packets, and installs
-  // the firewall. Errors: kIo. Leaves nothing behind after an error.
+  // Returns the file of the namespace. The first one also lets the node forward packets, and
+  // installs the firewall. Errors: kIo. Leaves nothing behind after an error.
   Result<std::string> create(TaskId task, std::vector<NetworkAddress> addresses);
   // No effect if there is none. The last one also removes the firewall.
   void remove(TaskId task);
 
   Duration drain_time(TaskId task) const { return balancer_.drain_time(task); }
 
-  // Connections no longer go to tasks on a node that this one has lost, as long as there are others.
+  // Connections no longer go to tasks on a node that this one has lost, as long as there are
+  // others.
   void mark_node(NodeId node, bool is_lost);
   const dns::NameServer& name_server() const { return names_; }
-  // Published ports that another program of this node uses, such as "8080/tcp"; at most the first ones.
+  // Published ports that another program of this node uses, such as "8080/tcp"; at most the first
+  // ones.
   std::vector<std::string> refused_ports() const;
   // What disturbs tasks on this node, one sentence each.
   std::vector<std::string> obstacles() const;
 
-  // Tasks find and reach others according to these facts, and this node publishes ports. Errors: kIo.
+  // Tasks find and reach others according to these facts, and this node publishes ports. Errors:
+  // kIo.
   Status update(const std::vector<wire::NetworkFact>& facts,
                 const std::vector<wire::FactId>& removed,
                 wire::FactScope scope = wire::FactScope::kChanges);
@@ -103,11 +106,11 @@ class TaskNetwork {
   KernelWatch tunnel_watch_;
   Rules last_rules_;                // while the node had networks
   std::optional<Rules> installed_;  // by this daemon; an earlier one may have installed others
-  // Tasks may have UDP connections through virtual addresses, or had some. To look for those of one task
-  // takes the kernel longer than all other changes.
+  // Tasks may have UDP connections through virtual addresses, or had some. To look for those of one
+  // task takes the kernel longer than all other changes.
   bool has_datagrams_ = false;
-  // What is known of the forwarding of packets, until somebody else changes it. Nobody else wants these
-  // families forwarded.
+  // What is known of the forwarding of packets, until somebody else changes it. Nobody else wants
+  // these families forwarded.
   std::optional<std::set<Family>> only_tasks_;
   bool is_forwarding_ = false;
   bool has_heard_ = false;  // what the cluster needs

@@ -1,7 +1,7 @@
 #pragma once
-// TunnelEnd: what a packet must name to enter the tunnel (VXLAN, RFC 7348) at a node. VXLAN does not
-// check who sends a packet. So the number and the MAC contain 48 secret bits of the cluster, and a
-// forger who cannot read the packets between nodes must guess them.
+// TunnelEnd: what a packet must name to enter the tunnel (VXLAN, RFC 7348) at a node. VXLAN does
+// not check who sends a packet. So the number and the MAC contain 48 secret bits of the cluster,
+// and a forger who cannot read the packets between nodes must guess them.
 
 #include <cstdint>
 
@@ -11,8 +11,8 @@
 
 namespace es::network {
 
-// As Docker does: the address tells the MAC. `secret`: 24 bits; the last two bytes stay those of the
-// address (platform/linux/network/return_path.h).
+// As Docker does: the address tells the MAC. `secret`: 24 bits; the last two bytes stay those of
+// the address (platform/linux/network/return_path.h).
 constexpr Mac mac_of(uint32_t address, uint32_t secret = 0) {
   const uint64_t bits = (uint64_t{0x42} << 32 | address) ^ uint64_t { secret } << 16;
   const auto byte = [&](int shift) { return static_cast<uint8_t>(bits >> shift); };

@@ -1,6 +1,6 @@
 #pragma once
-// WireGuard: devices of the kernel that encrypt packets to other nodes. Each node has a key pair, and
-// accepts packets of a peer only from the addresses that belong to it. See linux/wireguard.h.
+// WireGuard: devices of the kernel that encrypt packets to other nodes. Each node has a key pair,
+// and accepts packets of a peer only from the addresses that belong to it. See linux/wireguard.h.
 
 #include <cstdint>
 #include <set>

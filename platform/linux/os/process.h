@@ -1,5 +1,6 @@
 #pragma once
-// Processes. Others are held by a descriptor, because their number may already belong to another one.
+// Processes. Others are held by a descriptor, because their number may already belong to another
+// one.
 
 #include <cstddef>
 
@@ -10,7 +11,8 @@ namespace es::os {
 // The descriptor becomes readable when the process ends. Empty on failure, and errno says why:
 // ENOSYS before Linux 5.3, ESRCH if there is no such process. See pidfd_open(2).
 FileHandle open_process(int pid);
-// A copy of a descriptor of that process. Empty on failure, for example before Linux 5.6. See pidfd_getfd(2).
+// A copy of a descriptor of that process. Empty on failure, for example before Linux 5.6. See
+// pidfd_getfd(2).
 FileHandle copy_descriptor(const FileHandle& process, int number);
 
 // How many descriptors this process can have open.
@@ -18,7 +20,8 @@ size_t descriptor_limit();
 // Raises this limit to `wanted`, or as far as the hard limit allows. Child processes inherit it.
 void raise_descriptor_limit(size_t wanted);
 
-// Gives the free pages of the heap back to the system. free() does this only at the end of the heap.
+// Gives the free pages of the heap back to the system. free() does this only at the end of the
+// heap.
 void release_free_memory();
 
 }  // namespace es::os

@@ -47,7 +47,8 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
 std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
                                        Duration timeout);
 
-// The same for a client's command, whose process.json is in `folder`. The last word names the container.
+// The same for a client's command, whose process.json is in `folder`. The last word names the
+// container.
 std::vector<std::string> client_command(const BundleContext& context,
                                         const TaskDirectory& directory, const std::string& folder);
 

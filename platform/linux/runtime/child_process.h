@@ -11,9 +11,9 @@ namespace es::runtime {
 
 constexpr int kFirstGivenFile = 3;
 
-// `files` get the numbers 3, 4, 5…, and -1 skips one; 0, 1 and 2 are /dev/null; all others are closed. The
-// environment contains only PATH. Returns the process id, which is also the id of its process
-// group. Errors: kIo.
+// `files` get the numbers 3, 4, 5…, and -1 skips one; 0, 1 and 2 are /dev/null; all others are
+// closed. The environment contains only PATH. Returns the process id, which is also the id of its
+// process group. Errors: kIo.
 Result<int> spawn_child(const std::string& program, const std::vector<std::string>& arguments,
                         const std::vector<int>& files);
 

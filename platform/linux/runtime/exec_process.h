@@ -1,5 +1,6 @@
 #pragma once
-// ExecProcess: a command that a client runs in a container. A shim is its parent, and ends with its exit code.
+// ExecProcess: a command that a client runs in a container. A shim is its parent, and ends with its
+// exit code.
 
 #include <string>
 #include <vector>

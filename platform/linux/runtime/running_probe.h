@@ -1,5 +1,6 @@
 #pragma once
-// RunningProbe: one run of a container's health check. A shim supervises it (services/shim/probe.h).
+// RunningProbe: one run of a container's health check. A shim supervises it
+// (services/shim/probe.h).
 
 #include <functional>
 #include <memory>

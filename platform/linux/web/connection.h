@@ -21,8 +21,8 @@ class Connection {
   virtual Result<size_t> read(std::span<char> to) = 0;
 };
 
-// The server must send 4 KiB in each `patience` that is spent waiting for it. `cancellation` must outlive
-// the connection. Errors: kUnavailable.
+// The server must send 4 KiB in each `patience` that is spent waiting for it. `cancellation` must
+// outlive the connection. Errors: kUnavailable.
 Result<std::unique_ptr<Connection>> connect_tcp(const std::string& host, uint16_t port,
                                                 Duration patience,
                                                 const os::Cancellation& cancellation);

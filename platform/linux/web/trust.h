@@ -1,5 +1,6 @@
 #pragma once
-// Trust: the certificate authorities for one server, and the certificate that this node shows to it.
+// Trust: the certificate authorities for one server, and the certificate that this node shows to
+// it.
 
 #include <string>
 #include <string_view>
@@ -17,12 +18,13 @@ struct Trust {
   crypto::Secret own_key;
   bool accepts_any = false;
 
-  // Reads the system's bundle, and `folder` in Docker's layout: authorities in *.crt, and a client's
-  // certificate in NAME.cert and NAME.key. Both may be missing. Errors: kIo, kNotFound, kLimit.
+  // Reads the system's bundle, and `folder` in Docker's layout: authorities in *.crt, and a
+  // client's certificate in NAME.cert and NAME.key. Both may be missing. Errors: kIo, kNotFound,
+  // kLimit.
   static Result<Trust> load(const std::string& folder);
 
-  // Returns the authorities, in DER, that contain this encoded name. To parse all of a bundle would take
-  // more than half a megabyte for each connection.
+  // Returns the authorities, in DER, that contain this encoded name. To parse all of a bundle would
+  // take more than half a megabyte for each connection.
   std::vector<std::string> authorities_with(std::string_view name) const;
 };
 

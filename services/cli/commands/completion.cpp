@@ -13,7 +13,8 @@ namespace es::cli {
 
 namespace {
 
-// The scripts ask this program each time, so they never get out of date. Without an answer, they complete files.
+// The scripts ask this program each time, so they never get out of date. Without an answer, they
+// complete files.
 constexpr std::pair<std::string_view, std::string_view> kScripts[] = {
     {"bash", R"sh(_edgeswarm() {
   local words

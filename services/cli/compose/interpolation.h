@@ -1,6 +1,7 @@
 #pragma once
-// Replaces $NAME, ${NAME}, ${NAME:-default}, ${NAME:?error} and ${NAME:+other} in values (Compose specification,
-// "Interpolation"). Without the colon, an empty variable counts as set. $$ is a dollar sign.
+// Replaces $NAME, ${NAME}, ${NAME:-default}, ${NAME:?error} and ${NAME:+other} in values (Compose
+// specification, "Interpolation"). Without the colon, an empty variable counts as set. $$ is a
+// dollar sign.
 
 #include <map>
 #include <string>

@@ -50,7 +50,8 @@ std::string published_port(const Value& port) {
                                                                                   : number;
 }
 
-// What an entry of a list replaces; empty: nothing. Volumes with the same target replace each other later.
+// What an entry of a list replaces; empty: nothing. Volumes with the same target replace each other
+// later.
 std::string identity_in(const Value& list, const Value& entry) {
   if (list.key == "ports") return published_port(entry);
   return entry.kind == kMap && (list.key == "secrets" || list.key == "configs")

@@ -1,6 +1,6 @@
 #pragma once
-// ServiceBuilder: makes the specification of a service from its keys. Most keys stand for a flag of `service create`,
-// so both follow the same rules.
+// ServiceBuilder: makes the specification of a service from its keys. Most keys stand for a flag of
+// `service create`, so both follow the same rules.
 
 #include <span>
 #include <string>

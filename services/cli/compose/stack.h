@@ -15,7 +15,8 @@ struct StackObject {
   Json spec;          // null: it is external, and must exist
 };
 
-// Each object comes after those that it uses. Reads the files of secrets and configs. Errors: kInvalid.
+// Each object comes after those that it uses. Reads the files of secrets and configs. Errors:
+// kInvalid.
 Result<std::vector<StackObject>> plan_stack(Project& project);
 
 }  // namespace es::cli::compose

@@ -80,7 +80,8 @@ class YamlReader {
 
   // Begins at the present event, and ends at the last one of the value.
   Status read_value(Value& value, size_t depth) {
-    // The events of all four kinds of values begin with an anchor, and three of them continue with a tag.
+    // The events of all four kinds of values begin with an anchor, and three of them continue with
+    // a tag.
     const std::string anchor = text_from(event_.data.alias.anchor);
     if (event_.type == YAML_ALIAS_EVENT) {
       const auto known = anchors_.find(anchor);

@@ -1,6 +1,6 @@
 #pragma once
-// Reads a YAML document with libyaml into a tree that knows where each value comes from. Replaces aliases by
-// copies, and applies merge keys ("<<").
+// Reads a YAML document with libyaml into a tree that knows where each value comes from. Replaces
+// aliases by copies, and applies merge keys ("<<").
 
 #include <cstdint>
 #include <memory>

@@ -16,7 +16,8 @@
 namespace es::cli {
 namespace {
 
-// Tests run at the root of the repository. With an absolute path, checkouts could not share their compiler cache.
+// Tests run at the root of the repository. With an absolute path, checkouts could not share their
+// compiler cache.
 constexpr const char* kGolden = "tests/unit/cli/help.txt";
 
 std::string help_of(const std::string& name) {
