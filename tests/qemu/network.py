@@ -105,6 +105,21 @@ def plain(lab):
                  lambda name=name: lab.outside.ask(lab[name].ip, 8080) == SECRET)
 
 
+@suite.test("a daemon that starts again, or finds a rule removed, writes no other rules")
+def resync(lab):
+    def rules(what):  # a rule that is written again gets another handle
+        return board.machine.run("nft", "--handle", "--stateless", "list", *what.split()).stdout
+    board = lab["w1"]
+    talk(lab, start(lab, "kept"))
+    board.kill_daemon()
+    before = rules("chain ip edgeswarm port-tcp-8080"), rules("table ip6 edgeswarm")
+    board.machine.run("nft", "flush chain ip edgeswarm input")
+    board.start_daemon()
+    wait_for("the rule", lambda: "@nodes" in rules("chain ip edgeswarm input"), 60)
+    after = rules("chain ip edgeswarm port-tcp-8080"), rules("table ip6 edgeswarm")
+    expect(after == before, before, after)
+
+
 @suite.test("nobody on the LAN hears what tasks of an encrypted network say")
 def encrypted(lab):
     tasks = start(lab, "secret", "--opt", "encrypted")

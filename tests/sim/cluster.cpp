@@ -18,7 +18,7 @@ std::string random_bytes(Prng& prng, size_t count) {
 
 }  // namespace
 
-Cluster::Cluster(ClusterOptions options)
+Cluster::Cluster(const ClusterOptions& options)
     : options_(options),
       prng_(options.seed),
       world_(std::make_unique<World>(prng_.next(), options.network)) {

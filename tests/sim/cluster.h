@@ -25,7 +25,7 @@ struct ClusterOptions {
 
 class Cluster {
  public:
-  explicit Cluster(ClusterOptions options);
+  explicit Cluster(const ClusterOptions& options);
 
   // The first board creates the cluster. Each later one joins with this secret, or with the first
   // secret of its role if none is given. Returns at once: call run() until the board is in.

@@ -174,7 +174,7 @@ class Wire {
     tasks_.reset();
     loop_.run_until(loop_.now() + milliseconds(1), [] { return false; });  // sockets close
     tasks_.emplace(loop_, folder_ + "/tasks", no_servers, no_log, true);
-    for (const TaskId task : made_) tasks_->adopt(task, std::move(name_socket));
+    for (const TaskId task : made_) tasks_->adopt(task, std::exchange(name_socket, {}));
   }
   loop::Loop& loop() { return loop_; }
   const std::string& folder() const { return folder_; }
