@@ -210,6 +210,8 @@ void inspect_network(const CallPtr& call) {
     if (call->query("scope") == "swarm") document["Scope"] = "swarm";
     return call->reply(document);
   }
+  if (!call->query("scope").empty() && call->query("scope") != "swarm")
+    return call->fail(not_found("network " + shortened(call->argument(0)) + " not found"));
   const state::Tables* tables = call->control.tables();
   if (tables == nullptr) return inspect_local_network(call);
   ES_REPLY_TRY(const auto network, call, find_network(*tables, call->argument(0)));

@@ -109,7 +109,16 @@ Json service_document_with_defaults(Service service) {
 
 Result<ServiceSpec> read_service_spec(const Json& in, json::UnknownNames& unknown) {
   ServiceSpec spec;
-  ES_CHECK(json::read(in, spec, json::Path(unknown)));
+  const json::Path root(unknown);
+  if (!in.contains("Networks")) {
+    ES_CHECK(json::read(in, spec, root));
+  } else {  // their place before API 1.25; docker-py still uses it
+    Json rest = in;
+    rest.erase("Networks");
+    ES_CHECK(json::read(rest, spec, root));
+    if (spec.task->networks.empty() && !in["Networks"].is_null())
+      ES_CHECK(json::read(in["Networks"], spec.task.own().networks, root.member("Networks")));
+  }
   ES_CHECK(check_mode(spec.mode));
   ES_CHECK(check_resources(spec.task->resources));
   ES_CHECK(check_only_values(spec));

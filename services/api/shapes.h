@@ -272,7 +272,6 @@ template <>
 struct Shape<ServiceSpec> {
   static constexpr std::array<std::string_view, 4> kAlways{"Name", "Labels", "TaskTemplate",
                                                            "Mode"};
-  static constexpr std::array kRefused{Refused{"Networks", "use TaskTemplate.Networks instead"}};
 };
 
 template <>

@@ -120,6 +120,7 @@ class Daemon final : private supply::ClusterLink {
   void enter(crypto::NodeIdentity identity, ports::Batch first_facts, std::string_view unlock_key,
              std::function<void(Status)> done);
   Status start_locked(std::string_view unlock_key);
+  void finish_init(NodeId id, Instant deadline, const api::Done<NodeId>& done);
   void enter_joined(Joined joined, uint64_t incarnation, api::Done<void> done);
   void membership_ended(std::string reason);
   void end_membership(const std::string& reason);
@@ -172,6 +173,7 @@ class Daemon final : private supply::ClusterLink {
   std::unique_ptr<Joiner> joiner_;
   std::unique_ptr<Farewell> farewell_;
   loop::Timer lock_pause_{loop_, [this] { follow_lock(); }};
+  std::unique_ptr<loop::Timer> init_pause_;
   std::unique_ptr<loop::Timer> address_watch_;
   std::unique_ptr<loop::Timer> ending_;
   std::unique_ptr<loop::Timer> stopping_;

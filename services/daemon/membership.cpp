@@ -32,6 +32,7 @@ constexpr Duration kFarewellTime = milliseconds(300);
 constexpr Duration kLastGrace = seconds(10);
 constexpr Duration kKillPatience = seconds(5);
 
+constexpr Duration kInitPatience = seconds(3);
 constexpr Duration kAddressWatch = seconds(10);
 
 // `wish`: an address, an interface, or empty.
@@ -124,12 +125,24 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
   enter(std::move(*identity),
         node::Firmware::first_manager(cluster, self, os::wall_now(), options.advertise_address,
                                       *wish, options.data_path),
-        cluster.unlock_key, [done = std::move(done), id = self.id](const Status& status) {
+        cluster.unlock_key, [this, done = std::move(done), id = self.id](const Status& status) {
           if (status.ok())
-            done(id);
+            finish_init(id, loop_.now() + kInitPatience, done);
           else
             done(status.error());
         });
+}
+
+// Waits until the new leader has written what it adds to its own node. Scripts update this node next,
+// and would be told that their version is out of date.
+void Daemon::finish_init(NodeId id, Instant deadline, const api::Done<NodeId>& done) {
+  const auto self = tables() == nullptr ? nullptr : tables()->node(id);
+  const bool is_complete =
+      self && self->network_address.address != 0 && self->description.trust_mark != 0;
+  if (is_complete || loop_.now() >= deadline) return done(id);
+  init_pause_ =
+      std::make_unique<loop::Timer>(loop_, [=, this] { finish_init(id, deadline, done); });
+  init_pause_->after(milliseconds(5));
 }
 
 void Daemon::join(const api::JoinOptions& options, api::Done<void> done) {

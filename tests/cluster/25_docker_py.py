@@ -60,6 +60,10 @@ def refusal(call, status):
 def swarm(lab):
     client = client_of(lab["m1"])
     node = client.swarm.init(advertise_addr=lab["m1"].ip)
+    first = client.nodes.get(node)
+    client.networks.get("ingress")
+    refusal(lambda: client.networks.get("ingress", scope="local"), 404)
+    client.api.update_node(node, first.version, first.attrs["Spec"])  # nothing has changed it since the answer
     expect(node == client.info()["Swarm"]["NodeID"], "the node's id", node)
     token = client.swarm.attrs["JoinTokens"]["Worker"]
     client_of(lab["w1"]).swarm.join(remote_addrs=[f"{lab['m1'].ip}:2377"], join_token=token)
@@ -162,6 +166,10 @@ def container(lab):
         secrets=[docker.types.SecretReference(secret.id, "key")], configs=[docker.types.ConfigReference(config.id, "site")])
     wait_running(service, 1)
     (box,) = client.containers.list(filters={"label": "com.docker.swarm.service.name=box"})
+    task = docker.types.TaskTemplate(docker.types.ContainerSpec(**script(STAYS)))
+    other = client.services.get(client.api.create_service(task, networks=["net"], mode={"replicated": {"Replicas": 0}})["ID"])
+    expect_equal(other.attrs["Spec"]["TaskTemplate"]["Networks"], [{"Target": network.id}])
+    other.remove()
     expect_equal(box.image.tags, ["busybox:latest"])
     box.put_archive("/data", b"".join(box.get_archive("/site")[0]))
     expect_equal(tuple(box.exec_run("cat /run/secrets/key /data/site")), (0, b"hushshop"))
