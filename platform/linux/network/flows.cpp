@@ -25,7 +25,7 @@ Message request(Family family, uint16_t type, uint16_t flags) {
 }  // namespace
 
 void forget_flows(NetlinkSocket& socket, const StaleFlows& stale) {
-  if (stale.tasks.empty() && stale.ports.empty()) return;
+  if (stale.tasks.empty() && stale.ports.empty() && stale.silent.empty()) return;
   for (const Family family : kFamilies) {
     std::vector<std::string> flows;  // the list of all connections may have many megabytes
     const auto find = [&](std::string_view answers) {

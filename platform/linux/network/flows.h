@@ -8,8 +8,8 @@
 
 namespace es::network {
 
-// Lets the kernel forget UDP connections to these; their next packets go to others. TCP connections
-// end by themselves.
+// Lets the kernel forget these connections; their next packets go to other tasks. Open TCP
+// connections end by themselves.
 void forget_flows(NetlinkSocket& socket, const StaleFlows& stale);
 
 }  // namespace es::network

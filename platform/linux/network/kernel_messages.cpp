@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <linux/genetlink.h>
 #include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
@@ -166,8 +167,11 @@ std::vector<std::string> find_flows(const StaleFlows& stale, std::string_view me
   while (const auto flow = take_next(messages)) {
     // Who replies is where the packets go.
     const std::string_view reply = attribute(flow->attributes, CTA_TUPLE_REPLY);
-    if (is_udp(reply) &&
-        (stale.tasks.contains(source_of(reply)) || stale.ports.contains(source_port_of(reply))))
+    const bool has_reply =
+        (ntohl(native<uint32_t>(attribute(flow->attributes, CTA_STATUS))) & IPS_SEEN_REPLY) != 0;
+    if ((!has_reply && stale.silent.contains(source_of(reply))) ||
+        (is_udp(reply) &&
+         (stale.tasks.contains(source_of(reply)) || stale.ports.contains(source_port_of(reply)))))
       found.emplace_back(attribute(flow->attributes, CTA_TUPLE_ORIG));
   }
   return found;

@@ -52,6 +52,8 @@ WireGuardKeys wireguard_keys(std::string_view messages);
 struct StaleFlows {
   std::set<uint32_t> tasks;  // that get no more connections; the last 32 bits of their addresses
   std::set<uint16_t> ports;  // of the node, that lead to tasks from now on
+  // Tasks on a lost node. Connections of any protocol to which they have not replied yet
+  std::set<uint32_t> silent = {};
 };
 
 // Returns for each of these connections what identifies it in a request.

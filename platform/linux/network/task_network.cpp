@@ -350,9 +350,17 @@ void TaskNetwork::use_tunnel_key(crypto::Secret key) {
 }
 
 void TaskNetwork::mark_node(NodeId node, bool is_lost) {
-  balancer_.note(names_.mark_node(node, is_lost));
+  const std::set<ServiceId> services = names_.mark_node(node, is_lost);
+  balancer_.note(services);
   if (!has_heard_) return;  // the rules of an earlier daemon stay as they are
   if (const Status settled = settle(); !settled.ok()) log_(settled.error().message);
+  if (!is_lost || services.empty()) return;
+  // A client that is still connecting repeats its first packet, which then goes to another task.
+  StaleFlows stale;
+  for (const wire::Endpoint* task : names_.names().tasks_on(node)) {
+    for (const NetworkAddress& one : task->addresses) stale.silent.insert(one.address);
+  }
+  forget_flows(netfilter_, stale);
 }
 
 std::vector<std::string> TaskNetwork::refused_ports() const {

@@ -7,7 +7,7 @@ from .waiting import wait_for
 
 # Prints a line for each connection: "ok", or what went wrong.
 CLIENT = """
-import signal, socket, sys
+import signal, socket, sys, time
 stops = []
 signal.signal(signal.SIGTERM, lambda *_: stops.append(1))
 while not stops:
@@ -16,7 +16,7 @@ while not stops:
             connection.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
             print("ok" if connection.recv(100) else "no answer", flush=True)
     except OSError as error:
-        print(error, flush=True)
+        print(f"{error} at {time.strftime('%X')}", flush=True)
 """
 
 

@@ -482,6 +482,39 @@ TEST_CASE("a virtual address sends UDP packets of the same client to another tas
   CHECK(receiver() == 1);
 }
 
+TEST_CASE("a client that is connecting to a task on a lost node reaches another task") {
+  if (!can_make_networks()) return;
+  Wire wire;
+  const NetworkId front{{1, 1}};
+  const ServiceId web{{3, 3}};
+  const NodeId lost{{4, 4}};
+  const wire::Endpoint silent{
+      task_number(2), lost, web, 1, true, {{front, *parse_ipv4("10.1.0.2"), 24}}, {}};
+  const wire::Endpoint other{
+      task_number(3), {}, web, 2, true, {{front, *parse_ipv4("10.1.0.3"), 24}}, {}};
+  const std::string client = wire.create(task_number(1), {{front, *parse_ipv4("10.1.0.9"), 24}});
+  wire.inside(wire.create(silent.id, silent.addresses),
+              [] { CHECK(std::system("ip addr flush eth0") == 0); });
+  os::FileHandle listener;
+  wire.inside(wire.create(other.id, other.addresses), [&] { listener = listen_everywhere(); });
+  CHECK(wire.tasks()
+            .update({wire::NetworkRange{front, *parse_subnet("10.1.0.0/24")},
+                     wire::ServiceEntry{web, "web", {{front, {}, *parse_ipv4("10.1.0.99")}}, {}},
+                     silent},
+                    {})
+            .ok());
+  os::FileHandle connecting;
+  wire.inside(client, [&] { connecting = stream_socket(); });
+  const sockaddr_in to = native("10.1.0.99", kPort);
+  CHECK(connect(connecting.get(), reinterpret_cast<const sockaddr*>(&to), sizeof to) != 0);
+  CHECK(wire.tasks().update({other}, {}).ok());
+  wire.tasks().mark_node(lost, true);
+  pollfd ready{listener.get(), POLLIN, 0};
+  while (poll(&ready, 1, 10'000) < 0 && errno == EINTR) {
+  }
+  CHECK(ready.revents == POLLIN);
+}
+
 TEST_CASE("the next daemon installs the rules for its tasks, too") {
   if (!can_make_networks()) return;
   Wire wire;
