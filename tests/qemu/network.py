@@ -31,6 +31,8 @@ while True:
 
 def prepare(lab):
     lab.form(managers=NODES[:1], workers=NODES[1:])
+    # An emulated node on a busy machine is sometimes silent for so long that its tasks would be replaced.
+    lab["m1"].es("swarm", "update", "--dispatcher-heartbeat", "60s")
     lab.outside = Outside(lab)
 
 
@@ -109,8 +111,12 @@ def plain(lab):
 def resync(lab):
     def rules(what):  # a rule that is written again gets another handle
         return board.machine.run("nft", "--handle", "--stateless", "list", *what.split()).stdout
-    board = lab["w1"]
-    talk(lab, start(lab, "kept"))
+    board = lab["m1"]
+    board.es("network", "create", "--ipv6", "kept")
+    board.es("service", "create", "-d", "--name", "web", "--replicas", "2", "--constraint", "node.role==manager",
+             "--network", "kept", "--publish", "8080:80", *SPEAKS)
+    board.wait_running("web", 2, 60)
+    wait_for("both tasks", lambda: "mod 2" in rules("chain ip edgeswarm port-tcp-8080"))
     board.kill_daemon()
     before = rules("chain ip edgeswarm port-tcp-8080"), rules("table ip6 edgeswarm")
     board.machine.run("nft", "flush chain ip edgeswarm input")

@@ -22,6 +22,8 @@ rpc.nfsd -N 3 -p 2049 --grace-time 10 --lease-time 10 1
 
 def prepare(lab):
     lab.form(("m1",), ("w1",), with_image=False).es("load", "-i", lab.image())
+    # An emulated node on a busy machine is sometimes silent for so long that its tasks would be replaced.
+    lab["m1"].es("swarm", "update", "--dispatcher-heartbeat", "60s")
 
 
 suite = Suite(prepare)
