@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <set>
 #include <tuple>
+#include <utility>
 
 #include "core/base/ascii.h"
+#include "core/state/reservations.h"
 
 namespace es::state {
 
@@ -62,6 +64,10 @@ std::vector<Ref<Task>> overlay(std::vector<Ref<Task>> found, const Rows<Task>& p
   std::sort(found.begin() + settled, found.end(), less);
   std::inplace_merge(found.begin(), found.begin() + settled, found.end(), less);
   return found;
+}
+
+bool frees_reservation(const Ref<Task>& before, const Ref<Task>& after) {
+  return before && holds_reservation(*before) && !(after && holds_reservation(*after));
 }
 
 }  // namespace
@@ -181,8 +187,17 @@ std::vector<Action> Draft::take_actions() {
     (take_puts<Later>(actions), ...);      // services may need them
   }(LaterObjects());
   take_puts<Service>(actions);
-  take_puts<Task>(actions);
-  take_removals<Task>(actions);
+  // A large draft becomes several changes, and none may give out what a later one frees.
+  Rows<Task> others = std::exchange(std::get<Rows<Task>>(pending_), {});
+  for (const auto& [id, after] : others) {
+    if (frees_reservation(base_.task(id), after)) std::get<Rows<Task>>(pending_)[id] = after;
+  }
+  for (const auto& [id, after] : pending<Task>()) others.erase(id);
+  for (int turn = 0; turn < 2; ++turn) {
+    take_puts<Task>(actions);
+    take_removals<Task>(actions);
+    std::swap(std::get<Rows<Task>>(pending_), others);
+  }
   pending_ = {};
   updated_ = {};
   return actions;
