@@ -113,6 +113,11 @@ Status check_description(const NodeDescription& description) {
     if (list->size() > kMaxConnectedRanges || !std::ranges::all_of(*list, is_word))
       return invalid("the node reports invalid networks");
   }
+  const BoardDescription& board = description.board;
+  for (const auto* text : {&board.model, &board.serial, &board.core, &board.card.kind,
+                           &board.card.name, &board.card.made}) {
+    if (!is_word(*text)) return invalid("the node reports an invalid board");
+  }
   ES_CHECK(check_resources(description.resources));
   return check_labels(description.engine_labels);
 }

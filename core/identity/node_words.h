@@ -8,6 +8,7 @@
 
 #include "core/base/result.h"
 #include "core/model/address.h"
+#include "core/model/limits.h"
 #include "core/model/node.h"
 #include "core/model/task.h"
 
@@ -18,7 +19,6 @@ constexpr size_t kMaxHostnameLabelBytes = 63;
 constexpr size_t kMaxEngineLabels = 64;
 constexpr size_t kMaxEngineLabelBytes = 8 * 1024;  // names and values of all labels together
 constexpr size_t kMaxGenericResources = 64;
-constexpr size_t kMaxWordBytes = 64;  // architecture, version, a kind of resource
 // For a task's message, for its error, and for the reason why a log is incomplete
 constexpr size_t kMaxStatusBytes = 1024;
 

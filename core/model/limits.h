@@ -26,6 +26,8 @@ constexpr size_t kMaxFilesOfCluster = 1'024;
 // All secrets and configs of one task, which has its own copies in memory.
 constexpr size_t kMaxFileBytesOfTask = 8 << 20;
 
+// A word in the description of a node: architecture, version, model, a kind of resource.
+constexpr size_t kMaxWordBytes = 64;
 // Published ports that a node reports as used by another program. It does not report more.
 constexpr size_t kMaxRefusedPorts = 32;
 // The same for the networks that it has routes to.

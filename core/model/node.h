@@ -10,6 +10,7 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/model/address.h"
+#include "core/model/board.h"
 #include "core/model/feature_level.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
@@ -80,6 +81,7 @@ struct NodeDescription {
   uint64_t trust_mark = 0;  // of the authorities that it has on disk (core/model/cluster.h)
   // Those of its interfaces. A published port does not keep the address of a client that is a node.
   std::vector<std::string> own_addresses;
+  BoardDescription board;
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),
@@ -98,7 +100,8 @@ struct NodeDescription {
                       field(14, "ConnectedRanges", &NodeDescription::connected_ranges, since(2)),
                       field(15, "DataPathAddr", &NodeDescription::data_ip, since(4)),
                       field(16, "TrustMark", &NodeDescription::trust_mark, since(4)),
-                      field(17, "OwnAddresses", &NodeDescription::own_addresses, since(4)));
+                      field(17, "OwnAddresses", &NodeDescription::own_addresses, since(4)),
+                      field(18, "Board", &NodeDescription::board, since(5)));
   }
   bool operator==(const NodeDescription&) const = default;
 };

@@ -4,12 +4,12 @@
 #include <cstdint>
 #include <string>
 
+#include "core/model/board.h"
 #include "core/model/platform.h"
 
 namespace es::ports {
 
 struct BoardFacts {
-  std::string model;  // "Raspberry Pi 4 Model B Rev 1.4"; empty: unknown
   std::string kernel_release;
   std::string os_name;  // "Debian GNU/Linux 12 (bookworm)"
   Platform platform;
@@ -19,12 +19,19 @@ struct BoardFacts {
   bool cpu_controller = true;
   bool pids_controller = true;
   std::string memory_controller_remedy;  // how to enable it if it cannot be used
+  bool has_voltage_sensor = false;
+  // The file with the boot line, if a change of it enables the memory controller
+  std::string boot_file_to_fix;
 };
 
 class Board {
  public:
   virtual ~Board() = default;
   virtual BoardFacts facts() const = 0;
+  // Reads the sensors: a few small files of the kernel.
+  virtual BoardReadings read() = 0;
+  // Includes the undervoltage and throttling that any earlier read() has seen.
+  virtual const BoardDescription& description() const = 0;
 };
 
 }  // namespace es::ports

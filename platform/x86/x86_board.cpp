@@ -1,33 +1,40 @@
-#include "platform/linux/board/board.h"
-#include "platform/linux/board/linux_facts.h"
-#include "platform/linux/os/file.h"
+#include "platform/x86/x86_board.h"
 
 namespace es::board {
 
-namespace {
-
-std::string firmware_text(const char* name) {
-  return trimmed(os::read_small_file(std::string("/sys/class/dmi/id/") + name).value_or(""));
+X86Board::X86Board(Machine machine) : LinuxBoard(std::move(machine)) {
+  const std::string firmware = "/sys/class/dmi/id/";
+  description_.model = plain_word(machine_.text(firmware + "sys_vendor") + " " +
+                                  machine_.text(firmware + "product_name"));
+  description_.serial = plain_word(machine_.text(firmware + "product_serial"));
+  description_.core = plain_word(value_of(machine_.text("/proc/cpuinfo"), "model name"));
+  for (const char* driver : {"coretemp", "k10temp"}) {  // Intel, AMD
+    const std::string sensor = machine_.find("/sys/class/hwmon/hwmon", "name", driver);
+    if (!sensor.empty()) temperature_file_ = sensor + "temp1_input";
+  }
 }
 
-class X86Board final : public ports::Board {
- public:
-  ports::BoardFacts facts() const override {
-    ports::BoardFacts facts = linux_facts();
-    facts.model = trimmed(firmware_text("sys_vendor") + " " + firmware_text("product_name"));
-    facts.platform.architecture = sizeof(void*) == 8 ? "amd64" : "386";
-    if (!facts.memory_controller) {
-      facts.memory_controller_remedy =
-          boot_line_has(boot_line(), "cgroup_disable=memory")
-              ? "Remove cgroup_disable=memory from the boot line and reboot"
-              : "Use a kernel with the memory controller (CONFIG_MEMCG), and mount the controller";
-    }
-    return facts;
+ports::BoardFacts X86Board::facts() const {
+  ports::BoardFacts facts = LinuxBoard::facts();
+  facts.platform.architecture = machine_.pointer_bits == 64 ? "amd64" : "386";
+  if (!facts.memory_controller) {
+    facts.memory_controller_remedy =
+        boot_line_has(machine_.text("/proc/cmdline"), "cgroup_disable=memory")
+            ? "Remove cgroup_disable=memory from the boot line and reboot"
+            : "Use a kernel with the memory controller (CONFIG_MEMCG), and mount the controller";
   }
-};
+  return facts;
+}
 
-}  // namespace
-
-std::unique_ptr<ports::Board> make_board() { return std::make_unique<X86Board>(); }
+// The kernel only counts how often the processor was throttled. Many are for a moment while they boot.
+BoardReadings X86Board::read() {
+  BoardReadings readings = LinuxBoard::read();
+  const std::optional<int64_t> count =
+      machine_.number("/sys/devices/system/cpu/cpu0/thermal_throttle/package_throttle_count");
+  readings.is_throttled = throttle_count_ && count > throttle_count_;
+  if (readings.is_throttled) description_.was_throttled = true;
+  throttle_count_ = count;
+  return readings;
+}
 
 }  // namespace es::board

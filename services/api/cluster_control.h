@@ -100,6 +100,7 @@ struct DaemonFacts {
   std::string version;  // "0.1.0"
   std::string git_commit;
   std::string build_time;
+  std::string program;  // the path of its file
   std::string data_folder;
   std::string storage_driver = "overlay2";
   std::string cgroup_version = "2";
@@ -136,6 +137,7 @@ class ClusterControl {
   // --- this node
   virtual LocalStatus status() const = 0;
   virtual ports::BoardFacts board() const = 0;
+  virtual BoardReadings read_board() const { return {}; }
   virtual DaemonFacts facts() const = 0;
   virtual NodeDescription description() const = 0;
   virtual std::vector<Task> local_tasks() const = 0;  // the agent's, on workers and managers

@@ -26,8 +26,10 @@ struct NodeView {
   bool is_leader = false;
   bool is_reachable = true;  // for Raft
   Json tls_info;
+  std::optional<BoardReadings> readings;  // only this node knows its own
 };
 
+Json board_document(const BoardDescription& board, const std::optional<BoardReadings>& readings);
 Json node_document(const Node& node, const NodeView& view);
 // Like Docker's daemon, the functions that read a document ignore unknown members. Errors:
 // kInvalid, kUnsupported.

@@ -29,11 +29,19 @@ Json description_document(const NodeDescription& description, const Json& tls_in
 
 }  // namespace
 
+Json board_document(const BoardDescription& board, const std::optional<BoardReadings>& readings) {
+  Json out = json::write(board);
+  if (readings) out["Readings"] = json::write(*readings);
+  return out;
+}
+
 Json node_document(const Node& node, const NodeView& view) {
   Json out{{"ID", node.id.to_string()}};
   out.update(json::write(node.meta));
   out["Spec"] = json::write(node.spec);
   out["Description"] = description_document(node.description, view.tls_info);
+  if (node.description.board != BoardDescription())
+    out["Description"]["Board"] = board_document(node.description.board, view.readings);
   out["Status"] = Json{{"State", std::string(to_string(view.state))}, {"Addr", node.address.ip}};
   if (!view.message.empty()) out["Status"]["Message"] = view.message;
   if (node.manager) {

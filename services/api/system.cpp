@@ -137,14 +137,18 @@ void put_engine(Json& out, const DaemonFacts& facts, const ports::BoardFacts& bo
   out["InitBinary"] = "docker-init";
   out["ExperimentalBuild"] = false;
   out["ServerVersion"] = facts.version;
+  out["Program"] = facts.program;
   out["DockerRootDir"] = facts.data_folder;
 }
 
 void put_host(Json& out, const ClusterControl& control, const ports::BoardFacts& board) {
+  const BoardReadings readings = control.read_board();
   const NodeDescription description = control.description();
+  const std::string& model = description.board.model;
   out["Name"] = description.hostname;
   out["KernelVersion"] = board.kernel_release;
-  out["OperatingSystem"] = board.os_name + (board.model.empty() ? "" : " on " + board.model);
+  out["OperatingSystem"] = board.os_name + (model.empty() ? "" : " on " + model);
+  out["Board"] = board_document(description.board, readings);
   out["OSVersion"] = "";
   out["OSType"] = "linux";
   out["Architecture"] = machine_name(board.platform);

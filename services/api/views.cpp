@@ -19,6 +19,7 @@ NodeView node_view(const ClusterControl& control, const Node& node) {
   view.is_leader = control.status().leader == node.id;
   view.is_reachable = !node.manager || control.is_reachable(node.id);
   view.tls_info = tls_info(control);
+  if (control.status().node == node.id) view.readings = control.read_board();
   return view;
 }
 

@@ -15,8 +15,6 @@ namespace es::cli {
 
 namespace {
 
-constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
-
 bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }
 
 // Removes the global flags before the command, and returns them. The caller adds them after the
@@ -48,7 +46,7 @@ bool is_group(const std::string& word) {
 }
 
 std::string similar_command(const std::string& given) {
-  std::vector<std::string> names{"daemon", "node", "service", "image", "stack"};
+  std::vector<std::string> names{"daemon", "node", "service", "image", "stack", "bundle"};
   for (const Command& command : all_commands()) names.emplace_back(command.name);
   const auto meant = nearest(given, names);
   return meant ? "; did you mean `edgeswarm " + *meant + "`?" : "";

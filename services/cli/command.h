@@ -14,6 +14,8 @@ constexpr int kDone = 0;
 constexpr int kFailed = 1;   // an error of the daemon or the system
 constexpr int kMisused = 2;  // an invalid command line
 
+constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
+
 struct Call;
 
 struct Command {

@@ -250,12 +250,6 @@ void Syntax::arguments(std::vector<std::string>& values, size_t min, size_t max)
 
 void Syntax::stop_at_first_argument() { state_->stops_at_first = true; }
 
-Status Syntax::set(const std::string& name, const std::string& text) {
-  const State::Option* const option = state_->find("--" + name);
-  if (option == nullptr) return invalid("unknown flag --" + name + state_->hint_for("--" + name));
-  return State::take(*option, text);
-}
-
 std::optional<int> Syntax::parse() {
   State& state = *state_;
   if (state.call.description != nullptr) {

@@ -51,9 +51,6 @@ class Syntax {
   // Treats all words after the first argument as arguments: they are a command for a container.
   void stop_at_first_argument();
 
-  // Sets a value from another source, as if the flag --name had been used. Errors: kInvalid.
-  Status set(const std::string& name, const std::string& text);
-
   // Returns nothing if the command can run, or its exit code after help or an error.
   std::optional<int> parse();
 

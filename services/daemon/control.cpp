@@ -6,9 +6,11 @@
 
 #include "core/model/limits.h"
 #include "core/state/bounds.h"
+#include "platform/linux/board/troubles.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/authority.h"
 #include "platform/linux/crypto/random.h"
+#include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/daemon/daemon.h"
 #include "services/daemon/version.h"
@@ -106,6 +108,45 @@ void add_manager_metrics(const node::Replica& replica, std::vector<api::Metric>&
             replica.tables().rows<StoredFile>().size()));
 }
 
+void add_board_metrics(const BoardReadings& readings, const BoardDescription& board,
+                       std::vector<api::Metric>& all) {
+  const auto add = [&all](const char* name, const char* help, double value) {
+    all.push_back({std::string("edgeswarm_board_") + name, help, false, {}, value});
+  };
+  add("info", "The hardware of this node", 1);
+  all.back().labels = {{"model", board.model},
+                       {"serial", board.serial},
+                       {"core", board.core},
+                       {"card", board.card.name},
+                       {"watchdog", std::string(to_string(board.watchdog))}};
+  add("page_bytes", "Size of a page of memory", static_cast<double>(board.page_bytes));
+  if (const auto temperature = readings.temperature_millicelsius)
+    add("temperature_celsius", "Temperature of the processor",
+        static_cast<double>(*temperature) / 1e3);
+  if (readings.cpu_hz != 0)
+    add("cpu_hertz", "Frequency of the processor", static_cast<double>(readings.cpu_hz));
+  add("undervoltage", "1 if the voltage is too low", readings.has_undervoltage);
+  add("undervoltage_since_boot", "1 if the voltage has been too low", board.had_undervoltage);
+  add("throttled", "1 if the processor is slowed down", readings.is_throttled);
+  add("throttled_since_boot", "1 if the processor has been slowed down", board.was_throttled);
+  if (board.card.wear_percent != 0)
+    add("card_wear_ratio", "Used part of the card's rated life", board.card.wear_percent / 100.0);
+  if (!board.card.kind.empty())
+    all.push_back(counter("edgeswarm_board_card_written_bytes_total",
+                          "Bytes that all programs have written to the card since the boot",
+                          static_cast<uint64_t>(readings.card_written_bytes)));
+}
+
+void add_node_warnings(const NodeDescription& node, std::vector<std::string>& warnings) {
+  for (const std::string& port : node.refused_ports)
+    warnings.push_back("another program on node " + node.hostname + " uses port " + port +
+                       ", so it is not published there");
+  for (const auto trouble : board::kTroubles) {
+    if (const std::string sentence = trouble(node.board); !sentence.empty())
+      warnings.push_back("node " + node.hostname + ": " + sentence);
+  }
+}
+
 }  // namespace
 
 api::LocalStatus Control::status() const {
@@ -119,6 +160,7 @@ api::LocalStatus Control::status() const {
       status.state = api::SwarmState::kPending;
     else if (!status.error.empty())
       status.state = api::SwarmState::kError;
+    if (status.error.empty()) status.error = daemon_.waiting();
     return status;
   }
   status.state = api::SwarmState::kActive;
@@ -139,11 +181,14 @@ api::LocalStatus Control::status() const {
 
 ports::BoardFacts Control::board() const { return daemon_.board(); }
 
+BoardReadings Control::read_board() const { return daemon_.read_board(); }
+
 api::DaemonFacts Control::facts() const {
   api::DaemonFacts facts;
   facts.version = kVersion;
   facts.git_commit = kGitCommit;
   facts.build_time = kCommitTime;
+  facts.program = os::program_path();
   facts.data_folder = daemon_.options().data_dir;
   facts.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
   facts.runtime = daemon_.runtime_name();
@@ -151,17 +196,14 @@ api::DaemonFacts Control::facts() const {
   const network::TaskNetwork* const network = daemon_.network();
   if (network == nullptr) return facts;
   std::ranges::copy(network->obstacles(), std::back_inserter(facts.warnings));
-  const auto warn_of_ports = [&](const std::string& hostname,
-                                 const std::vector<std::string>& ports) {
-    for (const std::string& port : ports)
-      facts.warnings.push_back("another program on node " + hostname + " uses port " + port +
-                               ", so it is not published there");
-  };
+  NodeDescription own = daemon_.description();
+  own.refused_ports = network->refused_ports();
+  add_node_warnings(own, facts.warnings);
   if (const state::Tables* known = tables()) {
-    for (const auto& [id, node] : known->rows<Node>())
-      warn_of_ports(node->description.hostname, node->description.refused_ports);
-  } else {
-    warn_of_ports(daemon_.description().hostname, network->refused_ports());
+    for (const auto& [id, node] : known->rows<Node>()) {
+      if (id != daemon_.member()->node().membership().node)
+        add_node_warnings(node->description, facts.warnings);
+    }
   }
   return facts;
 }
@@ -237,6 +279,8 @@ std::vector<api::Metric> Control::metrics() const {
               daemon_.supply().evictions()),
       gauge("edgeswarm_local_jobs", "Commands in containers, copies and archives in progress",
             daemon_.local().jobs.count())};
+  const BoardReadings readings = read_board();
+  add_board_metrics(readings, daemon_.description().board, all);
   const Member* member = daemon_.member();
   if (member == nullptr) return all;
   all.push_back(gauge("edgeswarm_disk_trouble", "1 if the data disk is not writable",

@@ -19,6 +19,7 @@ class Control final : public api::ClusterControl {
 
   api::LocalStatus status() const override;
   ports::BoardFacts board() const override;
+  BoardReadings read_board() const override;
   api::DaemonFacts facts() const override;
   NodeDescription description() const override;
   std::vector<Task> local_tasks() const override;

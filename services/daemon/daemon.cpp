@@ -12,6 +12,7 @@
 
 #include "core/identity/node_words.h"
 #include "platform/linux/board/board.h"
+#include "platform/linux/board/troubles.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/network/kernel_support.h"
@@ -19,6 +20,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/folder.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/systemd.h"
 #include "services/cli/human.h"
 #include "services/daemon/control.h"
 #include "services/daemon/version.h"
@@ -70,7 +72,7 @@ std::string machine_name() {
 
 }  // namespace
 
-Daemon::Daemon(loop::Loop& loop, Options options, std::string_view shim)
+Daemon::Daemon(loop::Loop& loop, cli::Settings options, std::string_view shim)
     : loop_(loop), options_(std::move(options)), listen_(options_.listen), shim_(shim) {}
 
 Daemon::~Daemon() {
@@ -88,7 +90,7 @@ Daemon::~Daemon() {
   if (asks_version_.joinable()) asks_version_.join();
 }
 
-Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, Options options,
+Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, cli::Settings options,
                                               std::string_view shim) {
   auto daemon = std::unique_ptr<Daemon>(new Daemon(loop, std::move(options), shim));
   ES_CHECK(daemon->open());
@@ -187,7 +189,9 @@ Status Daemon::make_folders() {
 }
 
 void Daemon::describe() {
-  board_ = board::make_board()->facts();
+  hardware_ = board::make_board();
+  board_ = hardware_->facts();
+  read_board();
   description_.hostname = options_.hostname.empty() ? machine_name() : options_.hostname;
   description_.platform = board_.platform;
   description_.engine_version = kVersion;
@@ -202,29 +206,28 @@ void Daemon::describe() {
       options_.offered_memory_bytes.value_or(allocatable_memory(board_.memory_bytes));
   description_.resources.generic = options_.generic_resources;
   // Without any cgroups, the runtime gives a more detailed warning.
-  if (!board_.memory_controller && cgroup::detect().layout != cgroup::Layout::kNone) {
-    warn(
-        "No memory limit support: the cgroup memory controller is off, so this node offers no "
-        "memory reservations. " +
-        board_.memory_controller_remedy);
+  if (!board_.memory_controller && cgroup::detect().layout != cgroup::Layout::kNone)
+    warn(board::memory_trouble(board_));
+}
+
+BoardReadings Daemon::read_board() {
+  const BoardReadings readings = hardware_->read();
+  const BoardDescription before = std::exchange(description_.board, hardware_->description());
+  for (const auto trouble : board::kTroubles) {
+    const std::string sentence = trouble(description_.board);
+    if (!sentence.empty() && sentence != trouble(before)) log(sentence);
   }
+  return readings;
 }
 
 void Daemon::describe_networks() {
-  const auto [tasks, overlay, ipv6] = network::try_networks();
-  description_.task_networks = tasks.ok();
-  description_.overlay_networks = overlay.ok();
-  description_.ipv6_networks = ipv6.ok();
+  const network::NetworkSupport support = network::try_networks();
+  description_.task_networks = support.tasks.ok();
+  description_.overlay_networks = support.overlay.ok();
+  description_.ipv6_networks = support.ipv6.ok();
   description_.connected_ranges = connected_ranges();
   description_.own_addresses = own_addresses();
-  if (!tasks.ok()) {
-    warn("tasks on this node cannot have networks, except host and none: " + tasks.error().message);
-  } else if (!overlay.ok()) {
-    warn(
-        "this node cannot use overlay networks or the routing mesh, because the kernel has no "
-        "VXLAN: " +
-        overlay.error().message);
-  }
+  if (std::string trouble = support.trouble(); !trouble.empty()) warn(std::move(trouble));
 }
 
 // A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such
@@ -252,6 +255,7 @@ Result<ports::Loaded> Daemon::load_store() {
     if (std::exchange(told, loaded.error().message) != loaded.error().message) {
       log(told + "; retrying every " + std::to_string(kDiskRetry.ms() / 1'000) + " s");
     }
+    os::notify_systemd("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + cli::one_line(told));
     loop_.run_until(loop_.now() + kDiskRetry, [] { return false; });
   }
 }
@@ -330,6 +334,8 @@ Status Daemon::open_api() {
   log("API listening on " + options_.run_dir + "/docker.sock");
   return {};
 }
+
+const api::ClusterControl& Daemon::control() const { return *control_; }
 
 void Daemon::stop(std::function<void()> done) {
   kill_orphans();  // the daemon cannot wait for the end of their grace period

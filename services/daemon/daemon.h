@@ -18,10 +18,10 @@
 #include "platform/linux/runtime/container_runtime.h"
 #include "platform/linux/store/sqlite_store.h"
 #include "services/api/docker_api.h"
+#include "services/cli/settings/settings.h"
 #include "services/daemon/farewell.h"
 #include "services/daemon/joiner.h"
 #include "services/daemon/member.h"
-#include "services/daemon/options.h"
 #include "services/http/server.h"
 #include "services/images/local_images.h"
 #include "services/local/local.h"
@@ -34,7 +34,7 @@ class Daemon final : private supply::ClusterLink {
  public:
   // `shim` is the executable file of the task monitor. Errors: kIo, kCorrupt, kPrecondition; one
   // sentence for the operator.
-  static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, Options options,
+  static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, cli::Settings options,
                                                std::string_view shim);
   ~Daemon() override;
 
@@ -56,10 +56,16 @@ class Daemon final : private supply::ClusterLink {
   // True while an init or a join is in progress.
   bool is_joining() const { return passage_ == Passage::kBegins; }
   const std::string& trouble() const { return trouble_; }
+  // Why this node cannot enter the cluster of its settings yet; empty once it has entered one.
+  const std::string& waiting() const { return waiting_; }
+  void explain_waiting(std::string why) { waiting_ = std::move(why); }
+  const api::ClusterControl& control() const;
 
   loop::Loop& loop() { return loop_; }
-  const Options& options() const { return options_; }
+  const cli::Settings& options() const { return options_; }
   const ports::BoardFacts& board() const { return board_; }
+  // Reads the board's sensors, and adds undervoltage and throttling to the description.
+  BoardReadings read_board();
   const NodeDescription& description() const { return description_; }
   const std::vector<std::string>& warnings() const { return warnings_; }
   images::LocalImages& images() { return *images_; }
@@ -90,7 +96,7 @@ class Daemon final : private supply::ClusterLink {
     kLocked,  // the disk is encrypted; containers run on, but nothing watches them
   };
 
-  Daemon(loop::Loop& loop, Options options, std::string_view shim);
+  Daemon(loop::Loop& loop, cli::Settings options, std::string_view shim);
 
   Status open();
   Status open_images();
@@ -147,13 +153,15 @@ class Daemon final : private supply::ClusterLink {
   Status send(NodeId to, const driver::Envelope& envelope, const SocketAddress& address) override;
 
   loop::Loop& loop_;
-  const Options options_;
+  const cli::Settings options_;
   SocketAddress listen_;   // of this membership
   std::string_view shim_;  // lives as long as the program
+  std::unique_ptr<ports::Board> hardware_;
   ports::BoardFacts board_;
   NodeDescription description_;
   std::vector<std::string> warnings_;
   std::string trouble_;  // why the last membership ended, unless the operator ended it
+  std::string waiting_;
   Passage passage_ = Passage::kSettled;
   std::vector<os::FileHandle> locks_;  // of the data folder and the run folder
 

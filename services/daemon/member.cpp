@@ -71,6 +71,13 @@ void Member::report_network(std::vector<std::string> refused_ports,
   driver_->describe(reported);
 }
 
+void Member::report_board(const BoardDescription& board) {
+  NodeDescription& reported = options_.node.description;
+  if (reported.board == board) return;
+  reported.board = board;
+  driver_->describe(reported);
+}
+
 // The key for encrypted networks follows from that of the certificate. So it is renewed with it,
 // and is still known after a reboot without a manager. SHA-256 does not reveal the other key.
 void Member::describe(const crypto::NodeIdentity& identity) {

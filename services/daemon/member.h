@@ -52,10 +52,11 @@ class Member final : private driver::Host {
       MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity,
       const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
 
-  // As in NodeDescription. Tells the leader if something has changed.
+  // As in NodeDescription. Both tell the leader if something has changed.
   void report_network(std::vector<std::string> refused_ports,
                       std::vector<std::string> connected_ranges,
                       std::vector<std::string> own_addresses, std::string data_ip);
+  void report_board(const BoardDescription& board);
 
   driver::Driver& driver() { return *driver_; }
   const driver::Driver& driver() const { return *driver_; }

@@ -286,6 +286,7 @@ Status Daemon::begin_membership(crypto::NodeIdentity identity, const ports::Load
                                 std::move(identity), loaded, containers));
   log("this is node " + membership->node.to_string() + " of cluster " +
       membership->cluster.to_string());
+  waiting_.clear();
   watch_network();
   follow_lock();
   return {};
@@ -311,6 +312,8 @@ void Daemon::watch_network() {
     if (present != membership.address) member_->driver().handle(node::AddressChanged{present});
     member_->report_network(runtime_->network().refused_ports(), connected_ranges(),
                             own_addresses(), data_ip_of(membership.data_path).value_or(""));
+    read_board();
+    member_->report_board(description_.board);
     follow_lock();
     os::release_free_memory();  // here, because a timer of its own would wake the board again
     address_watch_->after(kAddressWatch);

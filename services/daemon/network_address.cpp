@@ -16,6 +16,7 @@
 #include "core/model/ipv6.h"
 #include "core/model/limits.h"
 #include "platform/linux/net/native_address.h"
+#include "platform/linux/net/probes.h"
 #include "platform/linux/network/names.h"
 #include "platform/linux/network/route.h"
 #include "platform/linux/os/file.h"
@@ -95,18 +96,6 @@ Result<SocketAddress> resolve(const std::string& wish, uint16_t default_port,
   return invalid("\"" + wish + "\" is neither an IP address nor an interface of this machine");
 }
 
-// Binds a socket, and closes it again. `type` is SOCK_STREAM or SOCK_DGRAM.
-Status try_to_bind(const SocketAddress& address, int type) {
-  ES_TRY(const sockaddr_storage native, linux_net::to_native(address));
-  const os::FileHandle listener(socket(native.ss_family, type | SOCK_CLOEXEC, 0));
-  if (!listener) return os::os_error("cannot create a socket");
-  const int on = 1;
-  if (type == SOCK_STREAM) setsockopt(listener.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  if (bind(listener.get(), reinterpret_cast<const sockaddr*>(&native), sizeof native) == 0)
-    return {};
-  return os::os_error("cannot listen on " + address.to_string());
-}
-
 // Empty for a default route, which VPNs also write as two halves, and for a single host: a VPN may
 // add and remove one for each of its peers.
 std::string routed_range(const network::IpRange& route) {
@@ -130,8 +119,9 @@ Result<SocketAddress> listen_wish(const std::string& text, uint16_t default_port
 }
 
 Status check_listen(const SocketAddress& control, uint16_t gossip_port) {
-  ES_CHECK(try_to_bind(control, SOCK_STREAM));
-  return try_to_bind({control.ip, gossip_port}, SOCK_DGRAM);
+  ES_CHECK(linux_net::try_to_bind(control, SOCK_STREAM));
+  ES_CHECK(linux_net::try_to_bind({control.ip, gossip_port}, SOCK_DGRAM));
+  return linux_net::try_to_bind({control.ip, gossip_port}, SOCK_STREAM);
 }
 
 Result<SocketAddress> advertised_address(const std::string& wish, const SocketAddress& listen) {

@@ -6,8 +6,11 @@
 
 #include "platform/linux/loop/signal_watch.h"
 #include "platform/linux/os/process.h"
+#include "platform/linux/os/systemd.h"
+#include "services/cli/settings/config_file.h"
 #include "services/daemon/daemon.h"
-#include "services/daemon/options.h"
+#include "services/daemon/enrollment.h"
+#include "services/daemon/watchdog.h"
 
 namespace es::daemon {
 
@@ -28,8 +31,8 @@ void limit_the_end() {
 }  // namespace
 
 Result<int> run(cli::Call& call, std::string_view shim) {
-  Options options;
-  if (const auto code = read_options(call, options)) return *code;
+  cli::Settings options;
+  if (const auto code = cli::read_daemon_flags(call, options)) return *code;
   // Otherwise, a client that disconnects would end the daemon
   std::signal(SIGPIPE, SIG_IGN);
   os::raise_descriptor_limit(kDescriptors);
@@ -37,10 +40,13 @@ Result<int> run(cli::Call& call, std::string_view shim) {
   {
     auto daemon = Daemon::start(loop, std::move(options), shim);
     if (!daemon.ok()) return daemon.error();
+    Watchdog watchdog(**daemon);
+    Enrollment enrollment(**daemon);
     bool stopping = false;
     const auto stop = [&] {
       if (std::exchange(stopping, true)) return;
       (*daemon)->log("stopping; tasks keep running");
+      os::notify_systemd("STOPPING=1");
       limit_the_end();
       (*daemon)->stop([&] { loop.stop(); });
     };

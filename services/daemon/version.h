@@ -10,4 +10,8 @@ constexpr const char* kVersion = "0.1.0";
 extern const char* const kGitCommit;   // "7924c3c", or "7924c3c-dirty" with uncommitted changes
 extern const char* const kCommitTime;  // RFC 3339
 
+// In the program's file, this text precedes the time. So `edgeswarm bundle create` can read it in
+// the program for another processor.
+#define ES_COMMIT_TIME_MARK "edgeswarm commit time: "
+
 }  // namespace es::daemon

@@ -24,7 +24,7 @@ std::string make_head(const ClientRequest& request) {
   std::string head = request.method + " " + request.target +
                      " HTTP/1.1\r\nHost: docker\r\nUser-Agent: edgeswarm\r\n";
   for (const Header& header : request.headers) head += header.name + ": " + header.value + "\r\n";
-  if (request.upload_fd >= 0) {
+  if (request.is_upload()) {
     head += "Transfer-Encoding: chunked\r\n";
   } else if (!request.body.empty() || request.method == "POST" || request.method == "PUT") {
     head += "Content-Length: " + std::to_string(request.body.size()) + "\r\n";
@@ -41,7 +41,7 @@ class Transfer {
         request_(request),
         parser_(request.method == "HEAD", request.on_body) {
     outgoing_ = make_head(request) + request.body;
-    upload_ended_ = request.upload_fd < 0;
+    upload_ended_ = !request.is_upload();
   }
 
   Result<Response> run();
@@ -53,6 +53,7 @@ class Transfer {
 
  private:
   Status refill();
+  void send_piece(std::string_view piece);
   Status write_some();
   Status read_some();
 
@@ -68,6 +69,10 @@ class Transfer {
 
 Result<Response> Transfer::run() {
   while (!parser_.is_complete() && !parser_.was_stopped()) {
+    if (request_.upload && can_write_ && outgoing_.empty() && !upload_ended_) {
+      ES_TRY(const std::string_view piece, request_.upload());
+      send_piece(piece);
+    }
     const bool wants_write = can_write_ && !outgoing_.empty();
     const bool wants_data = can_write_ && outgoing_.empty() && !upload_ended_;
     pollfd poll_fds[] = {{descriptor_, static_cast<short>(POLLIN | (wants_write ? POLLOUT : 0)), 0},
@@ -93,18 +98,18 @@ Status Transfer::refill() {
   const ssize_t length = ::read(request_.upload_fd, buffer.data(), buffer.size());
   if (length < 0 && errno == EINTR) return {};
   if (length < 0) return os::os_error("cannot read the data to send");
-  if (length == 0) {
-    outgoing_ = "0\r\n\r\n";
-    upload_ended_ = true;
-    return {};
-  }
-  std::array<char, 24> size{};
-  std::snprintf(size.data(), size.size(), "%zx\r\n", static_cast<size_t>(length));
-  outgoing_ = size.data();
-  outgoing_.append(buffer.data(), static_cast<size_t>(length)).append("\r\n");
-  uploaded_bytes_ += static_cast<uint64_t>(length);
-  if (request_.on_upload_progress) request_.on_upload_progress(uploaded_bytes_);
+  send_piece({buffer.data(), static_cast<size_t>(length)});
   return {};
+}
+
+void Transfer::send_piece(std::string_view piece) {
+  std::array<char, 24> size{};
+  std::snprintf(size.data(), size.size(), "%zx\r\n", piece.size());
+  outgoing_ = size.data();
+  outgoing_.append(piece).append("\r\n");
+  upload_ended_ = piece.empty();
+  uploaded_bytes_ += piece.size();
+  if (request_.on_upload_progress && !upload_ended_) request_.on_upload_progress(uploaded_bytes_);
 }
 
 Status Transfer::write_some() {

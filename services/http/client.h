@@ -24,6 +24,10 @@ struct ClientRequest {
   // If set, used instead of `body`: the data is read from this descriptor to its end, and sent in
   // chunks.
   int upload_fd = -1;
+  // The same with the pieces that this returns; an empty one ends them. After an error, the request
+  // is left incomplete.
+  std::function<Result<std::string_view>()> upload;
+  bool is_upload() const { return upload_fd >= 0 || upload; }
   std::function<void(uint64_t sent_bytes)> on_upload_progress;
 
   // Receives the body of a 2xx answer in pieces; false ends the request and the connection. If

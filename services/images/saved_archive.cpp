@@ -19,24 +19,6 @@ Json descriptor_of(const std::string& type, const std::string& digest, uint64_t 
   return {{"mediaType", "application/vnd.oci.image." + type}, {"digest", digest}, {"size", size}};
 }
 
-// Fails at its end if the layer is not what it was.
-class VerifiedLayer final : public ByteSource {
- public:
-  VerifiedLayer(std::unique_ptr<LayerArchive> archive, std::string diff_id)
-      : archive_(std::move(archive)), hashed_(*archive_), diff_id_(std::move(diff_id)) {}
-
-  Result<std::string_view> next() override {
-    ES_TRY(const std::string_view piece, hashed_.next());
-    if (!piece.empty() || hashed_.digest() == diff_id_) return piece;
-    return corrupt("layer " + diff_id_ + " has changed on this node's disk");
-  }
-
- private:
-  std::unique_ptr<LayerArchive> archive_;
-  HashedSource hashed_;
-  std::string diff_id_;
-};
-
 class SavedArchive final : public TarWriter {
  public:
   SavedArchive(const LayerStore& store, std::vector<ports::Image> images)
@@ -53,7 +35,9 @@ class SavedArchive final : public TarWriter {
       ES_TRY(auto archive, store_.layer_archive(layer.key()));
       member.entry.path = path_in_layout(layer.key());
       member.entry.size = layer.mapped();
-      member.content = std::make_unique<VerifiedLayer>(std::move(archive), layer.key());
+      member.content = std::make_unique<VerifiedSource>(
+          std::move(archive), layer.key(),
+          corrupt("layer " + layer.key() + " has changed on this node's disk"));
     } else if (!documents_.empty()) {
       const auto document = documents_.extract(documents_.begin());
       member.entry.path = document.key();

@@ -60,6 +60,17 @@ def cpu_ns(pid):
     return total
 
 
+def written_bytes(pid):
+    with open(f"/proc/{pid}/io") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("write_bytes:"))
+
+
+def sent_bytes(pid):
+    """Of the machine that the process runs on, with the headers of Ethernet, IP and TCP."""
+    with open(f"/proc/{pid}/net/dev") as file:
+        return next(int(line.split()[9]) for line in file if line.split()[0] == "eth0:")
+
+
 def median(values):
     return statistics.median(values)
 

@@ -7,7 +7,7 @@ from lib.outside import Outside
 from lib.programs import shell
 from lib.suite import Suite
 from lib.tasks import inside
-from lib.waiting import expect, wait_for
+from lib.waiting import expect, expect_equal, wait_for
 
 WORKERS = ("w1", "w2")
 # Port 80 says which task this is, and port 81 which tasks it has heard from.
@@ -90,12 +90,15 @@ def one_stays_away(lab):
 @suite.test("the manager returns to boards that have found each other without it")
 def manager_returns(lab):
     before = answers(lab)
+    processes = {name: lab[name].shims() for name in WORKERS}
     lab["m1"].power_on()
     lab.wait_ready(("m1", *WORKERS), 1)
     wait_for("gossip with the workers",
              lambda: lab["m1"].metric("edgeswarm_gossip_probes_total") > 0)
     after = {task["ID"][:12] for task in lab["m1"].wait_running("web", len(WORKERS))}
     expect(after == before == answers(lab), "the same tasks", after)
+    expect_equal({name: lab[name].shims() for name in WORKERS}, processes)
+    expect_equal([task[:12] for task in lab["m1"].watched_tasks() if task[:12] in after], [])
 
 
 @suite.test("a manager that returns does not lead connections to a board that is still away")

@@ -44,6 +44,12 @@ es_fuzz(compose
         SOURCES ${stack_sources} services/cli/advice.cpp services/cli/document.cpp services/cli/human.cpp
                 services/cli/image_name.cpp services/cli/values.cpp services/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
+es_fuzz(settings
+        SOURCES services/cli/settings/config_file.cpp services/cli/settings/daemon_flags.cpp
+                services/cli/settings/file_keys.cpp services/cli/settings/board_files.cpp services/cli/advice.cpp
+                services/cli/human.cpp services/cli/values.cpp services/registry/url.cpp
+        LIBS es_identity es_json es_linux_os)
+es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_images)
 es_fuzz(store LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 

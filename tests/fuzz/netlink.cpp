@@ -12,7 +12,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(network::first_error(messages));
   static_cast<void>(network::counted_packets(messages));
   static_cast<void>(network::family_number(messages));
-  static_cast<void>(network::forward_chains(messages));
+  static_cast<void>(network::chains_at_hook(messages, 2));
   static_cast<void>(network::has_rule_that_drops_all(messages));
   network::nft::Contents().read(messages);
   static_cast<void>(network::wireguard_keys(messages));

@@ -20,7 +20,8 @@ file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[
 namespace es::daemon {
 
 const char* const kGitCommit = "@commit@";
-const char* const kCommitTime = "@time@";
+constexpr char kMarkedTime[] = ES_COMMIT_TIME_MARK "@time@";
+const char* const kCommitTime = kMarkedTime + sizeof ES_COMMIT_TIME_MARK - 1;
 
 }  // namespace es::daemon
 ]])

@@ -31,6 +31,7 @@ if(ES_PRODUCT)
   # Not position-independent: docs/decisions/0005-who-may-speak.md explains the cost.
   add_compile_options(-Os -ffunction-sections -fdata-sections -fno-pie -fstack-protector-strong
                       -fno-asynchronous-unwind-tables # exceptions need tables only for call sites
+                      $<$<COMPILE_LANGUAGE:CXX>:-fno-rtti> # else each lambda in a std::function has a name
                       $<$<COMPILE_LANGUAGE:CXX>:-funwind-tables> $<$<COMPILE_LANGUAGE:C>:-fno-unwind-tables>)
   set(ES_NO_EXCEPTIONS $<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions> -fno-unwind-tables)
   add_compile_definitions(NDEBUG _FORTIFY_SOURCE=2) # ES_ASSERT ignores NDEBUG; third parties use it

@@ -48,8 +48,8 @@ bool parse_mount(const std::string& line, MountLine& out) {
   return false;
 }
 
-void read_unified_controllers(Host& host) {
-  const auto text = os::read_small_file(host.unified + "/cgroup.controllers");
+void read_unified_controllers(Host& host, const std::string& root) {
+  const auto text = os::read_small_file(root + host.unified + "/cgroup.controllers");
   if (!text.ok()) return;
   std::string names = *text;
   while (!names.empty() && names.back() == '\n') names.pop_back();
@@ -62,7 +62,7 @@ void read_unified_controllers(Host& host) {
 
 }  // namespace
 
-Host detect(std::string_view mountinfo, std::string_view proc_cgroups) {
+Host detect(std::string_view mountinfo, std::string_view proc_cgroups, const std::string& root) {
   Host host;
   const auto disabled = disabled_controllers(proc_cgroups);
   for (const std::string& line : split(mountinfo, '\n')) {
@@ -81,13 +81,13 @@ Host detect(std::string_view mountinfo, std::string_view proc_cgroups) {
   const bool v1 = !host.controllers.empty();
   const bool v2 = !host.unified.empty();
   host.layout = v1 && v2 ? Layout::kHybrid : v1 ? Layout::kV1 : v2 ? Layout::kV2 : Layout::kNone;
-  if (v2) read_unified_controllers(host);
+  if (v2) read_unified_controllers(host, root);
   return host;
 }
 
-Host detect() {
-  return detect(os::read_small_file("/proc/self/mountinfo", 1 << 20).value_or(""),
-                os::read_small_file("/proc/cgroups").value_or(""));
+Host detect(const std::string& root) {
+  return detect(os::read_small_file(root + "/proc/self/mountinfo", 1 << 20).value_or(""),
+                os::read_small_file(root + "/proc/cgroups").value_or(""), root);
 }
 
 std::string describe(const Host& host) {

@@ -34,11 +34,12 @@ struct Host {
 };
 
 // `mountinfo`: /proc/self/mountinfo. `proc_cgroups`: /proc/cgroups, which shows the controllers
-// that the boot line disabled. Also reads cgroup.controllers of the v2 tree.
-Host detect(std::string_view mountinfo, std::string_view proc_cgroups);
+// that the boot line disabled. Also reads cgroup.controllers of the v2 tree, below `root`.
+Host detect(std::string_view mountinfo, std::string_view proc_cgroups,
+            const std::string& root = {});
 
-// Reads these files of this machine.
-Host detect();
+// Reads these files below `root`; by default, those of this machine.
+Host detect(const std::string& root = {});
 
 // For the log, for example "cgroup v1 and v2 (hybrid)".
 std::string describe(const Host& host);

@@ -9,6 +9,7 @@
 
 #include "core/base/assert.h"
 #include "platform/linux/crypto/mbedtls.h"
+#include "platform/linux/crypto/sha256.h"
 
 namespace es::crypto {
 
@@ -82,6 +83,36 @@ std::string PrivateKey::make_request() const {
   // mbedTLS writes at the end of the buffer.
   return {reinterpret_cast<const char*>(buffer.data() + buffer.size()) - size,
           static_cast<size_t>(size)};
+}
+
+std::string PrivateKey::public_key() const {
+  std::array<unsigned char, 256> buffer;
+  const int size = mbedtls_pk_write_pubkey_der(&state_->native, buffer.data(), buffer.size());
+  ES_ASSERT(size > 0);
+  return {buffer.end() - size, buffer.end()};
+}
+
+std::string PrivateKey::sign(std::string_view message) const {
+  const Digest digest = sha256(message);
+  std::array<unsigned char, MBEDTLS_PK_SIGNATURE_MAX_SIZE> signature;
+  size_t size = 0;
+  ES_ASSERT(mbedtls_pk_sign(&state_->native, MBEDTLS_MD_SHA256, digest.data(), digest.size(),
+                            signature.data(), signature.size(), &size, mbedtls_random,
+                            nullptr) == 0);
+  return {reinterpret_cast<const char*>(signature.data()), size};
+}
+
+bool verify_signature(std::string_view public_key, std::string_view message,
+                      std::string_view signature) {
+  const auto bytes = [](std::string_view text) {
+    return reinterpret_cast<const unsigned char*>(text.data());
+  };
+  const Digest digest = sha256(message);
+  Owned<mbedtls_pk_context, mbedtls_pk_init, mbedtls_pk_free> key;
+  return mbedtls_pk_parse_public_key(&key.native, bytes(public_key), public_key.size()) == 0 &&
+         is_p256(key.native) &&
+         mbedtls_pk_verify(&key.native, MBEDTLS_MD_SHA256, digest.data(), digest.size(),
+                           bytes(signature), signature.size()) == 0;
 }
 
 }  // namespace es::crypto

@@ -30,6 +30,10 @@ class PrivateKey {
   // the node: the authority decides what the certificate says.
   std::string make_request() const;
 
+  std::string public_key() const;  // SubjectPublicKeyInfo, DER
+  // ECDSA with SHA-256, DER; as from `openssl dgst -sha256 -sign`.
+  std::string sign(std::string_view message) const;
+
   mbedtls_pk_context* native()
       const;  // for this folder and TLS sessions; valid as long as this object
 
@@ -39,5 +43,9 @@ class PrivateKey {
 
   std::unique_ptr<State> state_;
 };
+
+// The counterpart of PrivateKey::sign(). False also if `public_key` is not a key on P-256.
+bool verify_signature(std::string_view public_key, std::string_view message,
+                      std::string_view signature);
 
 }  // namespace es::crypto

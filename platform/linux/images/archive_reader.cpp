@@ -128,4 +128,18 @@ Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& l
   return reader.take();
 }
 
+Status scan_archive(ByteSource& archive, size_t bytes_max,
+                    const std::function<void(const std::string& content)>& take) {
+  Decompressor plain(archive);
+  TarReader tar(plain);
+  for (TarEntry entry;;) {
+    ES_TRY(const bool has_entry, tar.next(entry));
+    if (!has_entry) return {};
+    if (entry.kind != TarEntry::Kind::kFile || entry.size > bytes_max) continue;
+    FileSource file(tar);
+    ES_TRY(const std::string content, read_all(file, bytes_max));
+    take(content);
+  }
+}
+
 }  // namespace es::images

@@ -35,4 +35,8 @@ struct ArchiveLimits {
 Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
                                      const std::function<Result<std::string>()>& make_folder);
 
+// Unpacks nothing, but passes each file of at most `bytes_max` bytes to `take`. Errors: as above.
+Status scan_archive(ByteSource& archive, size_t bytes_max,
+                    const std::function<void(const std::string& content)>& take);
+
 }  // namespace es::images

@@ -1,6 +1,17 @@
 #include "platform/linux/images/byte_source.h"
 
+#include <algorithm>
+
+#include "platform/linux/os/file.h"
+
 namespace es::images {
+
+Result<std::string_view> FilePart::next() {
+  if (rest_ == 0) return std::string_view();
+  ES_TRY(piece_, os::read_rest(file_.get(), "a file", std::min<uint64_t>(rest_, 64 << 10)));
+  rest_ -= piece_.size();
+  return std::string_view(piece_);
+}
 
 Result<std::string_view> HashedSource::next() {
   ES_TRY(const std::string_view piece, from_->next());
@@ -10,6 +21,12 @@ Result<std::string_view> HashedSource::next() {
 }
 
 std::string HashedSource::digest() { return "sha256:" + crypto::to_hex(hash_.finish()); }
+
+Result<std::string_view> VerifiedSource::next() {
+  ES_TRY(const std::string_view piece, hashed_.next());
+  if (!piece.empty() || hashed_.digest() == digest_) return piece;
+  return mismatch_;
+}
 
 Result<std::string> read_all(ByteSource& from, size_t bytes_max) {
   std::string bytes;

@@ -3,10 +3,12 @@
 // decompressor, tar, hash, decompressor, tar. No piece is larger than kPieceBytes, so the whole
 // chain needs only a few hundred kilobytes.
 
+#include <memory>
 #include <string_view>
 
 #include "core/base/result.h"
 #include "platform/linux/crypto/sha256.h"
+#include "platform/linux/os/file_handle.h"
 
 namespace es::images {
 
@@ -32,6 +34,19 @@ class StringSource final : public ByteSource {
   bool is_read_ = false;
 };
 
+// The next `size` bytes of a file, or fewer if it ends earlier.
+class FilePart final : public ByteSource {
+ public:
+  explicit FilePart(os::FileHandle file, uint64_t size = UINT64_MAX)
+      : file_(std::move(file)), rest_(size) {}
+  Result<std::string_view> next() override;
+
+ private:
+  os::FileHandle file_;
+  uint64_t rest_;
+  std::string piece_;
+};
+
 // Passes on its input, and counts and hashes it.
 class HashedSource final : public ByteSource {
  public:
@@ -46,6 +61,23 @@ class HashedSource final : public ByteSource {
   ByteSource* from_;
   crypto::Sha256 hash_;
   uint64_t bytes_ = 0;
+};
+
+// Passes on its input, but ends with `mismatch` unless all of it has this digest.
+class VerifiedSource final : public ByteSource {
+ public:
+  VerifiedSource(std::unique_ptr<ByteSource> from, std::string digest, Error mismatch)
+      : from_(std::move(from)),
+        hashed_(*from_),
+        digest_(std::move(digest)),
+        mismatch_(std::move(mismatch)) {}
+  Result<std::string_view> next() override;
+
+ private:
+  std::unique_ptr<ByteSource> from_;
+  HashedSource hashed_;
+  std::string digest_;
+  Error mismatch_;
 };
 
 // Reads to the end. Errors: kLimit if there are more than `bytes_max` bytes.

@@ -23,24 +23,6 @@ bool is_of_kernel(int folder) {
          (system.f_type == PROC_SUPER_MAGIC || system.f_type == SYSFS_MAGIC);
 }
 
-// The start of a file that may grow.
-class FileStart final : public ByteSource {
- public:
-  FileStart(os::FileHandle file, uint64_t size) : file_(std::move(file)), rest_(size) {}
-
-  Result<std::string_view> next() override {
-    if (rest_ == 0) return std::string_view();
-    ES_TRY(piece_, os::read_rest(file_.get(), "a file", std::min<uint64_t>(rest_, 64 << 10)));
-    rest_ -= piece_.size();
-    return std::string_view(piece_);
-  }
-
- private:
-  os::FileHandle file_;
-  uint64_t rest_;
-  std::string piece_;
-};
-
 }  // namespace
 
 std::string link_target(int link) {
@@ -97,7 +79,7 @@ Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
   if (S_ISREG(facts.st_mode)) {
     entry.kind = TarEntry::Kind::kFile;
     entry.size = static_cast<uint64_t>(facts.st_size);
-    member.content = std::make_unique<FileStart>(std::move(opened), entry.size);
+    member.content = std::make_unique<FilePart>(std::move(opened), entry.size);
     return member;
   }
   if (levels_.size() == os::kDepthMax)

@@ -9,6 +9,8 @@ namespace es::linux_net {
 
 namespace {
 
+constexpr unsigned kLowerUp = 1 << 16;  // IFF_LOWER_UP; its header conflicts with <net/if.h>
+
 bool is_lan(const ifaddrs& entry) {
   if (entry.ifa_addr == nullptr || entry.ifa_addr->sa_family != AF_INET ||
       entry.ifa_netmask == nullptr)
@@ -39,10 +41,13 @@ std::vector<Interface> lan_interfaces() {
       continue;
     const bool broadcasts = (entry->ifa_flags & IFF_BROADCAST) != 0;
     found.push_back({name, if_nametoindex(entry->ifa_name), address_of(entry->ifa_addr),
-                     broadcasts ? address_of(entry->ifa_broadaddr) : in_addr{}});
+                     broadcasts ? address_of(entry->ifa_broadaddr) : in_addr{},
+                     (entry->ifa_flags & kLowerUp) != 0});
   }
   freeifaddrs(list);
   return found;
 }
+
+bool has_lan() { return std::ranges::any_of(lan_interfaces(), &Interface::has_carrier); }
 
 }  // namespace es::linux_net

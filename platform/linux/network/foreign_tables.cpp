@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "platform/linux/network/kernel_messages.h"
+#include "platform/linux/network/names.h"
 #include "platform/linux/network/nft_message.h"
 
 namespace es::network {
@@ -20,7 +21,7 @@ Message list_request(uint16_t type, uint8_t family) {
   return Message(NFNL_SUBSYS_NFTABLES << 8 | type, NLM_F_DUMP, nfgenmsg{family, NFNETLINK_V0, 0});
 }
 
-bool drops(NetlinkSocket& socket, const ForwardChain& chain) {
+bool drops(NetlinkSocket& socket, const BaseChain& chain) {
   if (chain.drops_by_policy) return true;
   Message request = list_request(NFT_MSG_GETRULE, chain.family);
   request.add_text(NFTA_RULE_TABLE, chain.table);
@@ -28,18 +29,30 @@ bool drops(NetlinkSocket& socket, const ForwardChain& chain) {
   return has_rule_that_drops_all(socket.list(std::move(request)).value_or(""));
 }
 
-}  // namespace
-
-std::set<std::string> tables_that_drop_forwarded() {
+std::set<std::string> tables_that_drop(uint32_t hook) {
   NetlinkSocket socket(NETLINK_NETFILTER);
   std::set<std::string> tables;
-  for (const ForwardChain& chain :
-       forward_chains(socket.list(list_request(NFT_MSG_GETCHAIN, AF_UNSPEC)).value_or(""))) {
+  for (const BaseChain& chain :
+       chains_at_hook(socket.list(list_request(NFT_MSG_GETCHAIN, AF_UNSPEC)).value_or(""), hook)) {
     const std::string family = family_name(chain.family);
     if (!family.empty() && chain.table != kTable && drops(socket, chain))
       tables.insert(family + " " + chain.table);
   }
   return tables;
 }
+
+}  // namespace
+
+std::vector<std::string> forwarding_obstacles() {
+  std::vector<std::string> sentences;
+  for (const std::string& table : tables_that_drop(NF_INET_FORWARD))
+    sentences.push_back("the firewall table " + table + " drops forwarded packets; " +
+                        (table.starts_with("ip6") ? "IPv6 " : "") +
+                        "connections of tasks fail unless its rules accept the devices " +
+                        kTaskDevicePrefix + "* and " + kOverlayDevice);
+  return sentences;
+}
+
+std::set<std::string> tables_that_drop_incoming() { return tables_that_drop(NF_INET_LOCAL_IN); }
 
 }  // namespace es::network

@@ -1,13 +1,18 @@
 #pragma once
-// The firewall rules of other programs, as far as they stop the packets of tasks.
+// The firewall rules of other programs, as far as they stop the packets of tasks or nodes. A table
+// is in the way if it drops packets unless one of its rules accepts them: by its policy, as with
+// ufw and Docker, or by a last rule, as with firewalld. Those rules are not evaluated.
 
 #include <set>
 #include <string>
+#include <vector>
 
 namespace es::network {
 
-// Tables of others, such as "inet filter", that drop forwarded packets unless one of their rules
-// accepts them: by their policy, as ufw and Docker do, or by a last rule, as firewalld does.
-std::set<std::string> tables_that_drop_forwarded();
+// One sentence for each table that drops forwarded packets.
+std::vector<std::string> forwarding_obstacles();
+
+// Such as "inet filter".
+std::set<std::string> tables_that_drop_incoming();
 
 }  // namespace es::network

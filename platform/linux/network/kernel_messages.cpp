@@ -133,11 +133,11 @@ WireGuardKeys wireguard_keys(std::string_view messages) {
   return keys;
 }
 
-std::vector<ForwardChain> forward_chains(std::string_view messages) {
-  std::vector<ForwardChain> chains;
+std::vector<BaseChain> chains_at_hook(std::string_view messages, uint32_t hook) {
+  std::vector<BaseChain> chains;
   while (const auto chain = take_next(messages)) {
-    const std::string_view hook = attribute(chain->attributes, NFTA_CHAIN_HOOK);
-    if (!is_number(attribute(hook, NFTA_HOOK_HOOKNUM), NF_INET_FORWARD)) continue;
+    const std::string_view place = attribute(chain->attributes, NFTA_CHAIN_HOOK);
+    if (!is_number(attribute(place, NFTA_HOOK_HOOKNUM), hook)) continue;
     chains.push_back({chain->body.nfgen_family, text_attribute(chain->attributes, NFTA_CHAIN_TABLE),
                       text_attribute(chain->attributes, NFTA_CHAIN_NAME),
                       is_number(attribute(chain->attributes, NFTA_CHAIN_POLICY), NF_DROP)});

@@ -17,15 +17,15 @@ int first_error(std::string_view messages);
 // A message of nftables is about our table.
 bool is_about_table(std::string_view messages);
 
-// A chain of nftables that sees forwarded packets
-struct ForwardChain {
+// A chain of nftables that the kernel calls for packets
+struct BaseChain {
   uint8_t family;  // NFPROTO_INET and the like
   std::string table;
   std::string name;
   bool drops_by_policy;
 };
-// Reads the kernel's list of chains.
-std::vector<ForwardChain> forward_chains(std::string_view messages);
+// Reads the kernel's list of chains. `hook`: NF_INET_FORWARD and the like.
+std::vector<BaseChain> chains_at_hook(std::string_view messages, uint32_t hook);
 // A rule in the kernel's list drops or rejects packets without any condition.
 bool has_rule_that_drops_all(std::string_view messages);
 

@@ -72,6 +72,16 @@ Status request(Message message) {
 
 }  // namespace
 
+std::string NetworkSupport::trouble() const {
+  if (!tasks.ok())
+    return "tasks on this node cannot have networks, except host and none: " +
+           tasks.error().message;
+  if (overlay.ok()) return {};
+  return "this node cannot use overlay networks or the routing mesh, because the kernel has no "
+         "VXLAN: " +
+         overlay.error().message;
+}
+
 NetworkSupport try_networks() {
   NetworkSupport support;
   const auto try_tasks = []() -> Status {

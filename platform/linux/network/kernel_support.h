@@ -13,6 +13,9 @@ struct NetworkSupport {
   Status tasks;    // can have a network interface of their own, and reach the outside world
   Status overlay;  // they can also reach tasks on other nodes
   Status ipv6;     // they can also have IPv6 addresses
+
+  // One sentence; empty if tasks can reach those on other nodes.
+  std::string trouble() const;
 };
 // Errors in all: kIo. In `ipv6` also kNotFound: this node does not use it.
 NetworkSupport try_networks();

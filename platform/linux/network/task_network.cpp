@@ -372,14 +372,7 @@ std::vector<std::string> TaskNetwork::refused_ports() const {
 }
 
 std::vector<std::string> TaskNetwork::obstacles() const {
-  std::vector<std::string> sentences;
-  if (!is_needed()) return sentences;
-  for (const std::string& table : tables_that_drop_forwarded())
-    sentences.push_back("the firewall table " + table + " drops forwarded packets; " +
-                        (table.starts_with("ip6") ? "IPv6 " : "") +
-                        "connections of tasks fail unless its rules accept the devices " +
-                        kTaskDevicePrefix + "* and " + kOverlayDevice);
-  return sentences;
+  return is_needed() ? forwarding_obstacles() : std::vector<std::string>();
 }
 
 Status TaskNetwork::update(const std::vector<wire::NetworkFact>& facts,

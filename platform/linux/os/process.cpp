@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
 
 namespace es::os {
 
@@ -15,6 +16,15 @@ FileHandle open_process(int pid) {
 
 FileHandle copy_descriptor(const FileHandle& process, int number) {
   return FileHandle(static_cast<int>(syscall(SYS_pidfd_getfd, process.get(), number, 0)));
+}
+
+std::string program_path() {
+  constexpr std::string_view kReplaced = " (deleted)";
+  std::string path(PATH_MAX, '\0');
+  const ssize_t length = readlink("/proc/self/exe", path.data(), path.size());
+  path.resize(static_cast<size_t>(std::max<ssize_t>(length, 0)));
+  if (path.ends_with(kReplaced)) path.resize(path.size() - kReplaced.size());
+  return path;
 }
 
 size_t descriptor_limit() { return static_cast<size_t>(sysconf(_SC_OPEN_MAX)); }

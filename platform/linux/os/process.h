@@ -3,6 +3,7 @@
 // one.
 
 #include <cstddef>
+#include <string>
 
 #include "platform/linux/os/file_handle.h"
 
@@ -14,6 +15,9 @@ FileHandle open_process(int pid);
 // A copy of a descriptor of that process. Empty on failure, for example before Linux 5.6. See
 // pidfd_getfd(2).
 FileHandle copy_descriptor(const FileHandle& process, int number);
+
+// The path of this process's program, also if an update has replaced that file. Empty without /proc.
+std::string program_path();
 
 // How many descriptors this process can have open.
 size_t descriptor_limit();

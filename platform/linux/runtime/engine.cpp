@@ -1,18 +1,21 @@
 #include "platform/linux/runtime/engine.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
 
 #include "platform/linux/os/file_handle.h"
+#include "platform/linux/os/process.h"
 #include "platform/linux/runtime/child_process.h"
 
 namespace es::runtime {
 
 namespace {
 
+constexpr const char* kPackagedCrun = "/usr/lib/edgeswarm/crun";
 constexpr const char* kFolders[] = {"/usr/local/bin", "/usr/bin", "/usr/local/sbin",
                                     "/usr/sbin",      "/bin",     "/sbin"};
 
@@ -22,6 +25,16 @@ Engine::Kind kind_of(const std::string& path) {
 }
 
 bool executable(const std::string& path) { return access(path.c_str(), X_OK) == 0; }
+
+// Empty if another user owns it: in a folder such as /tmp, anybody can put a file there.
+std::string crun_beside_program() {
+  const std::string program = os::program_path();
+  std::string crun = program.substr(0, program.rfind('/')) + "/crun";
+  struct stat ours = {};
+  struct stat its = {};
+  if (stat(program.c_str(), &ours) != 0 || lstat(crun.c_str(), &its) != 0) return {};
+  return its.st_uid == ours.st_uid || its.st_uid == 0 ? crun : std::string();
+}
 
 std::vector<std::string> engine_command(const Engine& engine, const std::string& state_directory) {
   std::vector<std::string> command = {engine.path};
@@ -38,6 +51,9 @@ Result<Engine> find_engine(const std::string& configured) {
       return invalid("the path of the container runtime must be absolute: " + configured);
     if (!executable(configured)) return not_found("no container runtime at " + configured);
     return Engine{kind_of(configured), configured};
+  }
+  for (const std::string& path : {std::string(kPackagedCrun), crun_beside_program()}) {
+    if (executable(path)) return Engine{Engine::Kind::kCrun, path};
   }
   for (const char* name : {"crun", "runc"}) {
     for (const std::string folder : kFolders) {

@@ -19,8 +19,9 @@ constexpr std::string_view name_of(Engine::Kind kind) {
   return kind == Engine::Kind::kRunc ? "runc" : "crun";
 }
 
-// Uses `configured` if it is not empty; otherwise, finds crun or runc in the usual folders. Errors:
-// kNotFound, with the package to install; kInvalid if `configured` is not absolute.
+// Uses `configured` if it is not empty; otherwise, the crun that came with this program (in its
+// package, or beside it); otherwise, crun or runc in the usual folders. Errors: kNotFound, with
+// the package to install; kInvalid if `configured` is not absolute.
 Result<Engine> find_engine(const std::string& configured);
 
 // The command line that creates and starts a container and then ends. All paths are absolute,

@@ -81,6 +81,14 @@ Result<int> container_end(Call& call);
 
 Result<int> system_df(Call& call);
 Result<int> system_events(Call& call);
+Result<int> doctor(Call& call);
+Result<int> provision(Call& call);
+
+Result<int> bundle_key(Call& call);
+Result<int> bundle_create(Call& call);
+Result<int> bundle_inspect(Call& call);
+Result<int> bundle_apply(Call& call);
+
 Result<int> completion(Call& call);
 Result<int> manual(Call& call);
 

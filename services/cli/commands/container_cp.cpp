@@ -101,22 +101,17 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
 Status copy_to_container(Engine& engine, const CopyPlace& from, const CopyPlace& to) {
   const bool is_folder = from.path == "-" || to.path.ends_with('/') ||
                          engine.request(to.request("HEAD", to.path + "/")).ok();
-  const auto upload = [&](int pipe) -> Status {
-    http::ClientRequest request = to.request("PUT", is_folder ? to.path : to.parent());
-    request.upload_fd = pipe;
-    ES_CHECK(engine.request(std::move(request)));
-    return {};
-  };
-  if (from.path == "-") return upload(STDIN_FILENO);
-  ES_TRY(os::FileHandle top, os::open_file(from.path, O_PATH | O_NOFOLLOW));
-  images::TreeArchive archive(std::move(top), (is_folder ? from : to).name());
-  const auto pack = [&](int pipe) -> Status {
-    for (;;) {
-      ES_TRY(const std::string_view piece, archive.next());
-      if (piece.empty() || !os::write_all(pipe, piece)) return {};
-    }
-  };
-  return through_pipe(pack, upload);
+  http::ClientRequest request = to.request("PUT", is_folder ? to.path : to.parent());
+  std::optional<images::TreeArchive> archive;
+  if (from.path == "-") {
+    request.upload_fd = STDIN_FILENO;
+  } else {
+    ES_TRY(os::FileHandle top, os::open_file(from.path, O_PATH | O_NOFOLLOW));
+    archive.emplace(std::move(top), (is_folder ? from : to).name());
+    request.upload = [&archive] { return archive->next(); };
+  }
+  ES_CHECK(engine.request(std::move(request)));
+  return {};
 }
 
 }  // namespace

@@ -3,11 +3,10 @@
 
 #include "platform/linux/os/file.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
 #include "services/cli/engine.h"
 #include "services/cli/human.h"
+#include "services/cli/image_loading.h"
 #include "services/cli/syntax.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 
@@ -19,23 +18,6 @@ void show_upload(const Console& console, uint64_t sent_bytes, std::string& shown
   if (text == shown) return;
   shown = text;
   console.out("\r" + text + "\033[K");
-}
-
-// Prints the daemon's answer, which has one JSON object per line.
-Status print_answer(const Console& console, std::string_view lines, bool quiet) {
-  while (!lines.empty()) {
-    const std::string_view line = lines.substr(0, lines.find('\n'));
-    lines.remove_prefix(std::min(line.size() + 1, lines.size()));
-    if (line.empty()) continue;
-    ES_TRY(const Json message, json::parse(line));
-    if (const std::string error = text_at(message, "/error"); !error.empty())
-      return Error{Errc::kIo, one_line(error)};
-    std::string said = text_at(message, "/stream");
-    const bool ends_line = said.ends_with('\n');
-    if (ends_line) said.pop_back();
-    if (!quiet) console.out(one_line(said) + (ends_line ? "\n" : ""));
-  }
-  return {};
 }
 
 }  // namespace
@@ -61,10 +43,7 @@ Result<int> image_load(Call& call) {
 
   Engine engine(call.socket_path);
   std::string shown;
-  http::ClientRequest request;
-  request.method = "POST";
-  request.target = "/images/load" + query({{"quiet", quiet ? "1" : ""}});
-  request.headers = {{"Content-Type", "application/x-tar"}};
+  http::ClientRequest request = load_request(quiet);
   request.upload_fd = archive;
   if (call.console.is_terminal && !quiet) {
     request.on_upload_progress = [&](uint64_t sent_bytes) {
@@ -74,7 +53,7 @@ Result<int> image_load(Call& call) {
   const auto response = engine.request(std::move(request));
   if (!shown.empty()) call.console.out("\r\033[K");
   if (!response.ok()) return response.error();
-  ES_CHECK(print_answer(call.console, response->body, quiet));
+  ES_CHECK(print_load_answer(call.console, response->body, quiet));
   return kDone;
 }
 

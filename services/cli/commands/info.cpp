@@ -1,3 +1,4 @@
+#include "services/cli/board_text.h"
 #include "services/cli/call_options.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/document.h"
@@ -73,7 +74,7 @@ Result<int> info(Call& call) {
     return kDone;
   }
   call.console.out(swarm_lines(value_at(document, "/Swarm")) + engine_lines(document) +
-                   host_lines(document));
+                   host_lines(document) + board_lines(value_at(document, "/Board")));
   for (const Json& warning : value_at(document, "/Warnings")) {
     const std::string text = one_line(text_of(warning));
     call.console.err((text.starts_with("WARNING") ? "" : "WARNING: ") + text + "\n");

@@ -1,3 +1,4 @@
+#include "services/cli/board_text.h"
 #include "services/cli/call_options.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/document.h"
@@ -39,6 +40,7 @@ std::string pretty(const Json& node) {
   out += pretty_line(
       1, "Memory",
       human_memory(static_cast<uint64_t>(number_at(node, "/Description/Resources/MemoryBytes"))));
+  out += board_lines(value_at(node, "/Description/Board"));
   out += pretty_line(0, "Engine Version", text_at(node, "/Description/Engine/EngineVersion"));
   return out + titled_labels("Engine Labels", value_at(node, "/Description/Engine/Labels"));
 }

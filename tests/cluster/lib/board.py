@@ -36,6 +36,7 @@ class Board:
         self.number = number
         self.ip = f"{PREFIX}.{number}"
         self.daemon_flags = list(daemon_flags)
+        self.environment = {}  # additional variables of the daemon
         self.folder = os.path.join(lab.folder, name)
         self.data_dir = os.path.join(self.folder, "data")
         self.run_dir = os.path.join(self.folder, "run")
@@ -69,7 +70,7 @@ class Board:
             self._process = (self.host or self.machine).start(
                 self.binary, "daemon", "--data-dir", self.data_dir, "--run-dir", self.run_dir,
                 "--hostname", self.name, *self.daemon_flags, *flags, output=log,
-                network_of=self.machine)
+                network_of=self.machine, environment=self.environment)
         self.pid = wait_for(f"a daemon on {self.name}", self._daemon_pid, timeout=10, pause=0.002)
         if wait:
             wait_for(f"the API of {self.name}", self.answers, timeout=20, pause=0.005)
@@ -209,6 +210,11 @@ class Board:
             raise Failed(f"{shown('edgeswarm', *words)} on {self.name} has not ended within "
                          f"{timeout} s; it printed "
                          f"{(late.stdout or b'')[-300:]!r}") from None
+
+    def on_board(self, *words, before=()):
+        """Like call(), but the command sees the board's network and files, and is the board's binary."""
+        return self.machine.run(*before, self.binary, *words, check=False, stdin=subprocess.DEVNULL,
+                                env={**os.environ, "EDGESWARM_HOST": f"unix://{self.socket_path}"})
 
     def docker(self, *words, check=True, timeout=60, **options):
         environment = {**os.environ, "DOCKER_HOST": f"unix://{self.socket_path}",

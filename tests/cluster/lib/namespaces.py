@@ -68,10 +68,11 @@ class Machine:
         options.setdefault("check", True)
         return subprocess.run(self.inside(*command), capture_output=True, text=True, **options)
 
-    def start(self, *command, output, network_of=None):
+    def start(self, *command, output, network_of=None, environment=None):
         """Starts a program and returns its Popen (of nsenter, which ends with the program)."""
         return subprocess.Popen(self.inside(*command, network_of=network_of),
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                env={**os.environ, **(environment or {})},
                                 preexec_fn=None if self.outlives else die_with_parent,
                                 start_new_session=True)
 

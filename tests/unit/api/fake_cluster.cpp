@@ -206,7 +206,6 @@ void FakeCluster::tick() {
 
 ports::BoardFacts FakeCluster::board() const {
   ports::BoardFacts facts;
-  facts.model = "Raspberry Pi 4 Model B Rev 1.4";
   facts.kernel_release = "6.1.0";
   facts.os_name = "Debian GNU/Linux 12 (bookworm)";
   facts.platform = {"amd64", "linux", ""};

@@ -1,83 +1,208 @@
-// Facts about the machine, read from files of real boards.
+// What a board tells about itself, read from the files in trees/.
 
 #include "platform/linux/board/board.h"
+
+#include <unistd.h>
+
+#include "core/base/text.h"
 #include "doctest/doctest.h"
-#include "platform/linux-arm/arm_platform.h"
-#include "platform/linux/board/linux_facts.h"
+#include "platform/linux-arm/arm_board.h"
+#include "platform/linux/board/troubles.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/folder.h"
+#include "platform/x86/x86_board.h"
+#include "tests/unit/linux_images/temp_dir.h"
 
 namespace es::board {
 
 namespace {
 
-TEST_CASE("memory, distribution and boot line") {
-  CHECK(total_memory_bytes("MemTotal:         448256 kB\nMemFree:  1 kB\n") ==
-        int64_t{448256} * 1024);
-  CHECK(total_memory_bytes("MemFree: 1 kB\n") == 0);
-  CHECK(total_memory_bytes("MemTotal: 99999999999999999999 kB\n") == 0);
-  CHECK(total_memory_bytes("") == 0);
-  CHECK(distribution_name("NAME=x\nPRETTY_NAME=\"Debian GNU/Linux 12 (bookworm)\"\n") ==
-        "Debian GNU/Linux 12 (bookworm)");
-  CHECK(distribution_name("PRETTY_NAME='Raspbian'") == "Raspbian");
-  CHECK(distribution_name("PRETTY_NAME=Plain\n") == "Plain");
-  CHECK(distribution_name("PRETTY_NAME=\"\n") == "\"");
-  CHECK(distribution_name("").empty());
-  CHECK(boot_line_has("quiet cgroup_enable=memory\n", "cgroup_enable=memory"));
-  CHECK_FALSE(boot_line_has("cgroup_enable=memory2 xcgroup_enable=memory", "cgroup_enable=memory"));
-  CHECK(trimmed(std::string_view("Raspberry Pi 4 Model B Rev 1.4\0", 31)) ==
-        "Raspberry Pi 4 Model B Rev 1.4");
-  CHECK(trimmed(" \n").empty());
+class Tree {
+ public:
+  Tree() = default;
+  // Unpacks the output of trees/record.
+  explicit Tree(const std::string& name) {
+    const std::string all = os::read_small_file("tests/unit/board/trees/" + name + ".txt").value();
+    for (size_t at = all.find("==> "); at != all.npos;) {
+      const size_t end = all.find("==> ", at + 1);
+      const auto [path, text] = cut_at(std::string_view(all).substr(at + 4, end - at - 4), '\n');
+      put(std::string(path), text);
+      at = end;
+    }
+  }
+
+  void put(const std::string& path, std::string_view text) const {
+    REQUIRE(os::make_folders(root() + path.substr(0, path.rfind('/')), 0755).ok());
+    unlink((root() + path).c_str());
+    REQUIRE(os::create_file(root() + path, text, 0644).ok());
+  }
+  std::string root() const { return folder_.path(); }
+  Machine machine(const char* name = "aarch64", int bits = 64) const {
+    return {root(), name, bits};
+  }
+
+ private:
+  images::TempDir folder_;
+};
+
+TEST_CASE("Zero 2 W: the memory controller is off") {
+  const Tree tree("zero-2-w");
+  ArmBoard board(tree.machine("armv7l", 32));
+  CHECK(board.read() == BoardReadings{41'856, 600'000'000, 1'000'000'000, 64 << 20, false, false});
+  CHECK(board.description() == BoardDescription{"Raspberry Pi Zero 2 W Rev 1.0",
+                                                "00000000a1b2c3d4",
+                                                "Cortex-A53",
+                                                4'096,
+                                                WatchdogState::kPresent,
+                                                {"SD", "SC16G", "03/2021", 15'931'539'456}});
+  const ports::BoardFacts facts = board.facts();
+  CHECK(facts.platform == Platform{"arm", "linux", "v7"});
+  CHECK(facts.os_name == "Raspbian GNU/Linux 12 (bookworm)");
+  CHECK(facts.kernel_release == "6.6.51+rpt-rpi-v7");
+  CHECK(facts.memory_bytes == int64_t{436'980} * 1'024);
+  CHECK(facts.cpu_controller);
+  CHECK_FALSE(facts.memory_controller);
+  CHECK(facts.memory_controller_remedy == "Add cgroup_enable=memory to the line in " + tree.root() +
+                                              "/boot/firmware/cmdline.txt and reboot");
+  tree.put("/proc/cmdline", "quiet cgroup_enable=memory\n");
+  CHECK(board.facts().memory_controller_remedy.ends_with("does not have one"));
+  CHECK(board.facts().boot_file_to_fix.empty());
+}
+
+TEST_CASE("3B+: undervoltage") {
+  const Tree tree("3-b-plus");
+  ArmBoard board(tree.machine());
+  const BoardReadings readings = board.read();
+  CHECK(readings.has_undervoltage);
+  CHECK(readings.is_throttled);
+  CHECK_FALSE(power_trouble(board.description()).empty());
+  CHECK(heat_trouble(board.description()).empty());
+  CHECK(board.facts().boot_file_to_fix == tree.root() + "/boot/cmdline.txt");
+}
+
+TEST_CASE("4B: without the firmware's flags, the temperature tells of throttling") {
+  const Tree tree("4-b");
+  ArmBoard board(tree.machine());
+  CHECK(board.read().is_throttled);
+  tree.put("/sys/class/thermal/thermal_zone0/temp", "60000\n");
+  CHECK_FALSE(board.read().is_throttled);
+  CHECK_FALSE(heat_trouble(board.description()).empty());
+  CHECK(board.description().core == "Cortex-A72");
+  CHECK(board.description().card.name == "SN64G");
+  CHECK(board.description().watchdog == WatchdogState::kActive);
+  CHECK(board.facts().memory_controller);
+}
+
+TEST_CASE("5: large pages; a short undervoltage is remembered") {
+  const Tree tree("5");
+  ArmBoard board(tree.machine());
+  board.read();
+  CHECK(board.description().core == "Cortex-A76");
+  CHECK(board.description().page_bytes == 16'384);
+  CHECK(board.facts().memory_bytes == int64_t{8'245'648} * 1'024);
+  for (const auto trouble : kTroubles) CHECK(trouble(board.description()).empty());
+  for (const bool is_low : {true, false}) {
+    tree.put("/sys/class/hwmon/hwmon3/in0_lcrit_alarm", is_low ? "1\n" : "0\n");
+    CHECK(board.read().has_undervoltage == is_low);
+    CHECK(board.description().had_undervoltage);
+  }
+}
+
+TEST_CASE("5: the kernel's log tells of an undervoltage between two reads") {
+  const Tree tree("5");
+  tree.put("/dev/kmsg",
+           "6,1,0,-;Booting Linux\n2,480,9123456,-;hwmon hwmon3: Undervoltage detected!\n");
+  ArmBoard board(tree.machine());
+  CHECK(board.facts().has_voltage_sensor);
+  CHECK_FALSE(board.read().has_undervoltage);
+  CHECK(board.description().had_undervoltage);
+}
+
+TEST_CASE("CM4: a worn eMMC, and throttling before the daemon started") {
+  const Tree tree("cm4");
+  ArmBoard board(tree.machine());
+  CHECK_FALSE(board.read().is_throttled);
+  CHECK(board.description().was_throttled);
+  CHECK(board.description().card ==
+        Card{"eMMC", "8GTF4R", "05/2021", 7'818'182'656, 100, SpareBlocks::kLow});
+  CHECK(card_trouble(board.description()) ==
+        "the eMMC has used up most of its spare blocks; replace it soon");
 }
 
 TEST_CASE("the ARM versions are distinguished") {
+  constexpr const char* kArm11 =
+      "model name\t: ARMv6-compatible processor rev 7 (v6l)\nCPU architecture: 7\n";
   struct Case {
     const char* name;
     const char* machine;
     const char* cpuinfo;
     int bits;
-    Platform platform;
+    const char* platform;
   };
-  const Case cases[] = {
-      {"Pi Zero",
-       "armv6l",
-       "model name\t: ARMv6-compatible processor rev 7 (v6l)\nCPU architecture: 7\n",
-       32,
-       {"arm", "linux", "v6"}},
-      {"Pi Zero in a container that hides its machine",
-       "armv7l",
-       "model name\t: ARMv6-compatible processor rev 7 (v6l)\nCPU architecture: 7\n",
-       32,
-       {"arm", "linux", "v6"}},
-      {"Pi 2", "armv7l", "model name\t: ARMv7 Processor rev 5 (v7l)\n", 32, {"arm", "linux", "v7"}},
-      {"Pi 4, 32-bit system on a 64-bit kernel",
-       "aarch64",
-       "CPU architecture: 8\n",
-       32,
-       {"arm", "linux", "v8"}},
-      {"the same by setarch", "armv8l", "CPU architecture: 8\n", 32, {"arm", "linux", "v8"}},
-      {"Pi 5", "aarch64", "CPU architecture: 8\n", 64, {"arm64", "linux", ""}},
-  };
-  for (const Case& one : cases) {
+  for (const Case& one : {
+           Case{"Pi Zero", "armv6l", kArm11, 32, "linux/arm/v6"},
+           Case{"Pi Zero in a container that hides its machine", "armv7l", kArm11, 32,
+                "linux/arm/v6"},
+           Case{"Pi 2", "armv7l", "model name\t: ARMv7 Processor rev 5 (v7l)\n", 32,
+                "linux/arm/v7"},
+           Case{"Pi 4, 32-bit system on a 64-bit kernel", "aarch64", "", 32, "linux/arm/v8"},
+           Case{"the same by setarch", "armv8l", "", 32, "linux/arm/v8"},
+           Case{"Pi 5", "aarch64", "", 64, "linux/arm64"},
+       }) {
     CAPTURE(one.name);
-    CHECK(arm_platform(one.machine, one.cpuinfo, one.bits) == one.platform);
+    const Tree tree;
+    tree.put("/proc/cpuinfo", one.cpuinfo);
+    CHECK(platform_text(ArmBoard(tree.machine(one.machine, one.bits)).facts().platform) ==
+          one.platform);
   }
 }
 
-TEST_CASE("a Raspberry Pi without the memory controller gets instructions") {
-  CHECK(memory_controller_remedy("console=tty1 root=x", "/boot/firmware/cmdline.txt") ==
-        "Add cgroup_enable=memory to the line in /boot/firmware/cmdline.txt and reboot");
-  CHECK(memory_controller_remedy("cgroup_enable=memory", "/boot/cmdline.txt")
-            .find("does not have one") != std::string::npos);
+TEST_CASE("a PC") {
+  const Tree tree;
+  const std::string count = "/sys/devices/system/cpu/cpu0/thermal_throttle/package_throttle_count";
+  tree.put("/sys/class/dmi/id/sys_vendor", "LENOVO\n");
+  tree.put("/sys/class/dmi/id/product_name", "10MQS0\n");
+  tree.put("/proc/cpuinfo", "model\t\t: 158\nmodel name\t: Intel(R) Core(TM) i5-7500T\n");
+  tree.put("/proc/cmdline", "quiet cgroup_disable=memory\n");
+  tree.put("/sys/class/hwmon/hwmon2/name", "coretemp\n");
+  tree.put("/sys/class/hwmon/hwmon2/temp1_input", "45000\n");
+  tree.put(count, "0\n");
+  X86Board board(tree.machine("x86_64"));
+  CHECK(board.read() == BoardReadings{45'000});
+  CHECK(board.description() ==
+        BoardDescription{"LENOVO 10MQS0", "", "Intel(R) Core(TM) i5-7500T", 0, {}, {}});
+  CHECK(board.facts().memory_controller_remedy.starts_with("Remove cgroup_disable=memory"));
+  tree.put(count, "3\n");
+  CHECK(board.read().is_throttled);
+  CHECK_FALSE(board.read().is_throttled);
+  CHECK(board.description().was_throttled);
+}
+
+TEST_CASE("nonsense from the firmware does not reach the description") {
+  const Tree tree("cm4");
+  tree.put("/sys/firmware/devicetree/base/model",
+           std::string("\x1b[2J\xff") + std::string(300, 'x') + '\0');
+  tree.put("/proc/meminfo", "MemTotal: 9999999999999999999 kB\n");
+  tree.put("/sys/block/mmcblk0/size", "-1\n");
+  tree.put("/sys/block/mmcblk0/device/life_time", "0xff 0x00\n");
+  tree.put("/sys/block/mmcblk0/device/pre_eol_info", "0x09\n");
+  const ArmBoard board(tree.machine());
+  CHECK(board.description().model == "[2J" + std::string(59, 'x'));
+  CHECK(board.description().card == Card{"eMMC", "8GTF4R", "05/2021"});
+  CHECK(board.facts().memory_bytes == 0);
 }
 
 TEST_CASE("this machine's facts are complete") {
-  const ports::BoardFacts facts = make_board()->facts();
+  const auto board = make_board();
+  const ports::BoardFacts facts = board->facts();
   CHECK_FALSE(facts.kernel_release.empty());
-  CHECK_FALSE(facts.os_name.empty());
+  CHECK(facts.os_name.empty() != os::exists("/etc/os-release"));
   CHECK(facts.platform.os == "linux");
   CHECK_FALSE(facts.platform.architecture.empty());
   CHECK(facts.memory_bytes > 0);
   CHECK(facts.cpu_count > 0);
   CHECK(facts.memory_controller == facts.memory_controller_remedy.empty());
+  CHECK(board->description().page_bytes == sysconf(_SC_PAGESIZE));
 }
 
 }  // namespace

@@ -1,0 +1,114 @@
+#include "platform/linux/board/linux_board.h"
+
+#include <sched.h>
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "platform/linux/cgroup/host.h"
+#include "platform/linux/os/file.h"
+
+namespace es::board {
+
+namespace {
+
+constexpr int64_t kSectorBytes = 512;  // the unit of /sys/block, whatever the device uses
+constexpr const char* kFrequencyFolder = "/sys/devices/system/cpu/cpu0/cpufreq/";
+
+// Returns 0 for a missing or impossible count.
+int64_t times(std::optional<int64_t> count, int64_t unit) {
+  return count && *count > 0 && *count <= INT64_MAX / unit ? *count * unit : 0;
+}
+
+// The CPUs that this process may use, as nproc(1) counts them.
+int64_t usable_cpus() {
+  cpu_set_t set;
+  CPU_ZERO(&set);
+  return sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
+}
+
+// See os-release(5).
+std::string distribution_name(std::string_view os_release) {
+  std::string name(value_of(os_release, "PRETTY_NAME"));
+  std::erase_if(name, [](char c) { return c == '"' || c == '\''; });
+  return name;
+}
+
+// An eMMC estimates the wear of its two kinds of cells in steps of 10 % (JESD84-B51,
+// DEVICE_LIFE_TIME_EST_TYP_A and _B): "0x01 0x03". The standard for SD cards has no such register.
+Card read_card(const Machine& machine, const std::string& folder) {
+  constexpr int64_t kLifeExceeded = 0x0b;
+  Card card;
+  card.kind = machine.text(folder + "device/type") == "MMC" ? "eMMC" : "SD";
+  card.name = plain_word(machine.text(folder + "device/name"));
+  card.made = plain_word(machine.text(folder + "device/date"));
+  card.size_bytes = times(machine.number(folder + "size"), kSectorBytes);
+  const std::string estimates = machine.text(folder + "device/life_time");
+  for (const std::string_view estimate : parts_of(estimates, ' ')) {
+    const int64_t step = first_number(estimate, 16).value_or(0);
+    if (step > 0 && step <= kLifeExceeded)
+      card.wear_percent = std::max(card.wear_percent, static_cast<uint32_t>(step * 10));
+  }
+  const int64_t spare = machine.number(folder + "device/pre_eol_info", 16).value_or(0);
+  if (spare > 0 && spare <= static_cast<int64_t>(SpareBlocks::kUrgent))
+    card.spare_blocks = static_cast<SpareBlocks>(spare);
+  return card;
+}
+
+WatchdogState watchdog_state(const Machine& machine) {
+  const std::string folder = "/sys/class/watchdog/watchdog0";
+  if (machine.text(folder + "/state") == "active") return WatchdogState::kActive;
+  return machine.has(folder) ? WatchdogState::kPresent : WatchdogState::kNone;
+}
+
+}  // namespace
+
+LinuxBoard::LinuxBoard(Machine machine) : machine_(std::move(machine)) {
+  const std::string first_mapping =
+      os::read_small_file(machine_.root + "/proc/self/smaps", 1'024).value_or("");
+  description_.page_bytes = times(first_number(value_of(first_mapping, "KernelPageSize")), 1'024);
+  description_.watchdog = watchdog_state(machine_);
+  for (const char* type : {"MMC", "SD"}) {
+    if (card_folder_.empty())
+      card_folder_ = machine_.find("/sys/block/mmcblk", "device/type", type);
+  }
+  if (!card_folder_.empty()) description_.card = read_card(machine_, card_folder_);
+}
+
+ports::BoardFacts LinuxBoard::facts() const {
+  ports::BoardFacts facts;
+  facts.kernel_release = machine_.text("/proc/sys/kernel/osrelease");
+  facts.os_name = distribution_name(machine_.text("/etc/os-release"));
+  facts.platform.os = "linux";
+  facts.memory_bytes =
+      times(first_number(value_of(machine_.text("/proc/meminfo"), "MemTotal")), 1'024);
+  facts.cpu_count = usable_cpus();
+  const cgroup::Host cgroups = cgroup::detect(machine_.root);
+  facts.memory_controller = cgroups.has("memory");
+  facts.cpu_controller = cgroups.has("cpu");
+  facts.pids_controller = cgroups.has("pids");
+  return facts;
+}
+
+BoardReadings LinuxBoard::read() {
+  constexpr size_t kWrittenSectors = 6;  // the kernel's Documentation/block/stat.rst
+  const auto hertz = [this](const char* name) {
+    return times(machine_.number(std::string(kFrequencyFolder) + name), 1'000);
+  };
+  BoardReadings readings;
+  if (!temperature_file_.empty())
+    readings.temperature_millicelsius = machine_.number(temperature_file_);
+  readings.cpu_hz = hertz("scaling_cur_freq");
+  if (readings.cpu_hz != 0) readings.cpu_max_hz = hertz("cpuinfo_max_freq");
+  if (card_folder_.empty()) return readings;
+  const std::string statistics = machine_.text(card_folder_ + "stat");
+  if (const auto columns = parts_of(statistics, ' '); columns.size() > kWrittenSectors)
+    readings.card_written_bytes = times(first_number(columns[kWrittenSectors]), kSectorBytes);
+  return readings;
+}
+
+bool boot_line_has(std::string_view line, std::string_view word) {
+  return std::ranges::count(parts_of(trimmed(line), ' '), word) > 0;
+}
+
+}  // namespace es::board

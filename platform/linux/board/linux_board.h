@@ -1,0 +1,35 @@
+#pragma once
+// LinuxBoard: what every Linux machine tells about itself. platform/linux-arm and platform/x86 add
+// what depends on the firmware.
+
+#include <string>
+#include <string_view>
+
+#include "core/ports/board.h"
+#include "platform/linux/board/machine.h"
+
+namespace es::board {
+
+class LinuxBoard : public ports::Board {
+ public:
+  // Without the architecture, and without a remedy for the memory controller.
+  ports::BoardFacts facts() const override;
+  // The temperature, the frequency, and the writes to the card.
+  BoardReadings read() override;
+  const BoardDescription& description() const final { return description_; }
+
+ protected:
+  explicit LinuxBoard(Machine machine);
+
+  const Machine machine_;
+  BoardDescription description_;
+  std::string temperature_file_;  // in millidegrees; empty: none
+
+ private:
+  std::string card_folder_;  // "/sys/block/mmcblk0/"; empty: none
+};
+
+// True if the boot line contains `word` as a separate word.
+bool boot_line_has(std::string_view line, std::string_view word);
+
+}  // namespace es::board

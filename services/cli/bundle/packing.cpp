@@ -1,0 +1,154 @@
+#include "services/cli/bundle/packing.h"
+
+#include <elf.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "platform/linux/images/archive_reader.h"
+#include "platform/linux/images/layer_store.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/cli/deployment.h"
+#include "services/cli/document.h"
+#include "services/cli/human.h"
+#include "services/daemon/version.h"
+#include "services/images/image_config.h"
+#include "services/json/json.h"
+#include "services/json/time_text.h"
+
+namespace es::cli::bundle {
+
+namespace {
+
+std::string file_name(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+Content in_memory(PartKind kind, std::string name, std::string bytes) {
+  Part part{kind, std::move(name), bytes.size(), images::digest_of(bytes), {}, {}};
+  return {std::move(part), {}, std::move(bytes)};
+}
+
+// See elf(5). All three processors are little-endian, and have numbers below 256.
+std::optional<Platform> platform_of_program(std::string_view program) {
+  if (!program.starts_with(ELFMAG) || program.size() < sizeof(Elf32_Ehdr)) return std::nullopt;
+  const auto machine = static_cast<unsigned char>(program[offsetof(Elf32_Ehdr, e_machine)]);
+  if (machine == EM_X86_64) return Platform{"amd64", "linux", ""};
+  if (machine == EM_AARCH64) return Platform{"arm64", "linux", ""};
+  return machine == EM_ARM ? std::optional(Platform{"arm", "linux", "v7"}) : std::nullopt;
+}
+
+// The program has the mark twice, because it also contains this function.
+std::optional<WallTime> commit_time_of(std::string_view program) {
+  constexpr std::string_view kMark = ES_COMMIT_TIME_MARK;
+  std::optional<WallTime> found;
+  for (size_t at = program.find(kMark); at != program.npos; at = program.find(kMark, at + 1)) {
+    const std::string_view rest = program.substr(at + kMark.size());
+    found = std::max(found.value_or(WallTime()),
+                     json::parse_rfc3339(rest.substr(0, rest.find('\0'))).value_or({}));
+  }
+  return found;
+}
+
+Status append_content(int file, const std::string& path, const Content& content) {
+  std::unique_ptr<images::ByteSource> source =
+      std::make_unique<images::StringSource>(content.bytes);
+  if (!content.path.empty()) {
+    ES_TRY(os::FileHandle from, os::open_file(content.path, O_RDONLY));
+    source = std::make_unique<images::FilePart>(std::move(from));
+  }
+  images::VerifiedSource verified(std::move(source), content.part.digest,
+                                  corrupt(content.path + " changed while it was read"));
+  for (;;) {
+    ES_TRY(const std::string_view piece, verified.next());
+    if (piece.empty()) return {};
+    if (!os::write_all(file, piece)) return os::os_error("cannot write " + path);
+  }
+}
+
+Status write_all_of_bundle(const std::string& path, const std::string& head,
+                           const std::vector<Content>& contents) {
+  ES_CHECK(os::remove_file(path));
+  ES_TRY(const os::FileHandle file, os::create_file(path, head, 0644));
+  for (const Content& content : contents) ES_CHECK(append_content(file.get(), path, content));
+  return fsync(file.get()) == 0 ? Status() : os::os_error("cannot sync " + path);
+}
+
+}  // namespace
+
+Result<Content> pack_images(const std::string& path) {
+  ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
+  images::FilePart bytes(std::move(file));
+  images::HashedSource hashed(bytes);
+  std::vector<Platform> platforms;
+  Status scanned =
+      images::scan_archive(hashed, images::kConfigBytesMax, [&](const std::string& text) {
+        const Platform platform = images::read_image_config(text).value_or({}).platform;
+        // Attestations have the form of images, for "unknown/unknown".
+        if (platform.os == "linux" && std::ranges::count(platforms, platform) == 0)
+          platforms.push_back(platform);
+      });
+  if (scanned.ok()) scanned = images::skip_all(hashed);
+  if (!scanned.ok()) return Error{scanned.error().code, path + ": " + scanned.error().message};
+  if (platforms.empty())
+    return invalid(path + " contains no image for Linux; make it with `docker save` or skopeo");
+  return Content{
+      {PartKind::kImages, file_name(path), hashed.bytes(), hashed.digest(), platforms, {}},
+      path,
+      {}};
+}
+
+Result<Content> pack_program(const std::string& path) {
+  ES_TRY(std::string program, os::read_file(path, kMaxProgramBytes));
+  const auto platform = platform_of_program(program);
+  const auto commit_time = commit_time_of(program);
+  if (!platform || !commit_time)
+    return invalid(
+        path + " is not an edgeswarm that can apply bundles; use one from `./dev build products`");
+  Content content = in_memory(PartKind::kProgram, file_name(path), std::move(program));
+  content.part.platforms = {*platform};
+  content.part.commit_time = *commit_time;
+  return content;
+}
+
+Result<Content> pack_stack(const Console& console, const std::string& name,
+                           const std::vector<std::string>& files) {
+  ES_TRY(compose::Project project, compose::load_project(files, name));
+  ES_TRY(const auto objects, plan_with_warnings(console, project));
+  Json list = Json::array();
+  for (const compose::StackObject& one : objects) {
+    if (one.kind == "secret" && !one.spec.is_null())
+      return invalid(one.place +
+                     "a bundle is not encrypted, so it cannot contain secrets; mark this "
+                     "one as external, and create it with `edgeswarm secret create`");
+    if (const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
+        image.ends_with(":latest"))
+      console.err(one_line(one.place + "tasks keep their image until its name changes, so give " +
+                           image + " a version as its tag") +
+                  "\n");
+    Json& packed = list.emplace_back();
+    packed["Kind"] = one.kind;
+    packed["Name"] = one.name;
+    packed["Spec"] = one.spec;
+  }
+  std::string text = json::print(list);
+  if (text.size() > kMaxStackBytes)
+    return Error{Errc::kLimit, "stack " + name + " has more than 4 MiB with its configs"};
+  return in_memory(PartKind::kStack, name, std::move(text));
+}
+
+Status write_bundle(const std::string& path, Manifest manifest,
+                    const std::vector<Content>& contents, const crypto::PrivateKey& key) {
+  for (const Content& content : contents) manifest.parts.push_back(content.part);
+  const std::string head = write_head(manifest, key);
+  if (contents.size() > kMaxParts || head.size() > kMaxHeadBytes)
+    return Error{Errc::kLimit, "a bundle can have at most " + std::to_string(kMaxParts) + " parts"};
+  const std::string scratch = path + ".new";
+  Status written = write_all_of_bundle(scratch, head, contents);
+  if (written.ok()) return os::rename_durably(scratch, path);
+  unlink(scratch.c_str());
+  return written;
+}
+
+}  // namespace es::cli::bundle

@@ -1,0 +1,172 @@
+#include <algorithm>
+#include <map>
+
+#include "core/base/text.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/bundle/installation.h"
+#include "services/cli/bundle/packing.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/human.h"
+#include "services/cli/inspect.h"
+#include "services/cli/settings/config_file.h"
+#include "services/cli/syntax.h"
+#include "services/cli/table.h"
+#include "services/cli/values.h"
+
+namespace es::cli {
+
+namespace {
+
+Result<crypto::PrivateKey> read_signing_key(const std::string& path) {
+  ES_TRY(const std::string text, os::read_file(path, os::kSmallFileBytes));
+  auto key = crypto::PrivateKey::parse(text);
+  if (key.ok()) return key;
+  return invalid(path +
+                 " is not a private key on the curve P-256; `edgeswarm bundle key` makes one");
+}
+
+// Wrong lines only lead to a warning: a bundle may bring the program that knows their keys.
+Result<Settings> settings_in(const Console& console, const std::string& path) {
+  Settings settings;
+  if (path.empty()) return settings;
+  ES_TRY(const auto faults, take_config_file(path, settings));
+  for (const ConfigFault& fault : faults)
+    console.err("WARNING: " + one_line(path + ": " + fault.sentence) + "\n");
+  return settings;
+}
+
+std::string bundle_text(const bundle::Head& head, size_t columns) {
+  Table table{{{"PART"}, {"NAME", 10}, {"SIZE"}, {"PLATFORMS", 20}}, {}, {}};
+  for (const bundle::Part& part : head.manifest.parts) {
+    std::vector<std::string> platforms;
+    for (const Platform& platform : part.platforms) platforms.push_back(platform_text(platform));
+    table.rows.push_back({std::string(to_string(part.kind)), part.name, human_size(part.size_bytes),
+                          joined_with(platforms, ", ")});
+  }
+  constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
+  return pretty_line(0, "Name",
+                     head.manifest.name + ", sequence " + std::to_string(head.manifest.sequence),
+                     kColumn) +
+         pretty_line(0, "Digest", head.digest, kColumn) +
+         pretty_line(0, "Key", head.signer, kColumn) + "\n" + table.render(columns);
+}
+
+}  // namespace
+
+Result<int> bundle_key(Call& call) {
+  std::vector<std::string> paths;
+  Syntax syntax(call, {"bundle key field.key >> /media/boot/edgeswarm.conf"});
+  syntax.arguments(paths, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  if (!os::exists(paths[0])) {
+    ES_CHECK(
+        os::write_file_atomically(paths[0], crypto::PrivateKey::generate().to_pem().view(), 0600));
+    call.console.err("Created " + one_line(paths[0]) +
+                     ". Keep it secret; boards need only this line:\n");
+  }
+  ES_TRY(const crypto::PrivateKey key, read_signing_key(paths[0]));
+  // The file to which this is appended may lack its last line feed.
+  if (!call.console.is_terminal) call.console.out("\n");
+  call.console.out("bundle-key = " + bundle::signer_of(key) + "\n");
+  return kDone;
+}
+
+Result<int> bundle_create(Call& call) {
+  bundle::Manifest manifest{
+      "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
+  std::string key_file;
+  std::vector<std::string> archives;
+  std::vector<std::string> programs;
+  std::map<std::string, std::vector<std::string>> stacks;
+  std::vector<std::string> paths;
+  Syntax syntax(call, {"bundle create -k field.key -i app.tar -s shop=compose.yaml a.bundle",
+                       "bundle create -k field.key -p build/aarch64/edgeswarm b.bundle"});
+  syntax.text(key_file, "k,key", "FILE", "Sign with this key from `edgeswarm bundle key`");
+  syntax.texts(archives, "i,images", "FILE",
+               "Add an archive from `docker save` or in OCI format; can be repeated");
+  syntax.texts(programs, "p,program", "FILE", "Add edgeswarm for one processor; can be repeated");
+  syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
+               [&stacks](const std::string& text) -> Status {
+                 const KeyValue stack = split_key_value(text);
+                 if (stack.key.empty() || stack.value.empty()) return invalid("must be NAME=FILE");
+                 stacks[stack.key].push_back(stack.value);
+                 return {};
+               });
+  syntax.value("name", "NAME", "Name of a series of bundles (default \"default\")",
+               [&manifest](const std::string& text) {
+                 manifest.name = text;
+                 return bundle::check_bundle_name(text);
+               });
+  syntax.value(
+      "sequence", "N",
+      "Number in the series; nodes refuse a lower one than the last (default: seconds since 1970)",
+      [&manifest](const std::string& text) -> Status {
+        ES_TRY(manifest.sequence, parse_count(text));
+        return {};
+      });
+  syntax.arguments(paths, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (key_file.empty()) return syntax.misuse("missing key; use --key FILE");
+  if (archives.empty() && programs.empty() && stacks.empty())
+    return syntax.misuse("the bundle would be empty; use --images, --stack or --program");
+
+  ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
+  std::vector<bundle::Content> contents;
+  for (const auto& [name, files] : stacks) {
+    ES_TRY(contents.emplace_back(), bundle::pack_stack(call.console, name, files));
+  }
+  for (const std::string& path : programs) {
+    ES_TRY(contents.emplace_back(), bundle::pack_program(path));
+  }
+  for (const std::string& path : archives) {
+    ES_TRY(contents.emplace_back(), bundle::pack_images(path));
+  }
+  ES_CHECK(bundle::write_bundle(paths[0], std::move(manifest), contents, key));
+  ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
+  call.console.out(written.head().digest + "\n");
+  return kDone;
+}
+
+Result<int> bundle_inspect(Call& call) {
+  std::string config;
+  std::vector<std::string> paths;
+  Syntax syntax(call, {"bundle inspect /mnt/a.bundle"});
+  declare_config(syntax, config);
+  syntax.arguments(paths, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(const auto file, bundle::BundleFile::open(paths[0]));
+  ES_CHECK(file.verify());
+  call.console.out(bundle_text(
+      file.head(), call.console.is_terminal ? static_cast<size_t>(call.console.columns) : 0));
+  if (const auto settings = settings_in(call.console, config);
+      !config.empty() && settings.ok() &&
+      std::ranges::count(settings->bundle_keys, file.head().signer) == 0)
+    call.console.err("WARNING: " + one_line(config) + " does not trust this key\n");
+  return kDone;
+}
+
+Result<int> bundle_apply(Call& call) {
+  std::string config;
+  std::vector<std::string> paths;
+  bundle::InstallOptions options;
+  Syntax syntax(call, {"bundle apply /mnt/a.bundle"});
+  syntax.flag(options.repeats, "again",
+              "Apply the last bundle again, to restore images or stacks that were removed");
+  declare_config(syntax, config);
+  syntax.arguments(paths, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(const Settings settings, settings_in(call.console, config));
+  ES_TRY(const auto file, bundle::BundleFile::open(paths[0], &settings.bundle_keys));
+  // A daemon at a socket that the user has chosen may not be that of the unit.
+  options.may_restart = call.socket_path == kDefaultSocket;
+  follow_run_dir(call, settings);
+  Engine engine(call.socket_path);
+  ES_CHECK(bundle::install(call.console, engine, file, options));
+  return kDone;
+}
+
+}  // namespace es::cli

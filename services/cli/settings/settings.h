@@ -1,0 +1,80 @@
+#pragma once
+// Settings: everything that edgeswarm.conf can say (config/edgeswarm.conf). The flags of `edgeswarm
+// daemon` set a part of them.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/model/address.h"
+#include "core/model/meta.h"
+#include "services/registry/settings.h"
+
+namespace es::cli {
+
+constexpr std::string_view kOpenWifi = "none";  // too short for a password
+
+// How a board reaches its network, and who can log in. `edgeswarm provision` applies these.
+struct BoardSettings {
+  std::string wifi_ssid;
+  std::string wifi_password;  // kOpenWifi: the network has none
+  std::string wifi_country;   // "DE"
+  std::string address;        // "192.168.1.10/24"; empty: DHCP
+  std::string gateway;
+  std::vector<std::string> name_servers;
+  std::vector<std::string> ssh_keys;
+};
+
+struct Settings {
+  std::string config_file;  // that these settings came from; empty: none
+  std::string data_dir = "/var/lib/edgeswarm";
+  std::string store_dir() const { return data_dir + "/store"; }
+  // This file exists while the data of a former cluster is being removed.
+  std::string left_mark() const { return data_dir + "/left"; }
+  std::string run_dir = "/run/edgeswarm";
+  std::string hostname;  // empty: the machine's
+  SocketAddress listen{"0.0.0.0", 2377};
+  uint16_t gossip_port = 7946;
+  Labels engine_labels;
+  // What tasks can reserve; if not set, what the board can spare
+  std::optional<int64_t> offered_memory_bytes;
+  std::optional<int64_t> offered_cpu_nano;
+  std::map<std::string, int64_t> generic_resources;  // kind -> count
+  // Absolute path of crun or runc; empty: see runtime::find_engine()
+  std::string runtime;
+  registry::Settings registries;
+  int64_t share_bytes_per_second = 8 << 20;  // of images; two thirds of Fast Ethernet
+
+  // How a node that is in no cluster gets into one. At most one of the first two is set.
+  std::string join_token;
+  bool is_first_board = false;
+  std::string advertise_address;
+
+  std::vector<std::string> bundle_keys;  // the digests of the keys whose bundles it applies
+  BoardSettings board;
+};
+
+struct Setting {
+  std::string_view key;
+  // Changes nothing if it fails. Errors: kInvalid, with a description of a correct value.
+  Status (*take)(const std::string& text, Settings& to);
+  std::string_view word = {};  // both for --help
+  std::string_view help = {};
+};
+
+constexpr std::string_view kJoinTokenKey = "join-token";
+constexpr std::string_view kFirstBoardKey = "first-board";
+
+std::span<const Setting> daemon_flags();
+// Keys that only the file has. Some values are secret, so messages never repeat any of them.
+std::span<const Setting> file_keys();
+
+// Clears those of them that make no sense with, or without, another one. Returns a sentence for
+// each.
+std::vector<const char*> drop_contradictions(Settings& settings);
+
+}  // namespace es::cli

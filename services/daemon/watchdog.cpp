@@ -1,0 +1,58 @@
+#include "services/daemon/watchdog.h"
+
+#include <utility>
+
+#include "platform/linux/os/systemd.h"
+#include "services/cli/human.h"
+#include "services/daemon/daemon.h"
+
+namespace es::daemon {
+
+namespace {
+
+// One look may be late or find Raft behind, without a restart.
+constexpr int kLooksPerTimeout = 3;
+
+}  // namespace
+
+bool is_stuck(const RaftProgress& before, Instant then, const RaftProgress& now) {
+  const bool misses_tick = before.next_tick <= then && now.next_tick == before.next_tick;
+  const bool applies_nothing = before.applied < before.committed && now.applied == before.applied;
+  return misses_tick || applies_nothing;
+}
+
+Watchdog::Watchdog(Daemon& daemon)
+    : daemon_(daemon), timeout_(os::watchdog_timeout()), timer_(daemon.loop(), [this] { look(); }) {
+  os::notify_systemd("READY=1");
+  if (timeout_) look();
+}
+
+void Watchdog::look() {
+  const RaftProgress before = std::exchange(progress_, progress());
+  const Instant then = std::exchange(looked_at_, daemon_.loop().now());
+  if (is_stuck(before, then, progress_))
+    daemon_.log("Raft is stuck; systemd will restart the daemon");
+  else
+    os::notify_systemd("WATCHDOG=1\nSTATUS=" + cli::one_line(status_line()));
+  timer_.after(*timeout_ / kLooksPerTimeout);
+}
+
+// A node without Raft, or with one that is stopped on purpose, has no work.
+RaftProgress Watchdog::progress() const {
+  const Member* const member = daemon_.member();
+  if (member == nullptr) return {};
+  const node::Firmware& node = member->node();
+  const node::Replica* const replica = node.replica();
+  if (replica == nullptr || node.trouble() || node.kept_out() || node.has_left()) return {};
+  return {replica->next_deadline(), replica->raft().commit_index(), replica->applied_index()};
+}
+
+std::string Watchdog::status_line() const {
+  const api::LocalStatus status = daemon_.control().status();
+  if (!status.error.empty()) return status.error;
+  if (status.state == api::SwarmState::kLocked) return "locked; run `edgeswarm unlock`";
+  if (status.state != api::SwarmState::kActive) return "not in a cluster";
+  return status.leader == status.node ? "leader" : status.is_manager ? "manager" : "worker";
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,42 @@
+#pragma once
+// Watchdog: tells systemd that the daemon is alive, as long as its loop runs and its Raft does what
+// it can do alone. A restart fixes nothing else. So a manager without a quorum, or with a disk that
+// fails, counts as alive: it waits, and goes on by itself.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "platform/linux/loop/timer.h"
+
+namespace es::daemon {
+
+class Daemon;
+
+struct RaftProgress {
+  Instant next_tick = kNever;
+  uint64_t committed = 0;
+  uint64_t applied = 0;
+};
+
+// True if Raft has had work since the earlier look, at `then`, and has not done any of it.
+bool is_stuck(const RaftProgress& before, Instant then, const RaftProgress& now);
+
+class Watchdog {
+ public:
+  // Reports that the daemon is ready. `daemon` outlives this object.
+  explicit Watchdog(Daemon& daemon);
+
+ private:
+  void look();
+  RaftProgress progress() const;
+  std::string status_line() const;
+
+  Daemon& daemon_;
+  const std::optional<Duration> timeout_;
+  RaftProgress progress_;
+  Instant looked_at_;
+  loop::Timer timer_;
+};
+
+}  // namespace es::daemon

@@ -1,0 +1,108 @@
+#!/usr/bin/env python3
+"""Fails if a cost that does not depend on the speed of the machine is above its limit.
+
+Uses the product for x86-64, and the preset dev where a static program cannot be measured. The sizes
+of the products are checked with them, and the cost of a commit in tests/cluster/50_store.py.
+"""
+import os
+import pathlib
+import re
+import subprocess
+
+from report import pss_mib, sent_bytes, written_bytes
+
+from lib.lab import ROOT, Lab
+from lib.programs import STAYS
+from lib.suite import Suite
+from lib.waiting import expect, wait_for
+
+# The bars of docs/BENCHMARKS.md
+MANAGER_MIB, WORKER_MIB, FIFTY_TASKS_MIB = 8, 5, 18
+# A fifth above what was measured. Raise one only in a commit that says why.
+ALLOCATIONS_A_PROBE = 100000
+SENT_BYTES_A_PROBE = 100000
+INSTRUCTIONS_MILLIONS = 100000
+
+MANAGERS = ("m1", "m2", "m3")
+PROBES = 30  # of gossip, which is the clock of an idle node: 12 s, and longer on a busy machine
+
+
+def prepare(lab):
+    lab.own_binaries = True  # daemons that share a file would each count only a part of it
+    lab.form(MANAGERS, ("w1",))
+    # On a busy machine, a node may be silent for so long that its tasks would be replaced.
+    lab["m1"].es("swarm", "update", "--dispatcher-heartbeat", "60s")
+
+
+suite = Suite(prepare)
+
+
+def at_most(limit, value, unit):
+    expect(value <= limit, f"at most {limit} {unit}", value)
+    return f"{value:.4g} of {limit} {unit}"
+
+
+def quietest(lab, leader, read):
+    """By how much read() grows for each probe of an idle leader. The least of three periods, because
+    a busy machine may cause an election in one."""
+    clock = next(lab[name] for name in MANAGERS if lab[name] is not leader)  # questions cost, too
+    costs = []
+    for _ in range(3):
+        before, first = read(), clock.metric("edgeswarm_gossip_probes_total")
+        wait_for("some probes", lambda first=first: clock.metric("edgeswarm_gossip_probes_total") >= first + PROBES / 3, 120, 0.1)
+        costs.append((read() - before) / (PROBES / 3))
+    return min(costs)
+
+
+@suite.test("an idle leader: network and disk")
+def traffic(lab):
+    leader = lab.leader()
+    return ", ".join((at_most(SENT_BYTES_A_PROBE, quietest(lab, leader, lambda: sent_bytes(leader.pid)), "bytes sent a probe"),
+                      at_most(0, quietest(lab, leader, lambda: written_bytes(leader.pid)), "bytes written")))
+
+
+@suite.test("the memory of an idle manager and worker")
+def memory(lab):
+    return ", ".join((at_most(MANAGER_MIB, max(pss_mib(lab[name].pid) for name in MANAGERS), "MiB"),
+                      at_most(WORKER_MIB, pss_mib(lab["w1"].pid), "MiB")))
+
+
+@suite.test("the memory of a worker with 50 tasks, and of their monitors")
+def fifty_tasks(lab):
+    worker = lab["w1"]
+    lab["m1"].es("service", "create", "-d", "--name", "fifty", "--replicas", "50", "--constraint", "node.role==worker", *STAYS)
+    lab["m1"].wait_running("fifty", 50, timeout=180)
+    return at_most(FIFTY_TASKS_MIB, sum(map(pss_mib, [worker.pid, *worker.shims()])), "MiB")
+
+
+@suite.test("the allocations of an idle leader")
+def allocations(product_lab):
+    for board in product_lab.boards.values():
+        board.power_off()
+    with Lab() as lab:
+        lab.binary = os.path.join(ROOT, "build/dev/edgeswarm")
+        library = os.path.join(lab.folder, "count_allocations.so")
+        subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library,
+                        os.path.join(ROOT, "tests/tools/count_allocations.c")], check=True)
+        for name in MANAGERS:
+            board = lab.board(name)
+            board.stop_daemon()
+            board.environment = {"LD_PRELOAD": library, "ALLOCATIONS": lab.write(f"{name}.count", bytes(8))}
+            board.start_daemon()
+        lab.form(MANAGERS, (), with_image=False)
+        leader = lab.leader()
+        counter = pathlib.Path(leader.environment["ALLOCATIONS"])
+        count = quietest(lab, leader, lambda: int.from_bytes(counter.read_bytes(), "little"))
+        expect(count > 0, "some allocations, or the counter does not work", count)
+        return at_most(ALLOCATIONS_A_PROBE, count, "a probe")
+
+
+@suite.test("the instructions of the simulator's typical cluster")
+def instructions(_):
+    said = subprocess.run(["valgrind", "--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=/dev/null",
+                           os.path.join(ROOT, "build/dev/tests/simulate"), "--speed"],
+                          capture_output=True, text=True, check=True).stderr
+    return at_most(INSTRUCTIONS_MILLIONS, int(re.search(r"I +refs: +([\d,]+)", said)[1].replace(",", "")) / 1e6, "million")
+
+
+suite.run()

@@ -1,0 +1,81 @@
+// The checks of `doctor` that need a Raspberry Pi. tests/cluster has the others.
+
+#include <algorithm>
+
+#include "doctest/doctest.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/board_text.h"
+#include "services/cli/doctor/examination.h"
+#include "tests/unit/linux_images/temp_dir.h"
+
+namespace es::cli {
+namespace {
+
+Finding examine(const ports::BoardFacts& facts, const BoardDescription& board,
+                std::string_view topic) {
+  Examination exam{Engine("/nosuch"), {}, {}, facts, board};
+  check_system(exam);
+  check_storage(exam);
+  const auto found = std::ranges::find(exam.findings, topic, &Finding::topic);
+  REQUIRE(found != exam.findings.end());
+  return *found;
+}
+
+TEST_CASE("doctor adds the memory controller to the boot line once, and keeps the old line") {
+  const images::TempDir folder;
+  ports::BoardFacts facts;
+  facts.memory_controller = false;
+  facts.boot_file_to_fix = folder.path() + "/cmdline.txt";
+  const std::string before = "console=tty1 cgroup_disable=memory rootwait\r\n";
+  REQUIRE(os::create_file(facts.boot_file_to_fix, before, 0644).ok());
+  const Finding found = examine(facts, {}, "boot line");
+  CHECK(found.verdict == Verdict::kWrong);
+  CHECK(os::read_small_file(facts.boot_file_to_fix).value() == before);
+  REQUIRE(found.fix().ok());
+  CHECK(os::read_small_file(facts.boot_file_to_fix).value() ==
+        "console=tty1 rootwait cgroup_enable=memory\n");
+  CHECK(os::read_small_file(facts.boot_file_to_fix + ".old").value() == before);
+
+  const Finding again = examine(facts, {}, "boot line");
+  CHECK(again.verdict == Verdict::kWrong);
+  CHECK(again.sentence.ends_with("enables it; reboot"));
+  CHECK_FALSE(again.fix);
+}
+
+TEST_CASE("doctor tells undervoltage from heat, and finds a worn card") {
+  BoardDescription board;
+  board.was_throttled = true;
+  board.card = {"eMMC", "8GTF4R", "", 0, 90, SpareBlocks::kNormal};
+  CHECK(examine({}, board, "heat").verdict == Verdict::kWrong);
+  CHECK(examine({}, board, "power").verdict == Verdict::kNote);
+  CHECK(examine({}, board, "card").sentence == "eMMC 8GTF4R has used up to 90 % of its life");
+  board.had_undervoltage = true;
+  board.card.wear_percent = 100;
+  CHECK(examine({}, board, "heat").verdict == Verdict::kGood);
+  CHECK(examine({}, board, "power").verdict == Verdict::kWrong);
+  CHECK(examine({}, board, "card").verdict == Verdict::kWrong);
+}
+
+TEST_CASE("a board as text") {
+  const Json board = json::parse(R"({"Model": "Raspberry Pi 5 Model B Rev 1.0", "PageBytes": 16384,
+      "Watchdog": "active", "HadUndervoltage": true, "WasThrottled": true,
+      "Card": {"Kind": "eMMC", "Name": "BJTD4R", "Made": "06/2024", "SizeBytes": 31268536320,
+               "WearPercent": 10, "SpareBlocks": "normal"},
+      "Readings": {"TemperatureMillicelsius": -550, "CPUHz": 1500000000, "CPUMaxHz": 2400000000,
+                   "Throttled": true}})")
+                         .value();
+  CHECK(board_lines(board) == R"(Board:
+ Model:                 Raspberry Pi 5 Model B Rev 1.0
+ Frequency:             1500 of 2400 MHz
+ Temperature:           -0.5 °C
+ Undervoltage:          since the last boot
+ Throttled:             now
+ Page size:             16KiB
+ Watchdog:              active
+ Card:                  eMMC BJTD4R, 31.3GB, made 06/2024
+ Card wear:             up to 10 % of its life, spare blocks normal
+)");
+}
+
+}  // namespace
+}  // namespace es::cli
