@@ -22,8 +22,9 @@ bool is_log_option_ignored(std::string_view name) { return std::ranges::count(kI
 
 Result<int64_t> wanted_log_bytes(const LogDriver& driver) {
   if (driver.name == kNoLog) return 0;
-  if (!driver.name.empty() && driver.name != kJsonFile) {
-    return invalid("there is no log driver " + in_quotes(driver.name) + "; use json-file or none");
+  if (!driver.name.empty() && driver.name != kJsonFile && driver.name != "memory") {
+    return invalid("there is no log driver " + in_quotes(driver.name) +
+                   "; use json-file, memory or none");
   }
   std::optional<int64_t> size_bytes;
   int64_t files = 1;
@@ -39,7 +40,8 @@ Result<int64_t> wanted_log_bytes(const LogDriver& driver) {
         return invalid("max-file " + in_quotes(value) + " must be a whole number, 1 or more");
       files = count->whole;
     } else if (!is_log_option_ignored(name)) {
-      return invalid("unknown log opt " + in_quotes(name) + " for json-file log driver");
+      return invalid("unknown log opt " + in_quotes(name) + " for " +
+                     (driver.name.empty() ? std::string(kJsonFile) : driver.name) + " log driver");
     }
   }
   if (!size_bytes) return kLogBytesMax;

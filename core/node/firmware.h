@@ -38,8 +38,8 @@ constexpr Duration kReopenPauseMax = seconds(4);
 
 // After this time without an answer from its disk, a leader hands over. Otherwise, it would keep
 // leading but start nothing new, because the other managers commit without it. Healthy cards
-// sometimes stall for some seconds.
-constexpr Duration kDiskPatience = seconds(10);
+// sometimes stall for a second or two; one whose syncs take five is of no use.
+constexpr Duration kDiskPatience = seconds(4);
 
 constexpr size_t kMaxEarlyRequests = 1'024;
 

@@ -7,7 +7,6 @@
 // missed are written first.
 
 #include <algorithm>
-#include <utility>
 
 #include "core/node/firmware.h"
 #include "core/node/versions.h"
@@ -15,16 +14,24 @@
 namespace es::node {
 
 void Firmware::on(Step& step, const Persisted& event) {
+  const bool is_late = writes_.unanswered(step.now) >= kDiskPatience;
   for (const WriteQueue::Done& done : writes_.done(step.now, event.id, event.status)) {
     for (const uint64_t raft_batch : done.raft_batches) {
       if (replica_ && !replica_->is_halted()) replica_->write_done(raft_batch, done.status);
     }
   }
   if (writes_.is_suspended() && !disk_trouble_) disk_failed(step, event.status.error());
+  if (!disk_hangs_ || !event.status.ok()) return;
+  // A late answer does not end the trouble, or a slow disk would come and go with every write. An
+  // empty write shows whether it is still slow.
+  if (is_late) return writes_.add({});
+  disk_hangs_ = false;
+  step.log("the data disk is responding again");
 }
 
 void Firmware::disk_failed(Step& step, const Error& error) {
   disk_trouble_ = error.message;
+  disk_hangs_ = false;
   step.log(
       "cannot write to disk: " + error.message +
       (replica_ ? "; this manager is out of service" : "; changes on this node are not recorded") +
@@ -62,9 +69,8 @@ void Firmware::stand_back(Step& step) {
 // New commands are refused at once, waiting ones when their time is over. Reads continue, because
 // they may need no write.
 void Firmware::watch_writes(Step& step) {
-  const bool hangs = writes_.unanswered(step.now) >= kDiskPatience;
-  if (std::exchange(disk_hangs_, hangs) == hangs || disk_trouble_) return;
-  if (!hangs) return step.log("the data disk is responding again");
+  if (disk_hangs_ || writes_.unanswered(step.now) < kDiskPatience) return;
+  disk_hangs_ = true;
   step.log("the data disk has not finished a write for " +
            std::to_string(kDiskPatience.ms() / 1'000) + " s");
 }

@@ -138,6 +138,7 @@ void put_engine(Json& out, const DaemonFacts& facts, const ports::BoardFacts& bo
   out["ExperimentalBuild"] = false;
   out["ServerVersion"] = facts.version;
   out["DockerRootDir"] = facts.data_folder;
+  for (const auto& [name, value] : facts.store) out["Store"][name] = value;  // not in Docker
 }
 
 void put_host(Json& out, const ClusterControl& control, const ports::BoardFacts& board) {

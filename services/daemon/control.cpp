@@ -67,6 +67,21 @@ api::Metric gauge(std::string name, std::string help, uint64_t value) {
   return {std::move(name), std::move(help), false, {}, static_cast<double>(value)};
 }
 
+// These count from the creation of the store, not from the start of the daemon.
+void add_wear_metrics(const store::Wear& wear, std::vector<api::Metric>& all) {
+  all.push_back(counter("edgeswarm_store_written_bytes_total", "Bytes written to the file system",
+                        wear.written_bytes));
+  all.push_back(counter("edgeswarm_store_blocks_4k_total", "Blocks of 4 KiB touched by writes",
+                        wear.blocks_4k));
+  all.push_back(counter("edgeswarm_store_pages_16k_total",
+                        "Flash pages of 16 KiB touched by writes", wear.pages_16k));
+  all.push_back(counter("edgeswarm_store_flushes_total", "Flushes to the disk", wear.flushes));
+  all.push_back(counter("edgeswarm_store_checkpoints_total", "Checkpoints, each with a new key",
+                        wear.checkpoints));
+  all.push_back(counter("edgeswarm_store_repairs_total", "Times that damage was found and removed",
+                        wear.repairs));
+}
+
 void add_network_metrics(const dns::NameServer& server, std::vector<api::Metric>& all) {
   all.push_back(gauge("edgeswarm_network_endpoints", "Tasks in the networks of this node",
                       server.names().task_count()));
@@ -148,6 +163,14 @@ api::DaemonFacts Control::facts() const {
   facts.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
   facts.runtime = daemon_.runtime_name();
   facts.warnings = daemon_.warnings();
+  const store::Wear wear = daemon_.store_counters().wear;
+  facts.store = {{"Alignment", daemon_.options().store_alignment_bytes},
+                 {"WrittenBytes", wear.written_bytes},
+                 {"Blocks4K", wear.blocks_4k},
+                 {"Pages16K", wear.pages_16k},
+                 {"Flushes", wear.flushes},
+                 {"Checkpoints", wear.checkpoints},
+                 {"Repairs", wear.repairs}};
   const network::TaskNetwork* const network = daemon_.network();
   if (network == nullptr) return facts;
   std::ranges::copy(network->obstacles(), std::back_inserter(facts.warnings));
@@ -223,9 +246,6 @@ std::vector<api::Metric> Control::metrics() const {
   std::vector<api::Metric> all{
       counter("edgeswarm_store_transactions_total", "Transactions made durable",
               store.transactions),
-      counter("edgeswarm_store_written_bytes_total", "Bytes written to the file system",
-              store.written_bytes),
-      counter("edgeswarm_store_flushes_total", "Flushes to the disk", store.flushes),
       counter("edgeswarm_store_rejected_total", "Batches rejected because the queue was full",
               store.rejected),
       gauge("edgeswarm_store_queued", "Batches waiting for the disk", store.queued),
@@ -237,6 +257,7 @@ std::vector<api::Metric> Control::metrics() const {
               daemon_.supply().evictions()),
       gauge("edgeswarm_local_jobs", "Commands in containers, copies and archives in progress",
             daemon_.local().jobs.count())};
+  add_wear_metrics(store.wear, all);
   const Member* member = daemon_.member();
   if (member == nullptr) return all;
   all.push_back(gauge("edgeswarm_disk_trouble", "1 if the data disk is not writable",

@@ -270,6 +270,8 @@ Status Daemon::open_store() {
   store_options.dir = options_.store_dir();
   store_options.aead = &*aead_;
   store_options.post = poster();
+  store_options.log = [this](const std::string& line) { log(line); };
+  store_options.geometry.alignment_bytes = options_.store_alignment_bytes;
   store_ = std::make_unique<store::SqliteStore>(std::move(store_options));
   return {};
 }

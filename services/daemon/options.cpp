@@ -6,6 +6,7 @@
 #include "core/identity/node_words.h"
 #include "core/model/ipv4.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/store/geometry.h"
 #include "services/cli/syntax.h"
 #include "services/cli/values.h"
 
@@ -151,6 +152,15 @@ std::optional<int> read_options(cli::Call& call, Options& options) {
                path_into(options.run_dir));
   syntax.value("runtime", "PATH", "Path of crun or runc (default: the one installed)",
                path_into(options.runtime));
+  syntax.value("store-alignment", "SIZE",
+               "What a power cut may destroy around a write to the data disk: 512, 4K or 16K "
+               "(default 4K)",
+               [&options](const std::string& text) -> Status {
+                 const int64_t bytes = cli::parse_size(text).value_or(0);
+                 if (!store::is_alignment(bytes)) return invalid("must be 512, 4096 or 16384");
+                 options.store_alignment_bytes = static_cast<uint32_t>(bytes);
+                 return {};
+               });
   declare_node(syntax, options);
   declare_images(syntax, options);
   options.registries.proxies = registry::Proxies::from_environment();

@@ -31,6 +31,7 @@ struct Options {
   // Absolute path of crun or runc; empty: the installed one
   std::string runtime;
   registry::Settings registries;
+  uint32_t store_alignment_bytes = 4096;
   int64_t share_bytes_per_second = 8 << 20;  // of images; two thirds of Fast Ethernet
 };
 

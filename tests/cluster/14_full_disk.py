@@ -114,10 +114,9 @@ def power_lost_while_full(lab):
     board = next(lab[name] for name in MANAGERS if lab[name] is not leader)
     leader.es("service", "create", "--detach", "--name", "stays", "--constraint", f"node.hostname=={board.name}", *STAYS)
     leader.wait_running("stays", 1)
-    for number in range(20):
-        create(leader, f"written-home-{number}")
     filler = fill(board)
     try:
+        write_until_it_says("before-the-cut", leader, board, [])
         board.power_off()
         board.power_on()
         wait_for(f"info on {board.name} to say why", lambda: FULL in board.call("info").stdout, 15)

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """A bit flips on a manager's data disk. It reports this, heals from its peers, and counts again."""
 import os
-import sqlite3
 import sys
 sys.dont_write_bytecode = True
 
@@ -13,26 +12,31 @@ MANAGERS = ("m1", "m2", "m3")
 suite = Suite(lambda lab: lab.form(MANAGERS, ()))
 
 
-def flip_a_bit(board):
-    """Flips a bit in the middle of a log entry, but not the last one. The board's daemon must be
-    down."""
-    path = os.path.join(board.data_dir, "store", "edge.db")
-    with sqlite3.connect(path) as database:
-        index, data = database.execute(
-            "SELECT idx, data FROM log WHERE length(data) < 2000 ORDER BY idx DESC LIMIT 1 OFFSET 2").fetchone()
-    database.close()
-    with open(path, "r+b") as file:
-        content = file.read()
-        expect(data in content, "the entry's bytes in the file", "none")
-        # SQLite may have left an old copy in the unused part of a page.
-        middle = len(data) // 2
-        file.seek(0)
-        file.write(content.replace(data, data[:middle] + bytes([data[middle] ^ 4]) + data[middle + 1:]))
-    return index
+def flip_a_bit(board, name, offset):
+    """The board's daemon must be down."""
+    with open(os.path.join(board.data_dir, "store", name), "r+b") as file:
+        (byte,) = os.pread(file.fileno(), 1, offset)
+        os.pwrite(file.fileno(), bytes([byte ^ 4]), offset)
+
+
+def rot_in_a_page(board):
+    """Stops the daemon, which writes all pages home. The last one holds a part of a large entry."""
+    board.stop_daemon()
+    flip_a_bit(board, "edge.pages", os.path.getsize(os.path.join(board.data_dir, "store", "edge.pages")) - 4000)
+
+
+def rot_in_the_log(board):
+    """Kills the daemon, so that its last commits are only in the log. The bit is in the record before
+    the last one, which has a large entry, and therefore no copy (docs/formats/store.md)."""
+    board.kill_daemon()
+    with open(os.path.join(board.data_dir, "store", "edge.log"), "rb") as file:
+        log = file.read()
+    records = [at for at in range(0, len(log), 4096) if log[at:at + 16] == log[:16]]
+    flip_a_bit(board, "edge.log", records[-2] + 2000)
 
 
 def create(board, name):
-    board.es("service", "create", "--detach", "--name", name, "--replicas", "0", *STAYS)
+    board.es("service", "create", "--detach", "--name", name, "--replicas", "0", "--env", "PADDING=" + "x" * 6000, *STAYS)
 
 
 def all_there(board, names):
@@ -42,16 +46,15 @@ def all_there(board, names):
     return True
 
 
-@suite.test("a follower with a flipped bit in its log reports it, heals from its peers and votes again")
-def flipped_bit(lab):
+def heals(lab, tag, rot):
     leader = lab.leader()
     rotten, other = (lab[name] for name in MANAGERS if lab[name] is not leader)
-    names = {f"s{number}" for number in range(6)}
+    names = {f"{tag}-{number}" for number in range(6)}
     for name in sorted(names):
         create(leader, name)
     wait_for("the follower to have all", lambda: all_there(rotten, names), 10)
-    rotten.stop_daemon()
-    index = flip_a_bit(rotten)
+    repairs = rotten.metric("edgeswarm_store_repairs_total")
+    rot(rotten)
     start = rotten.log_size()
     rotten.start_daemon()
     wait_for("the rotten manager to have all", lambda: all_there(rotten, names), 15)
@@ -60,18 +63,28 @@ def flipped_bit(lab):
     expect(os.path.exists(os.path.join(rotten.data_dir, "store", "rot")), "the evidence is kept", None)
     # Without its vote nothing could be written now.
     other.kill_daemon()
-    create(leader, "with-its-vote")
+    create(leader, f"{tag}-with-its-vote")
     other.start_daemon()
-    wait_for("all managers", lambda: all_there(other, names | {"with-its-vote"}), 20)
+    wait_for("all managers", lambda: all_there(other, names | {f"{tag}-with-its-vote"}), 20)
     lab.wait_ready(MANAGERS, 3)
     # It has healed: the next start reports no damage.
     rotten.stop_daemon()
     start = rotten.log_size()
     rotten.start_daemon()
-    wait_for("the healed manager", lambda: all_there(rotten, names | {"with-its-vote"}), 15)
+    wait_for("the healed manager", lambda: all_there(rotten, names | {f"{tag}-with-its-vote"}), 15)
     expect("corrupt log entries" not in rotten.log_tail(100, since=start), "nothing about rot any more",
            rotten.log_tail(9, since=start))
-    return f"entry {index}"
+    expect(rotten.get("/info")["Store"]["Repairs"] == repairs + 1, "one more repair in `info`", rotten.get("/info")["Store"])
+
+
+@suite.test("a follower with a flipped bit in a page reports it, heals from its peers and votes again")
+def page(lab):
+    heals(lab, "page", rot_in_a_page)
+
+
+@suite.test("a follower with a flipped bit in the store's log reports it, heals from its peers and votes again")
+def record(lab):
+    heals(lab, "record", rot_in_the_log)
 
 
 @suite.test("a single manager with rot does not start, and says why")
@@ -80,8 +93,7 @@ def alone(lab):
     board.es("init")
     for number in range(6):
         create(board, f"s{number}")
-    board.stop_daemon()
-    flip_a_bit(board)
+    rot_in_a_page(board)
     start = board.log_size()
     board.start_daemon(wait=False)
     wait_for("the daemon to give up", lambda: not board.is_running, 10)

@@ -80,7 +80,7 @@ def tasks(lab):
 
 for what, text, reason in (("writes fail", f"write {errno.EIO}", "the data disk fails"),
                            ("syncs fail", f"sync {errno.EIO}", "the data disk fails"),
-                           ("is read-only", f"write {errno.EROFS}", "the data disk")):
+                           ("is read-only", f"write {errno.EROFS}", "the data disk is read-only")):
     for who, leads in (("a follower's", False), ("the leader's", True)):
         tag = f"{text.replace(' ', '-')}-{'leader' if leads else 'follower'}"
         suite.test(f"{who} disk: {what}")(
@@ -104,7 +104,29 @@ def stalls(lab):
         order(slow, "")
     wait_for(f"{slow.name} to have all that was acknowledged",
              lambda: slow.call("service", "ls").returncode == 0 and set(kept) <= names(slow), 30)
+    wait_for(f"{slow.name} to be in service", lambda: not slow.metric("edgeswarm_disk_trouble"), 30)
     return f"the longest of 10 writes took {longest:.2f} s"
+
+
+@suite.test("the leader's syncs take 5 s each: it says so once, another one leads, and it comes back by itself")
+def leader_stalls(lab):
+    slow, writer = role(lab, True)
+    shims, start = sorted(slow.shims()), slow.log_size()
+    order(slow, "slow 5000")
+    try:
+        wait_for("a write", lambda: create(writer, "slow-leader"), 15)
+        wait_for("another leader", lambda: not slow.metric("edgeswarm_raft_leader"), 15)
+        flushes = slow.metric("edgeswarm_store_flushes_total")
+        wait_for("two more syncs", lambda: slow.metric("edgeswarm_store_flushes_total") >= flushes + 2, 30)
+        slow.expect_refusal("the data disk is not responding", "node", "update", "--label-add", "a=b", "w1")
+        expect(create(writer, "while-slow"), "a write through another manager", "none")
+        said = [line for line in slow.log_tail(100, since=start).splitlines() if "the data disk" in line]
+        expect(len(said) == 1, "one line in the log", said)
+    finally:
+        order(slow, "")
+    wait_for("a write through it", lambda: create(slow, "after-slow"), 30)
+    expect({"slow-leader", "while-slow"} <= names(slow), "all that was acknowledged", names(slow))
+    expect(sorted(slow.shims()) == shims, "its tasks to go on", slow.shims())
 
 
 def started_with_a_task(lab, tag):
@@ -148,12 +170,14 @@ def store_gone(lab):
     lab.wait_ready((*MANAGERS, "w1"), 3)
 
 
-@suite.test("a store's write-ahead log is missing: the board is still a member, and runs its tasks")
+@suite.test("a store's log is missing: the board says so, is still a member, and runs its tasks")
 def log_gone(lab):
     board, _ = started_with_a_task(lab, "runs-again")
     board.kill_daemon()
-    os.remove(os.path.join(board.data_dir, "store", "edge.db-wal"))
+    os.remove(os.path.join(board.data_dir, "store", "edge.log"))
+    start = board.log_size()
     board.start_daemon()
+    expect("edge.log is gone" in board.log_tail(9, since=start), "a line that says so", board.log_tail(9, since=start))
     lab.wait_ready((*MANAGERS, "w1"), 3)
     lab.leader().wait_running("runs-again", 1)
 

@@ -12,7 +12,7 @@ from lib.waiting import Failed, expect, wait_for
 
 PATIENCE_S = 10
 # The files that leaving removes, in this order.
-MARKS = ("node.pem", "store/edge.db-wal", "store/edge.db", "store/edge.made", "store")
+MARKS = ("node.pem", "store/edge.log", "store/edge.pages", "store/edge.made", "store")
 
 suite = Suite(lambda lab: lab.form())
 

@@ -65,7 +65,7 @@ PLANNED = (
 REFUSED = (
     ("--credential-spec file://a", "credential", "refused: only for Windows"),
     ("--isolation hyperv", "isolation", "refused: only for Windows"),
-    ("--log-driver syslog", "syslog", "works with `json-file` and `none`; others are refused"),
+    ("--log-driver syslog", "syslog", "works with `json-file`, `memory` and `none`; others are refused"),
 )
 
 # What is missing of a flag that works, a value that needs it, and a word of the refusal.
@@ -127,8 +127,10 @@ def others(lab):
         (task,) = board.running(service)
         expect_equal(board.docker("ps", "-q", "-f", f"label=by={client.__name__}"), task["ID"][:12])
         expect_equal(task["Spec"].get("Placement", {}).get("Platforms"), None)
-        kept = output_of(client, "--log-driver", "json-file", "--log-opt", "max-size=100k", "busybox", "seq", "100000")
-        expect(kept[-1] == "100000" and len(kept) < 50_000, "only the end of the log", len(kept))
+        for driver in ("json-file", "memory"):
+            kept = output_of(client, "--log-driver", driver, "--log-opt", "max-size=100k", "busybox", "seq", "1000001", "1100000")
+            expect(kept[-1] == "1100000" and len(kept) < 50_000, "only the end of the log", len(kept))
+            expect_equal(board.files_with(kept[-2]), [])
 
 
 @suite.test("flags that are refused")

@@ -44,7 +44,7 @@ es_fuzz(compose
         SOURCES ${stack_sources} services/cli/advice.cpp services/cli/document.cpp services/cli/human.cpp
                 services/cli/image_name.cpp services/cli/values.cpp services/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
-es_fuzz(store LIBS es_linux_store)
+es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 
 get_property(targets GLOBAL PROPERTY es_fuzz_targets)

@@ -38,6 +38,12 @@ fetch_docker_engine() {
   fetch_packages "$ES_DOCKER_ENGINE" docker.io containerd iptables libdevmapper1.02.1 libnftables1 libjansson4
 }
 
+# etcd, to compare the store with.
+fetch_etcd() {
+  export ES_ETCD=$EDGESWARM_CACHE/etcd/etcd
+  [[ -x $ES_ETCD ]] || fetch_from_package etcd-server usr/bin/etcd "$EDGESWARM_CACHE/etcd"
+}
+
 # The programs of config/examples, and the libraries for them that this machine lacks.
 fetch_example_programs() {
   local libraries programs=(haproxy mosquitto mosquitto-clients nginx postgresql-15 postgresql-client-15

@@ -2,6 +2,7 @@
 
 #include <mbedtls/chachapoly.h>
 #include <mbedtls/gcm.h>
+#include <mbedtls/hkdf.h>
 
 #include <algorithm>
 
@@ -22,6 +23,7 @@ unsigned char* out(char* bytes) { return reinterpret_cast<unsigned char*>(bytes)
 
 struct Aead::State {
   Cipher cipher;
+  Secret secret;
   mbedtls_chachapoly_context chacha;
   mbedtls_gcm_context gcm;
 
@@ -37,6 +39,7 @@ struct Aead::State {
   }
 
   int set_key(std::string_view key) {
+    secret = Secret(key);
     if (cipher == Cipher::kChaCha20Poly1305) return mbedtls_chachapoly_setkey(&chacha, in(key));
     return mbedtls_gcm_setkey(&gcm, MBEDTLS_CIPHER_ID_AES, in(key),
                               static_cast<unsigned>(8 * key.size()));
@@ -77,6 +80,15 @@ Result<Aead> Aead::make(Cipher cipher, std::string_view key) {
   auto state = std::make_unique<State>(cipher);
   ES_ASSERT(state->set_key(key) == 0);
   return Aead(std::move(state));
+}
+
+Aead Aead::derive(std::string_view salt, std::string_view purpose) const {
+  const std::string_view parent = state_->secret.view();
+  Secret key(parent.size());
+  ES_ASSERT(mbedtls_hkdf(mbedtls_md_info_from_type(MBEDTLS_MD_SHA256), in(salt), salt.size(),
+                         in(parent), parent.size(), in(purpose), purpose.size(), out(key.data()),
+                         key.size()) == 0);
+  return make(state_->cipher, key.view()).value();
 }
 
 std::string Aead::seal(std::string_view plain, std::string_view associated) const {

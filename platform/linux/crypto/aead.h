@@ -34,10 +34,13 @@ class Aead {
   Aead(Aead&&) noexcept;
   Aead& operator=(Aead&&) noexcept;
 
+  // Returns a key of the same cipher for each `salt` and `purpose` (HKDF-SHA256, RFC 5869).
+  Aead derive(std::string_view salt, std::string_view purpose) const;
+
   // Returns nonce, ciphertext and tag. The nonce is random, which is safe for 2^32 messages per
   // key.
   std::string seal(std::string_view plain, std::string_view associated) const;
-  // The same with a given nonce, for published test vectors.
+  // The same with a given nonce, for a caller that counts its nonces.
   std::string seal_with(const Nonce& nonce, std::string_view plain,
                         std::string_view associated) const;
   // Errors: kCorrupt (other key, other associated data, or the message was changed). Returns no

@@ -2,39 +2,20 @@
 
 #include <sqlite3.h>
 
+#include "platform/linux/store/page_vfs.h"
+
 namespace es::store {
 
 namespace {
 
-// True for errors of the system. Our statements never change, so every other error means that the
-// file is damaged.
-bool from_below(int code) {
-  switch (code) {
-    case SQLITE_IOERR:
-    case SQLITE_FULL:
-    case SQLITE_CANTOPEN:
-    case SQLITE_NOMEM:
-    case SQLITE_PERM:
-    case SQLITE_READONLY:
-    case SQLITE_BUSY:
-    case SQLITE_LOCKED:
-    case SQLITE_PROTOCOL:
-    case SQLITE_AUTH:
-    case SQLITE_NOLFS:
-    case SQLITE_MISUSE:
-      return true;
-    default:
-      return false;
-  }
-}
+constexpr int64_t kHeapBytesMax = 32 << 20;
 
-Error error_of(sqlite3* handle, std::string_view what) {
-  const int code = sqlite3_errcode(handle) & 0xff;
-  const char* file = sqlite3_db_filename(handle, "main");
-  std::string message(what);
-  message.append(": ").append(sqlite3_errmsg(handle));
-  if (file != nullptr) message.append(" (").append(file).append(")");
-  return {from_below(code) ? Errc::kIo : Errc::kCorrupt, std::move(message)};
+// Our statements never change. So unless memory or the disk fails, the database is damaged.
+Error error_of(sqlite3* handle, const PageVfs& vfs) {
+  const int code = sqlite3_errcode(handle);
+  if (code == SQLITE_IOERR && vfs.read_error()) return *vfs.read_error();
+  if (code == SQLITE_NOMEM) return {Errc::kIo, "the database has run out of memory"};
+  return corrupt(std::string("the database is damaged: ") + sqlite3_errmsg(handle));
 }
 
 }  // namespace
@@ -60,7 +41,7 @@ Result<bool> Statement::step() {
     reset();
     return false;
   }
-  Error error = error_of(sqlite3_db_handle(statement_.get()), "database");
+  Error error = error_of(sqlite3_db_handle(statement_.get()), *vfs_);
   reset();
   return error;
 }
@@ -90,79 +71,40 @@ std::string_view Statement::bytes(int column) const {
 
 void Database::Close::operator()(sqlite3* handle) const { sqlite3_close(handle); }
 
-Error Database::failed(std::string_view what) const { return error_of(handle_.get(), what); }
+void Database::Close::operator()(PageVfs* vfs) const { delete vfs; }
 
-Result<Database> Database::open(const DatabaseOptions& options) {
+Result<Database> Database::open(Pages& pages) {
+  sqlite3_hard_heap_limit64(kHeapBytesMax);
   Database database;
+  database.vfs_.reset(new PageVfs(pages));
   sqlite3* handle = nullptr;
   const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
-  const char* vfs = options.vfs.empty() ? nullptr : options.vfs.c_str();
-  const int code = sqlite3_open_v2(options.path.c_str(), &handle, flags, vfs);
+  const int code = sqlite3_open_v2("edge", &handle, flags, database.vfs_->name());
   database.handle_.reset(handle);
-  if (handle == nullptr) return Error{Errc::kIo, "no memory to open " + options.path};
-  if (code != SQLITE_OK) return database.failed("cannot open the database");
-  sqlite3_extended_result_codes(handle, 0);
-  ES_CHECK(database.configure(options));
+  if (code != SQLITE_OK) return error_of(handle, *database.vfs_);
+
+  // These two only apply to an empty database.
+  ES_CHECK(database.execute("PRAGMA page_size=" + std::to_string(pages.page_bytes())));
+  int reserved_bytes = static_cast<int>(pages.reserved_bytes());
+  sqlite3_file_control(handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved_bytes);
+  ES_CHECK(database.execute(
+      "PRAGMA locking_mode=EXCLUSIVE;PRAGMA journal_mode=MEMORY;PRAGMA cache_size=-64;"
+      "PRAGMA temp_store=MEMORY;PRAGMA secure_delete=OFF;PRAGMA cell_size_check=ON;"
+      "PRAGMA trusted_schema=OFF"));
   return database;
 }
 
-Status Database::configure(const DatabaseOptions& options) {
-  sqlite3* handle = handle_.get();
-  // Closing writes nothing: after an error, the files must stay as they are.
-  sqlite3_db_config(handle, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
-  // Set EXCLUSIVE before the first access. Then the index of the write-ahead log is in memory and
-  // not in a shared file.
-  ES_CHECK(execute("PRAGMA page_size=" + std::to_string(options.page_bytes) +
-                   ";PRAGMA locking_mode=EXCLUSIVE;PRAGMA auto_vacuum=NONE;PRAGMA mmap_size=0;"
-                   "PRAGMA cache_size=-64;PRAGMA temp_store=MEMORY;PRAGMA secure_delete=OFF;"
-                   "PRAGMA cell_size_check=ON;PRAGMA trusted_schema=OFF;"
-                   "PRAGMA synchronous=" +
-                   options.synchronous));
-  ES_TRY(Statement mode, prepare("PRAGMA journal_mode=WAL"));
-  ES_TRY(const bool row, mode.step());
-  if (!row || mode.bytes(0) != "wal")
-    return Error{Errc::kIo, options.path + " cannot be write-ahead logged"};
-  mode.reset();
-  // SQLite's own checkpoints ignore a failed sync, so only checkpoint_as() makes checkpoints.
-  ES_CHECK(execute("PRAGMA wal_autocheckpoint=0"));
-  sqlite3_wal_hook(
-      handle,
-      [](void* frames, sqlite3*, const char*, int count) {
-        *static_cast<int*>(frames) = count;
-        return SQLITE_OK;
-      },
-      wal_frames_.get());
-  return {};
-}
-
 Status Database::execute(const std::string& sql) {
-  if (sqlite3_exec(handle_.get(), sql.c_str(), nullptr, nullptr, nullptr) != SQLITE_OK)
-    return failed("database");
-  return {};
+  if (sqlite3_exec(handle_.get(), sql.c_str(), nullptr, nullptr, nullptr) == SQLITE_OK) return {};
+  return error_of(handle_.get(), *vfs_);
 }
 
 Result<Statement> Database::prepare(std::string_view sql) {
   sqlite3_stmt* statement = nullptr;
   const int code = sqlite3_prepare_v3(handle_.get(), sql.data(), static_cast<int>(sql.size()),
                                       SQLITE_PREPARE_PERSISTENT, &statement, nullptr);
-  if (code != SQLITE_OK) return failed("database");
-  return Statement(statement);
-}
-
-Status Database::checkpoint() { return checkpoint_as(SQLITE_CHECKPOINT_RESTART); }
-Status Database::finish() { return checkpoint_as(SQLITE_CHECKPOINT_TRUNCATE); }
-
-Status Database::checkpoint_as(int mode) {
-  const int code = sqlite3_wal_checkpoint_v2(handle_.get(), nullptr, mode, nullptr, nullptr);
-  if (code != SQLITE_OK) return failed("checkpoint");
-  *wal_frames_ = 0;
-  return {};
-}
-
-sqlite3_vfs* Database::vfs() const {
-  sqlite3_vfs* vfs = nullptr;
-  sqlite3_file_control(handle_.get(), "main", SQLITE_FCNTL_VFS_POINTER, &vfs);
-  return vfs;
+  if (code != SQLITE_OK) return error_of(handle_.get(), *vfs_);
+  return Statement(statement, *vfs_);
 }
 
 }  // namespace es::store

@@ -1,18 +1,20 @@
 #pragma once
-// EdgeDb: the schema of edge.db and its transactions. The directory contains edge.db with its
-// write-ahead log, snapshot-1, snapshot-2, and edge.made, which shows that edge.db was complete at
-// some time. Use it from one thread at a time, and not after the first error.
+// EdgeDb: the content of a store and its transactions. The disk has the database (page_store.h),
+// snapshot-1, snapshot-2, and edge.made, which shows that the database was complete at some time.
+// Use it from one thread at a time, and not after the first error.
+//
+// A database is never repaired in place. open() reads what the root can vouch for, and settle()
+// builds a new database from it in one commit. The same path creates a store, takes over one of
+// format 1, and changes the page size.
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "core/ports/store.h"
-#include "platform/linux/crypto/aead.h"
-#include "platform/linux/store/database.h"
-#include "platform/linux/store/fact_table.h"
-#include "platform/linux/store/log_table.h"
-#include "platform/linux/store/root.h"
+#include "platform/linux/store/page_store.h"
+#include "platform/linux/store/schema.h"
 
 namespace es::store {
 
@@ -20,55 +22,62 @@ constexpr const char* kMadeMark = "edge.made";
 
 class EdgeDb {
  public:
-  // Opens or creates the database in options.path's folder, and reads all of it. If log entries or
-  // the snapshot are damaged, raft can recover them: loaded.lost reports them, and the file "rot"
-  // keeps the damaged data. Any other damage is an error, and the database is not changed: a
-  // damaged hard state may have contained a vote in any term. An existing database is only read;
-  // call settle() next. Errors: kCorrupt with what and where, kUnsupported, kIo.
-  static Result<EdgeDb> open(const std::string& dir, const DatabaseOptions& options,
-                             const crypto::Aead& aead, ports::Loaded& loaded);
+  // Reads the whole store, or creates it. If log entries or the snapshot are damaged, raft can
+  // recover them: loaded.lost reports them. If the root or a fact is lost, it cannot: that is an
+  // error. An existing store is only read; call settle() next. `disk` and `aead` must outlive the
+  // result. Errors: kCorrupt with what and where, kUnsupported, kIo.
+  static Result<std::unique_ptr<EdgeDb>> open(Disk& disk, const crypto::Aead& aead,
+                                              const Geometry& geometry, ports::Loaded& loaded);
 
-  // Removes remains of the last run. This needs free space on the medium. Do not commit anything
-  // before it succeeds. Errors: kIo.
+  // What an operator should know about this start, one sentence each.
+  const std::vector<std::string>& notices() const { return notices_; }
+
+  // Removes remains of the last run and all damage, which the file "rot" keeps. This may need free
+  // space on the medium. Do not commit anything before it succeeds. Errors: kIo.
   Status settle();
 
   // Commits the batches in order, as one durable transaction. Pre: settled; only the last one has a
   // snapshot. Errors: kInvalid, kIo, kCorrupt.
   Status commit(const std::vector<const ports::Batch*>& batches);
 
-  // True if the write-ahead log is long enough for a checkpoint, or if these are the first
-  // transactions of the database.
   bool wants_checkpoint() const;
-  Status checkpoint() { return database_->checkpoint(); }
-  // Call this before an orderly end. It only makes the next start faster.
-  Status finish() { return database_->finish(); }
+  Status checkpoint() { return pages_.checkpoint(); }
+  // The last call before an orderly end. It makes the next start faster.
+  Status finish() { return pages_.close(); }
 
  private:
-  EdgeDb(std::string dir, std::unique_ptr<Database> database, const crypto::Aead& aead,
-         LogTable log, FactTable facts)
-      : dir_(std::move(dir)),
-        database_(std::move(database)),
-        aead_(&aead),
-        log_(std::move(log)),
-        facts_(std::move(facts)) {}
+  enum class Origin : uint8_t { kPages, kOldFormat, kNothing };
 
-  static Status create(Database& database, const crypto::Aead& aead);
+  EdgeDb(Disk& disk, const crypto::Aead& aead, const Geometry& geometry)
+      : disk_(disk), aead_(aead), pages_(disk, aead, geometry) {}
+
+  // edge_db_open.cpp
+  Status create();
+  Result<ports::Loaded> load_old_format();
+  Result<ports::Loaded> load_pages();
+  Result<ports::Loaded> load_tables(Schema& schema);
+  Status load_snapshot(LogTable& log, ports::Loaded& loaded);
+  Status note_rot(const Status& checked);
+  void keep_evidence();
+  Status rebuild();
+
   // `named_slot`: the snapshot file that must not change until the transaction is durable.
   Status apply(const ports::Batch& batch, uint64_t named_slot);
   Status install(const ports::StoredSnapshot& snapshot, uint64_t named_slot);
-  Result<Root> read_root();
-  Status write_root();
-  Result<ports::Loaded> load();
-  Status load_snapshot(ports::Loaded& loaded, std::optional<Rot>& rot);
-  void keep_evidence(const Rot& rot) const;
+  Status end_transaction();
   Status remove_unnamed_snapshots();
 
-  std::string dir_;
-  std::unique_ptr<Database> database_;  // before the statements, which must be destroyed first
-  const crypto::Aead* aead_;
-  LogTable log_;
-  FactTable facts_;
+  Disk& disk_;
+  const crypto::Aead& aead_;
+  PageStore pages_;
+  std::unique_ptr<Schema> schema_;  // after pages_, which it uses
   Root root_;
+  std::vector<std::string> notices_;
+
+  // From open() until settle().
+  Origin origin_ = Origin::kPages;
+  Rot rot_;
+  std::optional<ports::Batch> salvaged_;  // the entries and facts of the database to build
 };
 
 }  // namespace es::store

@@ -7,7 +7,7 @@ namespace {
 std::string associated(std::string_view name) { return "fact " + std::string(name); }
 
 Error broken(std::string_view name, const char* why) {
-  return corrupt("record \"" + std::string(name) + "\" of edge.db " + why);
+  return corrupt("record \"" + std::string(name) + "\" of the store " + why);
 }
 
 }  // namespace
@@ -57,7 +57,7 @@ Result<std::map<std::string, std::string>> FactTable::load(const Root& root) {
     facts.emplace(std::move(name), std::move(plain).value());
   }
   if (facts.size() != root.fact_count || sum != root.fact_sum) {
-    return corrupt("the records of edge.db are not those that were written: there are " +
+    return corrupt("the records of the store are not those that were written: there are " +
                    std::to_string(facts.size()) + " of " + std::to_string(root.fact_count));
   }
   return facts;

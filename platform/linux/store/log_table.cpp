@@ -20,7 +20,7 @@ std::string associated(uint64_t index, uint64_t term, uint8_t type,
 }
 
 Error broken(uint64_t index, const char* why) {
-  return corrupt("log entry " + std::to_string(index) + " of edge.db " + why);
+  return corrupt("log entry " + std::to_string(index) + " " + why);
 }
 
 }  // namespace
@@ -119,15 +119,16 @@ Result<std::string> LogTable::link_at(const Root& root, uint64_t index) {
   return link;
 }
 
-Result<std::vector<ports::StoredEntry>> LogTable::load(Root& root, std::optional<Rot>& rot) {
+Result<std::vector<ports::StoredEntry>> LogTable::load(Root& root, Rot& rot) {
   std::vector<ports::StoredEntry> entries;
   std::string previous_link = root.base_link;
   uint64_t next = root.first_index;
   select_.bind(1, root.first_index).bind(2, root.last_index);
-  for (; !rot && next <= root.last_index; ++next) {
-    ES_TRY(const bool row, select_.step());
-    if (!row || select_.integer(0) != next) {
-      rot = Rot{broken(next, "is missing").message, {}};
+  for (; next <= root.last_index; ++next) {
+    const Result<bool> row = select_.step();
+    if (!row.ok() && row.error().code != Errc::kCorrupt) return row.error();
+    if (!row.ok() || !*row || select_.integer(0) != next) {
+      rot.add(broken(next, "is missing").message + (row.ok() ? "" : ": " + row.error().message));
       break;
     }
     ports::StoredEntry entry{
@@ -135,7 +136,7 @@ Result<std::vector<ports::StoredEntry>> LogTable::load(Root& root, std::optional
     const std::string_view sealed = select_.bytes(3);
     auto plain = aead_->open(sealed, associated(next, entry.term, entry.type, previous_link));
     if (!plain.ok()) {
-      rot = Rot{broken(next, "is damaged").message, std::string(sealed)};
+      rot.add(broken(next, "is damaged").message, sealed);
       break;
     }
     entry.data = std::move(plain).value();
@@ -143,13 +144,13 @@ Result<std::vector<ports::StoredEntry>> LogTable::load(Root& root, std::optional
     entries.push_back(std::move(entry));
   }
   select_.reset();
-  if (!rot && previous_link != root.last_link)
+  if (next > root.last_index) {
+    if (previous_link == root.last_link) return entries;
     return broken(root.last_index, "is not the last one that was written");
-  if (!rot) return entries;
+  }
   note_lost(root, root.last_index, root.last_term);
   root.last_index = next - 1;
   root.last_link = previous_link;
-  dead_rows_ = true;
   return entries;
 }
 

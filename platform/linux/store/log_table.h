@@ -4,7 +4,6 @@
 // limits, and each later transaction deletes a few of the invalid rows, because deleting many rows
 // at once would need a lot of memory.
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,14 +11,9 @@
 #include "platform/linux/crypto/aead.h"
 #include "platform/linux/store/database.h"
 #include "platform/linux/store/root.h"
+#include "platform/linux/store/rot.h"
 
 namespace es::store {
-
-// Damage that was found: a description, and the bytes that cannot be decrypted, if any.
-struct Rot {
-  std::string what;
-  std::string evidence;
-};
 
 class LogTable {
  public:
@@ -48,7 +42,7 @@ class LogTable {
   // before it, shortens the log in `root` to them, and describes the damage in `rot`. Errors:
   // kCorrupt, if the entries are not those that were written last, because raft cannot recover from
   // that; kIo.
-  Result<std::vector<ports::StoredEntry>> load(Root& root, std::optional<Rot>& rot);
+  Result<std::vector<ports::StoredEntry>> load(Root& root, Rot& rot);
 
  private:
   LogTable(const crypto::Aead& aead) : aead_(&aead) {}

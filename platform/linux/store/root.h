@@ -16,7 +16,7 @@
 
 namespace es::store {
 
-constexpr uint64_t kFormatVersion = 1;
+constexpr uint64_t kFormatVersion = 2;  // docs/formats/store.md
 
 // The authentication tag at the end of a sealed record. Records refer to each other by this tag,
 // and so form chains.
@@ -88,8 +88,8 @@ struct Root {
 };
 
 // The page of the root. It is the same in every database, because the root's table is created
-// first. It contains the number of its transaction unencrypted, as a mark, for code that reads
-// pages without SQLite (wal_audit.h).
+// first. Beside the root, it contains the number of its transaction as a mark, for code that reads
+// pages without SQLite (old_pages.h).
 constexpr uint32_t kRootPage = 2;
 std::string mark(uint64_t transaction);
 // Returns nothing if there is no mark. Unused bytes of a page may contain older marks.

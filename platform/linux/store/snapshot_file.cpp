@@ -30,12 +30,9 @@ std::string slice(std::string_view head, std::string_view tail, uint64_t offset)
 
 }  // namespace
 
-std::string snapshot_path(const std::string& dir, uint64_t slot) {
-  return dir + "/snapshot-" + std::to_string(slot);
-}
+std::string snapshot_name(uint64_t slot) { return "snapshot-" + std::to_string(slot); }
 
-Result<SnapshotRef> write_snapshot(sqlite3_vfs* vfs, const std::string& dir, uint64_t slot,
-                                   const crypto::Aead& aead,
+Result<SnapshotRef> write_snapshot(Disk& disk, uint64_t slot, const crypto::Aead& aead,
                                    const ports::StoredSnapshot& snapshot) {
   wire::Writer head;
   head.varint(snapshot.configuration.size());
@@ -43,32 +40,34 @@ Result<SnapshotRef> write_snapshot(sqlite3_vfs* vfs, const std::string& dir, uin
 
   SnapshotRef ref{
       slot, snapshot.index, snapshot.term, head.bytes().size() + snapshot.data.size(), {}};
-  ES_TRY(VfsFile file, VfsFile::create(vfs, snapshot_path(dir, slot)));
+  const std::string name = snapshot_name(slot);
+  ES_CHECK(disk.remove(name));
   uint64_t at = 0;
   for (uint64_t chunk = 0; chunk * kChunkBytes < ref.plain_bytes; ++chunk) {
     const std::string sealed = aead.seal(slice(head.bytes(), snapshot.data, chunk * kChunkBytes),
                                          associated(ref, chunk, ref.last_link));
-    ES_CHECK(file.write(at, sealed));
+    ES_CHECK(disk.write(name, at, sealed));
     at += sealed.size();
     ref.last_link = link_of(sealed);
   }
-  ES_CHECK(file.sync());
+  ES_CHECK(disk.sync(name));
+  ES_CHECK(disk.sync_names());
   return ref;
 }
 
-Result<ports::StoredSnapshot> read_snapshot(sqlite3_vfs* vfs, const std::string& dir,
-                                            const crypto::Aead& aead, const SnapshotRef& ref) {
-  const std::string path = snapshot_path(dir, ref.slot);
-  const auto broken = [&](const char* why) { return corrupt("snapshot " + path + " " + why); };
-  if (!file_exists(vfs, path)) return broken("is missing");
-  ES_TRY(VfsFile file, VfsFile::open(vfs, path));
+Result<ports::StoredSnapshot> read_snapshot(Disk& disk, const crypto::Aead& aead,
+                                            const SnapshotRef& ref) {
+  const std::string name = snapshot_name(ref.slot);
+  const auto broken = [&](const char* why) { return corrupt(name + " " + why); };
+  ES_TRY(const bool is_there, disk.exists(name));
+  if (!is_there) return broken("is missing");
 
   std::string plain;
   std::string previous_link;
   uint64_t at = 0;
   for (uint64_t chunk = 0; plain.size() < ref.plain_bytes; ++chunk) {
     const uint64_t length = std::min<uint64_t>(kChunkBytes, ref.plain_bytes - plain.size());
-    ES_TRY(const std::string sealed, file.read(at, length + crypto::kSealOverhead));
+    ES_TRY(const std::string sealed, disk.read(name, at, length + crypto::kSealOverhead));
     auto piece = aead.open(sealed, associated(ref, chunk, previous_link));
     if (!piece.ok()) return broken("is damaged");
     plain += *piece;

@@ -12,21 +12,21 @@
 
 #include "core/ports/store.h"
 #include "platform/linux/crypto/aead.h"
+#include "platform/linux/store/disk.h"
 #include "platform/linux/store/root.h"
-#include "platform/linux/store/vfs_file.h"
 
 namespace es::store {
 
 constexpr size_t kChunkBytes = 64 * 1024;
 
-std::string snapshot_path(const std::string& dir, uint64_t slot);
+std::string snapshot_name(uint64_t slot);
 
 // The snapshot is durable when this returns. Errors: kIo.
-Result<SnapshotRef> write_snapshot(sqlite3_vfs* vfs, const std::string& dir, uint64_t slot,
-                                   const crypto::Aead& aead, const ports::StoredSnapshot& snapshot);
+Result<SnapshotRef> write_snapshot(Disk& disk, uint64_t slot, const crypto::Aead& aead,
+                                   const ports::StoredSnapshot& snapshot);
 
 // Errors: kCorrupt, kIo.
-Result<ports::StoredSnapshot> read_snapshot(sqlite3_vfs* vfs, const std::string& dir,
-                                            const crypto::Aead& aead, const SnapshotRef& ref);
+Result<ports::StoredSnapshot> read_snapshot(Disk& disk, const crypto::Aead& aead,
+                                            const SnapshotRef& ref);
 
 }  // namespace es::store

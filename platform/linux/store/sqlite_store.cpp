@@ -1,23 +1,18 @@
 #include "platform/linux/store/sqlite_store.h"
 
-#include <sqlite3.h>
-
 #include <vector>
 
 #include "core/base/assert.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/folder.h"
-#include "platform/linux/store/card_vfs.h"
 #include "platform/linux/store/edge_db.h"
-#include "platform/linux/store/medium.h"
 
 namespace es::store {
 
 namespace {
 
-// Per transaction: SQLite writes pages twice if they do not fit into its cache.
+// Per transaction, whose pages and record are in memory.
 constexpr size_t kGroupBytesMax = 1 << 20;
-constexpr int64_t kHeapBytesMax = 32 << 20;
 
 size_t bytes_of(const ports::Batch& batch) {
   size_t bytes = 0;
@@ -29,7 +24,10 @@ size_t bytes_of(const ports::Batch& batch) {
 
 }  // namespace
 
-SqliteStore::SqliteStore(StoreOptions options) : options_(std::move(options)) {
+SqliteStore::SqliteStore(StoreOptions options)
+    : options_(std::move(options)),
+      folder_(options_.dir),
+      disk_(options_.disk != nullptr ? *options_.disk : folder_) {
   ES_ASSERT(options_.aead != nullptr && options_.post);
 }
 
@@ -48,36 +46,26 @@ Result<ports::Loaded> SqliteStore::load() {
   ES_TRY(ports::Loaded loaded, open_database());
   // The data is complete. A board with a full disk starts with it, but its writes fail until
   // reopen() finds space.
-  if (const Status settled = settle(); !settled.ok()) failure_ = settled.error();
+  record(edge_->settle());
   thread_ = std::thread([this] { run(); });
   return loaded;
 }
 
 Result<ports::Loaded> SqliteStore::open_database() {
-  sqlite3_hard_heap_limit64(kHeapBytesMax);
-  if (options_.vfs.empty()) ES_CHECK(os::make_folders(options_.dir, 0700));
-  const DatabaseOptions database{options_.dir + "/edge.db", card_vfs(options_.vfs).name,
-                                 options_.page_bytes, options_.synchronous};
+  if (options_.disk == nullptr) ES_CHECK(os::make_folders(options_.dir, 0700));
   ports::Loaded loaded;
-  auto edge = EdgeDb::open(options_.dir, database, *options_.aead, loaded);
-  if (!edge.ok()) return explained(edge.error());
-  edge_ = std::make_unique<EdgeDb>(std::move(edge).value());
+  ES_TRY(edge_, EdgeDb::open(disk_, *options_.aead, options_.geometry, loaded));
+  if (options_.log) {
+    for (const std::string& notice : edge_->notices()) options_.log(notice);
+  }
   return loaded;
 }
 
-Status SqliteStore::settle() {
-  const Status settled = edge_->settle();
-  return settled.ok() ? Status() : explained(settled.error());
-}
-
-// Puts the reason that a person can fix first.
-Error SqliteStore::explained(Error error) const {
-  if (error.code != Errc::kIo) return error;
-  const Status room = options_.vfs.empty() ? check_room(options_.dir) : Status();
-  std::string why = room.ok() ? std::string("the data disk fails") : room.error().message;
-  if (error.message.find("disk is full") != error.message.npos) why = kDiskFull;  // SQLite's text
-  if (error.message.starts_with(why)) return error;
-  return {Errc::kIo, why + " (" + error.message + ")"};
+// Call it after each use of the disk, with the result.
+void SqliteStore::record(const Status& status) {
+  const std::lock_guard lock(mutex_);
+  counters_.wear = disk_.wear();
+  if (!status.ok()) failure_ = status.error();
 }
 
 void SqliteStore::reopen(std::function<void(Result<ports::Loaded>)> done) {
@@ -93,17 +81,16 @@ void SqliteStore::reopen(std::function<void(Result<ports::Loaded>)> done) {
 
 void SqliteStore::open_again(std::function<void(Result<ports::Loaded>)> done) {
   edge_.reset();
-  Status works;
-  if (options_.vfs.empty()) works = try_medium(options_.dir);
+  const Status works = disk_.probe();
   auto loaded = works.ok() ? open_database() : Result<ports::Loaded>(works.error());
   if (loaded.ok()) {
-    if (const Status settled = settle(); !settled.ok()) loaded = settled.error();
+    if (const Status settled = edge_->settle(); !settled.ok()) loaded = settled.error();
   }
   {
     const std::lock_guard lock(mutex_);
     failure_.reset();
-    if (!loaded.ok()) failure_ = loaded.error();
   }
+  record(loaded.ok() ? Status() : Status(loaded.error()));
   options_.post([done = std::move(done), loaded = std::move(loaded)] { done(loaded); });
 }
 
@@ -136,11 +123,7 @@ void SqliteStore::run() {
     }
     const Status status = commit(group);
     complete(std::move(group), status);
-    if (!status.ok() || !edge_->wants_checkpoint()) continue;
-    const Status written_home = edge_->checkpoint();
-    const std::lock_guard lock(mutex_);
-    ++counters_.checkpoints;
-    if (!written_home.ok()) failure_ = explained(written_home.error());
+    if (status.ok() && edge_->wants_checkpoint()) record(edge_->checkpoint());
   }
   const std::lock_guard lock(mutex_);
   if (!failure_) (void)edge_->finish();
@@ -177,12 +160,10 @@ Status SqliteStore::commit(const Group& group) {
   }
   if (batches.empty()) return {};
   Status status = edge_->commit(batches);
+  record(status);
+  if (!status.ok()) return status;
 
   const std::lock_guard lock(mutex_);
-  if (!status.ok()) {
-    failure_ = explained(status.error());
-    return *failure_;
-  }
   ++counters_.transactions;
   for (const Queued& queued : group) {
     if (queued.refused) continue;
@@ -201,11 +182,8 @@ void SqliteStore::complete(Group group, const Status& status) {
 }
 
 StoreCounters SqliteStore::counters() const {
-  const VfsCounters& vfs = *card_vfs(options_.vfs).counters;
   const std::lock_guard lock(mutex_);
   StoreCounters now = counters_;
-  now.written_bytes = vfs.written_bytes;
-  now.flushes = vfs.flushes;
   now.queued = queue_.size();
   return now;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// SqliteStore: implements the storage port with SQLite. A separate thread owns the database. While
+// SqliteStore: implements the storage port with SQLite (edge_db.h). A separate thread owns the database. While
 // it syncs one transaction, new batches wait in a queue, and the next transaction contains all of
 // them: group commit without a timer. After the first error, the database handle is unusable,
 // because the page cache may differ from the disk after a failed sync. reopen() discards both and
@@ -18,11 +18,14 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 
 #include "core/ports/store.h"
 #include "platform/linux/crypto/aead.h"
+#include "platform/linux/store/folder_disk.h"
+#include "platform/linux/store/geometry.h"
 
 namespace es::store {
 
@@ -34,12 +37,13 @@ struct StoreOptions {
   // Runs a function on the loop's thread, in the order of the calls. The store calls this from its
   // own thread.
   std::function<void(std::function<void()>)> post;
+  // Gets a sentence about damage or a conversion, on any thread. May be empty.
+  std::function<void(const std::string&)> log = nullptr;
 
+  Geometry geometry = {};
   size_t queue_batches_max = 4096;
   size_t queue_bytes_max = 16 << 20;  // an empty queue accepts one larger batch
-  int page_bytes = 4096;
-  std::string vfs = {};              // for tests; empty: SQLite's own
-  std::string synchronous = "FULL";  // for tests that must fail
+  Disk* disk = nullptr;               // for tests: used instead of `dir`
 };
 
 struct StoreCounters {
@@ -47,11 +51,9 @@ struct StoreCounters {
   uint64_t transactions = 0;
   uint64_t entries = 0;
   uint64_t payload_bytes = 0;  // passed to write(): entries, facts and snapshots
-  uint64_t written_bytes = 0;  // passed to the file system
-  uint64_t flushes = 0;
-  uint64_t checkpoints = 0;
-  uint64_t rejected = 0;  // batches, because the queue was full
-  uint64_t queued = 0;    // batches now
+  uint64_t rejected = 0;       // batches, because the queue was full
+  uint64_t queued = 0;         // batches now
+  Wear wear;  // since the store was created; the others count from the start of this object
 };
 
 class SqliteStore final : public ports::Store {
@@ -79,16 +81,18 @@ class SqliteStore final : public ports::Store {
   using Group = std::deque<Queued>;
 
   Result<ports::Loaded> open_database();
-  Status settle();
   void run();
   void open_again(std::function<void(Result<ports::Loaded>)> done);
-  Error explained(Error error) const;
+  void record(const Status& status);
   Group take_group();
   Status commit(const Group& group);
   void complete(Group group, const Status& status);
 
   StoreOptions options_;
-  std::unique_ptr<EdgeDb> edge_;  // after load(), only thread_ uses it
+  // After load(), only thread_ uses these.
+  FolderDisk folder_;
+  Disk& disk_;
+  std::unique_ptr<EdgeDb> edge_;
 
   mutable std::mutex mutex_;
   std::condition_variable filled_;

@@ -30,6 +30,20 @@ std::string swarm_lines(const Json& swarm) {
   return out + (managers.empty() ? "" : pretty_line(1, "Manager addresses", managers));
 }
 
+std::string store_lines(const Json& store) {
+  if (store.is_null()) return {};
+  const auto count = [&store](const char* pointer) {
+    return std::to_string(number_at(store, pointer));
+  };
+  const auto written_bytes = static_cast<uint64_t>(number_at(store, "/WrittenBytes"));
+  return pretty_line(0, "Store", "aligned to " + count("/Alignment") + " bytes") +
+         pretty_line(1, "Written", human_size(written_bytes)) +
+         pretty_line(1, "Blocks of 4KiB", count("/Blocks4K")) +
+         pretty_line(1, "Pages of 16KiB", count("/Pages16K")) +
+         pretty_line(1, "Flushes", count("/Flushes")) +
+         pretty_line(1, "Repairs", count("/Repairs"));
+}
+
 std::string engine_lines(const Json& info) {
   const auto count = [&info](const char* pointer) {
     return std::to_string(number_at(info, pointer));
@@ -45,7 +59,8 @@ std::string engine_lines(const Json& info) {
          pretty_line(0, "Cgroups",
                      "version " + text_at(info, "/CgroupVersion") +
                          (has_memory ? "" : ", memory controller off")) +
-         pretty_line(0, "Data directory", text_at(info, "/DockerRootDir"));
+         pretty_line(0, "Data directory", text_at(info, "/DockerRootDir")) +
+         store_lines(value_at(info, "/Store"));
 }
 
 std::string host_lines(const Json& info) {

@@ -102,7 +102,8 @@ constexpr std::array kContainerFlags{
              }},
     // Options belong to a driver, so a new driver starts without options.
     SpecFlag{"log-driver", "DRIVER",
-             "Log driver: json-file, or none to keep no output (default json-file)",
+             "Log driver: json-file or memory, which both keep the newest output in RAM, or none "
+             "(default json-file)",
              [](Json& spec, const std::string& text) -> Status {
                spec["TaskTemplate"]["LogDriver"] = Json{{"Name", text}};
                return {};

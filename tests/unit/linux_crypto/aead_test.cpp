@@ -161,4 +161,15 @@ TEST_CASE("random bytes do not repeat") {
   CHECK(NodeId::draw(source) != NodeId::draw(source));
 }
 
+TEST_CASE("a derived key depends on its parent, salt and purpose, and on nothing else") {
+  const Aead parent = Aead::make(Cipher::kChaCha20Poly1305, random_bytes(32)).value();
+  const Aead other = Aead::make(Cipher::kChaCha20Poly1305, random_bytes(32)).value();
+  const std::string sealed = parent.derive("salt", "purpose").seal("text", "");
+  CHECK(parent.derive("salt", "purpose").open(sealed, "").value() == "text");
+  CHECK_FALSE(parent.open(sealed, "").ok());
+  CHECK_FALSE(other.derive("salt", "purpose").open(sealed, "").ok());
+  CHECK_FALSE(parent.derive("pepper", "purpose").open(sealed, "").ok());
+  CHECK_FALSE(parent.derive("salt", "another").open(sealed, "").ok());
+}
+
 }  // namespace es::crypto

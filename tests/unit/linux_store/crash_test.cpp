@@ -41,7 +41,7 @@ namespace {
 
 }  // namespace
 
-TEST_CASE("acknowledged writes survive kill -9") {
+TEST_CASE("slow: acknowledged writes survive kill -9") {
   TempDir dir;
   Prng prng(7);
   uint64_t acknowledged = 0;

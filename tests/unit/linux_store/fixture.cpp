@@ -1,14 +1,12 @@
 #include "tests/unit/linux_store/fixture.h"
 
 #include <doctest.h>
-#include <sqlite3.h>
 #include <unistd.h>
 
 #include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
-#include <map>
 
 namespace es::store {
 
@@ -45,17 +43,6 @@ void Loop::run_until(const std::function<bool()>& condition) {
   }
 }
 
-const crypto::Aead& key(int number) {
-  static std::map<int, crypto::Aead> keys;
-  auto found = keys.find(number);
-  if (found == keys.end()) {
-    auto aead = crypto::Aead::make(crypto::Cipher::kChaCha20Poly1305,
-                                   std::string(32, static_cast<char>(number)));
-    found = keys.emplace(number, std::move(aead).value()).first;
-  }
-  return found->second;
-}
-
 OpenStore::OpenStore(const std::string& dir, StoreOptions given) : options(std::move(given)) {
   options.dir = dir;
   options.aead = &key(1);
@@ -87,16 +74,6 @@ Result<ports::Loaded> try_load(const std::string& dir, StoreOptions options) {
   return store.load();
 }
 
-ports::Batch entries(uint64_t first, uint64_t last, uint64_t term, size_t bytes) {
-  ports::Batch batch;
-  for (uint64_t index = first; index <= last; ++index) {
-    std::string data = "entry " + std::to_string(index) + " of term " + std::to_string(term);
-    data.resize(bytes, '.');
-    batch.entries.push_back({index, term, 0, std::move(data)});
-  }
-  return batch;
-}
-
 std::string read_all(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   return {std::istreambuf_iterator<char>(file), {}};
@@ -104,25 +81,6 @@ std::string read_all(const std::string& path) {
 
 void write_all(const std::string& path, const std::string& bytes) {
   std::ofstream(path, std::ios::binary | std::ios::trunc) << bytes;
-}
-
-int rows(const std::string& dir, const std::string& table) {
-  TempDir copy;
-  for (const char* name : {"/edge.db", "/edge.db-wal"})
-    write_all(copy.path() + name, read_all(dir + name));
-  sqlite3* database = nullptr;
-  sqlite3_open((copy.path() + "/edge.db").c_str(), &database);
-  sqlite3_exec(database, "PRAGMA locking_mode=EXCLUSIVE", nullptr, nullptr, nullptr);
-  int count = -1;
-  sqlite3_exec(
-      database, ("SELECT count(*) FROM " + table).c_str(),
-      [](void* out, int, char** values, char**) {
-        *static_cast<int*>(out) = std::stoi(values[0]);
-        return 0;
-      },
-      &count, nullptr);
-  sqlite3_close(database);
-  return count;
 }
 
 }  // namespace es::store

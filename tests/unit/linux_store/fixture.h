@@ -9,8 +9,8 @@
 #include <string>
 
 #include "core/ports/store.h"
-#include "platform/linux/crypto/aead.h"
 #include "platform/linux/store/sqlite_store.h"
+#include "tests/unit/linux_store/samples.h"
 
 namespace es::store {
 
@@ -38,8 +38,6 @@ class Loop {
   std::deque<std::function<void()>> functions_;
 };
 
-const crypto::Aead& key(int number);
-
 struct OpenStore {
   explicit OpenStore(const std::string& dir,
                      StoreOptions options = {});  // fails the test if load() fails
@@ -56,11 +54,7 @@ struct OpenStore {
 // Opens, loads and closes the store.
 Result<ports::Loaded> try_load(const std::string& dir, StoreOptions options = {});
 
-// Entries `first` to `last`. Their data depends on index and term.
-ports::Batch entries(uint64_t first, uint64_t last, uint64_t term, size_t bytes = 40);
-
 std::string read_all(const std::string& path);
 void write_all(const std::string& path, const std::string& bytes);
-int rows(const std::string& dir, const std::string& table);  // in a copy of the database
 
 }  // namespace es::store

@@ -1,249 +1,99 @@
 #include "tests/unit/linux_store/power_disk.h"
 
-#include <sqlite3.h>
-
 #include <algorithm>
-#include <cstdio>
-#include <cstring>
-
-#include "core/base/assert.h"
 
 namespace es::store {
 
 namespace {
 
-constexpr uint64_t kPiece = 512;
-constexpr uint64_t kSector = 4096;
-
-PowerDisk* g_disk = nullptr;  // global, as is SQLite's registry of file systems
-
-struct PowerFile {
-  sqlite3_file self;
-  std::string* path;
-  bool syncs_folder;
-};
-
-PowerFile* power(sqlite3_file* file) { return reinterpret_cast<PowerFile*>(file); }
-std::string& content(sqlite3_file* file) { return g_disk->disk[*power(file)->path]; }
+constexpr uint64_t kSectorBytes = 512;
 
 bool fails(int& countdown) { return countdown > 0 && --countdown == 0; }
 
-int close(sqlite3_file* file) {
-  delete power(file)->path;
-  return SQLITE_OK;
-}
-
-int read(sqlite3_file* file, void* to, int length, sqlite3_int64 offset) {
-  const std::string& bytes = content(file);
-  const auto from = std::min(static_cast<size_t>(offset), bytes.size());
-  const size_t count = std::min(static_cast<size_t>(length), bytes.size() - from);
-  std::memset(to, 0, static_cast<size_t>(length));
-  std::memcpy(to, bytes.data() + from, count);
-  return count < static_cast<size_t>(length) ? SQLITE_IOERR_SHORT_READ : SQLITE_OK;
-}
-
-void overwrite(std::string& bytes, uint64_t offset, std::string_view with) {
+void overwrite(std::string& bytes, size_t offset, std::string_view with) {
   if (bytes.size() < offset + with.size()) bytes.resize(offset + with.size());
   bytes.replace(offset, with.size(), with);
 }
 
-int write(sqlite3_file* file, const void* from, int length, sqlite3_int64 offset) {
-  if (fails(g_disk->fail_write)) return SQLITE_IOERR_WRITE;
-  const std::string bytes(static_cast<const char*>(from), static_cast<size_t>(length));
-  const auto at = static_cast<uint64_t>(offset);
-  const uint64_t size = content(file).size();
-  const uint64_t growth = at + bytes.size() > size ? at + bytes.size() - size : 0;
-  if (g_disk->capacity_bytes != 0 && growth > 0 &&
-      g_disk->used_bytes() + growth > g_disk->capacity_bytes) {
-    return SQLITE_FULL;
-  }
-  overwrite(content(file), at, bytes);
-  g_disk->trace.operations.push_back({Operation::Kind::kWrite, *power(file)->path, at, bytes});
-  return SQLITE_OK;
-}
-
-int truncate(sqlite3_file* file, sqlite3_int64 size) {
-  content(file).resize(static_cast<size_t>(size));
-  g_disk->trace.operations.push_back(
-      {Operation::Kind::kTruncate, *power(file)->path, static_cast<uint64_t>(size), ""});
-  return SQLITE_OK;
-}
-
-int sync(sqlite3_file* file, int) {
-  if (fails(g_disk->fail_sync)) return SQLITE_IOERR_FSYNC;
-  g_disk->trace.operations.push_back({Operation::Kind::kSync, *power(file)->path, 0, ""});
-  if (power(file)->syncs_folder)
-    g_disk->trace.operations.push_back({Operation::Kind::kSyncFolder, "", 0, ""});
-  power(file)->syncs_folder = false;
-  return SQLITE_OK;
-}
-
-const sqlite3_io_methods kMethods = {
-    1,
-    close,
-    read,
-    write,
-    truncate,
-    sync,
-    [](sqlite3_file* file, sqlite3_int64* size) {
-      *size = static_cast<sqlite3_int64>(content(file).size());
-      return SQLITE_OK;
-    },
-    [](sqlite3_file*, int) { return SQLITE_OK; },
-    [](sqlite3_file*, int) { return SQLITE_OK; },
-    [](sqlite3_file*, int* reserved) { return *reserved = 0; },
-    [](sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; },
-    [](sqlite3_file*) { return static_cast<int>(kSector); },
-    [](sqlite3_file*) { return g_disk->powersafe ? SQLITE_IOCAP_POWERSAFE_OVERWRITE : 0; },
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr,
-    nullptr};
-
-// Like SQLite's own file system: the first sync of a new log or journal also syncs the folder, that
-// of a database does not.
-int open(sqlite3_vfs*, const char* path, sqlite3_file* file, int flags, int* flags_out) {
-  file->pMethods = nullptr;
-  ES_ASSERT(path != nullptr);
-  const bool exists = g_disk->disk.contains(path);
-  if (!exists && (flags & SQLITE_OPEN_CREATE) == 0) return SQLITE_CANTOPEN;
-  file->pMethods = &kMethods;
-  power(file)->path = new std::string(path);
-  power(file)->syncs_folder =
-      !exists &&
-      (flags & (SQLITE_OPEN_WAL | SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUPER_JOURNAL)) != 0;
-  if (!exists) {
-    g_disk->disk[path];
-    g_disk->trace.operations.push_back({Operation::Kind::kCreate, path, 0, ""});
-  }
-  if (flags_out != nullptr) *flags_out = flags;
-  return SQLITE_OK;
-}
-
-int remove(sqlite3_vfs*, const char* path, int) {
-  if (g_disk->disk.erase(path) == 0) return SQLITE_IOERR_DELETE_NOENT;
-  g_disk->trace.operations.push_back({Operation::Kind::kDelete, path, 0, ""});
-  return SQLITE_OK;
-}
-
-sqlite3_vfs* vfs() {
-  static sqlite3_vfs power_vfs = [] {
-    sqlite3_vfs copy = *sqlite3_vfs_find(nullptr);
-    copy.zName = PowerDisk::kVfs;
-    copy.szOsFile = sizeof(PowerFile);
-    copy.pNext = nullptr;
-    copy.xOpen = open;
-    copy.xDelete = remove;
-    copy.xAccess = [](sqlite3_vfs*, const char* path, int, int* there) {
-      const auto found = g_disk->disk.find(path);
-      *there = found != g_disk->disk.end() && !found->second.empty();
-      return SQLITE_OK;
-    };
-    copy.xFullPathname = [](sqlite3_vfs*, const char* path, int length, char* out) {
-      std::snprintf(out, static_cast<size_t>(length), "%s", path);
-      return SQLITE_OK;
-    };
-    return copy;
-  }();
-  return &power_vfs;
-}
-
-// A file during a power cut: the synced content, and the writes that may or may not be on the
-// medium.
-struct Medium {
-  bool named = false;  // whether its name is on the medium
-  std::string bytes;
-  std::vector<const Operation*> pending;
-};
-
-void apply(std::string& bytes, const Operation& operation) {
+void change(std::string& bytes, const Operation& operation) {
   if (operation.kind == Operation::Kind::kTruncate)
     bytes.resize(operation.offset);
   else
     overwrite(bytes, operation.offset, operation.bytes);
 }
 
-void fill_randomly(std::string& bytes, uint64_t from, uint64_t to, Prng& prng) {
-  if (bytes.size() < to) bytes.resize(to);
-  for (uint64_t i = from; i < to; ++i) bytes[i] = static_cast<char>(prng.next());
+std::string garbage(size_t length, Prng& prng) {
+  std::string bytes(length, '\0');
+  for (size_t at = 0; at < length; at += 8) {
+    const uint64_t word = prng.next();
+    std::copy_n(reinterpret_cast<const char*>(&word), 8, bytes.data() + at);
+  }
+  return bytes;
 }
 
-void tear(std::string& bytes, const Operation& operation, Cut how, Prng& prng) {
-  const uint64_t end = operation.offset + operation.bytes.size();
-  for (uint64_t from = operation.offset; from < end;) {
-    const uint64_t to = std::min(end, (from / kPiece + 1) * kPiece);
-    const uint64_t choice = prng.below(4);
-    if (choice < 2) {
-      overwrite(bytes, from,
-                std::string_view(operation.bytes).substr(from - operation.offset, to - from));
-    } else if (choice == 2 && how == Cut::kGarbage) {
-      fill_randomly(bytes, from, to, prng);
-    } else if (choice == 2 && how == Cut::kGarbage4k) {
-      fill_randomly(bytes, from / kSector * kSector, (from / kSector + 1) * kSector, prng);
-    }
+void tear(std::string& bytes, const Operation& write, Cut how, Prng& prng) {
+  const uint64_t end = write.offset + write.bytes.size();
+  for (uint64_t from = write.offset; from < end;) {
+    const uint64_t to = std::min(end, round_up(from + 1, kSectorBytes));
+    if (prng.chance(2, 3))
+      overwrite(bytes, from, std::string_view(write.bytes).substr(from - write.offset, to - from));
     from = to;
   }
-}
-
-void settle(Medium& medium, Cut how, Prng& prng) {
-  for (const auto* operation : medium.pending) {
-    const bool whole = operation->kind == Operation::Kind::kTruncate || how == Cut::kReorder;
-    if (how == Cut::kLoseAll) continue;
-    if (how == Cut::kKeepAll || (whole && prng.chance(1, 2)))
-      apply(medium.bytes, *operation);
-    else if (!whole)
-      tear(medium.bytes, *operation, how, prng);
+  if (how.kind != Cut::kGarbage) return;
+  for (uint64_t at = write.offset - write.offset % how.unit_bytes; at < end; at += how.unit_bytes) {
+    if (prng.chance(1, 2)) overwrite(bytes, at, garbage(how.unit_bytes, prng));
   }
 }
+
+// A file during a power cut: the synced content, and what may or may not be on the medium.
+struct Medium {
+  bool is_named = false;  // on the medium
+  bool is_removed = false;
+  std::string bytes = {};
+  std::vector<const Operation*> pending = {};
+
+  // Returns false if the file is not there afterwards.
+  bool lose_power(Cut how, Prng& prng) {
+    const auto survives = [&] {
+      return how.kind == Cut::kKeepAll || (how.kind != Cut::kLoseAll && prng.chance(1, 2));
+    };
+    if ((!is_named && !survives()) || (is_removed && survives())) return false;
+    for (const Operation* operation : pending) {
+      if (how.kind >= Cut::kTorn && operation->kind == Operation::Kind::kWrite)
+        tear(bytes, *operation, how, prng);
+      else if (survives())
+        change(bytes, *operation);
+    }
+    return true;
+  }
+};
 
 }  // namespace
 
-PowerDisk::PowerDisk() {
-  ES_ASSERT(g_disk == nullptr);
-  g_disk = this;
-  sqlite3_vfs_register(vfs(), 0);
-}
-
-PowerDisk::~PowerDisk() { g_disk = nullptr; }
-
-void PowerDisk::insert(Disk with) {
-  disk = std::move(with);
-  trace = {disk, {}};
-}
-
-uint64_t PowerDisk::used_bytes() const {
-  uint64_t sum = 0;
-  for (const auto& [path, bytes] : disk) sum += bytes.size();
-  return sum;
-}
-
 Outage Trace::cut(size_t upto, Cut how, Prng& prng) const {
-  Outage outage;
+  Outage outage{{}, start.begun, start.acknowledged};
   std::map<std::string, Medium> media;
-  for (const auto& [path, bytes] : start) media[path] = {true, bytes, {}};
+  for (const auto& [name, bytes] : start.files) media[name] = {true, false, bytes};
   for (size_t i = 0; i < upto; ++i) {
     const Operation& operation = operations[i];
     switch (operation.kind) {
-      case Operation::Kind::kCreate:
-        media[operation.path] = {};
-        break;
-      case Operation::Kind::kDelete:
-        media.erase(operation.path);
-        break;
       case Operation::Kind::kWrite:
       case Operation::Kind::kTruncate:
-        media[operation.path].pending.push_back(&operation);
+        if (media[operation.name].is_removed) media[operation.name] = {};
+        media[operation.name].pending.push_back(&operation);
+        break;
+      case Operation::Kind::kRemove:
+        media[operation.name].is_removed = true;
         break;
       case Operation::Kind::kSync: {
-        Medium& medium = media[operation.path];
-        for (const Operation* pending : medium.pending) apply(medium.bytes, *pending);
+        Medium& medium = media[operation.name];
+        for (const Operation* pending : medium.pending) change(medium.bytes, *pending);
         medium.pending.clear();
         break;
       }
-      case Operation::Kind::kSyncFolder:
-        for (auto& [path, medium] : media) medium.named = true;
+      case Operation::Kind::kSyncNames:
+        std::erase_if(media, [](const auto& named) { return named.second.is_removed; });
+        for (auto& [name, medium] : media) medium.is_named = true;
         break;
       case Operation::Kind::kBegin:
         outage.begun = operation.offset;
@@ -253,14 +103,65 @@ Outage Trace::cut(size_t upto, Cut how, Prng& prng) const {
         break;
     }
   }
-  for (auto& [path, medium] : media) {
-    const bool there =
-        medium.named || how == Cut::kKeepAll || (how != Cut::kLoseAll && prng.chance(1, 2));
-    if (!there) continue;
-    settle(medium, how, prng);
-    outage.disk[path] = std::move(medium.bytes);
+  for (auto& [name, medium] : media) {
+    if (medium.lose_power(how, prng)) outage.files[name] = std::move(medium.bytes);
   }
   return outage;
+}
+
+PowerDisk::PowerDisk(const Trace& before, size_t upto) : trace(before) {
+  Prng unused(0);
+  files = before.cut(upto, {Cut::kKeepAll}, unused).files;
+  trace.operations.resize(upto);
+}
+
+uint64_t PowerDisk::used_bytes() const {
+  uint64_t sum = 0;
+  for (const auto& [name, bytes] : files) sum += bytes.size();
+  return sum;
+}
+
+Result<uint64_t> PowerDisk::size(const std::string& name) {
+  if (!files.contains(name)) return not_found(name + " is gone");
+  return uint64_t{files.at(name).size()};
+}
+
+Result<std::string> PowerDisk::read(const std::string& name, uint64_t offset, size_t length) {
+  const std::string& bytes = files.at(name);
+  return offset < bytes.size() ? bytes.substr(offset, length) : std::string();
+}
+
+Status PowerDisk::perform(Operation operation) {
+  change(files[operation.name], operation);
+  trace.operations.push_back(std::move(operation));
+  return {};
+}
+
+Status PowerDisk::truncate(const std::string& name, uint64_t size_bytes) {
+  return perform({Operation::Kind::kTruncate, name, size_bytes});
+}
+
+Status PowerDisk::do_write(const std::string& name, uint64_t offset, std::string_view bytes) {
+  if (fails(fail_write)) return Error{Errc::kIo, "the data disk fails"};
+  const uint64_t before = size(name).value_or(0);
+  const uint64_t growth = std::max(offset + bytes.size(), before) - before;
+  if (capacity_bytes != 0 && growth > 0 && used_bytes() + growth > capacity_bytes)
+    return Error{Errc::kIo, "the data disk is full"};
+  return perform({Operation::Kind::kWrite, name, offset, std::string(bytes)});
+}
+
+Status PowerDisk::do_sync(const std::string& name) {
+  if (fails(fail_sync)) return Error{Errc::kIo, "the data disk fails"};
+  if (name == never_synced) return {};
+  trace.operations.push_back(
+      {name == "." ? Operation::Kind::kSyncNames : Operation::Kind::kSync, name});
+  return {};
+}
+
+Status PowerDisk::do_remove(const std::string& name) {
+  files.erase(name);
+  trace.operations.push_back({Operation::Kind::kRemove, name});
+  return {};
 }
 
 }  // namespace es::store

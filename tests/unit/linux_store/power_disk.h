@@ -1,7 +1,7 @@
 #pragma once
-// PowerDisk: a disk in memory for SQLite, as the VFS "power". It records every operation. cut()
-// returns the disk as it may be after a power cut at any point: writes without a sync may be there,
-// missing or torn, or may have damaged their sector.
+// PowerDisk: a Disk in memory that records every operation. Trace::cut() returns the files as they
+// may be after a power cut at any point: writes without a sync may be there, missing or torn, or may
+// have destroyed the aligned units that they touch.
 
 #include <cstdint>
 #include <map>
@@ -9,77 +9,78 @@
 #include <vector>
 
 #include "core/base/prng.h"
+#include "platform/linux/store/disk.h"
 
 namespace es::store {
 
-using Disk = std::map<std::string, std::string>;  // path -> bytes
+using Files = std::map<std::string, std::string>;  // name -> bytes
 
-enum class Cut {
-  kLoseAll,  // all writes without a sync
-  kKeepAll,
-  kReorder,    // keeps or loses each write as a whole
-  kTorn,       // keeps or loses each piece of 512 bytes
-  kGarbage,    // also fills pieces with garbage, within the written bytes
-  kGarbage4k,  // also fills whole sectors of 4096 bytes with garbage, including older data
-};
-constexpr Cut kCuts[] = {Cut::kLoseAll, Cut::kKeepAll, Cut::kReorder,
-                         Cut::kTorn,    Cut::kGarbage, Cut::kGarbage4k};
-
-struct Operation {
-  enum class Kind {
-    kCreate,
-    kWrite,
-    kTruncate,
-    kSync,
-    kSyncFolder,
-    kDelete,
-    kBegin,
-    kAcknowledged
+// What happens to the operations that were not synced.
+struct Cut {
+  enum Kind {
+    kLoseAll,
+    kKeepAll,
+    kReorder,  // keeps or loses each write as a whole
+    kTorn,     // keeps or loses each sector of 512 bytes
+    kGarbage,  // also fills whole units with garbage, including older data in them
   };
   Kind kind;
-  std::string path;
-  uint64_t offset = 0;  // or the size, or the number for kBegin and kAcknowledged
-  std::string bytes;
+  uint64_t unit_bytes = 512;
 };
 
+struct Operation {
+  enum class Kind { kWrite, kTruncate, kSync, kSyncNames, kRemove, kBegin, kAcknowledged };
+  Kind kind;
+  std::string name = {};
+  uint64_t offset = 0;  // or the size, or the number for kBegin and kAcknowledged
+  std::string bytes = {};
+};
+
+// Files, and the last numbers that were begun and acknowledged by then.
 struct Outage {
-  Disk disk;
-  uint64_t begun = 0;  // 0: none
+  Files files;
+  uint64_t begun = 0;
   uint64_t acknowledged = 0;
 };
 
 struct Trace {
-  Disk start;
+  Outage start;
   std::vector<Operation> operations;
 
-  // The disk after a power cut before operation `upto`, and the last numbers begun and acknowledged
-  // by then.
+  // The power fails before operation `upto`.
   Outage cut(size_t upto, Cut how, Prng& prng) const;
 };
 
-class PowerDisk {
+class PowerDisk final : public Disk {
  public:
-  static constexpr const char* kVfs = "power";
+  PowerDisk() = default;
+  explicit PowerDisk(const Files& with) : PowerDisk(Outage{with}) {}
+  explicit PowerDisk(const Outage& after) : files(after.files), trace{after, {}} {}
+  // The process is killed before operation `upto`. What it has not synced can still be lost.
+  PowerDisk(const Trace& before, size_t upto);
 
-  // Registers the VFS. Only one disk may exist at a time.
-  PowerDisk();
-  ~PowerDisk();
-  PowerDisk(const PowerDisk&) = delete;
-  PowerDisk& operator=(const PowerDisk&) = delete;
+  Result<uint64_t> size(const std::string& name) override;
+  Result<std::string> read(const std::string& name, uint64_t offset, size_t length) override;
+  Status truncate(const std::string& name, uint64_t size_bytes) override;
 
-  // Replaces the content and starts a new recording.
-  void insert(Disk with);
   void mark(Operation::Kind kind, uint64_t number) {
-    trace.operations.push_back({kind, "", number, ""});
+    trace.operations.push_back({kind, "", number});
   }
   uint64_t used_bytes() const;
 
-  Disk disk;
+  Files files;
   Trace trace;
   int fail_sync = 0;            // the n-th sync from now fails
   int fail_write = 0;           // the n-th write from now fails
   uint64_t capacity_bytes = 0;  // 0: unlimited
-  bool powersafe = false;       // claims that a torn write does not damage its neighbours
+  std::string never_synced;     // only pretends to sync this file; ".": the names
+
+ private:
+  Status do_write(const std::string& name, uint64_t offset, std::string_view bytes) override;
+  Status do_sync(const std::string& name) override;
+  Status do_sync_names() override { return do_sync("."); }
+  Status do_remove(const std::string& name) override;
+  Status perform(Operation operation);
 };
 
 }  // namespace es::store

@@ -1,216 +1,261 @@
-// Flipped bits at rest. For every bit, the store reports the damage or the bit does not matter. It
-// never returns wrong data.
+// Damage at rest. The store repairs it, reports it, or refuses to open. It never returns wrong data.
 
 #include <doctest.h>
 
-#include <algorithm>
-
-#include "platform/linux/store/edge_db.h"
+#include "platform/linux/store/old_pages.h"
 #include "tests/unit/linux_store/fixture.h"
-#include "tests/unit/linux_store/open_store.h"
-#include "tests/unit/linux_store/power_disk.h"
 
 namespace es::store {
 
 namespace {
 
-struct Stored {
-  Disk disk;
-  ports::Loaded loaded;
-  ports::Loaded before_last;  // the content without the last transaction
+struct Outcomes {
+  int whole = 0;   // harmless, or repaired from a copy
+  int healed = 0;  // Raft is told what is missing
+  int refused = 0;
+  int torn = 0;  // the last commit looked as if it was never complete
+  int wrong = 0;
+
+  // `repairs`: also checks that the next start finds the same content, and no damage.
+  void count(const Files& files, const ports::Loaded& was, bool repairs) {
+    PowerDisk disk(files);
+    ports::Loaded found;
+    auto store = EdgeDb::open(disk, key(1), {}, found);
+    CHECK(disk.trace.operations.empty());
+    if (!store.ok()) {
+      ++(store.error().code == Errc::kCorrupt ? refused : wrong);
+      return;
+    }
+    ports::Loaded before_last = was;
+    before_last.entries.pop_back();
+    ++(same(found, was)           ? whole
+       : reports_loss(found, was) ? healed
+       : same(found, before_last) ? torn
+                                  : wrong);
+    if (!repairs) return;
+    REQUIRE((*store)->settle().ok());
+    ports::Loaded again;
+    CHECK(open_on(disk, again).value()->notices().empty());
+    CHECK(same(again, found));
+  }
 };
 
-// A store with all kinds of content. The last transactions are only in the write-ahead log, or, if
-// `checkpointed`, all but the very last are in the database.
-Stored make_store(PowerDisk& power, bool checkpointed = false) {
-  power.insert({});
-  Stored stored;
-  auto store = open_on_disk(stored.loaded);
-  REQUIRE(store.ok());
-  ports::Batch batch = entries(1, 60, 1, 300);
-  for (int i = 0; i < 20; ++i) batch.facts["task/" + std::to_string(i)] = std::string(150, 'f');
-  batch.hard_state = {4, 2};
-  REQUIRE(store->commit({&batch}).ok());
-  ports::Batch snapshot;
-  snapshot.snapshot = ports::StoredSnapshot{30, 1, "managers", std::string(100'000, 's')};
-  snapshot.compact_to = 20;
-  REQUIRE(store->commit({&snapshot}).ok());
-  REQUIRE(store->checkpoint().ok());
-  for (uint64_t index = 61; index <= 70; ++index) {
-    if (checkpointed && index == 70) REQUIRE(store->checkpoint().ok());
-    ports::Batch more = entries(index, index, 4, 300);
-    more.facts["task/1"] = std::to_string(index);
-    REQUIRE(store->commit({&more}).ok());
+// Flips one bit at a time, in bytes that are not zero: the others are mostly padding.
+Outcomes flip_bits(const Sample& sample, const std::string& name, int count) {
+  Outcomes outcomes;
+  Prng prng(3);
+  Files files = sample.files;
+  std::string& bytes = files.at(name);
+  for (int i = 0; i < count; ++i) {
+    size_t at = 0;
+    do at = prng.below(bytes.size());
+    while (bytes[at] == 0 && !prng.chance(1, 100));
+    const char bit = static_cast<char>(1 << prng.below(8));
+    bytes[at] ^= bit;
+    outcomes.count(files, sample.content, i % 20 == 0);
+    bytes[at] ^= bit;
   }
-  stored.disk = power.disk;
-  const auto loaded = open_on_disk(stored.loaded);
-  REQUIRE(loaded.ok());
-  stored.before_last = stored.loaded;
-  stored.before_last.entries.pop_back();
-  stored.before_last.facts["task/1"] = "69";
-  return stored;
+  MESSAGE(name << ": whole " << outcomes.whole << ", healed by Raft " << outcomes.healed
+               << ", refused " << outcomes.refused << ", taken for torn " << outcomes.torn
+               << ", wrong " << outcomes.wrong);
+  CHECK(outcomes.wrong == 0);
+  return outcomes;
 }
 
-bool same_content(const ports::Loaded& a, const ports::Loaded& b) {
-  return a.hard_state == b.hard_state && a.snapshot == b.snapshot && a.entries == b.entries &&
-         a.facts == b.facts;
+// Changes the tables behind the root's back.
+void tamper(Disk& disk, const std::string& sql) {
+  PageStore pages(disk, key(1), {});
+  Rot rot;
+  REQUIRE(pages.recover(rot).ok());
+  REQUIRE(pages.settle().ok());
+  REQUIRE(Database::open(pages).value().execute(sql).ok());
+  REQUIRE(pages.commit(pages.note()).ok());
 }
 
-// Whether Raft can heal the damage: the store returns the beginning of the log, and says how long
-// the log was.
-bool told(const ports::Loaded& found, const ports::Loaded& was) {
-  const ports::StoredEntry& last = was.entries.back();
-  if (found.lost != ports::LostEntries{last.index, last.term}) return false;
-  if (found.hard_state != was.hard_state || found.facts != was.facts) return false;
-  if (!found.snapshot) return found.entries.empty();
-  return found.snapshot == was.snapshot && found.entries.size() < was.entries.size() &&
-         std::equal(found.entries.begin(), found.entries.end(), was.entries.begin());
+enum class Second { kIntact, kRotten, kGone };
+
+// Commits an entry that is too large for a copy, and then `batch`. The first record rots.
+Files rot_before(const Sample& sample, const ports::Batch& batch,
+                 Second second_is = Second::kIntact) {
+  PowerDisk disk(sample.files);
+  ports::Loaded loaded;
+  const auto store = open_on(disk, loaded).value();
+  const ports::Batch large = entries(71, 71, 4, 5000);
+  REQUIRE(store->commit({&large}).ok());
+  const size_t second = disk.trace.operations.size();
+  REQUIRE(store->commit({&batch}).ok());
+  disk.files[kLogFile][1000] ^= 1;
+  const Operation& write = disk.trace.operations[second];
+  if (second_is == Second::kRotten) disk.files[kLogFile][write.offset + 1000] ^= 1;
+  if (second_is == Second::kGone) disk.files[kLogFile].replace(write.offset, 4096, 4096, '\0');
+  return disk.files;
 }
 
 }  // namespace
 
-struct Flips {
-  int found = 0;
-  int harmless = 0;
-  int last_lost = 0;  // looked like a torn last commit
-  int wrong = 0;
-};
-
-// Flips every bit of the first hundred bytes (a header), and then random ones.
-Flips flip_bits(PowerDisk& power, const Stored& stored, const std::string& path) {
-  Flips flips;
-  Prng prng(3);
-  const uint64_t bits = stored.disk.at(path).size() * 8;
-  for (uint64_t i = 0; i < 2000; ++i) {
-    Disk disk = stored.disk;
-    const uint64_t bit = i < 800 ? i : prng.below(bits);
-    disk[path][bit / 8] = static_cast<char>(disk[path][bit / 8] ^ (1 << (bit % 8)));
-    power.insert(disk);
-    ports::Loaded loaded;
-    const auto store = open_on_disk(loaded);
-    if (!store.ok() || told(loaded, stored.loaded))
-      ++flips.found;
-    else if (same_content(loaded, stored.loaded))
-      ++flips.harmless;
-    else if (same_content(loaded, stored.before_last))
-      ++flips.last_lost;
-    else
-      ++flips.wrong;
-  }
-  return flips;
+TEST_CASE("slow: a flipped bit is never returned as data") {
+  const Sample sample = crashed_sample();
+  const Outcomes pages = flip_bits(sample, kPagesFile, 2000);
+  CHECK(pages.torn == 0);
+  CHECK(pages.healed > 500);
+  const Outcomes small = flip_bits(sample, kLogFile, 1000);
+  CHECK(small.refused + small.torn == 0);  // the last record has a copy
+  CHECK(flip_bits(sample, "snapshot-1", 500).healed == 500);
+  const Outcomes large = flip_bits(crashed_sample(5000), kLogFile, 1000);
+  CHECK(large.refused == 0);
+  CHECK(large.healed > 500);
 }
 
-TEST_CASE("a flipped bit is found, or it does not matter") {
-  PowerDisk power;
-  for (const bool checkpointed : {false, true}) {
-    const Stored stored = make_store(power, checkpointed);
-    for (const char* path : {"/edge.db", "/edge.db-wal", "/snapshot-1"}) {
-      const Flips flips = flip_bits(power, stored, path);
-      const std::string when = checkpointed ? ", checkpointed" : ", with a log";
-      MESSAGE(std::string(path) << when << ": found " << flips.found << ", harmless "
-                                << flips.harmless << ", taken for a torn last commit "
-                                << flips.last_lost << ", wrong " << flips.wrong);
-      CHECK(flips.wrong == 0);
-      const std::string file = path;
-      if (file != "/edge.db-wal") CHECK(flips.last_lost == 0);
-      if (file == "/edge.db-wal" && !checkpointed) CHECK(flips.found > 1800);
-      if (file == "/snapshot-1") CHECK(flips.found == 2000);
-    }
+TEST_CASE("slow: a flipped bit in format 1 is never taken over as data") {
+  const Sample sample = format1_sample("crashed");
+  CHECK(flip_bits(sample, kOldDatabaseFile, 500).torn == 0);
+  CHECK(flip_bits(sample, kOldLogFile, 500).refused > 100);
+}
+
+TEST_CASE("the loss of any block of edge.pages is never returned as data") {
+  const Sample sample = crashed_sample();
+  for (size_t at = 0; at < sample.files.at(kPagesFile).size(); at += 4096) {
+    CAPTURE(at);
+    Files files = sample.files;
+    files[kPagesFile].replace(at, 4096, 4096, '\xff');
+    Outcomes outcomes;
+    outcomes.count(files, sample.content, true);
+    CHECK(outcomes.wrong + outcomes.torn == 0);
+    if (at < kFirstPageOffset) CHECK(outcomes.whole == 1);  // either superblock
   }
 }
 
-TEST_CASE("control: without the audit, damage in the log also loses acknowledged commits") {
-  PowerDisk power;
-  const Stored stored = make_store(power);
-  Disk disk = stored.disk;
-  std::string& log = disk["/edge.db-wal"];
-  log[32 + 24 + 4120 * 6] ^= 1;
-  power.insert(disk);
+TEST_CASE("a small record survives the loss of its block") {
+  const Sample sample = crashed_sample();
+  PowerDisk disk(sample.files);
+  std::string& log = disk.files[kLogFile];
+  const size_t last = log.rfind(log.substr(0, Epoch::kIdBytes)) / 4096 * 4096;
+  log.replace(last - 4096, 4096, 4096, '\xff');
   ports::Loaded loaded;
-  const auto refused = open_on_disk(loaded);
-  REQUIRE_FALSE(refused.ok());
-  CHECK(refused.error().code == Errc::kCorrupt);
-  MESSAGE(refused.error().message);
-  // SQLite alone would accept the log up to this point.
-  log.resize(32 + 4120 * 6);
-  power.insert(disk);
-  REQUIRE(open_on_disk(loaded).ok());
-  CHECK(loaded.entries.size() < stored.before_last.entries.size());
+  CHECK(open_on(disk, loaded).value()->notices().at(0) ==
+        "the store is damaged: commit 4 of edge.log is damaged, but its copy is intact");
+  CHECK(same(loaded, sample.content));
 }
 
-TEST_CASE("an older file, and swapped, removed or added rows are detected") {
-  struct Case {
-    const char* name;
-    const char* sql;
-    size_t entries = 0;  // how many entries remain, if Raft can heal the rest
-  };
-  const Case cases[] = {
-      {"an entry removed", "DELETE FROM log WHERE idx=65", 34},
-      {"the last entry removed", "DELETE FROM log WHERE idx=70", 39},
-      {"two entries swapped",
-       "UPDATE log SET data=(SELECT data FROM log l WHERE l.idx=131-log.idx) WHERE idx IN (65,66)",
-       34},
-      {"an entry of another term", "UPDATE log SET term=9 WHERE idx=65", 34},
-      {"a record removed", "DELETE FROM fact WHERE name=CAST('task/3' AS BLOB)"},
-      {"a record renamed",
-       "UPDATE fact SET name=CAST('task/x' AS BLOB) WHERE name=CAST('task/3' AS BLOB)"},
-      {"a record added", "INSERT INTO fact SELECT CAST('y' AS BLOB), data FROM fact LIMIT 1"},
-      {"the hard state removed", "DELETE FROM hard_state"},
-      {"another mark", "UPDATE hard_state SET mark=zeroblob(24)"},
-  };
-  PowerDisk power;
-  const Stored stored = make_store(power);
-  for (const Case& one : cases) {
-    CAPTURE(one.name);
-    power.insert(stored.disk);
-    {
-      auto database = Database::open({"/edge.db", PowerDisk::kVfs});
-      REQUIRE(database.ok());
-      REQUIRE(database->execute(one.sql).ok());
-    }
+TEST_CASE("after rot in the log, the later vote is known, and so is the end of the Raft log") {
+  ports::Batch later = entries(72, 72, 9);
+  later.hard_state = {9, 3};
+  PowerDisk disk(rot_before(crashed_sample(), later));
+  ports::Loaded loaded;
+  const auto store = open_on(disk, loaded).value();
+  CHECK(store->notices().front() == "the store is damaged: commit 1 of edge.log is damaged");
+  CHECK(loaded.hard_state == ports::StoredHardState{9, 3});
+  CHECK(last_index(loaded) == 70);
+  CHECK(loaded.lost == ports::LostEntries{72, 9});
+  CHECK(disk.files.contains("rot"));
+  CHECK(disk.wear().repairs == 1);
+}
+
+TEST_CASE("rot in the log is refused if it hides a fact or the last root: no peer has them") {
+  ports::Batch later;
+  later.facts["task/1"] = "changed";
+  const Files hides_root = rot_before(crashed_sample(), entries(72, 72, 4, 5000), Second::kRotten);
+  for (const Files& files : {rot_before(crashed_sample(), later), hides_root}) {
+    PowerDisk disk(files);
     ports::Loaded loaded;
-    const auto store = open_on_disk(loaded);
-    if (one.entries > 0) {
-      REQUIRE(store.ok());
-      CHECK(told(loaded, stored.loaded));
-      CHECK(loaded.entries.size() == one.entries);
-      CHECK(power.disk.contains("/rot"));
-      continue;
-    }
+    const auto store = open_on(disk, loaded);
     REQUIRE_FALSE(store.ok());
     CHECK(store.error().code == Errc::kCorrupt);
+    CHECK(store.error().message.find("commit 1 of edge.log") != std::string::npos);
+    CHECK(disk.files == files);
   }
-  Disk old = stored.disk;
-  old.erase("/snapshot-1");
-  power.insert(old);
+}
+
+TEST_CASE("control: without the records after it, rot in the log looks like a torn commit") {
+  PowerDisk disk(rot_before(crashed_sample(), entries(72, 72, 4), Second::kGone));
   ports::Loaded loaded;
-  REQUIRE(open_on_disk(loaded).ok());
-  CHECK(told(loaded, stored.loaded));
-  CHECK_FALSE(loaded.snapshot);
+  const auto store = open_on(disk, loaded).value();
+  CHECK(last_index(loaded) == 70);
+  CHECK_FALSE(loaded.lost);
+  CHECK(store->notices().at(0) == "the last commit of the store is incomplete, and is dropped");
+}
+
+TEST_CASE("a home that the disk has not written, or has written elsewhere, is detected") {
+  const Sample sample = crashed_sample();
+  PowerDisk disk(sample.files);
+  ports::Loaded loaded;
+  REQUIRE(open_on(disk, loaded).ok());
+  const std::string& before = sample.files.at(kPagesFile);
+  Outcomes outcomes;
+  for (size_t at = kFirstPageOffset; at < before.size(); at += 4096) {
+    for (const size_t from : {at, at - 4096}) {
+      Files files = disk.files;
+      files[kPagesFile].replace(at, 4096, before, from, 4096);
+      outcomes.count(files, sample.content, true);
+    }
+  }
+  CHECK(outcomes.wrong + outcomes.torn == 0);
+  CHECK(outcomes.healed > 0);
+}
+
+TEST_CASE("superblocks that the disk has not written are detected") {
+  const Sample sample = crashed_sample();
+  PowerDisk disk(sample.files);
+  ports::Loaded loaded;
+  const auto store = open_on(disk, loaded).value();
+  const ports::Batch batch = entries(71, 71, 4, 30'000);  // overwrites the records of their epoch
+  REQUIRE(store->commit({&batch}).ok());
+  disk.files[kPagesFile].replace(0, kFirstPageOffset, sample.files.at(kPagesFile), 0,
+                                 kFirstPageOffset);
+  CHECK(open_on(disk, loaded).error().code == Errc::kCorrupt);
+}
+
+TEST_CASE("swapped, removed or added rows are detected") {
+  struct Case {
+    const char* sql;
+    size_t entries = 0;  // how many entries remain; 0: the store does not open
+  };
+  const Case cases[] = {
+      {"DELETE FROM log WHERE idx=65", 34},
+      {"DELETE FROM log WHERE idx=70", 39},
+      {"UPDATE log SET data=(SELECT data FROM log l WHERE l.idx=131-log.idx) WHERE idx IN (65,66)",
+       34},
+      {"UPDATE log SET term=9 WHERE idx=65", 34},
+      {"DELETE FROM fact WHERE name=CAST('task/3' AS BLOB)"},
+      {"UPDATE fact SET name=CAST('task/x' AS BLOB) WHERE name=CAST('task/3' AS BLOB)"},
+      {"INSERT INTO fact SELECT CAST('y' AS BLOB), data FROM fact LIMIT 1"},
+      {"DELETE FROM hard_state", 40},  // the last commit has a copy
+      {"UPDATE hard_state SET mark=zeroblob(24)", 40},
+  };
+  const Sample sample = crashed_sample();
+  for (const Case& one : cases) {
+    CAPTURE(one.sql);
+    PowerDisk disk(sample.files);
+    tamper(disk, one.sql);
+    ports::Loaded loaded;
+    const auto store = open_on(disk, loaded);
+    REQUIRE(store.ok() == (one.entries > 0));
+    if (!store.ok()) {
+      CHECK(store.error().code == Errc::kCorrupt);
+      continue;
+    }
+    CHECK(loaded.entries.size() == one.entries);
+    CHECK((one.entries == 40 ? same : reports_loss)(loaded, sample.content));
+    CHECK(disk.files.contains("rot"));
+  }
 }
 
 TEST_CASE(
     "a loss is reported at every start until Raft has recorded it, and then the log continues") {
-  PowerDisk power;
-  const Stored stored = make_store(power, true);
+  const Sample sample = crashed_sample();
   for (const bool snapshot_lost : {false, true}) {
     CAPTURE(snapshot_lost);
-    power.insert(stored.disk);
-    if (snapshot_lost) {
-      power.disk["/snapshot-1"][1000] ^= 1;
-    } else {
-      auto database = Database::open({"/edge.db", PowerDisk::kVfs});
-      REQUIRE(database.ok());
-      REQUIRE(database->execute("UPDATE log SET data=zeroblob(300) WHERE idx=65").ok());
-    }
+    PowerDisk disk(sample.files);
+    if (snapshot_lost)
+      disk.files.erase("snapshot-1");
+    else
+      tamper(disk, "UPDATE log SET data=zeroblob(300) WHERE idx=65");
     ports::Batch fact;  // a write by another part of the node, before Raft has repaired the log
     fact.facts["other"] = "1";
+    ports::Loaded loaded;
     for (int start = 0; start < 3; ++start) {
-      ports::Loaded loaded;
-      auto store = open_on_disk(loaded);
-      REQUIRE(store.ok());
-      REQUIRE(loaded.lost.has_value());
-      CHECK(loaded.lost->index == 70);
+      const auto store = open_on(disk, loaded).value();
+      CHECK(loaded.lost == ports::LostEntries{70, 4});
       CHECK(loaded.snapshot.has_value() != snapshot_lost);
       REQUIRE(store->commit({&fact}).ok());
     }
@@ -220,14 +265,8 @@ TEST_CASE(
       healed.snapshot = ports::StoredSnapshot{75, 5, "managers", "sent again"};
     else
       healed.entries = entries(65, 75, 5).entries;
-    ports::Loaded loaded;
-    {
-      auto store = open_on_disk(loaded);
-      REQUIRE(store.ok());
-      REQUIRE(store->commit({&healed}).ok());
-    }
-    loaded = {};
-    REQUIRE(open_on_disk(loaded).ok());
+    REQUIRE(open_on(disk, loaded).value()->commit({&healed}).ok());
+    REQUIRE(open_on(disk, loaded).ok());
     CHECK_FALSE(loaded.lost);
     CHECK(loaded.snapshot.has_value());
     CHECK(loaded.entries.size() == (snapshot_lost ? 0 : 45));

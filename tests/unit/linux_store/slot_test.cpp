@@ -3,10 +3,7 @@
 
 #include <doctest.h>
 
-#include "platform/linux/store/edge_db.h"
 #include "tests/unit/linux_store/fixture.h"
-#include "tests/unit/linux_store/open_store.h"
-#include "tests/unit/linux_store/power_disk.h"
 
 namespace es::store {
 
@@ -46,16 +43,13 @@ std::optional<std::vector<Group>> grouped(const std::vector<Piece>& pieces, unsi
 
 // Commits the groups to a disk that already has a snapshot. The recording begins after it.
 Snapshots commit_all(PowerDisk& disk, const std::vector<Group>& groups) {
-  disk.insert({});
   ports::Loaded loaded;
-  auto store = open_on_disk(loaded);
-  REQUIRE(store.ok());
+  const auto store = open_on(disk, loaded).value();
   ports::Batch first;
   first.snapshot = snapshot_at(10);
   REQUIRE(store->commit({&first}).ok());
   Snapshots expected{first.snapshot};
-  disk.trace.start = disk.disk;
-  disk.trace.operations.clear();
+  disk.trace = {{disk.files}, {}};
   for (size_t number = 1; number <= groups.size(); ++number) {
     std::vector<const ports::Batch*> batches;
     expected.push_back(expected.back());
@@ -71,17 +65,16 @@ Snapshots commit_all(PowerDisk& disk, const std::vector<Group>& groups) {
   return expected;
 }
 
-void check_every_cut(PowerDisk& disk, const Snapshots& expected) {
-  const Trace trace = disk.trace;
+void check_every_cut(const Trace& trace, const Snapshots& expected) {
   Prng prng(3);
   for (size_t upto = 0; upto <= trace.operations.size(); ++upto) {
-    for (const Cut how : {Cut::kLoseAll, Cut::kKeepAll, Cut::kTorn}) {
+    for (const Cut::Kind how : {Cut::kLoseAll, Cut::kKeepAll, Cut::kTorn}) {
       CAPTURE(upto);
       CAPTURE(static_cast<int>(how));
-      const Outage outage = trace.cut(upto, how, prng);
-      disk.insert(outage.disk);
+      const Outage outage = trace.cut(upto, {how}, prng);
+      PowerDisk disk(outage);
       ports::Loaded loaded;
-      const auto store = open_on_disk(loaded);
+      const auto store = EdgeDb::open(disk, key(1), {}, loaded);
       REQUIRE_MESSAGE(store.ok(), store.error().message);
       const bool before = loaded.snapshot == expected[outage.begun > 0 ? outage.begun - 1 : 0];
       const bool after = loaded.snapshot == expected[outage.begun];
@@ -92,8 +85,8 @@ void check_every_cut(PowerDisk& disk, const Snapshots& expected) {
 
 }  // namespace
 
-TEST_CASE("a power cut leaves the old or the new snapshot, however it is grouped with log resets") {
-  PowerDisk disk;
+TEST_CASE(
+    "slow: a power cut leaves the old or the new snapshot, however it is grouped with log resets") {
   int runs = 0;
   for (size_t length = 1; length <= 3; ++length) {
     size_t sequences = 1;
@@ -108,7 +101,9 @@ TEST_CASE("a power cut leaves the old or the new snapshot, however it is grouped
         if (!groups) continue;
         CAPTURE(sequence);
         CAPTURE(cuts);
-        check_every_cut(disk, commit_all(disk, *groups));
+        PowerDisk disk;
+        const Snapshots expected = commit_all(disk, *groups);
+        check_every_cut(disk.trace, expected);
         ++runs;
       }
     }

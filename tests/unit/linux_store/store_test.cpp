@@ -7,7 +7,6 @@
 #include <algorithm>
 
 #include <chrono>
-#include <cstdlib>
 #include <filesystem>
 
 #include "tests/unit/linux_store/fixture.h"
@@ -107,19 +106,29 @@ TEST_CASE("the log is truncated, compacted and restarted by a snapshot") {
 }
 
 TEST_CASE("compaction removes a few rows in each transaction, and all of them in the end") {
-  TempDir dir;
-  OpenStore store(dir.path());
-  REQUIRE(store.write(entries(1, 1000, 1)).ok());
+  PowerDisk disk;
+  const auto rows = [&disk] {
+    PageStore pages(disk, key(1), {});
+    Rot rot;
+    REQUIRE(pages.recover(rot).ok());
+    Database database = Database::open(pages).value();
+    Statement count = database.prepare("SELECT count(*) FROM log").value();
+    REQUIRE(count.step().value());
+    return count.integer(0);
+  };
+  ports::Loaded loaded;
+  const auto store = open_on(disk, loaded).value();
+  const auto commit = [&](const Batch& batch) { REQUIRE(store->commit({&batch}).ok()); };
+  commit(entries(1, 1000, 1));
   Batch compact;
   compact.snapshot = ports::StoredSnapshot{990, 1, "", "s"};
   compact.compact_to = 990;
-  REQUIRE(store.write(compact).ok());
-  CHECK(rows(dir.path(), "log") == 800);
-  for (uint64_t index = 1001; index < 1006; ++index)
-    REQUIRE(store.write(entries(index, index, 1)).ok());
-  CHECK(rows(dir.path(), "log") == 15);
-  store.reopen();
-  CHECK(store.loaded.entries.size() == 15);
+  commit(compact);
+  CHECK(rows() == 800);
+  for (uint64_t index = 1001; index < 1006; ++index) commit(entries(index, index, 1));
+  CHECK(rows() == 15);
+  REQUIRE(EdgeDb::open(disk, key(1), {}, loaded).ok());
+  CHECK(loaded.entries.size() == 15);
 }
 
 TEST_CASE("a batch that does not fit the log is refused, and so are all later ones") {
@@ -167,42 +176,20 @@ TEST_CASE("callbacks run in order, and under load many batches share one sync") 
   const auto after = store->counters();
   CHECK(after.batches == 500);
   MESSAGE("500 batches: " << after.transactions << " transactions, "
-                          << after.flushes - before.flushes << " flushes");
+                          << after.wear.flushes - before.wear.flushes << " flushes");
   CHECK(after.transactions < 250);
 }
 
-TEST_CASE("measured: one commit of one entry of 300 bytes at a time") {
-  TempDir dir;
-  StoreOptions options;
-  if (const char* page = std::getenv("ES_PAGE_BYTES")) options.page_bytes = std::atoi(page);
-  OpenStore store(dir.path(), options);
-  const auto before = store->counters();
-  const auto start = std::chrono::steady_clock::now();
-  constexpr uint64_t kCommits = 1000;
-  for (uint64_t index = 1; index <= kCommits; ++index)
-    REQUIRE(store.write(entries(index, index, 1, 300)).ok());
-  const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - start;
-  const auto after = store->counters();
-  const double bytes = static_cast<double>(after.written_bytes - before.written_bytes) / kCommits;
-  const double flushes = static_cast<double>(after.flushes - before.flushes) / kCommits;
-  MESSAGE(options.page_bytes << " byte pages: " << bytes << " bytes and " << flushes
-                             << " flushes a commit, " << took.count() / kCommits << " ms, "
-                             << after.checkpoints << " checkpoints");
-  CHECK(flushes < 1.05);
-  CHECK(bytes < 20'000);
-}
-
-TEST_CASE("measured: the start with 10,000 entries, after an orderly end and after a crash") {
+TEST_CASE("slow: the start with 10,000 entries, after an orderly end and after a crash") {
   TempDir dir;
   TempDir crashed;
   {
     OpenStore store(dir.path());
     for (uint64_t first = 1; first < 10'000; first += 100)
       REQUIRE(store.write(entries(first, first + 99, 1, 300)).ok());
+    REQUIRE(store.write({}).ok());  // waits for a checkpoint after the last entries
     // Copy the files now: this is what a crash would leave.
-    for (const char* name : {"/edge.db", "/edge.db-wal", "/edge.made"}) {
-      write_all(crashed.path() + name, read_all(dir.path() + name));
-    }
+    std::filesystem::copy(dir.path(), crashed.path());
   }
   for (const TempDir* one : {&dir, &crashed}) {
     const auto start = std::chrono::steady_clock::now();
@@ -214,32 +201,40 @@ TEST_CASE("measured: the start with 10,000 entries, after an orderly end and aft
   }
 }
 
-TEST_CASE("a store without its write-ahead log still has what was written first") {
-  TempDir dir;
-  CHECK_FALSE(was_made(dir.path()));
-  {
-    OpenStore store(dir.path());
-    Batch batch;
-    batch.facts["membership"] = "of a swarm";
-    REQUIRE(store.write(batch).ok());
-    // The checkpoint runs on the store's thread, after the answer
-    for (int i = 0; i < 10'000 && store->counters().checkpoints == 0; ++i) usleep(1'000);
-    REQUIRE(store->counters().checkpoints > 0);
-    // Copy the files now: this is what a crash would leave.
-    for (const char* name : {"/edge.db", "/edge.made"})
-      write_all(dir.path() + name + ".kept", read_all(dir.path() + name));
+TEST_CASE("a store without its log says so, and still has what was written first") {
+  PowerDisk disk;
+  ports::Loaded loaded;
+  const auto store = open_on(disk, loaded).value();
+  Batch batch;
+  batch.facts["membership"] = "of a swarm";
+  REQUIRE(store->commit({&batch}).ok());
+  REQUIRE(store->wants_checkpoint());
+  REQUIRE(store->checkpoint().ok());
+  disk.files.erase(kLogFile);
+  CHECK(open_on(disk, loaded).value()->notices().at(0) ==
+        "the store is damaged: edge.log is gone or cut short, so the last commits may be lost");
+  CHECK(loaded.facts["membership"] == "of a swarm");
+  disk.files.erase(kPagesFile);
+  CHECK(open_on(disk, loaded).error().message == "edge.pages is gone");
+}
+
+TEST_CASE("a store of format 1 is taken over at the first start") {
+  for (const char* name : {"crashed", "closed"}) {
+    TempDir dir;
+    const Sample sample = format1_sample(name);
+    for (const auto& [file, bytes] : sample.files) write_all(dir.path() + "/" + file, bytes);
+    std::vector<std::string> said;
+    OpenStore store(dir.path(), {.dir = "", .post = {}, .log = [&](const std::string& line) {
+                                   said.push_back(line);
+                                 }});
+    CHECK(same(store.loaded, sample.content));
+    CHECK_FALSE(std::filesystem::exists(dir.path() + "/edge.db"));
+    CHECK_FALSE(std::filesystem::exists(dir.path() + "/edge.db-wal"));
+    REQUIRE(store.write(entries(71, 71, 4)).ok());
+    store.reopen();
+    CHECK(last_index(store.loaded) == 71);
+    CHECK(said.size() == 1);
   }
-  CHECK(was_made(dir.path()));
-  for (const char* name : {"/edge.db", "/edge.made"})
-    std::filesystem::rename(dir.path() + name + ".kept", dir.path() + name);
-  std::filesystem::remove(dir.path() + "/edge.db-wal");
-  auto loaded = try_load(dir.path());
-  REQUIRE(loaded.ok());
-  CHECK(loaded->facts["membership"] == "of a swarm");
-  std::filesystem::remove(dir.path() + "/edge.db");
-  loaded = try_load(dir.path());
-  REQUIRE_FALSE(loaded.ok());
-  CHECK(loaded.error().message == "edge.db is gone");
 }
 
 TEST_CASE("a full queue refuses without harm") {
@@ -300,11 +295,11 @@ TEST_CASE("the store is encrypted: no plain text in its files, and another key d
     OpenStore store(dir.path());
     Batch batch = entries(1, 1, 1);
     batch.entries[0].data = secret;
-    batch.facts["token"] = secret;
+    batch.facts["the name of a secret"] = secret;
     batch.snapshot = ports::StoredSnapshot{0, 0, secret, secret};
     REQUIRE(store.write(batch).ok());
   }
-  for (const char* name : {"edge.db", "edge.db-wal", "snapshot-1"}) {
+  for (const char* name : {"edge.pages", "edge.log", "snapshot-1"}) {
     CAPTURE(name);
     CHECK(read_all(dir.path() + "/" + name).find("secret") == std::string::npos);
   }
@@ -318,8 +313,10 @@ TEST_CASE("the store is encrypted: no plain text in its files, and another key d
 TEST_CASE("a missing or empty database gives a clear error") {
   for (const bool gone : {true, false}) {
     TempDir dir;
+    CHECK_FALSE(was_made(dir.path()));
     { OpenStore store(dir.path()); }
-    for (const char* name : {"/edge.db", "/edge.db-wal"}) {
+    CHECK(was_made(dir.path()));
+    for (const char* name : {"/edge.pages", "/edge.log"}) {
       gone ? (void)unlink((dir.path() + name).c_str()) : write_all(dir.path() + name, "");
     }
     const auto loaded = try_load(dir.path());

@@ -71,6 +71,24 @@ TEST_CASE("an unexpected answer of the disk changes nothing") {
   CHECK_FALSE(manager.node->disk_trouble());
 }
 
+TEST_CASE("a disk whose syncs take 5 s is out of service until one is quick again") {
+  LoneManager manager;
+  manager.settle();
+  manager.create_service("waits");
+  for (int sync = 0; sync < 5; ++sync) {
+    REQUIRE_FALSE(manager.writes.empty());
+    const auto writes = std::exchange(manager.writes, {});
+    manager.now = manager.now + seconds(5);
+    manager.step(Tick{});
+    for (const Persist& write : writes) manager.step(Persisted{write.id, {}});
+    CHECK(manager.node->disk_trouble() == std::string("the data disk is not responding"));
+  }
+  CHECK_FALSE(says(manager, "the data disk is responding again"));
+  manager.settle();
+  CHECK_FALSE(manager.node->disk_trouble());
+  CHECK(manager.writes.empty());
+}
+
 TEST_CASE(
     "a disk hangs: waiting clients get an error, later ones do not wait, and work continues when "
     "it answers") {

@@ -135,7 +135,7 @@ TEST_CASE("an invalid service specification gives one clear error") {
          s.labels = {{"k", std::string(16'384, 'x')}};
          s.task.own().container.env = {"A={{index .Service.Labels \"none\"}}"};
        }},
-      {"TaskTemplate.LogDriver: there is no log driver \"syslog\"; use json-file or none",
+      {"TaskTemplate.LogDriver: there is no log driver \"syslog\"; use json-file, memory or none",
        [](ServiceSpec& s) {
          s.task.own().log_driver = LogDriver{"syslog", {}};
        }},

@@ -1,0 +1,106 @@
+#include "platform/linux/store/commit_log.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "core/base/hash.h"
+#include "core/wire/bytes.h"
+
+namespace es::store {
+
+namespace {
+
+constexpr size_t kRecordHeaderBytes = Epoch::kIdBytes + 3 * sizeof(uint64_t);
+constexpr size_t kZeroFillBytes = 64 << 10;
+
+// The header is the associated data of its record. It also has a checksum of its own, so that it
+// is a reliable trace of a record whose body is damaged.
+std::string record_header(const Epoch& epoch, uint64_t number, uint64_t sealed_bytes) {
+  wire::Writer out;
+  out.raw(epoch.id());
+  out.big_endian(number);
+  out.big_endian(sealed_bytes);
+  Hash64 check;
+  check.add(out.bytes());
+  out.big_endian(check.value());
+  return std::move(out).take();
+}
+
+// std::string_view::find() is slow if the ID begins with a zero, because the file is full of them.
+size_t find_epoch_id(std::string_view bytes, const Epoch& epoch, size_t from) {
+  const void* found =
+      memmem(bytes.data() + from, bytes.size() - from, epoch.id().data(), epoch.id().size());
+  return found == nullptr ? bytes.size()
+                          : static_cast<size_t>(static_cast<const char*>(found) - bytes.data());
+}
+
+}  // namespace
+
+ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes) {
+  ScannedLog log;
+  for (size_t at = find_epoch_id(bytes, epoch, 0); bytes.size() - at >= kRecordHeaderBytes;
+       at = find_epoch_id(bytes, epoch, at + 1)) {
+    const std::string_view header = bytes.substr(at, kRecordHeaderBytes);
+    const std::string_view rest = bytes.substr(at + kRecordHeaderBytes);
+    wire::Reader fields(header.substr(Epoch::kIdBytes));
+    const uint64_t number = fields.big_endian().value();
+    const uint64_t sealed_bytes = fields.big_endian().value();
+    if (header != record_header(epoch, number, sealed_bytes)) continue;
+    log.newest_trace = std::max(log.newest_trace, number);
+    if (log.bodies.contains(number) || sealed_bytes > rest.size()) continue;
+    auto body = epoch.open(rest.substr(0, static_cast<size_t>(sealed_bytes)), header);
+    if (!body.ok()) continue;
+    log.bodies[number] = std::move(body).value();
+    if (at % alignment_bytes != 0 && log.first_copy == 0) log.first_copy = number;
+  }
+  return log;
+}
+
+Status CommitLog::append(Epoch& epoch, std::string body) {
+  const std::string header =
+      record_header(epoch, record_count_ + 1, body.size() + crypto::kSealOverhead);
+  std::string frame = epoch.seal(body, header);
+  std::string().swap(body);  // it may have megabytes
+  frame.insert(0, header);
+
+  const auto frame_bytes = static_cast<size_t>(round_up(frame.size(), alignment_bytes_));
+  std::string record = frame.size() < alignment_bytes_ ? frame : std::string();
+  for (const std::string_view copy :
+       std::initializer_list<std::string_view>{previous_record_, record, header}) {
+    if (frame.size() + copy.size() <= frame_bytes) frame += copy;
+  }
+  frame.resize(frame_bytes);
+
+  ES_CHECK(disk_->write(kLogFile, end_, frame));
+  ES_CHECK(disk_->sync(kLogFile));
+  end_ += frame_bytes;
+  ++record_count_;
+  previous_record_ = std::move(record);
+  return {};
+}
+
+Result<uint64_t> CommitLog::reserve() {
+  const auto size = disk_->size(kLogFile);
+  if (!size.ok() && size.error().code != Errc::kNotFound) return size.error();
+  const uint64_t file_bytes = size.ok() ? *size : 0;
+  const uint64_t wanted_bytes = std::max(file_bytes, capacity_bytes_ * (is_full() ? 2 : 1));
+  capacity_bytes_ = std::min(round_up(wanted_bytes, kBytesMin), bytes_max_);
+  if (file_bytes >= capacity_bytes_) return capacity_bytes_;
+  const std::string zeros(kZeroFillBytes, '\0');
+  for (uint64_t at = file_bytes; at < capacity_bytes_; at += zeros.size()) {
+    const auto length = static_cast<size_t>(capacity_bytes_ - at);
+    ES_CHECK(disk_->write(kLogFile, at, std::string_view(zeros).substr(0, length)));
+  }
+  ES_CHECK(disk_->sync(kLogFile));
+  return capacity_bytes_;
+}
+
+Status CommitLog::restart() {
+  end_ = record_count_ = 0;
+  previous_record_.clear();
+  disk_->drop_cache(kLogFile);  // only the next start reads it
+  ES_TRY(const uint64_t file_bytes, disk_->size(kLogFile));
+  return file_bytes > capacity_bytes_ ? disk_->truncate(kLogFile, capacity_bytes_) : Status();
+}
+
+}  // namespace es::store

@@ -1,0 +1,68 @@
+#pragma once
+// CommitLog: the file edge.log, with one sealed record for each commit of the present epoch. A
+// record is one write and one sync. It begins and ends at the alignment, so an interrupted write
+// cannot harm an earlier record. The file is filled with zeros in advance, so the sync has no
+// metadata to write.
+//
+// The medium writes the padding anyway. So as far as there is room, it holds copies of the previous
+// record, of the record itself, and of its header. Small records therefore survive rot, even the
+// loss of their block.
+//
+// Record n + 1 is written only after record n is durable. So any trace of n + 1 proves that a bad
+// record n has rotted. Without one, n may have been torn before it was acknowledged (Alagappan et
+// al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3).
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "platform/linux/store/disk.h"
+#include "platform/linux/store/epoch.h"
+
+namespace es::store {
+
+constexpr const char* kLogFile = "edge.log";
+
+struct ScannedLog {
+  std::map<uint64_t, std::string> bodies;  // of the intact records, by number; the first is 1
+  uint64_t newest_trace = 0;               // the highest number in an intact header
+  uint64_t first_copy = 0;  // the first record of which only a copy is intact; 0: none
+};
+
+// Finds the records of `epoch` anywhere in `bytes`, so damage does not hide the ones after it.
+ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes);
+
+// Errors of all methods: kIo.
+class CommitLog {
+ public:
+  // A new file is small, because most nodes write little and should start quickly. It doubles each
+  // time it fills up, until it has `bytes_max`.
+  static constexpr uint64_t kBytesMin = 128 << 10;
+
+  // Pre: `bytes_max` is a multiple of kBytesMin.
+  CommitLog(Disk& disk, uint32_t alignment_bytes, uint64_t bytes_max)
+      : disk_(&disk), alignment_bytes_(alignment_bytes), bytes_max_(bytes_max) {}
+
+  // The record is durable when this returns. One that is larger than the rest of the file extends
+  // the file until the next restart().
+  Status append(Epoch& epoch, std::string body);
+  // True if so little room is left that the next record may not fit.
+  bool is_full() const { return end_ > capacity_bytes_ - capacity_bytes_ / 16 - alignment_bytes_; }
+
+  // Prepares the file for the next epoch, and keeps the records. Returns the size that it will have.
+  Result<uint64_t> reserve();
+  // Begins at the start of the file again. Pre: reserve(); the records are no longer needed.
+  Status restart();
+
+ private:
+  Disk* disk_;
+  uint32_t alignment_bytes_;
+  uint64_t bytes_max_;
+  uint64_t capacity_bytes_ = kBytesMin;
+  uint64_t end_ = 0;
+  uint64_t record_count_ = 0;
+  std::string previous_record_;  // empty if it is too large for any padding
+};
+
+}  // namespace es::store

@@ -1,0 +1,125 @@
+#include "platform/linux/store/folder_disk.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "platform/linux/os/os_error.h"
+
+namespace es::store {
+
+namespace {
+
+// Less free space counts as full, because the next checkpoint or snapshot would fail again.
+constexpr uint64_t kRoomBytes = 1 << 20;
+constexpr size_t kProbeBytes = 64 << 10;
+constexpr const char* kProbeFile = "probe";
+
+std::string reason_for(int code) {
+  if (code == ENOSPC || code == EDQUOT) return "the data disk is full";
+  return code == EROFS ? "the data disk is read-only" : "the data disk fails";
+}
+
+}  // namespace
+
+// Call it right after the failure.
+Error FolderDisk::failed(const char* action, const std::string& name) const {
+  const int code = errno;
+  const Error cause = os::os_error(std::string("cannot ") + action + " " + path_of(name), code);
+  return {Errc::kIo, reason_for(code) + " (" + cause.message + ")"};
+}
+
+// Opens files read-only until the first write, so that a store on a read-only disk can be loaded.
+Result<int> FolderDisk::descriptor(const std::string& name, bool for_writing) {
+  OpenFile& file = files_[name];
+  if (!file.handle || (for_writing && !file.is_writable)) {
+    const int flags = for_writing ? O_RDWR | O_CREAT : O_RDONLY;
+    os::FileHandle opened(::open(path_of(name).c_str(), flags | O_CLOEXEC, 0600));
+    if (!opened) return failed("open", name);
+    file = {std::move(opened), for_writing};
+  }
+  return file.handle.get();
+}
+
+Result<uint64_t> FolderDisk::size(const std::string& name) {
+  struct stat facts {};
+  if (stat(path_of(name).c_str(), &facts) == 0) return static_cast<uint64_t>(facts.st_size);
+  return errno == ENOENT ? not_found(name + " is gone") : failed("find", name);
+}
+
+Result<std::string> FolderDisk::read(const std::string& name, uint64_t offset, size_t length) {
+  ES_TRY(const int file, descriptor(name, false));
+  std::string bytes(length, '\0');
+  size_t done = 0;
+  while (done < length) {
+    const ssize_t count =
+        pread(file, bytes.data() + done, length - done, static_cast<off_t>(offset + done));
+    if (count == 0) break;
+    if (count < 0 && errno != EINTR) return failed("read", name);
+    if (count > 0) done += static_cast<size_t>(count);
+  }
+  bytes.resize(done);
+  return bytes;
+}
+
+Status FolderDisk::do_write(const std::string& name, uint64_t offset, std::string_view bytes) {
+  ES_TRY(const int file, descriptor(name, true));
+  for (size_t done = 0; done < bytes.size();) {
+    const ssize_t count =
+        pwrite(file, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
+    if (count < 0 && errno != EINTR) return failed("write", name);
+    if (count > 0) done += static_cast<size_t>(count);
+  }
+  return {};
+}
+
+Status FolderDisk::truncate(const std::string& name, uint64_t size_bytes) {
+  ES_TRY(const int file, descriptor(name, true));
+  return ftruncate(file, static_cast<off_t>(size_bytes)) == 0 ? Status() : failed("shorten", name);
+}
+
+Status FolderDisk::do_sync(const std::string& name) {
+  ES_TRY(const int file, descriptor(name, true));
+  if (fdatasync(file) == 0) return {};
+  Error error = failed("sync", name);
+  drop_cache(name);  // see probe(); the next reader may be another process
+  return error;
+}
+
+Status FolderDisk::do_sync_names() {
+  const os::FileHandle folder(::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return folder && fsync(folder.get()) == 0 ? Status() : failed("sync", "");
+}
+
+Status FolderDisk::do_remove(const std::string& name) {
+  files_.erase(name);
+  return unlink(path_of(name).c_str()) == 0 ? Status() : failed("remove", name);
+}
+
+void FolderDisk::drop_cache(const std::string& name) {
+  const auto file = files_.find(name);
+  if (file != files_.end())
+    static_cast<void>(posix_fadvise(file->second.handle.get(), 0, 0, POSIX_FADV_DONTNEED));
+}
+
+// After a failed sync, the kernel's cache may hold pages that never reached the medium (Rebello et
+// al., "Can Applications Recover from fsync Failures?", 2020). A quota or a bad card shows only
+// when something is written and synced.
+Status FolderDisk::probe() {
+  for (const auto& [name, file] : files_) drop_cache(name);
+  files_.clear();
+  struct statvfs facts {};
+  if (statvfs(path_.c_str(), &facts) != 0) return failed("find", "");
+  if ((facts.f_flag & ST_RDONLY) != 0) return Error{Errc::kIo, reason_for(EROFS)};
+  // Space that is reserved for root counts as free, because the daemon is root.
+  if (facts.f_bfree * facts.f_frsize < kRoomBytes) return Error{Errc::kIo, reason_for(ENOSPC)};
+  Status works = write(kProbeFile, 0, std::string(kProbeBytes, 'x'));
+  if (works.ok()) works = sync(kProbeFile);
+  static_cast<void>(do_remove(kProbeFile).ok());
+  return works;
+}
+
+}  // namespace es::store

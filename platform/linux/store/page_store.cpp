@@ -1,0 +1,214 @@
+#include "platform/linux/store/page_store.h"
+
+#include <utility>
+
+#include "core/wire/codec.h"
+#include "platform/linux/store/page_delta.h"
+
+namespace es::store {
+
+namespace {
+
+// Room for the seal of a home. It leaves a multiple of 8 bytes, for write_delta().
+constexpr uint32_t kReservedBytes = round_up(Epoch::kBlockOverhead + kDeltaOverhead, 8);
+constexpr size_t kNoteBytesMax = 1 << 10;
+// Far more than the full log and the largest commit.
+constexpr uint64_t kScannedBytesMax = 128 << 20;
+
+std::string home_purpose(uint32_t number) { return "page " + std::to_string(number); }
+
+// The body of a record is its summary, and then its changes.
+Result<CommitSummary> read_summary(wire::Reader& body) {
+  ES_TRY(wire::Reader summary, body.sub());
+  return wire::decode<CommitSummary>(summary.rest());
+}
+
+std::string commit_name(uint64_t number) {
+  return "commit " + std::to_string(number) + " of edge.log";
+}
+
+}  // namespace
+
+PageStore::PageStore(Disk& disk, const crypto::Aead& data_key, const Geometry& geometry)
+    : disk_(disk),
+      data_key_(data_key),
+      geometry_(geometry),
+      log_(disk, geometry.alignment_bytes, geometry.log_bytes_max) {
+  ES_ASSERT(is_alignment(geometry.alignment_bytes));
+  clear();
+}
+
+Status PageStore::erase() {
+  ES_ASSERT(generation_ == 0);
+  ES_CHECK(disk_.remove(kPagesFile));
+  return disk_.remove(kLogFile);
+}
+
+Status PageStore::recover(Rot& rot) {
+  ES_TRY(const NewestSuperblock newest, read_superblock(disk_, data_key_));
+  generation_ = newest.superblock.generation;
+  intact_superblock_ = newest.copy;
+  summary_ = newest.superblock.summary;
+  if (newest.superblock.log_bytes != 0) ES_CHECK(replay_log(newest, rot));
+  // A disk that is opened again has counted further.
+  if (summary_.wear.flushes > disk_.wear().flushes) disk_.wear() = summary_.wear;
+  return {};
+}
+
+Status PageStore::replay_log(const NewestSuperblock& newest, Rot& rot) {
+  const auto size = disk_.size(kLogFile);
+  if (!size.ok() && size.error().code != Errc::kNotFound) return size.error();
+  // What remains is an older copy of this node, which the cluster detects (decision 0006).
+  if (!size.ok() || *size < newest.superblock.log_bytes)
+    rot.add("edge.log is gone or cut short, so the last commits may be lost");
+  if (!size.ok()) return {};
+  if (*size > kScannedBytesMax) return corrupt("edge.log is larger than it can become");
+  ES_TRY(const std::string bytes, disk_.read(kLogFile, 0, static_cast<size_t>(*size)));
+  const ScannedLog log =
+      scan_log(bytes, Epoch::found(data_key_, newest.epoch_id), newest.superblock.alignment_bytes);
+
+  const uint64_t last = log.bodies.empty() ? 0 : log.bodies.rbegin()->first;
+  if (log.newest_trace > last + 1)
+    return corrupt(commit_name(last + 1) + " and all commits after it are damaged");
+  dropped_torn_commit_ = log.newest_trace > last;
+  if (log.first_copy != 0 && log.first_copy < log.newest_trace)
+    rot.add(commit_name(log.first_copy) + " is damaged, but its copy is intact");
+
+  uint64_t number = 1;
+  for (; log.bodies.contains(number); ++number) ES_CHECK(replay(log.bodies.at(number)));
+  if (number > last) return {};
+  rot.add(commit_name(number) + " is damaged", bytes);
+  wire::Reader body(log.bodies.at(last));
+  ES_TRY(CommitSummary summary, read_summary(body));
+  summary_.note = std::move(summary.note);
+  summary_.wear = summary.wear;
+  return {};
+}
+
+Status PageStore::replay(std::string_view body) {
+  wire::Reader in(body);
+  ES_TRY(summary_, read_summary(in));
+  while (!in.done()) {
+    ES_TRY(const uint64_t head, in.varint());
+    ES_TRY(const wire::Reader delta, in.sub());
+    std::string& page = changed_[static_cast<uint32_t>(head >> 1)];
+    if ((head & 1) != 0) page.assign(usable_bytes(), '\0');
+    if (page.size() != usable_bytes()) return corrupt("edge.log changes a page that it lacks");
+    ES_CHECK(apply_delta(delta, page));
+  }
+  truncate(summary_.page_count);
+  return {};
+}
+
+// A process that was killed leaves writes and removals in the kernel's cache. recover() has seen
+// them, so they must reach the medium before anything that depends on them.
+Status PageStore::settle() {
+  if (generation_ != 0) {
+    ES_CHECK(disk_.sync(kLogFile));
+    ES_CHECK(disk_.sync(kPagesFile));
+  }
+  ES_CHECK(begin_epoch(false));
+  return disk_.sync_names();
+}
+
+uint32_t PageStore::reserved_bytes() const { return kReservedBytes; }
+
+uint64_t PageStore::home_of(uint32_t number) const {
+  return kFirstPageOffset + uint64_t{number - 1} * page_bytes();
+}
+
+Result<std::string> PageStore::read(uint32_t number) {
+  ES_ASSERT(number >= 1 && number <= page_count());
+  std::string page(page_bytes(), '\0');
+  if (const auto changed = changed_.find(number); changed != changed_.end()) {
+    changed->second.copy(page.data(), usable_bytes());
+    return page;
+  }
+  ES_TRY(std::string home, disk_.read(kPagesFile, home_of(number), page_bytes()));
+  const auto image = Epoch::open_block(data_key_, home, home_purpose(number));
+  if (image.ok() && apply_delta(wire::Reader(*image), page).ok()) return page;
+  damaged_home_ = std::move(home);
+  return corrupt("page " + std::to_string(number) + " of edge.pages is damaged");
+}
+
+void PageStore::write(uint32_t number, std::string_view page) {
+  ES_ASSERT(number >= 1 && page.size() == page_bytes());
+  // SQLite skips new pages that it has freed again, but each page needs a sealed home.
+  while (page_count() + 1 < number) write(page_count() + 1, std::string(page_bytes(), '\0'));
+  summary_.page_count = std::max(page_count(), number);
+
+  page.remove_suffix(reserved_bytes());
+  const auto [changed, is_first] = changed_.try_emplace(number, usable_bytes(), '\0');
+  wire::Writer change;
+  change.varint(uint64_t{number} << 1 | (is_first ? 1 : 0));
+  const size_t delta = change.begin_run();
+  write_delta(changed->second, page, change);
+  change.end_run(delta);
+  uncommitted_ += change.bytes();
+  changed->second = page;
+}
+
+void PageStore::truncate(uint32_t count) {
+  ES_ASSERT(count <= page_count());
+  summary_.page_count = count;
+  changed_.erase(changed_.upper_bound(count), changed_.end());
+}
+
+// The homes stay valid until the checkpoint after the next commit, so this is atomic, too.
+void PageStore::clear() {
+  ES_ASSERT(changed_.empty() && uncommitted_.empty());
+  summary_.page_count = 0;
+  summary_.page_bytes = geometry_.page_bytes();
+}
+
+Status PageStore::commit(std::string note) {
+  ES_ASSERT(is_settled() && note.size() <= kNoteBytesMax);
+  summary_.note = std::move(note);
+  summary_.wear = disk_.wear();
+  wire::Writer summary;
+  const size_t run = summary.begin_run();
+  summary.raw(wire::encode(summary_));
+  summary.end_run(run);
+  uncommitted_.insert(0, summary.bytes());
+  return log_.append(*epoch_, std::exchange(uncommitted_, {}));
+}
+
+bool PageStore::wants_checkpoint() const {
+  return log_.is_full() || changed_.size() * page_bytes() >= geometry_.changed_bytes_max;
+}
+
+Status PageStore::write_homes(Epoch& epoch) {
+  if (changed_.empty()) return {};
+  const std::string zeros(usable_bytes(), '\0');
+  for (const auto& [number, page] : changed_) {
+    wire::Writer image;
+    write_delta(zeros, page, image);
+    ES_CHECK(disk_.write(kPagesFile, home_of(number),
+                         epoch.seal_block(image.bytes(), home_purpose(number), page_bytes())));
+  }
+  return disk_.sync(kPagesFile);
+}
+
+// Until the first superblock is durable, recovery replays the old epoch, which overwrites every home
+// that this touches. After that, it needs nothing from the log.
+Status PageStore::begin_epoch(bool is_last) {
+  ES_ASSERT(uncommitted_.empty());
+  epoch_.reset();
+  Epoch epoch = Epoch::draw(data_key_);
+  ES_CHECK(write_homes(epoch));
+  uint64_t log_bytes = 0;
+  if (!is_last) {
+    ES_TRY(log_bytes, log_.reserve());
+  }
+  ++disk_.wear().checkpoints;
+  summary_.wear = disk_.wear();
+  ES_CHECK(write_superblock(disk_, epoch,
+                            {++generation_, summary_, geometry_.alignment_bytes, log_bytes},
+                            intact_superblock_));
+  changed_.clear();
+  if (is_last) return {};
+  epoch_ = std::move(epoch);
+  return log_.restart();
+}
+
+}  // namespace es::store

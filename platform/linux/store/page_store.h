@@ -1,0 +1,91 @@
+#pragma once
+// PageStore: the pages of the database, sealed and log-structured (docs/formats/store.md).
+//
+// Writes collect in memory. commit() appends their deltas to the log as one record. The changed
+// pages stay in memory until a checkpoint writes them to their homes in edge.pages, and begins a new
+// epoch with an empty log. Two rules make this safe against a power cut at any moment:
+//
+// - The first change of a page in an epoch is logged as its whole image. So recovery never reads a
+//   home that a checkpoint may have torn.
+// - A write never shares an aligned unit of the medium with anything that recovery needs.
+//
+// Call recover() or erase(), and then settle(). Use it from one thread at a time, and not after a
+// failed write.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "platform/linux/store/commit_log.h"
+#include "platform/linux/store/geometry.h"
+#include "platform/linux/store/pages.h"
+#include "platform/linux/store/rot.h"
+#include "platform/linux/store/superblock.h"
+
+namespace es::store {
+
+class PageStore final : public Pages {
+ public:
+  // `disk` and `data_key` must outlive it.
+  PageStore(Disk& disk, const crypto::Aead& data_key, const Geometry& geometry);
+
+  // Reads the superblock and replays the log; writes nothing. If a record has rotted and has no
+  // copy, the pages are those before it, but note() is still that of the last commit. Errors:
+  // kCorrupt if that note is lost, too; kIo.
+  Status recover(Rot& rot);
+  // Removes the files, to begin without pages. Errors: kIo.
+  Status erase();
+  // Makes what it has read durable, and begins an epoch of its own. Errors: kIo.
+  Status settle();
+  bool is_settled() const { return epoch_.has_value(); }
+
+  uint32_t page_bytes() const override { return summary_.page_bytes; }
+  uint32_t page_count() const override { return summary_.page_count; }
+  uint32_t reserved_bytes() const override;
+  Result<std::string> read(uint32_t number) override;
+  void write(uint32_t number, std::string_view page) override;
+  void truncate(uint32_t count) override;
+  // Drops all pages; new ones have the geometry's size. Pre: nothing was written since settle().
+  void clear();
+
+  // Makes all writes durable, or none. `note` is the owner's description of the new content, at most
+  // 1 KiB. It is kept apart from the pages, so it survives their loss. Pre: settled. Errors: kIo.
+  Status commit(std::string note);
+  const std::string& note() const { return summary_.note; }
+
+  bool wants_checkpoint() const;
+  // Pre of these two: settled, and all writes are committed. Errors: kIo.
+  Status checkpoint() { return begin_epoch(false); }
+  // The last call. The next recover() does not need to read the log.
+  Status close() { return begin_epoch(true); }
+
+  // The home that read() has refused last; empty: none.
+  const std::string& damaged_home() const { return damaged_home_; }
+  // True if recover() has dropped the last record, which may never have been complete.
+  bool dropped_torn_commit() const { return dropped_torn_commit_; }
+
+ private:
+  size_t usable_bytes() const { return page_bytes() - reserved_bytes(); }
+  uint64_t home_of(uint32_t number) const;
+  Status replay_log(const NewestSuperblock& newest, Rot& rot);
+  Status replay(std::string_view body);
+  Status write_homes(Epoch& epoch);
+  Status begin_epoch(bool is_last);
+
+  Disk& disk_;
+  const crypto::Aead& data_key_;
+  const Geometry geometry_;
+  CommitLog log_;
+  std::optional<Epoch> epoch_;  // set while commits are allowed
+  uint64_t generation_ = 0;
+  int intact_superblock_ = 0;
+  CommitSummary summary_;
+  // The pages that were written in this epoch, without their reserved bytes.
+  std::map<uint32_t, std::string> changed_;
+  std::string uncommitted_;  // their deltas since the last commit
+  std::string damaged_home_;
+  bool dropped_torn_commit_ = false;
+};
+
+}  // namespace es::store

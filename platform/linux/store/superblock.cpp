@@ -1,0 +1,46 @@
+#include "platform/linux/store/superblock.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "core/wire/codec.h"
+
+namespace es::store {
+
+namespace {
+
+constexpr std::string_view kSuperblockPurpose = "superblock";
+constexpr uint32_t kSuperblockBytes = 4 << 10;
+
+uint64_t offset_of_copy(int copy) { return copy == 0 ? 0 : kAlignmentBytesMax; }
+
+}  // namespace
+
+Result<NewestSuperblock> read_superblock(Disk& disk, const crypto::Aead& data_key) {
+  ES_TRY(const bool is_there, disk.exists(kPagesFile));
+  if (!is_there) return corrupt("edge.pages is gone");
+  std::optional<NewestSuperblock> newest;
+  for (const int copy : {0, 1}) {
+    ES_TRY(const std::string block, disk.read(kPagesFile, offset_of_copy(copy), kSuperblockBytes));
+    const auto plain = Epoch::open_block(data_key, block, kSuperblockPurpose);
+    if (!plain.ok()) continue;
+    ES_TRY(Superblock superblock, wire::decode<Superblock>(*plain));
+    if (!newest || superblock.generation > newest->superblock.generation)
+      newest = {std::move(superblock), block.substr(0, Epoch::kIdBytes), copy};
+  }
+  if (newest) return *std::move(newest);
+  return corrupt("both superblocks of edge.pages are damaged, or were written with another key");
+}
+
+Status write_superblock(Disk& disk, Epoch& epoch, const Superblock& superblock, int intact_copy) {
+  const std::string block =
+      epoch.seal_block(wire::encode(superblock), kSuperblockPurpose,
+                       std::max(kSuperblockBytes, superblock.alignment_bytes));
+  for (const int copy : {1 - intact_copy, intact_copy}) {
+    ES_CHECK(disk.write(kPagesFile, offset_of_copy(copy), block));
+    ES_CHECK(disk.sync(kPagesFile));
+  }
+  return {};
+}
+
+}  // namespace es::store
