@@ -22,7 +22,7 @@ bool is_log_option_ignored(std::string_view name) { return std::ranges::count(kI
 
 Result<int64_t> wanted_log_bytes(const LogDriver& driver) {
   if (driver.name == kNoLog) return 0;
-  if (!driver.name.empty() && driver.name != kJsonFile && driver.name != "memory") {
+  if (!driver.name.empty() && driver.name != kJsonFile && driver.name != kMemoryLog) {
     return invalid("there is no log driver " + in_quotes(driver.name) +
                    "; use json-file, memory or none");
   }

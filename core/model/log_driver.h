@@ -13,8 +13,9 @@
 namespace es {
 
 constexpr std::string_view kJsonFile = "json-file";  // the default: `service logs` can read it
+constexpr std::string_view kMemoryLog = "memory";    // the same, by a name that says where it is
 constexpr std::string_view kNoLog = "none";
-inline constexpr std::array kLogDrivers{kJsonFile, kNoLog};
+inline constexpr std::array kLogDrivers{kJsonFile, kMemoryLog, kNoLog};
 
 // How much of the newest output of each task is kept at most. It is in memory
 // (docs/formats/shim.md), and smaller boards keep less.
@@ -22,7 +23,7 @@ constexpr int64_t kLogBytesMax = 2 << 20;
 
 struct LogDriver {
   std::string name;  // empty: the default
-  Labels options;    // for json-file: "max-size", "max-file"; Docker's others have no effect
+  Labels options;    // "max-size", "max-file"; Docker's others have no effect
 
   static constexpr auto fields() {
     return field_list(field(1, "Name", &LogDriver::name), field(2, "Options", &LogDriver::options));

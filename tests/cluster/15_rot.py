@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A bit flips on a manager's data disk. It reports this, heals from its peers, and counts again."""
+import itertools
 import os
 import sys
 sys.dont_write_bytecode = True
@@ -19,15 +20,26 @@ def flip_a_bit(board, name, offset):
         os.pwrite(file.fileno(), bytes([byte ^ 4]), offset)
 
 
-def rot_in_a_page(board):
+def rot_in_a_page(board, _leader=None):
     """Stops the daemon, which writes all pages home. The last one holds a part of a large entry."""
     board.stop_daemon()
     flip_a_bit(board, "edge.pages", os.path.getsize(os.path.join(board.data_dir, "store", "edge.pages")) - 4000)
 
 
-def rot_in_the_log(board):
+def rot_in_the_log(board, leader):
     """Kills the daemon, so that its last commits are only in the log. The bit is in the record before
     the last one, which has a large entry, and therefore no copy (docs/formats/store.md)."""
+    def counts():
+        return [board.metric(f"edgeswarm_store_{name}_total") for name in ("transactions", "checkpoints")]
+
+    def ends_with_two_entries():  # and not with a checkpoint, or a fact that no peer has
+        transactions, checkpoints = counts()
+        for more in (1, 2):
+            create(leader, f"last-{next(numbers)}")
+            wait_for("a commit", lambda more=more: counts()[0] >= transactions + more)
+        return counts() == [transactions + 2, checkpoints]
+    numbers = itertools.count()
+    wait_for("two entries at the end of the log", ends_with_two_entries)
     board.kill_daemon()
     with open(os.path.join(board.data_dir, "store", "edge.log"), "rb") as file:
         log = file.read()
@@ -54,7 +66,7 @@ def heals(lab, tag, rot):
         create(leader, name)
     wait_for("the follower to have all", lambda: all_there(rotten, names), 10)
     repairs = rotten.metric("edgeswarm_store_repairs_total")
-    rot(rotten)
+    rot(rotten, leader)
     start = rotten.log_size()
     rotten.start_daemon()
     wait_for("the rotten manager to have all", lambda: all_there(rotten, names), 15)

@@ -100,6 +100,7 @@ def stalls(lab):
             longest = max(longest, time.monotonic() - began)
             kept.append(f"slow-{number}")
         expect(longest < 2, "writes not to wait for the slow disk", longest)
+        wait_for("`info` to say why", lambda: "the data disk is not responding" in slow.call("info").stdout, 15)
     finally:
         order(slow, "")
     wait_for(f"{slow.name} to have all that was acknowledged",
@@ -114,8 +115,10 @@ def leader_stalls(lab):
     shims, start = sorted(slow.shims()), slow.log_size()
     order(slow, "slow 5000")
     try:
-        wait_for("a write", lambda: create(writer, "slow-leader"), 15)
+        began = time.monotonic()
+        kept = {"slow-leader"} if create(writer, "slow-leader") else set()  # its leader may go first
         wait_for("another leader", lambda: not slow.metric("edgeswarm_raft_leader"), 15)
+        noticed = time.monotonic() - began
         flushes = slow.metric("edgeswarm_store_flushes_total")
         wait_for("two more syncs", lambda: slow.metric("edgeswarm_store_flushes_total") >= flushes + 2, 30)
         slow.expect_refusal("the data disk is not responding", "node", "update", "--label-add", "a=b", "w1")
@@ -125,8 +128,9 @@ def leader_stalls(lab):
     finally:
         order(slow, "")
     wait_for("a write through it", lambda: create(slow, "after-slow"), 30)
-    expect({"slow-leader", "while-slow"} <= names(slow), "all that was acknowledged", names(slow))
+    expect(kept | {"while-slow"} <= names(slow), "all that was acknowledged", names(slow))
     expect(sorted(slow.shims()) == shims, "its tasks to go on", slow.shims())
+    return f"stepped down after {noticed:.1f} s"
 
 
 def started_with_a_task(lab, tag):
