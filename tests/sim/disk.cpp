@@ -6,7 +6,7 @@ namespace es::sim {
 
 namespace {
 
-// The same as in the product's store (platform/linux/store/medium.h).
+// The same as in the product's store (platform/linux/store/folder_disk.cpp).
 const Error kFull{Errc::kIo, "the data disk is full"};
 
 }  // namespace

@@ -166,7 +166,6 @@ TEST_CASE(
     CHECK(worker.reports.empty());
     if (hangs) {
       worker.registers_within(kDiskPatience + milliseconds(100));
-      worker.open(kSession + 1);  // the session ended during the silence
     } else {
       worker.settle();
     }
