@@ -1,6 +1,6 @@
-// A store with damaged files, in either format: opening it succeeds or fails with a message, and all
-// data that it returns was once written to it. The input is also a page delta, because damage alone
-// never gets past the seal to that parser.
+// A store with damaged files, in either format: opening it succeeds or fails with a message, and
+// all data that it returns was once written to it. The input is also a page delta, because damage
+// alone never gets past the seal to that parser.
 
 #include <algorithm>
 #include <iterator>

@@ -3,8 +3,8 @@
 //   commits edgeswarm SOCKET CLIENTS SECONDS   creates and removes services without tasks
 //   commits etcd ADDRESS CLIENTS SECONDS       puts and deletes the same JSON, by gRPC
 //
-// Each client has one connection and one open request. Prints the number of acknowledged commits, and
-// the seconds that they took. Any refusal ends the program with status 1.
+// Each client has one connection and one open request. Prints the number of acknowledged commits,
+// and the seconds that they took. Any refusal ends the program with status 1.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <netinet/tcp.h>

@@ -50,7 +50,8 @@ class CommitLog {
   // True if so little room is left that the next record may not fit.
   bool is_full() const { return end_ > capacity_bytes_ - capacity_bytes_ / 16 - alignment_bytes_; }
 
-  // Prepares the file for the next epoch, and keeps the records. Returns the size that it will have.
+  // Prepares the file for the next epoch, and keeps the records. Returns the size that it will
+  // have.
   Result<uint64_t> reserve();
   // Begins at the start of the file again. Pre: reserve(); the records are no longer needed.
   Status restart();

@@ -1,11 +1,11 @@
 #pragma once
-// OldPages: the database of a store in format 1, which was stock SQLite: edge.db and its write-ahead
-// log edge.db-wal. It is read once, to take the store over, and never written.
+// OldPages: the database of a store in format 1, which was stock SQLite: edge.db and its
+// write-ahead log edge.db-wal. It is read once, to take the store over, and never written.
 //
 // A write-ahead log ends at the first frame with a wrong checksum. If that frame has rotted, the
 // commits after it would be lost silently. But each transaction has left its number on the root's
-// page, and transaction n + 2 began only when n + 1 was durable. So a log that ends with n and has a
-// trace of n + 2 is refused.
+// page, and transaction n + 2 began only when n + 1 was durable. So a log that ends with n and has
+// a trace of n + 2 is refused.
 
 #include <cstdint>
 #include <map>

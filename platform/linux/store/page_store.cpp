@@ -189,8 +189,8 @@ Status PageStore::write_homes(Epoch& epoch) {
   return disk_.sync(kPagesFile);
 }
 
-// Until the first superblock is durable, recovery replays the old epoch, which overwrites every home
-// that this touches. After that, it needs nothing from the log.
+// Until the first superblock is durable, recovery replays the old epoch, which overwrites every
+// home that this touches. After that, it needs nothing from the log.
 Status PageStore::begin_epoch(bool is_last) {
   ES_ASSERT(uncommitted_.empty());
   epoch_.reset();

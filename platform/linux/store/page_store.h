@@ -2,8 +2,8 @@
 // PageStore: the pages of the database, sealed and log-structured (docs/formats/store.md).
 //
 // Writes collect in memory. commit() appends their deltas to the log as one record. The changed
-// pages stay in memory until a checkpoint writes them to their homes in edge.pages, and begins a new
-// epoch with an empty log. Two rules make this safe against a power cut at any moment:
+// pages stay in memory until a checkpoint writes them to their homes in edge.pages, and begins a
+// new epoch with an empty log. Two rules make this safe against a power cut at any moment:
 //
 // - The first change of a page in an epoch is logged as its whole image. So recovery never reads a
 //   home that a checkpoint may have torn.
@@ -49,8 +49,9 @@ class PageStore final : public Pages {
   // Drops all pages; new ones have the geometry's size. Pre: nothing was written since settle().
   void clear();
 
-  // Makes all writes durable, or none. `note` is the owner's description of the new content, at most
-  // 1 KiB. It is kept apart from the pages, so it survives their loss. Pre: settled. Errors: kIo.
+  // Makes all writes durable, or none. `note` is the owner's description of the new content, at
+  // most 1 KiB. It is kept apart from the pages, so it survives their loss. Pre: settled. Errors:
+  // kIo.
   Status commit(std::string note);
   const std::string& note() const { return summary_.note; }
 

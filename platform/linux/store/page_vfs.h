@@ -1,7 +1,7 @@
 #pragma once
-// PageVfs: a virtual file system for SQLite (sqlite.org/vfs.html) whose only file is a set of Pages.
-// It has no journals, locks or syncs: SQLite keeps its journal in memory, the file has one user, and
-// the owner of the pages commits them after SQLite has written all of a transaction.
+// PageVfs: a virtual file system for SQLite (sqlite.org/vfs.html) whose only file is a set of
+// Pages. It has no journals, locks or syncs: SQLite keeps its journal in memory, the file has one
+// user, and the owner of the pages commits them after SQLite has written all of a transaction.
 
 #include <sqlite3.h>
 

@@ -1,9 +1,9 @@
 #pragma once
-// SqliteStore: implements the storage port with SQLite (edge_db.h). A separate thread owns the database. While
-// it syncs one transaction, new batches wait in a queue, and the next transaction contains all of
-// them: group commit without a timer. After the first error, the database handle is unusable,
-// because the page cache may differ from the disk after a failed sync. reopen() discards both and
-// reads the disk again.
+// SqliteStore: implements the storage port with SQLite (edge_db.h). A separate thread owns the
+// database. While it syncs one transaction, new batches wait in a queue, and the next transaction
+// contains all of them: group commit without a timer. After the first error, the database handle is
+// unusable, because the page cache may differ from the disk after a failed sync. reopen() discards
+// both and reads the disk again.
 //
 //   SqliteStore store({.dir = "/var/lib/edgeswarm/store", .aead = &aead, .post = loop_post});
 //   auto loaded = store.load();

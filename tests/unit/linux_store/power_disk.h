@@ -1,7 +1,7 @@
 #pragma once
 // PowerDisk: a Disk in memory that records every operation. Trace::cut() returns the files as they
-// may be after a power cut at any point: writes without a sync may be there, missing or torn, or may
-// have destroyed the aligned units that they touch.
+// may be after a power cut at any point: writes without a sync may be there, missing or torn, or
+// may have destroyed the aligned units that they touch.
 
 #include <cstdint>
 #include <map>

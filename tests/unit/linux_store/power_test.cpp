@@ -1,6 +1,6 @@
 // Power cuts after every single operation of a workload, and again during and after the recovery:
-// everything that was acknowledged is there. As controls, the same harness must find losses on disks
-// that break the promises of disk.h.
+// everything that was acknowledged is there. As controls, the same harness must find losses on
+// disks that break the promises of disk.h.
 
 #include <doctest.h>
 
@@ -176,11 +176,11 @@ TEST_CASE("slow: the alignment is changed, with a power cut after any operation"
 
 TEST_CASE(
     "slow: rot is removed, with a power cut after any operation, and the loss is still reported") {
-  for (const auto& [name, offset] :
-       {std::pair(kLogFile, 8192 + 100), std::pair(kPagesFile, 32768 + 8 * 4096 + 100)}) {
+  for (const std::string name : {kLogFile, kPagesFile}) {
     CAPTURE(name);
     Sample sample = crashed_sample(5000);
-    sample.files[name][static_cast<size_t>(offset)] ^= 1;
+    // In a record that has no copy, or in a page of Raft's log.
+    sample.files[name][name == kLogFile ? 8192 + 100 : kFirstPageOffset + 8 * 4096 + 100] ^= 1;
     PowerDisk disk(sample.files);
     REQUIRE(open_on(disk, sample.content).ok());
     REQUIRE(sample.content.lost);

@@ -1,4 +1,5 @@
-// Damage at rest. The store repairs it, reports it, or refuses to open. It never returns wrong data.
+// Damage at rest. The store repairs it, reports it, or refuses to open. It never returns wrong
+// data.
 
 #include <doctest.h>
 
