@@ -1,8 +1,8 @@
-"""Docker Swarm on two machines of a lab, to compare its overlay networks with ours."""
+"""Docker Swarm on two machines of a lab, to compare with."""
 import os
 import subprocess
 
-from lib.namespaces import Machine
+from lib.namespaces import Machine, children_of
 from lib.waiting import wait_for
 
 NETWORK = "peers"
@@ -21,6 +21,7 @@ class DockerEngines:
             f"LD_LIBRARY_PATH={root}/usr/lib/{os.uname().machine}-linux-gnu",
             f"XTABLES_LIBDIR={root}/usr/lib/{os.uname().machine}-linux-gnu/xtables"]
         self.machines = {}
+        self.processes = []
         for number in (201, 202):
             machine = Machine(f"docker{number}")
             lab.lan.plug_in(machine, number)
@@ -31,9 +32,9 @@ class DockerEngines:
             home = f"{self.folder}/{number}"
             os.mkdir(home)
             with open(f"{home}/log", "w", encoding="utf-8") as log:
-                machine.start(*self.environment, "dockerd", "--data-root", f"{home}/data",
-                              "--exec-root", f"{home}/run", "-p", f"{home}/pid", "-H",
-                              f"unix://{home}/socket", "--storage-driver", "vfs", output=log)
+                self.processes.append(machine.start(
+                    *self.environment, "dockerd", "--data-root", f"{home}/data", "--exec-root", f"{home}/run",
+                    "-p", f"{home}/pid", "-H", f"unix://{home}/socket", "--storage-driver", "vfs", output=log))
         for number in self.machines:
             wait_for("a Docker engine",
                      lambda number=number: self.docker(number, "network", "ls", check=False), 30)
@@ -47,12 +48,19 @@ class DockerEngines:
         socket = f"unix://{self.folder}/{number}/socket"
         return self.machines[number].run("docker", "-H", socket, *words, **options).stdout.strip()
 
-    def run_in_swarm(self):
-        """Starts a container on each machine. Returns the address of the first one, and their processes."""
+    def manager_pid(self):
+        return children_of(self.processes[0].pid)[0]
+
+    def form_swarm(self):
         first, second = self.machines
         self.docker(first, "swarm", "init", "--advertise-addr", f"10.88.0.{first}")
         token = self.docker(first, "swarm", "join-token", "-q", "worker")
         self.docker(second, "swarm", "join", "--token", token, f"10.88.0.{first}:2377")
+
+    def run_in_swarm(self):
+        """Starts a container on each machine. Returns the address of the first one, and their processes."""
+        self.form_swarm()
+        first = next(iter(self.machines))
         self.docker(first, "network", "create", "-d", "overlay", "--attachable", NETWORK)
         image = f"{self.folder}/busybox.tar"
         subprocess.run(["tar", "-C", "/usr/bin", "-cf", image, "busybox"], check=True)

@@ -50,7 +50,7 @@ es_fuzz(settings
                 services/cli/human.cpp services/cli/values.cpp services/registry/url.cpp
         LIBS es_identity es_json es_linux_os)
 es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_images)
-es_fuzz(store LIBS es_linux_store)
+es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 
 get_property(targets GLOBAL PROPERTY es_fuzz_targets)

@@ -4,6 +4,7 @@
 
 #include "core/identity/node_words.h"
 #include "core/model/ipv4.h"
+#include "platform/linux/store/geometry.h"
 #include "services/cli/settings/settings.h"
 #include "services/cli/values.h"
 
@@ -59,6 +60,13 @@ Status take_insecure_registry(const std::string& text, Settings& to) {
   return {};
 }
 
+Status take_store_alignment(const std::string& text, Settings& to) {
+  const int64_t bytes = parse_size(text).value_or(0);
+  if (!store::is_alignment(bytes)) return invalid("must be 512, 4096 or 16384");
+  to.store_alignment_bytes = static_cast<uint32_t>(bytes);
+  return {};
+}
+
 constexpr std::array kDaemonFlags{
     Setting{"data-dir",
             [](const std::string& text, Settings& to) { return take_path(text, to.data_dir); },
@@ -70,6 +78,9 @@ constexpr std::array kDaemonFlags{
             [](const std::string& text, Settings& to) { return take_path(text, to.runtime); },
             "PATH",
             "Path of crun or runc (default: the crun beside edgeswarm, or the one installed)"},
+    Setting{"store-alignment", take_store_alignment, "SIZE",
+            "What a power cut may destroy around a write to the data disk: 512, 4K or 16K (default "
+            "4K)"},
     Setting{"gossip-port",
             [](const std::string& text, Settings& to) {
               return take_port_number(text, to.gossip_port);

@@ -48,6 +48,7 @@ struct Settings {
   std::string runtime;
   registry::Settings registries;
   int64_t share_bytes_per_second = 8 << 20;  // of images; two thirds of Fast Ethernet
+  uint32_t store_alignment_bytes = 4096;
 
   // How a node that is in no cluster gets into one. At most one of the first two is set.
   std::string join_token;

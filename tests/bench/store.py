@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""Measures commits through the API, and their cost on the disk, beside etcd in one run."""
+import contextlib
+import os
+import subprocess
+
+from report import begin, median, row, runs, written_bytes
+
+from lib.lab import ROOT, Lab
+from peers import etcd_leader
+
+ROUNDS = 3
+WARM_UP = 3000  # commits of one client: then the store's log has its full size
+
+
+class Server:
+    """The leader of a cluster. `words` say to tests/tools/commits.c where it is."""
+
+    def __init__(self, name, machine, pid, *words):
+        self.name, self.machine, self.pid, self.words = name, machine, pid, words
+
+    def load(self, program, clients, seconds):
+        """Returns commits, seconds, and the bytes that the leader has written."""
+        before = written_bytes(self.pid)
+        done = self.machine.run(program, *self.words, str(clients), str(seconds), check=False)
+        if done.returncode != 0:
+            raise SystemExit(f"bench: {self.name}: {done.stderr}")
+        return (*map(float, done.stdout.split()), written_bytes(self.pid) - before)
+
+
+def edgeswarm(lab, name, nodes):
+    lab.form([f"m{number}" for number in range(1, nodes + 1)], (), with_image=False)
+    leader = lab.leader()
+    return Server(name, leader.machine, leader.pid, "edgeswarm", leader.socket_path)
+
+
+def other_edgeswarm(stack, nodes):
+    lab = stack.enter_context(Lab())
+    lab.binary = os.path.abspath(os.environ["ES_OTHER"])
+    return edgeswarm(lab, "other", nodes)
+
+
+def compare(servers, program, title, clients, seconds):
+    """The servers take turns, so that all see the same load. The first one is ours."""
+    rounds = [{server.name: server.load(program, clients, seconds) for server in servers} for _ in range(ROUNDS)]
+    rates, costs = {}, {}
+    for name in rounds[0]:
+        commits, took, written = zip(*(one[name] for one in rounds))
+        rates[name] = median([count / time for count, time in zip(commits, took)])
+        costs[name] = sum(written) / sum(commits)
+    rate, cost = rates.pop("this"), costs.pop("this")
+    row(f"{title}: commits a second", rate, "", least=round(max(rates.values())) if rates else None)
+    for name, value in rates.items():
+        row(f"  peer: {name}", value, "")
+    row(f"{title}: disk a commit", cost, "B", 4600 if clients == 1 else round(costs.get("etcd", 0)) or None)
+    for name, value in costs.items():
+        row(f"  peer: {name}", value, "B")
+
+
+def main():
+    seconds = runs(2)
+    begin(f"store ({ROUNDS} rounds of {seconds} s)")
+    for nodes in (1, 3):
+        with contextlib.ExitStack() as stack:
+            lab = stack.enter_context(Lab())
+            program = os.path.join(lab.folder, "commits")
+            subprocess.run(["gcc", "-O2", "-o", program, os.path.join(ROOT, "tests/tools/commits.c")], check=True)
+            servers = [edgeswarm(lab, "this", nodes)]
+            if os.environ.get("ES_OTHER"):
+                servers.append(other_edgeswarm(stack, nodes))
+            if os.access(os.environ.get("ES_ETCD", ""), os.X_OK):
+                machine, pid, ip = etcd_leader(stack, lab, nodes)
+                servers.append(Server("etcd", machine, pid, "etcd", ip))
+            for server in servers:
+                commits = 0
+                while commits < WARM_UP:
+                    commits += server.load(program, 1, 0.5)[0]
+            for clients in (1, 16, 64):
+                compare(servers, program, f"{nodes} node{'s'[:nodes - 1]}, {clients} client{'s'[:clients - 1]}", clients, seconds)
+
+
+main()
