@@ -105,10 +105,13 @@ Findings cut_everywhere(const Experiment& experiment) {
   Prng prng(experiment.alignment_bytes + experiment.how.kind);
   Models models{experiment.start.content};
   REQUIRE(run_workload(disk, experiment, experiment.batches, prng, models));
+  const auto is_nested = [&](size_t upto) {  // each kind of cut takes other operations
+    return (upto + 4 * experiment.how.kind) % experiment.nested_every == 0;
+  };
   for (size_t upto = 0; upto <= disk.trace.operations.size(); ++upto) {
     const Outage outage = disk.trace.cut(upto, experiment.how, prng);
     check_outage(experiment, outage, models, findings);
-    if (experiment.nested_every == 0 || prng.below(experiment.nested_every) != 0) continue;
+    if (experiment.nested_every == 0 || !is_nested(upto)) continue;
     const Models known(models.begin(), models.begin() + static_cast<ptrdiff_t>(outage.begun) + 1);
     // The first interruption is this power cut, or a kill -9 at the same moment.
     cut_recovery(experiment, prng.chance(1, 2) ? PowerDisk(outage) : PowerDisk(disk.trace, upto),
@@ -146,7 +149,7 @@ TEST_CASE(
     outages += check_all_cuts({.how = {},
                                .alignment_bytes = alignment,
                                .batches = 40 * thoroughness(),
-                               .nested_every = 20});
+                               .nested_every = 19});
   }
   MESSAGE(outages << " power cuts");
   CHECK(outages >= 10'000);
