@@ -18,13 +18,13 @@ from lib.waiting import expect, wait_for
 
 # The bars of docs/BENCHMARKS.md
 MANAGER_MIB, WORKER_MIB, FIFTY_TASKS_MIB = 8, 5, 18
-# A fifth above what was measured. Raise one only in a commit that says why.
-ALLOCATIONS_A_PROBE = 100000
-SENT_BYTES_A_PROBE = 100000
-INSTRUCTIONS_MILLIONS = 100000
+# A fifth to a third above what was measured. Raise one only in a commit that says why.
+ALLOCATIONS_A_PROBE = 150
+SENT_BYTES_A_PROBE = 1100
+INSTRUCTIONS_MILLIONS = 2200
 
 MANAGERS = ("m1", "m2", "m3")
-PROBES = 30  # of gossip, which is the clock of an idle node: 12 s, and longer on a busy machine
+PROBES = 12  # of gossip, which is the clock of an idle node: five seconds
 
 
 def prepare(lab):
@@ -42,29 +42,35 @@ def at_most(limit, value, unit):
     return f"{value:.4g} of {limit} {unit}"
 
 
-def quietest(lab, leader, read):
-    """By how much read() grows for each probe of an idle leader. The least of three periods, because
-    a busy machine may cause an election in one."""
+def quietest(lab, leader, *counters):
+    """By how much each counter grows for each probe of an idle cluster. The least of three periods,
+    because a busy machine may cause an election in one."""
     clock = next(lab[name] for name in MANAGERS if lab[name] is not leader)  # questions cost, too
+
+    def read():
+        return [clock.metric("edgeswarm_gossip_probes_total"), *(counter() for counter in counters)]
     costs = []
     for _ in range(3):
-        before, first = read(), clock.metric("edgeswarm_gossip_probes_total")
-        wait_for("some probes", lambda first=first: clock.metric("edgeswarm_gossip_probes_total") >= first + PROBES / 3, 120, 0.1)
-        costs.append((read() - before) / (PROBES / 3))
-    return min(costs)
+        before = read()
+        wait_for("some probes", lambda first=before[0]: read()[0] >= first + PROBES, 120, 0.2)
+        probes, *growth = (now - then for now, then in zip(read(), before))
+        costs.append([one / probes for one in growth])
+    return [min(column) for column in zip(*costs)]
 
 
 @suite.test("an idle leader: network and disk")
 def traffic(lab):
     leader = lab.leader()
-    return ", ".join((at_most(SENT_BYTES_A_PROBE, quietest(lab, leader, lambda: sent_bytes(leader.pid)), "bytes sent a probe"),
-                      at_most(0, quietest(lab, leader, lambda: written_bytes(leader.pid)), "bytes written")))
+    sent, written = quietest(lab, leader, lambda: sent_bytes(leader.pid), lambda: written_bytes(leader.pid))
+    return f"{at_most(SENT_BYTES_A_PROBE, sent, 'bytes sent a probe')}, {at_most(0, written, 'bytes written')}"
 
 
 @suite.test("the memory of an idle manager and worker")
 def memory(lab):
-    return ", ".join((at_most(MANAGER_MIB, max(pss_mib(lab[name].pid) for name in MANAGERS), "MiB"),
-                      at_most(WORKER_MIB, pss_mib(lab["w1"].pid), "MiB")))
+    # A daemon gives memory back every ten seconds.
+    return wait_for("little memory", lambda: ", ".join((
+        at_most(MANAGER_MIB, max(pss_mib(lab[name].pid) for name in MANAGERS), "MiB"),
+        at_most(WORKER_MIB, pss_mib(lab["w1"].pid), "MiB"))), 30)
 
 
 @suite.test("the memory of a worker with 50 tasks, and of their monitors")
@@ -92,7 +98,7 @@ def allocations(product_lab):
         lab.form(MANAGERS, (), with_image=False)
         leader = lab.leader()
         counter = pathlib.Path(leader.environment["ALLOCATIONS"])
-        count = quietest(lab, leader, lambda: int.from_bytes(counter.read_bytes(), "little"))
+        (count,) = quietest(lab, leader, lambda: int.from_bytes(counter.read_bytes(), "little"))
         expect(count > 0, "some allocations, or the counter does not work", count)
         return at_most(ALLOCATIONS_A_PROBE, count, "a probe")
 

@@ -1,14 +1,57 @@
 #include "platform/linux/os/process.h"
 
+#include <link.h>
 #include <malloc.h>
+#include <sys/auxv.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <climits>
+#include <cstdlib>
+#include <span>
+
+#include "core/base/text.h"
+#include "platform/linux/os/file.h"
 
 namespace es::os {
+
+namespace {
+
+// Other builds run in debuggers, whose breakpoints are in the code.
+#ifdef NDEBUG
+constexpr bool kIsProduct = true;
+#else
+constexpr bool kIsProduct = false;
+#endif
+
+constexpr uint64_t kCodeInUseBytes = 7 << 19;  // 3.5 MiB; an idle node needs less
+
+// The third number of proc_pid_statm(5).
+uint64_t mapped_file_bytes() {
+  const std::string text = read_small_file("/proc/self/statm").value_or("");
+  const auto pages = parts_of(text, ' ');
+  return pages.size() < 3 ? 0 : std::strtoull(pages[2].data(), nullptr, 10) * getauxval(AT_PAGESZ);
+}
+
+// The kernel maps 64 KiB around each page that a program touches, so after a start, nearly all of
+// the file counts as the memory of this process. The pages stay in the kernel's cache, as free
+// memory. Pre: the program is not position-independent.
+void unmap_code() {
+  // NOLINTBEGIN(performance-no-int-to-ptr): the kernel gives these addresses as numbers
+  const auto* const segments = reinterpret_cast<const ElfW(Phdr)*>(getauxval(AT_PHDR));
+  for (const auto& segment : std::span(segments, getauxval(AT_PHNUM))) {
+    if (segment.p_type != PT_LOAD || (segment.p_flags & PF_W) != 0) continue;
+    const size_t before = segment.p_vaddr % getauxval(AT_PAGESZ);
+    madvise(reinterpret_cast<void*>(segment.p_vaddr - before), before + segment.p_memsz,
+            MADV_DONTNEED);
+  }
+  // NOLINTEND(performance-no-int-to-ptr)
+}
+
+}  // namespace
 
 FileHandle open_process(int pid) {
   return FileHandle(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
@@ -36,6 +79,9 @@ void raise_descriptor_limit(size_t wanted) {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-void release_free_memory() { malloc_trim(0); }
+void release_free_memory() {
+  malloc_trim(0);
+  if (kIsProduct && mapped_file_bytes() > kCodeInUseBytes) unmap_code();
+}
 
 }  // namespace es::os

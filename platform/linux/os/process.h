@@ -24,8 +24,8 @@ size_t descriptor_limit();
 // Raises this limit to `wanted`, or as far as the hard limit allows. Child processes inherit it.
 void raise_descriptor_limit(size_t wanted);
 
-// Gives the free pages of the heap back to the system. free() does this only at the end of the
-// heap.
+// Gives the free pages of the heap back to the system, which free() does only at the end of the
+// heap. Also gives back code that was needed only for a while.
 void release_free_memory();
 
 }  // namespace es::os
