@@ -22,9 +22,13 @@ void Firmware::on(Step& step, const Persisted& event) {
   }
   if (writes_.is_suspended() && !disk_trouble_) disk_failed(step, event.status.error());
   if (!disk_hangs_ || !event.status.ok()) return;
-  // A late answer does not end the trouble, or a slow disk would come and go with every write. An
-  // empty write shows whether it is still slow.
-  if (is_late) return writes_.add({});
+  // A late answer does not end the trouble, or a slow disk would come and go with every write. The
+  // next write shows whether it is still slow. Add an empty one only if there is no other: it would
+  // wait for that one, and be late for this reason alone.
+  if (is_late) {
+    if (writes_.waiting() == 0 && writes_.overdue_at(kDiskPatience) == kNever) writes_.add({});
+    return;
+  }
   disk_hangs_ = false;
   step.log("the data disk is responding again");
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/node/firmware.h"
+
 namespace es::node {
 
 namespace {
@@ -111,8 +113,14 @@ std::vector<WriteQueue::Done> WriteQueue::done(Instant now, uint64_t id, const S
   const auto refused = [](const Write& write) {
     return !write.answer->ok() && write.answer->error().code == Errc::kLimit;
   };
+  // The store begins a write when it has finished the one before, so its time counts from there.
+  // Not so after a late answer: both may have shared one sync, and the second would look quick.
+  bool follows_timely_answer = false;
   for (Write& write : under_way_) {
-    if (write.id == id) write.answer = status;
+    if (follows_timely_answer) write.handed_over = now;
+    if (write.id != id) continue;
+    write.answer = status;
+    follows_timely_answer = now - write.handed_over < kDiskPatience;
   }
   std::vector<Done> done;
   const auto failed = [](const Write& write) { return write.answer && is_final(*write.answer); };

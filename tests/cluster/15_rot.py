@@ -2,6 +2,7 @@
 """A bit flips on a manager's data disk. It reports this, heals from its peers, and counts again."""
 import itertools
 import os
+import pathlib
 import sys
 sys.dont_write_bytecode = True
 
@@ -45,6 +46,10 @@ def rot_in_the_log(board, leader):
         log = file.read()
     records = [at for at in range(0, len(log), 4096) if log[at:at + 16] == log[:16]]
     flip_a_bit(board, "edge.log", records[-2] + 2000)
+
+
+def store_files(board):
+    return {path.name: path.read_bytes() for path in pathlib.Path(board.data_dir, "store").iterdir()}
 
 
 def create(board, name):
@@ -99,17 +104,19 @@ def record(lab):
     heals(lab, "record", rot_in_the_log)
 
 
-@suite.test("a single manager with rot does not start, and says why")
+@suite.test("a single manager with rot does not start, says why, and leaves its store as it is")
 def alone(lab):
     board = lab.board("m9")
     board.es("init")
     for number in range(6):
         create(board, f"s{number}")
     rot_in_a_page(board)
+    before = store_files(board)
     start = board.log_size()
     board.start_daemon(wait=False)
     wait_for("the daemon to give up", lambda: not board.is_running, 10)
     expect("no other manager" in board.log_tail(9, since=start), "one clear sentence", board.log_tail(9, since=start))
+    expect(store_files(board) == before, "the same files", sorted(store_files(board)))
 
 
 suite.run()

@@ -174,7 +174,7 @@ def store_gone(lab):
     lab.wait_ready((*MANAGERS, "w1"), 3)
 
 
-@suite.test("a store's log is missing: the board says so, is still a member, and runs its tasks")
+@suite.test("a worker's edge.log is missing: the board says so, is still a member, and runs its tasks")
 def log_gone(lab):
     board, _ = started_with_a_task(lab, "runs-again")
     board.kill_daemon()

@@ -12,6 +12,8 @@ namespace {
 
 constexpr size_t kRecordHeaderBytes = Epoch::kIdBytes + 3 * sizeof(uint64_t);
 constexpr size_t kZeroFillBytes = 64 << 10;
+// A larger log only saves checkpoints, so it must not take the last room.
+constexpr uint64_t kAmpleRoomBytes = 16 << 20;
 
 // The header is the associated data of its record. It also has a checksum of its own, so that it
 // is a reliable trace of a record whose body is damaged.
@@ -34,7 +36,39 @@ size_t find_epoch_id(std::string_view bytes, const Epoch& epoch, size_t from) {
                           : static_cast<size_t>(static_cast<const char*>(found) - bytes.data());
 }
 
+Status fill_with_zeros(Disk& disk, uint64_t from, uint64_t to) {
+  const std::string zeros(kZeroFillBytes, '\0');
+  for (uint64_t at = from; at < to; at += zeros.size()) {
+    const auto length = static_cast<size_t>(to - at);
+    ES_CHECK(disk.write(kLogFile, at, std::string_view(zeros).substr(0, length)));
+  }
+  return disk.sync(kLogFile);
+}
+
 }  // namespace
+
+// The unit may hold the last commit, so a passing failure must not count as damage. It must fail
+// before and after a successful probe, and all other units must be readable.
+Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, Rot& rot) {
+  std::string bytes(file_bytes, '\0');
+  bool has_bad_unit = false;
+  for (size_t at = 0; at < file_bytes; at += unit_bytes) {
+    auto unit = disk.read(kLogFile, at, unit_bytes);
+    if (!unit.ok()) {
+      if (has_bad_unit) return unit;
+      ES_CHECK(disk.probe());
+      unit = disk.read(kLogFile, at, unit_bytes);
+    }
+    if (unit.ok()) {
+      unit->copy(bytes.data() + at, file_bytes - at);
+      continue;
+    }
+    has_bad_unit = true;
+    rot.add("edge.log is unreadable at byte " + std::to_string(at) +
+            "; if the last commit was there, it is lost");
+  }
+  return bytes;
+}
 
 ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes) {
   ScannedLog log;
@@ -83,16 +117,16 @@ Result<uint64_t> CommitLog::reserve() {
   const auto size = disk_->size(kLogFile);
   if (!size.ok() && size.error().code != Errc::kNotFound) return size.error();
   const uint64_t file_bytes = size.ok() ? *size : 0;
-  const uint64_t wanted_bytes = std::max(file_bytes, capacity_bytes_ * (is_full() ? 2 : 1));
+  const uint64_t wanted_bytes = disk_->free_bytes() >= kAmpleRoomBytes
+                                    ? std::max(file_bytes, capacity_bytes_ * (is_full() ? 2 : 1))
+                                    : std::max(file_bytes - file_bytes % kBytesMin, kBytesMin);
   capacity_bytes_ = std::min(round_up(wanted_bytes, kBytesMin), bytes_max_);
   if (file_bytes >= capacity_bytes_) return capacity_bytes_;
-  const std::string zeros(kZeroFillBytes, '\0');
-  for (uint64_t at = file_bytes; at < capacity_bytes_; at += zeros.size()) {
-    const auto length = static_cast<size_t>(capacity_bytes_ - at);
-    ES_CHECK(disk_->write(kLogFile, at, std::string_view(zeros).substr(0, length)));
-  }
-  ES_CHECK(disk_->sync(kLogFile));
-  return capacity_bytes_;
+  const Status filled = fill_with_zeros(*disk_, file_bytes, capacity_bytes_);
+  if (filled.ok()) return capacity_bytes_;
+  // Give the room back. Also, the next start must not rely on a size that may not be durable.
+  static_cast<void>(disk_->truncate(kLogFile, file_bytes).ok());
+  return filled.error();
 }
 
 Status CommitLog::restart() {

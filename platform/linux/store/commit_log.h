@@ -19,6 +19,7 @@
 
 #include "platform/linux/store/disk.h"
 #include "platform/linux/store/epoch.h"
+#include "platform/linux/store/rot.h"
 
 namespace es::store {
 
@@ -30,6 +31,11 @@ struct ScannedLog {
   uint64_t first_copy = 0;  // the first record of which only a copy is intact; 0: none
 };
 
+// Reads the file, which has `file_bytes`. An interrupted write may leave a unit that the medium
+// refuses to read. One such unit is returned as zeros and noted in `rot`, if the disk works
+// otherwise. Errors: kIo.
+Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, Rot& rot);
+
 // Finds the records of `epoch` anywhere in `bytes`, so damage does not hide the ones after it.
 ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes);
 
@@ -37,7 +43,7 @@ ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignme
 class CommitLog {
  public:
   // A new file is small, because most nodes write little and should start quickly. It doubles each
-  // time it fills up, until it has `bytes_max`.
+  // time it fills up, until it has `bytes_max`, unless the disk is nearly full.
   static constexpr uint64_t kBytesMin = 128 << 10;
 
   // Pre: `bytes_max` is a multiple of kBytesMin.

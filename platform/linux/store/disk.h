@@ -60,6 +60,8 @@ class Disk {
   // Succeeds if there is no such file. Otherwise, the removal is durable when this returns.
   Status remove(const std::string& name);
 
+  // An estimate, without what is reserved for root; 0 if it is unknown.
+  virtual uint64_t free_bytes() = 0;
   // Frees the memory in which the system keeps the synced parts of the file.
   virtual void drop_cache(const std::string&) {}
   // After an error: checks that the medium works again, and makes later reads come from the medium.

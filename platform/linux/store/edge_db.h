@@ -33,7 +33,8 @@ class EdgeDb {
   const std::vector<std::string>& notices() const { return notices_; }
 
   // Removes remains of the last run and all damage, which the file "rot" keeps. This may need free
-  // space on the medium. Do not commit anything before it succeeds. Errors: kIo.
+  // space on the medium. Do not commit anything before it succeeds; after that, it does nothing.
+  // Errors: kIo.
   Status settle();
 
   // Commits the batches in order, as one durable transaction. Pre: settled; only the last one has a
@@ -43,7 +44,7 @@ class EdgeDb {
   bool wants_checkpoint() const;
   Status checkpoint() { return pages_.checkpoint(); }
   // The last call before an orderly end. It makes the next start faster.
-  Status finish() { return pages_.close(); }
+  Status finish() { return pages_.is_settled() ? pages_.close() : Status(); }
 
  private:
   enum class Origin : uint8_t { kPages, kOldFormat, kNothing };

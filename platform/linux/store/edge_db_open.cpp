@@ -63,6 +63,9 @@ Result<ports::Loaded> EdgeDb::load_pages() {
   if (pages_.dropped_torn_commit())
     notices_.emplace_back("the last commit of the store is incomplete, and is dropped");
   ES_TRY(root_, open_root(aead_, pages_.note()));
+  // Only a manager has a term.
+  if (pages_.is_log_short() && root_.term != 0)
+    return corrupt("edge.log is gone or cut short, so this manager does not know how it has voted");
   ES_TRY(schema_, Schema::open(pages_, aead_));
   const Result<Root> in_table = schema_->read_root();
   if (!in_table.ok()) {
@@ -122,7 +125,7 @@ Status EdgeDb::note_rot(const Status& checked) {
 }
 
 Status EdgeDb::settle() {
-  if (pages_.is_settled()) return {};  // it has just been created
+  if (pages_.is_settled()) return {};
   if (rot_.found()) keep_evidence();
   if (origin_ != Origin::kPages) ES_CHECK(pages_.erase());
   ES_CHECK(pages_.settle());

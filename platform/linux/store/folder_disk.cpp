@@ -99,6 +99,20 @@ Status FolderDisk::do_remove(const std::string& name) {
   return unlink(path_of(name).c_str()) == 0 ? Status() : failed("remove", name);
 }
 
+uint64_t FolderDisk::free_bytes() {
+  struct statvfs facts {};
+  return statvfs(path_.c_str(), &facts) == 0 ? uint64_t{facts.f_bavail} * facts.f_frsize : 0;
+}
+
+// Does nothing if the file system cannot allocate without writing.
+Status FolderDisk::allocate(const std::string& name, uint64_t size_bytes) {
+  ES_TRY(const int file, descriptor(name, true));
+  while (fallocate(file, 0, 0, static_cast<off_t>(size_bytes)) != 0 && errno != EOPNOTSUPP) {
+    if (errno != EINTR) return failed("extend", name);
+  }
+  return {};
+}
+
 void FolderDisk::drop_cache(const std::string& name) {
   const auto file = files_.find(name);
   if (file != files_.end())
@@ -114,9 +128,11 @@ Status FolderDisk::probe() {
   struct statvfs facts {};
   if (statvfs(path_.c_str(), &facts) != 0) return failed("find", "");
   if ((facts.f_flag & ST_RDONLY) != 0) return Error{Errc::kIo, reason_for(EROFS)};
-  // Space that is reserved for root counts as free, because the daemon is root.
+  // Space that is reserved for root counts as free, because the daemon is root. But this number
+  // includes what ext4 keeps for itself, and ignores quotas, so the room is also allocated.
   if (facts.f_bfree * facts.f_frsize < kRoomBytes) return Error{Errc::kIo, reason_for(ENOSPC)};
   Status works = write(kProbeFile, 0, std::string(kProbeBytes, 'x'));
+  if (works.ok()) works = allocate(kProbeFile, kRoomBytes);
   if (works.ok()) works = sync(kProbeFile);
   static_cast<void>(do_remove(kProbeFile).ok());
   return works;

@@ -18,6 +18,7 @@ class FolderDisk final : public Disk {
   Result<uint64_t> size(const std::string& name) override;
   Result<std::string> read(const std::string& name, uint64_t offset, size_t length) override;
   Status truncate(const std::string& name, uint64_t size_bytes) override;
+  uint64_t free_bytes() override;
   void drop_cache(const std::string& name) override;
   Status probe() override;
 
@@ -34,6 +35,7 @@ class FolderDisk final : public Disk {
 
   std::string path_of(const std::string& name) const { return path_ + "/" + name; }
   Result<int> descriptor(const std::string& name, bool for_writing);
+  Status allocate(const std::string& name, uint64_t size_bytes);
   Error failed(const char* action, const std::string& name) const;
 
   const std::string path_;

@@ -146,7 +146,11 @@ Result<std::vector<ports::StoredEntry>> LogTable::load(Root& root, Rot& rot) {
   select_.reset();
   if (next > root.last_index) {
     if (previous_link == root.last_link) return entries;
-    return broken(root.last_index, "is not the last one that was written");
+    // A lost commit has replaced entries, and nothing shows from where.
+    rot.add(broken(root.last_index, "is not the last one that was written").message);
+    entries.clear();
+    next = root.first_index;
+    previous_link = root.base_link;
   }
   note_lost(root, root.last_index, root.last_term);
   root.last_index = next - 1;

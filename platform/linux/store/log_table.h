@@ -39,9 +39,8 @@ class LogTable {
   Status sweep(const Root& root);
 
   // Returns all entries that the root names. If one is damaged or missing, returns only those
-  // before it, shortens the log in `root` to them, and describes the damage in `rot`. Errors:
-  // kCorrupt, if the entries are not those that were written last, because raft cannot recover from
-  // that; kIo.
+  // before it, shortens the log in `root` to them, and describes the damage in `rot`. If they are
+  // intact but not those that were written last, it returns none in the same way. Errors: kIo.
   Result<std::vector<ports::StoredEntry>> load(Root& root, Rot& rot);
 
  private:

@@ -58,12 +58,11 @@ Status PageStore::recover(Rot& rot) {
 Status PageStore::replay_log(const NewestSuperblock& newest, Rot& rot) {
   const auto size = disk_.size(kLogFile);
   if (!size.ok() && size.error().code != Errc::kNotFound) return size.error();
-  // What remains is an older copy of this node, which the cluster detects (decision 0006).
-  if (!size.ok() || *size < newest.superblock.log_bytes)
-    rot.add("edge.log is gone or cut short, so the last commits may be lost");
+  is_log_short_ = !size.ok() || *size < newest.superblock.log_bytes;
+  if (is_log_short_) rot.add("edge.log is gone or cut short, so the last commits may be lost");
   if (!size.ok()) return {};
   if (*size > kScannedBytesMax) return corrupt("edge.log is larger than it can become");
-  ES_TRY(const std::string bytes, disk_.read(kLogFile, 0, static_cast<size_t>(*size)));
+  ES_TRY(const std::string bytes, read_log(disk_, static_cast<size_t>(*size), page_bytes(), rot));
   const ScannedLog log =
       scan_log(bytes, Epoch::found(data_key_, newest.epoch_id), newest.superblock.alignment_bytes);
 

@@ -30,7 +30,7 @@ class PageStore final : public Pages {
   // `disk` and `data_key` must outlive it.
   PageStore(Disk& disk, const crypto::Aead& data_key, const Geometry& geometry);
 
-  // Reads the superblock and replays the log; writes nothing. If a record has rotted and has no
+  // Reads the superblock and replays the log; changes neither. If a record has rotted and has no
   // copy, the pages are those before it, but note() is still that of the last commit. Errors:
   // kCorrupt if that note is lost, too; kIo.
   Status recover(Rot& rot);
@@ -65,6 +65,8 @@ class PageStore final : public Pages {
   const std::string& damaged_home() const { return damaged_home_; }
   // True if recover() has dropped the last record, which may never have been complete.
   bool dropped_torn_commit() const { return dropped_torn_commit_; }
+  // True if recover() has missed the log or its end. Any number of commits may be lost then.
+  bool is_log_short() const { return is_log_short_; }
 
  private:
   size_t usable_bytes() const { return page_bytes() - reserved_bytes(); }
@@ -87,6 +89,7 @@ class PageStore final : public Pages {
   std::string uncommitted_;  // their deltas since the last commit
   std::string damaged_home_;
   bool dropped_torn_commit_ = false;
+  bool is_log_short_ = false;
 };
 
 }  // namespace es::store

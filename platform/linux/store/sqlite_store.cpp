@@ -44,9 +44,10 @@ SqliteStore::~SqliteStore() {
 Result<ports::Loaded> SqliteStore::load() {
   ES_ASSERT(!thread_.joinable());
   ES_TRY(ports::Loaded loaded, open_database());
-  // The data is complete. A board with a full disk starts with it, but its writes fail until
-  // reopen() finds space.
-  record(edge_->settle());
+  // A board with a full disk starts, but its writes fail until reopen() finds space. If entries are
+  // lost, the owner may refuse to start, and the damaged files may be the only copy. They stay as
+  // they are until its first write.
+  record(loaded.lost ? Status() : edge_->settle());
   thread_ = std::thread([this] { run(); });
   return loaded;
 }
@@ -158,10 +159,10 @@ Status SqliteStore::commit(const Group& group) {
   for (const Queued& queued : group) {
     if (!queued.refused) batches.push_back(&queued.batch);
   }
-  if (batches.empty()) return {};
-  Status status = edge_->commit(batches);
+  Status status = edge_->settle();  // see load()
+  if (status.ok() && !batches.empty()) status = edge_->commit(batches);
   record(status);
-  if (!status.ok()) return status;
+  if (!status.ok() || batches.empty()) return status;
 
   const std::lock_guard lock(mutex_);
   ++counters_.transactions;

@@ -10,7 +10,8 @@
 //   store.write(batch, done);
 //
 // If load() returns kCorrupt, the store is not changed and the daemon does not start. The board
-// must join again with an empty data directory.
+// must join again with an empty data directory. If it reports lost entries, the store is not
+// changed before the first write.
 
 #include <condition_variable>
 #include <cstdint>

@@ -20,15 +20,21 @@ Result<NewestSuperblock> read_superblock(Disk& disk, const crypto::Aead& data_ke
   ES_TRY(const bool is_there, disk.exists(kPagesFile));
   if (!is_there) return corrupt("edge.pages is gone");
   std::optional<NewestSuperblock> newest;
+  Status readable;
   for (const int copy : {0, 1}) {
-    ES_TRY(const std::string block, disk.read(kPagesFile, offset_of_copy(copy), kSuperblockBytes));
-    const auto plain = Epoch::open_block(data_key, block, kSuperblockPurpose);
+    const auto block = disk.read(kPagesFile, offset_of_copy(copy), kSuperblockBytes);
+    if (!block.ok()) {
+      readable = block.error();
+      continue;
+    }
+    const auto plain = Epoch::open_block(data_key, *block, kSuperblockPurpose);
     if (!plain.ok()) continue;
     ES_TRY(Superblock superblock, wire::decode<Superblock>(*plain));
     if (!newest || superblock.generation > newest->superblock.generation)
-      newest = {std::move(superblock), block.substr(0, Epoch::kIdBytes), copy};
+      newest = {std::move(superblock), block->substr(0, Epoch::kIdBytes), copy};
   }
   if (newest) return *std::move(newest);
+  ES_CHECK(readable);
   return corrupt("both superblocks of edge.pages are damaged, or were written with another key");
 }
 

@@ -52,7 +52,8 @@ struct NewestSuperblock {
   int copy = 0;  // 0 or 1; the other one may be older or damaged
 };
 
-// Errors: kCorrupt if neither copy is intact, kIo.
+// Either copy is enough, also if the other one is unreadable. Errors: kCorrupt if both are damaged,
+// kIo.
 Result<NewestSuperblock> read_superblock(Disk& disk, const crypto::Aead& data_key);
 
 // Both copies are durable when this returns. `intact_copy` is overwritten last. Errors: kIo.

@@ -1,6 +1,9 @@
-// Writes and syncs that fail, and a disk that is full.
+// Reads, writes and syncs that fail, and a disk that is full.
 
 #include <doctest.h>
+#include <sys/resource.h>
+
+#include <csignal>
 
 #include "tests/unit/linux_store/fixture.h"
 
@@ -13,32 +16,35 @@ TEST_CASE("slow: a failed sync or write is final, and earlier acknowledged write
       PowerDisk disk;
       Prng prng(nth);
       ports::Loaded model;
-      bool failed = false;
+      ports::Loaded with_failed;
       {
-        StoreOptions options;
-        options.disk = &disk;
-        OpenStore store("", options);
+        OpenStore store("", {.dir = "", .post = {}, .disk = &disk});
         disk.*which = nth;
-        for (int number = 0; number < 40; ++number) {
+        disk.surviving_writes = nth % 2;
+        Status status;
+        for (int number = 0; number < 40 && status.ok(); ++number) {
+          model = with_failed;
           const ports::Batch batch = draw_batch(model, prng);
-          const Status status = store.write(batch);
-          CHECK_FALSE((failed && status.ok()));
-          if (status.ok())
-            apply_to(model, batch);
-          else
-            CHECK(status.error().code == Errc::kIo);
-          if (!status.ok() && !failed) break;
+          apply_to(with_failed, batch);
+          status = store.write(batch);
         }
-        failed = !store.write(entries(9999, 9999, 1)).ok();
-        CHECK(failed);
+        REQUIRE_FALSE(status.ok());
+        CHECK(status.error().code == Errc::kIo);
+        // The disk works again, and this batch fits any log.
+        const size_t operations = disk.trace.operations.size();
+        ports::Batch valid;
+        valid.facts["after"] = "the failure";
+        status = store.write(valid);
+        REQUIRE_FALSE(status.ok());
+        CHECK(status.error().code == Errc::kIo);
+        store.store.reset();
+        CHECK(disk.trace.operations.size() == operations);
       }
-      disk.*which = 0;
-      StoreOptions options;
-      options.disk = &disk;
-      const auto loaded = try_load("", options);
+      REQUIRE(disk.probe().ok());
+      const auto loaded = try_load("", {.dir = "", .post = {}, .disk = &disk});
       REQUIRE(loaded.ok());
       // A batch whose sync failed may or may not be there.
-      CHECK(last_index(*loaded) >= last_index(model));
+      CHECK((same(*loaded, model) || same(*loaded, with_failed)));
     }
   }
 }
@@ -125,6 +131,100 @@ TEST_CASE(
     store.loop.run_until([&] { return found.has_value(); });
     CHECK(same(*found, sample.content));
     CHECK(store.write(entries(71, 71, 4)).ok());
+  }
+}
+
+TEST_CASE("the log does not grow on a disk that is nearly full") {
+  PowerDisk disk;
+  ports::Loaded loaded;
+  const auto store = open_on(disk, loaded).value();
+  disk.capacity_bytes = disk.used_bytes() + 200'000;
+  for (int number = 0; number < 100; ++number) {
+    ports::Batch batch;
+    batch.facts["count"] = std::to_string(number);
+    REQUIRE(store->commit({&batch}).ok());
+    if (store->wants_checkpoint()) REQUIRE(store->checkpoint().ok());
+  }
+  CHECK(disk.files[kLogFile].size() == CommitLog::kBytesMin);
+}
+
+TEST_CASE("a log that fails to grow gives the room back") {
+  PowerDisk disk;
+  CommitLog log(disk, 4096, CommitLog::kBytesMin);
+  disk.fail_write = 2;
+  CHECK_FALSE(log.reserve().ok());
+  CHECK(disk.used_bytes() == 0);
+}
+
+TEST_CASE("the probe needs room that it can really get, whatever the file system reports") {
+  const TempDir dir;
+  FolderDisk disk(dir.path());
+  rlimit before{};
+  REQUIRE(getrlimit(RLIMIT_FSIZE, &before) == 0);
+  const rlimit small{512 << 10, before.rlim_max};
+  const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+  REQUIRE(setrlimit(RLIMIT_FSIZE, &small) == 0);
+  const Status limited = disk.probe();
+  REQUIRE(setrlimit(RLIMIT_FSIZE, &before) == 0);
+  static_cast<void>(std::signal(SIGXFSZ, handler));
+  CHECK_FALSE(limited.ok());
+  CHECK(disk.probe().ok());
+  CHECK_FALSE(disk.exists("probe").value());
+}
+
+TEST_CASE("one unreadable superblock is harmless, two are a failing disk") {
+  const Sample sample = crashed_sample();
+  for (const uint64_t at : {0u, kAlignmentBytesMax}) {
+    PowerDisk disk(sample.files);
+    disk.fail_reads = -1;
+    disk.unreadable = {{kPagesFile, at}};
+    ports::Loaded loaded;
+    REQUIRE(open_on(disk, loaded).ok());
+    CHECK(same(loaded, sample.content));
+    disk.unreadable.emplace(kPagesFile, kAlignmentBytesMax - at);
+    CHECK(open_on(disk, loaded).error().code == Errc::kIo);
+  }
+}
+
+TEST_CASE("one unreadable unit of the log is reported as damage") {
+  const Sample sample = crashed_sample();
+  const std::string& log = sample.files.at(kLogFile);
+  const size_t last = log.rfind(log.substr(0, Epoch::kIdBytes)) / 4096 * 4096;
+  for (const size_t at : {last - 4096, last, last + 4096, log.size() - 4096}) {
+    CAPTURE(at);
+    PowerDisk disk(sample.files);
+    disk.fail_reads = -1;
+    disk.unreadable = {{kLogFile, at + 512}};
+    ports::Loaded loaded;
+    const auto store = open_on(disk, loaded);
+    REQUIRE(store.ok());
+    CHECK((*store)->notices().at(0).find("unreadable at byte " + std::to_string(at)) !=
+          std::string::npos);
+    ports::Loaded expected = sample.content;
+    if (at == last) expected.entries.pop_back();
+    CHECK(same(loaded, expected));
+  }
+}
+
+TEST_CASE("a disk that fails for a moment, or in more than one unit, loses no commit") {
+  const Sample sample = crashed_sample();
+  for (const int fail_reads : {1, 2, 3, -1}) {
+    CAPTURE(fail_reads);
+    PowerDisk disk(sample.files);
+    for (uint64_t at = 0; at < CommitLog::kBytesMin; at += 4096)
+      disk.unreadable.emplace(kLogFile, at);
+    disk.fail_reads = fail_reads;
+    disk.fail_probe = fail_reads == 2;  // the moment is not over between the two reads
+    ports::Loaded loaded;
+    const auto store = open_on(disk, loaded);
+    REQUIRE(store.ok() == (fail_reads == 1));
+    if (store.ok()) {
+      CHECK((*store)->notices().empty());
+      CHECK(same(loaded, sample.content));
+    } else {
+      CHECK(store.error().code == Errc::kIo);
+      CHECK(disk.files == sample.files);
+    }
   }
 }
 

@@ -52,6 +52,18 @@ struct Medium {
   std::string bytes = {};
   std::vector<const Operation*> pending = {};
 
+  // The file keeps its size, but the other writes are forgotten.
+  void fail_sync(uint64_t surviving_writes) {
+    for (size_t i = 0; i < pending.size(); ++i) {
+      const Operation& operation = *pending[i];
+      if (i < surviving_writes || operation.kind == Operation::Kind::kTruncate)
+        change(bytes, operation);
+      else
+        bytes.resize(std::max<size_t>(bytes.size(), operation.offset + operation.bytes.size()));
+    }
+    pending.clear();
+  }
+
   // Returns false if the file is not there afterwards.
   bool lose_power(Cut how, Prng& prng) {
     const auto survives = [&] {
@@ -91,6 +103,9 @@ Outage Trace::cut(size_t upto, Cut how, Prng& prng) const {
         medium.pending.clear();
         break;
       }
+      case Operation::Kind::kFailedSync:
+        media[operation.name].fail_sync(operation.offset);
+        break;
       case Operation::Kind::kSyncNames:
         std::erase_if(media, [](const auto& named) { return named.second.is_removed; });
         for (auto& [name, medium] : media) medium.is_named = true;
@@ -127,8 +142,28 @@ Result<uint64_t> PowerDisk::size(const std::string& name) {
 }
 
 Result<std::string> PowerDisk::read(const std::string& name, uint64_t offset, size_t length) {
+  for (const auto& [file, at] : unreadable) {
+    if (fail_reads == 0 || file != name || at < offset || at >= offset + length) continue;
+    if (fail_reads > 0) --fail_reads;
+    return Error{Errc::kIo, "the data disk fails"};
+  }
   const std::string& bytes = files.at(name);
   return offset < bytes.size() ? bytes.substr(offset, length) : std::string();
+}
+
+uint64_t PowerDisk::free_bytes() {
+  return capacity_bytes == 0 ? UINT64_MAX : capacity_bytes - std::min(capacity_bytes, used_bytes());
+}
+
+void PowerDisk::drop_cache(const std::string& name) {
+  if (only_cached_.erase(name) == 0 || !files.contains(name)) return;
+  Prng unused(0);
+  files[name] = trace.cut(trace.operations.size(), {Cut::kKeepAll}, unused).files.at(name);
+}
+
+Status PowerDisk::probe() {
+  for (const auto& [name, bytes] : files) drop_cache(name);
+  return fail_probe ? Status(Error{Errc::kIo, "the data disk fails"}) : Status();
 }
 
 Status PowerDisk::perform(Operation operation) {
@@ -151,7 +186,13 @@ Status PowerDisk::do_write(const std::string& name, uint64_t offset, std::string
 }
 
 Status PowerDisk::do_sync(const std::string& name) {
-  if (fails(fail_sync)) return Error{Errc::kIo, "the data disk fails"};
+  if (fails(fail_sync)) {
+    if (name != ".") {
+      trace.operations.push_back({Operation::Kind::kFailedSync, name, surviving_writes});
+      only_cached_.insert(name);
+    }
+    return Error{Errc::kIo, "the data disk fails"};
+  }
   if (name == never_synced) return {};
   trace.operations.push_back(
       {name == "." ? Operation::Kind::kSyncNames : Operation::Kind::kSync, name});

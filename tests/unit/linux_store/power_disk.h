@@ -2,9 +2,13 @@
 // PowerDisk: a Disk in memory that records every operation. Trace::cut() returns the files as they
 // may be after a power cut at any point: writes without a sync may be there, missing or torn, or
 // may have destroyed the aligned units that they touch.
+//
+// A sync fails as in Linux: the writes before it can still be read, but no later sync makes them
+// durable. After drop_cache() or probe(), only those that had reached the medium are there.
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,10 +33,20 @@ struct Cut {
 };
 
 struct Operation {
-  enum class Kind { kWrite, kTruncate, kSync, kSyncNames, kRemove, kBegin, kAcknowledged };
+  enum class Kind {
+    kWrite,
+    kTruncate,
+    kSync,
+    kFailedSync,
+    kSyncNames,
+    kRemove,
+    kBegin,
+    kAcknowledged
+  };
   Kind kind;
   std::string name = {};
-  uint64_t offset = 0;  // or the size, or the number for kBegin and kAcknowledged
+  // Or the size; the number for kBegin and kAcknowledged; how many writes survive a kFailedSync.
+  uint64_t offset = 0;
   std::string bytes = {};
 };
 
@@ -62,6 +76,9 @@ class PowerDisk final : public Disk {
   Result<uint64_t> size(const std::string& name) override;
   Result<std::string> read(const std::string& name, uint64_t offset, size_t length) override;
   Status truncate(const std::string& name, uint64_t size_bytes) override;
+  uint64_t free_bytes() override;
+  void drop_cache(const std::string& name) override;
+  Status probe() override;
 
   void mark(Operation::Kind kind, uint64_t number) {
     trace.operations.push_back({kind, "", number});
@@ -70,10 +87,14 @@ class PowerDisk final : public Disk {
 
   Files files;
   Trace trace;
-  int fail_sync = 0;            // the n-th sync from now fails
-  int fail_write = 0;           // the n-th write from now fails
-  uint64_t capacity_bytes = 0;  // 0: unlimited
-  std::string never_synced;     // only pretends to sync this file; ".": the names
+  int fail_sync = 0;              // the n-th sync from now fails
+  int fail_write = 0;             // the n-th write from now fails
+  uint64_t capacity_bytes = 0;    // 0: unlimited
+  std::string never_synced;       // only pretends to sync this file; ".": the names
+  uint64_t surviving_writes = 0;  // the first n writes before a failed sync reach the medium
+  int fail_reads = 0;             // the next n reads of `unreadable` sectors fail; -1: all
+  std::set<std::pair<std::string, uint64_t>> unreadable;  // file and offset
+  bool fail_probe = false;
 
  private:
   Status do_write(const std::string& name, uint64_t offset, std::string_view bytes) override;
@@ -81,6 +102,8 @@ class PowerDisk final : public Disk {
   Status do_sync_names() override { return do_sync("."); }
   Status do_remove(const std::string& name) override;
   Status perform(Operation operation);
+
+  std::set<std::string> only_cached_;  // files that differ from the medium after a failed sync
 };
 
 }  // namespace es::store

@@ -160,6 +160,36 @@ TEST_CASE("a power cut after any operation of a short life loses nothing") {
   CHECK_MESSAGE(found.failures() == 0, found.first);
 }
 
+TEST_CASE("slow: any sync fails, the store is reopened, and a power cut loses nothing") {
+  const Experiment experiment{.how = {Cut::kGarbage, 4096}};
+  Findings found;
+  for (int nth = 1;; ++nth) {
+    PowerDisk disk;
+    disk.fail_sync = nth / 2 + 1;
+    disk.surviving_writes = nth % 2;
+    Prng prng(7);
+    Models models(1);
+    if (run_workload(disk, experiment, 20, prng, models)) break;
+    REQUIRE(disk.fail_sync == 0);
+    REQUIRE(disk.probe().ok());
+    cut_recovery(experiment, disk, models, prng, found);
+  }
+  MESSAGE(found.outages << " power cuts");
+  CHECK(found.outages > 1000);
+  CHECK_MESSAGE(found.failures() == 0, found.first);
+}
+
+TEST_CASE("control: after a failed sync, a write can be read, but never becomes durable") {
+  PowerDisk disk(Files{{"file", "old"}});
+  disk.fail_sync = 1;
+  REQUIRE(disk.write("file", 0, "new").ok());
+  REQUIRE_FALSE(disk.sync("file").ok());
+  REQUIRE(disk.sync("file").ok());
+  CHECK(disk.read("file", 0, 3).value() == "new");
+  disk.drop_cache("file");
+  CHECK(disk.read("file", 0, 3).value() == "old");
+}
+
 TEST_CASE("slow: format 1 is taken over, with a power cut after any operation") {
   for (const std::string name : {"crashed", "closed"}) {
     CAPTURE(name);

@@ -274,4 +274,63 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("a store that has lost entries stays as it is until the first write") {
+  for (Sample sample : {crashed_sample(), format1_sample("crashed")}) {
+    sample.files.at("snapshot-1")[100] ^= 1;
+    PowerDisk disk(sample.files);
+    OpenStore store("", {.dir = "", .post = {}, .disk = &disk});
+    store.reopen();
+    CHECK(reports_loss(store.loaded, sample.content));
+    CHECK(disk.files == sample.files);
+    REQUIRE(store.write({}).ok());
+    store.reopen();
+    CHECK(reports_loss(store.loaded, sample.content));
+    CHECK(store->counters().wear.repairs == 1);
+    CHECK_FALSE(disk.files.contains("snapshot-1"));
+    CHECK_FALSE(disk.files.contains(kOldDatabaseFile));
+  }
+}
+
+TEST_CASE("a manager whose log is gone or cut short does not start: it may have voted since") {
+  for (const bool is_gone : {true, false}) {
+    PowerDisk disk(crashed_sample().files);
+    disk.files[kLogFile].resize(4096);
+    if (is_gone) disk.files.erase(kLogFile);
+    ports::Loaded loaded;
+    const auto store = open_on(disk, loaded);
+    REQUIRE_FALSE(store.ok());
+    CHECK(store.error().code == Errc::kCorrupt);
+    CHECK(disk.trace.operations.empty());
+  }
+}
+
+TEST_CASE("rot in a record that has replaced entries is left to Raft") {
+  Sample sample = crashed_sample();
+  PowerDisk disk(sample.files);
+  ports::Loaded loaded;
+  const auto store = open_on(disk, loaded).value();
+  ports::Batch replace = entries(69, 70, 5, 5000);
+  replace.truncate_from = 69;
+  ports::Batch vote;
+  vote.hard_state = {6, 1};
+  for (const ports::Batch* batch : {&replace, &vote}) {
+    REQUIRE(store->commit({batch}).ok());
+    apply_to(sample.content, *batch);
+  }
+  disk.files[kLogFile][1000] ^= 1;
+  Outcomes outcomes;
+  outcomes.count(disk.files, sample.content, true);
+  CHECK(outcomes.healed == 1);
+}
+
+TEST_CASE("known limit: records at the end of the log that vanish whole leave no trace") {
+  PowerDisk disk(crashed_sample().files);
+  std::string& log = disk.files[kLogFile];
+  const size_t last = log.rfind(log.substr(0, Epoch::kIdBytes)) / 4096 * 4096;
+  log.replace(last - 4096, 8192, 8192, '\xff');
+  ports::Loaded loaded;
+  CHECK(open_on(disk, loaded).value()->notices().empty());
+  CHECK(last_index(loaded) == 68);
+}
+
 }  // namespace es::store

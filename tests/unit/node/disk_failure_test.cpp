@@ -125,4 +125,28 @@ TEST_CASE(
   CHECK(manager.refusals == 2);
 }
 
+TEST_CASE("a disk whose syncs take 3 s is in service, also with two writes under way") {
+  for (const bool has_hung : {false, true}) {
+    CAPTURE(has_hung);
+    LoneManager manager;
+    manager.settle();
+    manager.create_service("first");
+    manager.step(Tick{});
+    manager.create_service("second");
+    if (has_hung) manager.now = manager.now + kDiskPatience;
+    manager.step(Tick{});
+    REQUIRE(manager.writes.size() == 2);
+    for (int sync = 0; sync < 10 && !manager.writes.empty(); ++sync) {
+      const uint64_t id = manager.writes.front().id;
+      manager.writes.erase(manager.writes.begin());
+      manager.now = manager.now + seconds(3);
+      manager.step(Tick{});
+      manager.step(Persisted{id, {}});
+    }
+    CHECK(manager.writes.empty());
+    CHECK_FALSE(manager.node->disk_trouble());
+    CHECK(says(manager, "has not finished a write") == has_hung);
+  }
+}
+
 }  // namespace es::node
