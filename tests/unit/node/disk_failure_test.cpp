@@ -131,17 +131,15 @@ TEST_CASE("a disk whose syncs take 3 s is in service, also with two writes under
     LoneManager manager;
     manager.settle();
     manager.create_service("first");
-    manager.step(Tick{});
-    manager.create_service("second");
+    const uint64_t term = manager.node->replica()->raft().term();
+    manager.hear(raft::Message{7, 1, term + 5, raft::Vote{1000, 1, true}});
     if (has_hung) manager.now = manager.now + kDiskPatience;
     manager.step(Tick{});
     REQUIRE(manager.writes.size() == 2);
-    for (int sync = 0; sync < 10 && !manager.writes.empty(); ++sync) {
-      const uint64_t id = manager.writes.front().id;
-      manager.writes.erase(manager.writes.begin());
+    for (int sync = 0; sync < 20 && !manager.writes.empty(); ++sync) {
       manager.now = manager.now + seconds(3);
       manager.step(Tick{});
-      manager.step(Persisted{id, {}});
+      manager.write_one();
     }
     CHECK(manager.writes.empty());
     CHECK_FALSE(manager.node->disk_trouble());
