@@ -125,4 +125,26 @@ TEST_CASE(
   CHECK(manager.refusals == 2);
 }
 
+TEST_CASE("a disk whose syncs take 3 s is in service, also with two writes under way") {
+  for (const bool has_hung : {false, true}) {
+    CAPTURE(has_hung);
+    LoneManager manager;
+    manager.settle();
+    manager.create_service("first");
+    const uint64_t term = manager.node->replica()->raft().term();
+    manager.hear(raft::Message{7, 1, term + 5, raft::Vote{1000, 1, true}});
+    if (has_hung) manager.now = manager.now + kDiskPatience;
+    manager.step(Tick{});
+    REQUIRE(manager.writes.size() == 2);
+    for (int sync = 0; sync < 20 && !manager.writes.empty(); ++sync) {
+      manager.now = manager.now + seconds(3);
+      manager.step(Tick{});
+      manager.write_one();
+    }
+    CHECK(manager.writes.empty());
+    CHECK_FALSE(manager.node->disk_trouble());
+    CHECK(says(manager, "has not finished a write") == has_hung);
+  }
+}
+
 }  // namespace es::node
