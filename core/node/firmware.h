@@ -36,11 +36,6 @@ constexpr Duration kCertificateRetry = seconds(5);
 constexpr Duration kReopenPause = milliseconds(500);
 constexpr Duration kReopenPauseMax = seconds(4);
 
-// After this time without an answer from its disk, a leader hands over. Otherwise, it would keep
-// leading but start nothing new, because the other managers commit without it. Healthy cards
-// sometimes stall for a second or two; one whose syncs take five is of no use.
-constexpr Duration kDiskPatience = seconds(4);
-
 constexpr size_t kMaxEarlyRequests = 1'024;
 
 // After this time without a session, no known node answers. The managers may have new addresses, so

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/node/firmware.h"
-
 namespace es::node {
 
 namespace {

@@ -34,6 +34,11 @@ constexpr size_t kWritesWaitingMax = 256;
 constexpr size_t kWriteBytesWaitingMax = 4u << 20;
 constexpr Duration kWriteRetry = milliseconds(50);
 
+// After this time without an answer from its disk, a leader hands over. Otherwise, it would keep
+// leading but start nothing new, because the other managers commit without it. Healthy cards
+// sometimes stall for a second or two; one whose syncs take five is of no use.
+constexpr Duration kDiskPatience = seconds(4);
+
 struct WriteCounters {
   uint64_t retried = 0;    // writes that the store refused because it had no room
   uint64_t held_back = 0;  // messages dropped because too much was waiting
@@ -69,7 +74,8 @@ class WriteQueue {
   bool holds_fact(const std::string& name) const;
   // Returns true if a snapshot is not durable yet. Its owner creates no other one until then.
   bool holds_snapshot() const;
-  // Time since the oldest unanswered write was given to the store; 0 if there is none.
+  // Time since the oldest unanswered write was given to the store, or since the timely answer to the
+  // one before it; 0 if there is none.
   Duration unanswered(Instant now) const {
     return under_way_.empty() ? Duration{} : now - under_way_.front().handed_over;
   }

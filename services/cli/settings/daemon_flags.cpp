@@ -79,8 +79,8 @@ constexpr std::array kDaemonFlags{
             "PATH",
             "Path of crun or runc (default: the crun beside edgeswarm, or the one installed)"},
     Setting{"store-alignment", take_store_alignment, "SIZE",
-            "What a power cut may destroy around a write to the data disk: 512, 4K or 16K (default "
-            "4K)"},
+            "What a power cut may destroy around a write to the data disk: 4K, 16K, or 512 if the "
+            "file system's blocks are that small (default 4K)"},
     Setting{"gossip-port",
             [](const std::string& text, Settings& to) {
               return take_port_number(text, to.gossip_port);
