@@ -137,7 +137,9 @@ void write_unified(JsonWriter& out, const ResourceRequirements& resources,
     out.member("cpu.weight", std::to_string(cgroup::cpu_weight(resources.reservations.cpu_nano)));
   }
   if (facts.memory_controller && resources.reservations.memory_bytes > 0) {
-    out.member("memory.min", std::to_string(resources.reservations.memory_bytes));
+    // memory.min is the guarantee. Monitoring tools read memory.low, which Docker sets.
+    for (const char* name : {"memory.low", "memory.min"})
+      out.member(name, std::to_string(resources.reservations.memory_bytes));
   }
   out.end_object();
 }

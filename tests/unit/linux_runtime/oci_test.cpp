@@ -139,7 +139,9 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
   const std::string v2 = write_oci_config(config, v2_facts).value();
   CHECK(has(v2, "\"memory\":{\"limit\":67108864,\"swap\":67108864}"));
   CHECK(has(v2, "\"cpu\":{\"period\":100000,\"quota\":150000}"));
-  CHECK(has(v2, "\"unified\":{\"cpu.weight\":\"25\",\"memory.min\":\"33554432\"}"));
+  CHECK(has(v2,
+            "\"unified\":{\"cpu.weight\":\"25\",\"memory.low\":\"33554432\",\"memory.min\":"
+            "\"33554432\"}"));
   CHECK(has(v2, "{\"type\":\"cgroup\"}"));
 
   BundleFacts bare = facts();  // as on a Raspberry Pi with its default boot options
