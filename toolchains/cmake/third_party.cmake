@@ -66,8 +66,8 @@ tp_library(llhttp INCLUDE ${llhttp}/usr/include LIBS ${llhttp_archive})
 tp_folder(cares cares-${debian_architecture})
 file(GLOB cares_archive ${cares}/usr/lib/*/libcares.a)
 file(GLOB cares_include ${cares}/usr/include ${cares}/usr/include/*-linux-*)
-tp_library(cares_libc SOURCES ${ES_THIRD_PARTY_CONFIG}/cares_libc.c)
-tp_library(cares INCLUDE ${cares_include} LIBS ${cares_archive} tp_cares_libc)
+tp_library(trixie_libc SOURCES ${ES_THIRD_PARTY_CONFIG}/trixie_libc.c)
+tp_library(cares INCLUDE ${cares_include} LIBS ${cares_archive} tp_trixie_libc)
 
 tp_folder(yaml yaml)
 tp_library(yaml
@@ -78,6 +78,9 @@ include(${ES_THIRD_PARTY_CONFIG}/uv.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/mbedtls.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/sqlite.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/archive.cmake) # and zlib, zstd
+if(ES_PRODUCT)
+  include(${ES_THIRD_PARTY_CONFIG}/crun.cmake)
+endif()
 
 # These libraries protect shared data with pthread locks, which the thread sanitizer sees. Checking
 # their internals would take most of the time of the store and TLS tests. libuv is checked, because

@@ -7,6 +7,7 @@
 
 third_party_root=$EDGESWARM_CACHE/third_party
 private_apt=$EDGESWARM_CACHE/apt
+debian_keyring=signed-by=/usr/share/keyrings/debian-archive-keyring.gpg
 
 # Prints "name kind package=version kept..." lines.
 third_party_entries() { grep -v -e '^#' -e '^$' "$ES_ROOT/toolchains/third_party.list"; }
@@ -38,17 +39,20 @@ listed_mirrors() {
       END { print m, s }'
 }
 
-write_private_apt_configuration() {
-  local main security keyring="[signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]"
+third_party_sources() {
+  local main security
   read -r main security < <(debian_mirrors)
-  [[ -n $main ]] || die "the apt configuration of this machine contains no Debian mirror"
+  printf 'deb-src [%s] %s trixie main\n' "$debian_keyring" "$main"
+  printf 'deb [%s] %s trixie main\n' "$debian_keyring" "$main"
+  [[ -z $security ]] || printf 'deb-src [%s] %s trixie-security main\n' "$debian_keyring" "$security"
+}
+
+# Reads a sources.list from standard input. Arguments: the main architecture, others...
+write_private_apt_configuration() {
   mkdir -p "$private_apt"/{lists/partial,cache/archives/partial,parts,state}
   touch "$private_apt/state/status"
-  {
-    printf 'deb-src %s %s trixie main\n' "$keyring" "$main"
-    printf 'deb %s %s trixie main\n' "${keyring%]} arch=amd64,arm64,armhf]" "$main"
-    [[ -z $security ]] || printf 'deb-src %s %s trixie-security main\n' "$keyring" "$security"
-  } >"$private_apt/sources.list"
+  cat >"$private_apt/sources.list"
+  [[ $(listed_mirrors) == [a-z]* ]] || die "the apt configuration of this machine contains no Debian mirror"
   cat >"$private_apt/apt.conf" <<CONF
 Dir::State "$private_apt/state";
 Dir::State::status "$private_apt/state/status";
@@ -58,8 +62,8 @@ Dir::Etc::sourcelist "$private_apt/sources.list";
 Dir::Etc::sourceparts "$private_apt/parts";
 Dir::Etc::preferences "$private_apt/parts/none";
 Dir::Etc::preferencesparts "$private_apt/parts";
-APT::Architecture "amd64";
-APT::Architectures { "amd64"; "arm64"; "armhf"; };
+APT::Architecture "$1";
+APT::Architectures { $(printf '"%s"; ' "$@")};
 APT::Sandbox::User "root";
 Acquire::Languages "none";
 Acquire::Retries "3";
@@ -108,9 +112,9 @@ unpack_package() { # kind folder; the downloads are in the current folder
       dpkg-source -q --no-check -x ./*.dsc "$folder"
       ;;
     orig)
-      verify_downloads ./*.orig.tar.*
+      verify_downloads ./*.orig.tar.?z
       mkdir "$folder"
-      tar -xf ./*.orig.tar.* -C "$folder" --strip-components=1
+      tar -xf ./*.orig.tar.?z -C "$folder" --strip-components=1
       ;;
     deb)
       for file in ./*.deb; do
@@ -155,7 +159,7 @@ fetch_third_party() {
   [[ ${#wanted[@]} == 0 ]] && return
   mkdir -p "$third_party_root"
   say "setup: fetching ${#wanted[@]} third-party packages"
-  write_private_apt_configuration
+  third_party_sources | write_private_apt_configuration amd64 arm64 armhf
   private_apt_get update || warn "apt-get update reported errors; continuing anyway"
   for entry in "${wanted[@]}"; do
     set -f
