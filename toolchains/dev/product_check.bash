@@ -9,9 +9,9 @@ passed=0
 failed=0
 
 case $preset in
-  x86_64) machine='Advanced Micro Devices X86-64' run=() ;;
-  aarch64) machine='AArch64' run=(qemu-aarch64-static) ;;
-  armv7) machine='ARM' run=(qemu-arm-static) ;;
+  x86_64) machine='Advanced Micro Devices X86-64' architecture=amd64 run=() ;;
+  aarch64) machine='AArch64' architecture=arm64 run=(qemu-aarch64-static) ;;
+  armv7) machine='ARM' architecture=armhf run=(qemu-arm-static) ;;
 esac
 
 count() { # name, then a command
@@ -28,9 +28,9 @@ count() { # name, then a command
 
 small_enough() { echo "$size bytes, more than $size_max" && ((size <= size_max)); }
 
-static_for_the_processor() {
-  readelf -h "$build/edgeswarm" | grep -q "Machine: *$machine" || { echo "not for $machine"; return 1; }
-  ! readelf -ld "$build/edgeswarm" | grep -E 'INTERP|NEEDED'
+static_for_the_processor() { # program
+  readelf -h "$build/$1" | grep -q "Machine: *$machine" || { echo "not for $machine"; return 1; }
+  ! readelf -ld "$build/$1" | grep -E 'INTERP|NEEDED'
 }
 
 no_path_of_this_machine() { ! grep -aFoe "$PWD/" -e "$HOME/" "$build/edgeswarm"; }
@@ -56,9 +56,11 @@ for target in "$@"; do
   fi
   size=$(stat -c %s "$build/edgeswarm")
   count "edgeswarm for $preset has $size bytes, at most $size_max" small_enough
-  count "it is static, for $machine" static_for_the_processor
+  count "it is static, for $machine" static_for_the_processor edgeswarm
   count "it names no path of the machine it was built on" no_path_of_this_machine
   count "it runs" runs
+  count "crun is static, for $machine" static_for_the_processor crun
+  count "both make a Debian package" toolchains/package/build "$architecture" "build/packages/edgeswarm_$architecture.deb"
 done
 echo "$passed passed, $failed failed"
 ((failed == 0))

@@ -1,0 +1,95 @@
+# Sourced by the scripts that make packages, card images and virtual boards. Makes systems for other processors from
+# Debian's packages, without root: it only unpacks them, because their installation scripts would run ARM programs.
+source "$ES_ROOT/toolchains/dev/third_party.bash"
+
+debian_cache=$EDGESWARM_CACHE/debian
+system_tools=(cpio e2fsprogs kmod squashfs-tools)
+# Files get the time of the commit, so that two builds of it are equal.
+export TZ=UTC LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$ES_ROOT" log -1 --format=%ct 2>/dev/null || date +%s)}
+
+preset_of() { # Debian architecture
+  case $1 in
+    arm64) say aarch64 ;;
+    armhf) say armv7 ;;
+    amd64) say x86_64 ;;
+  esac
+}
+
+# Prints the words of a list without its comments. `@ARCH WORD...` counts only for that architecture.
+words_of() { # file, architecture
+  sed -e 's/#.*//' -e "s/^@${2:-} //" -e '/^@/d' "$1" | xargs -n1
+}
+
+# Downloads packages and their dependencies to the current folder. Arguments: suite, architecture, package...
+download_with_dependencies() {
+  local suite=$1 architecture=$2 private_apt=$PWD/apt main security
+  shift 2
+  read -r main security < <(debian_mirrors)
+  write_private_apt_configuration "$architecture" <<SOURCES
+deb [$debian_keyring] $main $suite main non-free-firmware
+${security:+deb [$debian_keyring] $security $suite-security main non-free-firmware}
+SOURCES
+  private_apt_get update
+  private_apt_get --download-only --no-install-recommends --yes install "$@"
+  mv "$private_apt"/cache/archives/*.deb .
+}
+
+# Prints the path of a folder in the cache with these packages and their dependencies in root/, and their versions in
+# `versions`. Arguments: suite, architecture, package...
+debian_system() (
+  set -e # bash clears this in $(...)
+  folder=$debian_cache/$1-$2-$(b2sum --length=32 <<<"$*" | cut -c1-8)
+  mkdir -p "$debian_cache"
+  exec 9>"$debian_cache/$1-$2.lock"
+  flock 9
+  if [[ ! -d $folder ]]; then
+    warn "downloading and unpacking Debian $1 for $2"
+    umask 022
+    rm -rf "$folder.new"
+    mkdir -p "$folder.new/root"
+    cd "$folder.new"
+    download_with_dependencies "$@" >&2
+    for package in *.deb; do
+      dpkg-deb --fsys-tarfile "$package" | tar -x --preserve-permissions --no-same-owner --keep-directory-symlink -C root
+      dpkg-deb --show "$package" >>versions
+    done
+    rm -rf apt ./*.deb
+    depmod -b root "$(kernel_release root)"
+    mv "$folder.new" "$folder"
+  fi
+  say "$folder"
+)
+
+# The system of the card image. Its kernel is also that of the guests in tests/qemu.
+board_system() { # architecture
+  # shellcheck disable=SC2046 # a list of words
+  debian_system trixie "$1" $(words_of "$ES_ROOT/config/image/packages.list" "$1")
+}
+
+kernel_release() { basename "$1"/lib/modules/*; } # root folder
+
+# Writes an initramfs with busybox, the script INIT, and modules with their dependencies. /modules/order lists them in the
+# order in which to load them. Arguments: file, root folder of a system, INIT, module...
+make_initramfs() {
+  local output=$1 root=$2 init=$3 folder module name
+  shift 3
+  folder=$(mktemp -d)
+  mkdir "$folder"/{dev,modules,proc,root}
+  cp "$root/bin/busybox" "$folder/"
+  install "$init" "$folder/init"
+  modprobe --config /dev/null -d "$root" -S "$(kernel_release "$root")" --show-depends --all "$@" |
+    awk '$1 == "insmod" && !seen[$2]++ { print $2 }' | while read -r module; do
+    name=$(basename "$module" .xz)
+    xz --decompress --force --stdout "$module" >"$folder/modules/$name" # boards are slow at this
+    say "$name" >>"$folder/modules/order"
+  done
+  chmod -R u=rwX,go=rX "$folder"
+  find "$folder" -exec touch --date="@$SOURCE_DATE_EPOCH" {} +
+  (cd "$folder" && find . | sort | cpio --quiet --create --format=newc --owner=0:0 --reproducible) >"$output"
+  rm -rf "$folder"
+}
+
+# Writes a read-only file system in which root owns every file. LZ4 is the quickest to make and to read.
+make_squashfs() { # file, folder
+  mksquashfs "$2" "$1" -noappend -all-root -no-xattrs -comp lz4 -quiet -no-progress
+}
