@@ -1,0 +1,23 @@
+# usage: ./dev image [--arch arm64|armhf] [--update]
+#
+# Make build/images/edgeswarm-ARCH.img, an image for the SD card of a Raspberry Pi (default: arm64), from the product and
+# Debian's packages. This needs no root once the tools are installed. The packages are downloaded once; --update downloads
+# their newest versions. config/image contains the recipe, and docs/boards.md explains how to use the image.
+source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+source toolchains/dev/debian.bash
+architecture=arm64
+update=false
+while [[ $# != 0 ]]; do
+  case $1:${2:-} in
+    -h:* | --help:*) help_and_exit "${BASH_SOURCE[0]}" ;;
+    --arch:arm64 | --arch:armhf) architecture=$2; shift ;;
+    --update:*) update=true ;;
+    *) die "invalid arguments '$*'; use --arch arm64 or armhf, and --update" ;;
+  esac
+  shift
+done
+./dev setup "${system_tools[@]}" dosfstools fdisk mtools >&2
+package=$(./dev package --arch "$architecture")
+if $update; then rm -rf "$debian_cache/trixie-$architecture"-*; fi
+toolchains/image/build "$architecture" "$package" "build/images/edgeswarm-$architecture.img"
+say "build/images/edgeswarm-$architecture.img"
