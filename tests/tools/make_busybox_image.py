@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Makes an image archive from Debian's busybox-static, for demos and tests.
 
-    make_busybox_image.py OUT.tar [--arch amd64|arm64|arm/v7|…] [--name busybox:latest]
+    make_busybox_image.py OUT.tar [--arch ARCH[=BUSYBOX][,…]] [--name busybox:latest]
                           [--format oci|docker] [--compress none|gzip]
 
-The architecture is what the image says of itself; the program inside is this machine's. The same arguments give the same bytes.
+ARCH (amd64, arm64, arm/v7, …) is what the image says of itself; the program inside is BUSYBOX, or this machine's. An OCI
+archive can have several. The same arguments give the same bytes.
 """
 import argparse
 import gzip
@@ -38,11 +39,10 @@ def entry(name, kind, mode, size=0, target=""):
     return info
 
 
-def layer_tar():
-    path = busybox_path()
+def layer_tar(path):
     with open(path, "rb") as file:
         program = file.read()
-    applets = subprocess.run([path, "--list"], capture_output=True, text=True, check=True).stdout.split()
+    applets = subprocess.run([busybox_path(), "--list"], capture_output=True, text=True, check=True).stdout.split()
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w", format=tarfile.USTAR_FORMAT) as tar:
         for folder in FOLDERS:
@@ -71,22 +71,22 @@ def descriptor(media_type, data, **more):
     return {"mediaType": "application/vnd.oci.image." + media_type, "digest": digest(data), "size": len(data), **more}
 
 
-def oci_files(name, platform, config, layer, layer_type):
-    manifest = to_json({
-        "schemaVersion": 2,
-        "mediaType": "application/vnd.oci.image.manifest.v1+json",
-        "config": descriptor("config.v1+json", config),
-        "layers": [descriptor(layer_type, layer)],
-    })
+def oci_files(name, images, layer_type):
     repository, _, tag = name.rpartition(":")
     full_name = name if "/" in repository else "docker.io/library/" + name
     annotations = {"io.containerd.image.name": full_name, "org.opencontainers.image.ref.name": tag}
-    index = to_json({
-        "schemaVersion": 2,
-        "manifests": [descriptor("manifest.v1+json", manifest, platform=platform, annotations=annotations)],
-    })
-    return [("oci-layout", to_json({"imageLayoutVersion": "1.0.0"})), (blob_path(layer), layer),
-            (blob_path(config), config), (blob_path(manifest), manifest), ("index.json", index)]
+    blobs, manifests = [], []
+    for platform, config, layer in images:
+        manifest = to_json({
+            "schemaVersion": 2,
+            "mediaType": "application/vnd.oci.image.manifest.v1+json",
+            "config": descriptor("config.v1+json", config),
+            "layers": [descriptor(layer_type, layer)],
+        })
+        blobs += [(blob_path(data), data) for data in (layer, config, manifest)]
+        manifests.append(descriptor("manifest.v1+json", manifest, platform=platform, annotations=annotations))
+    index = to_json({"schemaVersion": 2, "manifests": manifests})
+    return [("oci-layout", to_json({"imageLayoutVersion": "1.0.0"})), *blobs, ("index.json", index)]
 
 
 def docker_files(name, config, layer):
@@ -94,6 +94,24 @@ def docker_files(name, config, layer):
     layer_name = hashlib.sha256(layer).hexdigest() + "/layer.tar"
     manifest = to_json([{"Config": config_name, "RepoTags": [name], "Layers": [layer_name]}])
     return [(layer_name, layer), (config_name, config), ("manifest.json", manifest)]
+
+
+def image_for(arch, settings, zipped):
+    """The platform, the configuration and the layer."""
+    arch, _, program = arch.partition("=")
+    architecture, _, variant = arch.partition("/")
+    platform = {"architecture": architecture, "os": "linux"}
+    if variant:
+        platform["variant"] = variant
+    tar = layer_tar(program or busybox_path())
+    config = to_json({
+        "created": CREATED,
+        **platform,
+        "config": {"Env": ["PATH=/bin:/usr/bin"], "Cmd": ["sh"], **settings},
+        "rootfs": {"type": "layers", "diff_ids": [digest(tar)]},
+        "history": [{"created": CREATED, "created_by": "make_busybox_image.py"}],
+    })
+    return platform, config, gzip.compress(tar, compresslevel=6, mtime=0) if zipped else tar
 
 
 def main():
@@ -107,23 +125,12 @@ def main():
     options = parser.parse_args()
     name = options.name if ":" in options.name.rpartition("/")[2] else options.name + ":latest"
 
-    architecture, _, variant = options.arch.partition("/")
-    platform = {"architecture": architecture, "os": "linux"}
-    if variant:
-        platform["variant"] = variant
-    tar = layer_tar()
-    config = to_json({
-        "created": CREATED,
-        **platform,
-        "config": {"Env": ["PATH=/bin:/usr/bin"], "Cmd": ["sh"], **json.loads(options.config)},
-        "rootfs": {"type": "layers", "diff_ids": [digest(tar)]},
-        "history": [{"created": CREATED, "created_by": "make_busybox_image.py"}],
-    })
     zipped = options.compress == "gzip"
-    layer = gzip.compress(tar, compresslevel=6, mtime=0) if zipped else tar
+    images = [image_for(one, json.loads(options.config), zipped) for one in options.arch.split(",")]
     if options.format == "oci":
-        files = oci_files(name, platform, config, layer, "layer.v1.tar+gzip" if zipped else "layer.v1.tar")
+        files = oci_files(name, images, "layer.v1.tar+gzip" if zipped else "layer.v1.tar")
     else:
+        ((_, config, layer),) = images
         files = docker_files(name, config, layer)
     with tarfile.open(options.out, mode="w", format=tarfile.USTAR_FORMAT) as archive:
         for path, data in files:

@@ -3,7 +3,7 @@
 # Run tests. Without PART, or with `all`, run cluster, fresh (which includes unit) and qemu. At the same time, at a lower
 # priority, run scenario, sim, mutants, fuzz, products and check. Tests whose result depends only on their programs and
 # files (scenario, sim, mutants, fuzz) run again only after a change of these, or with ES_REPEAT=1. PATTERN selects
-# programs, scenario files or scripts of a part by name: unit:raft, scenario:election, cluster:01. Missing packages are
+# programs, scenario files or scripts of a part by name: unit:raft, scenario:election, cluster:01, qemu:pi. Missing packages are
 # installed before the tests start.
 #
 # `fresh` runs the first commands of the README on a bare Debian 12: the demo and the unit tests.
@@ -190,6 +190,9 @@ part_fuzz() {
     run_pure fuzz smoke 1800 "$(find build/smoke/tests/fuzz_* tests/fuzz -type f | sort)" ./dev fuzz --smoke
 }
 
+# Returns 1 if another lane has begun this test.
+take() { [[ -z ${ES_TAKEN:-} ]] || mkdir "$ES_TAKEN/$1" 2>/dev/null || [[ ! -d $ES_TAKEN/$1 ]]; }
+
 part_cluster() {
   local script
   [[ $(id -u) == 0 ]] || { skip cluster "needs root for network namespaces and containers"; return; }
@@ -198,7 +201,7 @@ part_cluster() {
   fetch_tools
   for script in tests/cluster/*; do
     [[ -f $script && -x $script && $script == *.@(sh|py) && $script == *"$1"* ]] || continue
-    if [[ -n ${ES_TAKEN:-} ]] && ! mkdir "$ES_TAKEN/${script##*/}" && [[ -d $ES_TAKEN/${script##*/} ]]; then continue; fi 2>/dev/null
+    take "${script##*/}" || continue
     run_counted cluster "$(basename "$script")" 600 "$script"
   done
 }
@@ -221,7 +224,7 @@ part_products() {
   for preset in x86_64 aarch64 armv7; do
     [[ $preset == *"$1"* ]] || continue
     mapfile -t tests < <(product_tests "$preset")
-    build_or_fail products "$preset" edgeswarm "${tests[@]}" || continue
+    build_or_fail products "$preset" edgeswarm crun "${tests[@]}" || continue
     run_counted products "$preset" 600 bash toolchains/dev/product_check.bash "$preset" edgeswarm
     [[ ${#tests[@]} != 0 ]] || continue
     build_or_fail products dev simulate || return 0 # for its traces
@@ -230,12 +233,17 @@ part_products() {
   done
 }
 
-# Runs networks and tasks on the kernel of a board.
+# Runs the products on virtual boards. The longest test comes first.
 part_qemu() {
-  [[ $(id -u) == 0 ]] || { skip qemu "needs root to create the file system of the board"; return; }
-  build_or_fail qemu aarch64 edgeswarm || return 0
-  run_counted qemu network 1800 ./dev qemu network
-  run_counted qemu tasks 1800 ./dev qemu tasks
+  local name
+  [[ $(id -u) == 0 ]] || { skip qemu "needs root for network namespaces"; return; }
+  build_or_fail qemu aarch64 edgeswarm crun && build_or_fail qemu armv7 edgeswarm crun || return 0
+  for name in pi network cluster smoke tasks package; do
+    [[ $name == *"$1"* ]] && take "qemu-$name" || continue
+    # Only `pi` has a daemon on this machine.
+    [[ $name != pi ]] || build_or_fail qemu dev edgeswarm || continue
+    run_counted qemu "$name" 2400 ./dev qemu "$name"
+  done
 }
 
 # Runs the first commands of the README on a system that has nothing but apt.
@@ -370,7 +378,7 @@ run_all() {
     source toolchains/dev/packages.bash
     [[ $(id -u) != 0 ]] || fetch_tools
     start_lane simulator 19 scenario check sim
-    # Each lane takes the next cluster script that no other one has begun.
+    # Each lane takes the next test with daemons that no other one has begun.
     ES_TAKEN=$(mktemp -d)
     export ES_TAKEN
     start_lane fresh-system 5 fresh cluster
@@ -379,6 +387,7 @@ run_all() {
     finish_lane fresh-system
     run_skipped_units
     start_lane after-fresh 5 mutants fuzz products:x86_64
+    run_parts qemu
     for lane in clusters after-fresh simulator; do finish_lane "$lane"; done
     rm -rf "$ES_TAKEN"
   fi

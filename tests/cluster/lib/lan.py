@@ -37,6 +37,13 @@ class Lan:
                  f"route add default via {SWITCH_ADDRESS}\n", machine)
         return port
 
+    def add_tap(self):
+        """Adds a port for a virtual machine that runs in the switch's namespace."""
+        self._cables += 1
+        port = f"p{self._cables}"
+        self._ip(f"tuntap add {port} mode tap\nlink set {port} master br0 up\n")
+        return port
+
     def unplug(self, port):
         self._ip(f"link set {port} down\n")
 

@@ -1,0 +1,85 @@
+"""A Guest: a board that is a virtual machine."""
+import os
+import shlex
+
+from lib.board import Board
+from lib.tasks import stop
+from lib.waiting import expect, wait_for
+
+from .serial_shell import SerialShell
+
+# For the kernel's command line. QEMU translates code again whenever its address or its rights change.
+QUICK_EMULATION = "norandmaps rodata=off mitigations=off"
+
+
+class Guest(Board):
+    """It has the command line and the log of a Board, but this machine sees neither its processes
+    nor its socket. A subclass describes the hardware in `qemu_command`."""
+
+    def __init__(self, lab, name):
+        super().__init__(lab, name, len(lab.boards) + 1)
+        lab.boards[name] = self
+        self.port = lab.lan.add_tap()
+        self.mac = f"52:54:00:00:00:{self.number:02x}"
+        self._shell = None
+
+    def qemu_command(self):
+        """QEMU with its devices. They can use the character device `shell` and the network `lan`."""
+        raise NotImplementedError
+
+    def power_on(self, wait=True):
+        """Without `wait`, call wait_booted() later."""
+        line = os.path.join(self.folder, "shell")
+        with open(self.log_path, "ab") as log:
+            self._process = self.lab.lan.machine.start(
+                *self.qemu_command(), "-nodefaults", "-display", "none", "-no-reboot",
+                "-chardev", f"socket,id=shell,path={line},server=on,wait=on",
+                "-netdev", f"tap,id=lan,ifname={self.port},script=no,downscript=no", output=log)
+        self._shell = SerialShell(self.name, line)
+        if wait:
+            self.wait_booted()
+        return self
+
+    def wait_booted(self):
+        self._shell.wait_for_prompt()
+        self.wait_for_api()
+
+    def wait_for_api(self):
+        wait_for(f"the API of {self.name}", self.answers, 60, pause=0.5)
+
+    def answers(self):
+        return self.run("[ -S /run/edgeswarm/docker.sock ] && edgeswarm version").returncode == 0
+
+    def power_off(self):
+        """Cuts the power. The disks keep what they have received, and all else is lost."""
+        if self.is_running:
+            stop(self._process)
+            self._shell.close()
+
+    def run(self, script, timeout=60):
+        return self._shell.run(script, timeout)
+
+    def sh(self, script, timeout=60):
+        """Runs a script that must succeed, and returns its output."""
+        done = self.run(script, timeout)
+        expect(done.returncode == 0, f"success of `{script}` on {self.name}",
+               f"status {done.returncode}: {(done.stdout + done.stderr)[-2000:]}")
+        return done.stdout.strip()
+
+    def call(self, *words, timeout=60):
+        return self.run(shlex.join(["edgeswarm", *words]), timeout)
+
+    def processes(self, command):
+        """The IDs of the processes with this command line, as the kernel lists them."""
+        lines = self.sh("busybox ps -o pid,args").splitlines()
+        return [pid for pid, *words in map(str.split, lines) if words == command.split()]
+
+    def wait_processes(self, command, count):
+        def counted():
+            found = self.processes(command)
+            expect(len(found) == count, count, found)
+            return [found]
+        return wait_for(f"{count} of `{command}` on {self.name}", counted, 60, pause=0.5)[0]
+
+    def cgroup_of(self, pid):
+        return "/sys/fs/cgroup" + self.sh(f"cat /proc/{pid}/cgroup").removeprefix("0::")

@@ -1,0 +1,62 @@
+"""A RaspberryPi: QEMU's Raspberry Pi 3 with a card that has the image of `./dev image`."""
+import mmap
+import os
+import subprocess
+
+from lib.lab import ROOT
+from lib.waiting import Failed
+
+from .guest import QUICK_EMULATION, Guest
+
+CARD_BYTES = 1 << 30
+BOOT_PARTITION = "@@4M"  # as mtools names it
+ADDED_OPTIONS = (
+    # Our shell takes the serial console, so the kernel prints to the other line.
+    "systemd.debug_shell=ttyS1 earlycon=pl011,0x3f201000 keep_bootcon",
+    # QEMU's watchdog resets the board as soon as it is started.
+    "systemd.watchdog_device=/dev/absent",
+    "systemd.default_timeout_start_sec=900", QUICK_EMULATION)
+
+
+class RaspberryPi(Guest):
+    def __init__(self, lab, name):
+        super().__init__(lab, name)
+        self.card = os.path.join(self.folder, "card")
+        subprocess.run(["cp", "--sparse=always", f"{ROOT}/build/images/edgeswarm-arm64.img", self.card], check=True)
+        os.truncate(self.card, CARD_BYTES)
+
+    def read_boot_file(self, name):
+        """As another computer would read the card. None: there is no such file."""
+        done = subprocess.run(["mtype", "-i", self.card + BOOT_PARTITION, f"::{name}"], capture_output=True, check=False)
+        return done.stdout if done.returncode == 0 else None
+
+    def write_boot_file(self, name, content):
+        """Pre: the board is off."""
+        subprocess.run(["mcopy", "-o", "-i", self.card + BOOT_PARTITION, "-", f"::{name}"], input=content, check=True)
+
+    def card_contains(self, text):
+        with open(self.card, "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as card:
+            return card.find(text.encode()) >= 0
+
+    def qemu_command(self):
+        """QEMU does not run the firmware, so this takes the files from the card in its place."""
+        def load(name):
+            return self.lab.write(f"{self.name}/{name}", self.read_boot_file(name))
+        options = self.read_boot_file("cmdline.txt").decode().replace("console=ttyS1,115200", "").split()
+        # One thread for the four processors leaves the rest of this machine to other tests.
+        return ["qemu-system-aarch64", "-M", "raspi3b", "-accel", "tcg,thread=single",
+                "-kernel", load("vmlinuz"), "-initrd", load("initrd"), "-dtb", load("bcm2837-rpi-3-b.dtb"),
+                "-append", " ".join([*options, *ADDED_OPTIONS]), "-serial", "stdio", "-serial", "chardev:shell",
+                "-drive", f"file={self.card},if=sd,format=raw,cache=unsafe",
+                "-device", f"usb-net,netdev=lan,mac={self.mac}"]
+
+    def unit(self, name):
+        """A property of the daemon's unit."""
+        return self.sh(f"systemctl show --value -p {name} edgeswarm")
+
+    def log_tail(self, lines=25, since=0):
+        try:
+            journal = self.sh(f"journalctl -n {lines} -o short-monotonic", 10) if self.is_running else ""
+        except Failed:
+            journal = ""
+        return super().log_tail(lines, since) + journal

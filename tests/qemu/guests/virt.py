@@ -1,0 +1,83 @@
+"""A VirtGuest: QEMU's board `virt` with 256 MB, the kernel of the card image, busybox and the product."""
+import os
+import subprocess
+
+from lib.lan import SWITCH_ADDRESS
+from lib.waiting import wait_for
+
+from .guest import QUICK_EMULATION, Guest
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+# QEMU, the processor of a Raspberry Pi 3 or 2, and the platform of images
+PRESETS = {"aarch64": ("qemu-system-aarch64", "cortex-a53", "arm64"),
+           "armv7": ("qemu-system-arm", "cortex-a7", "arm/v7")}
+DATA_DIR = "/var/lib/edgeswarm"
+FILE_SYSTEM_BLOCKS = 49152  # of 4 KiB; the disk has one more
+
+
+def busybox_of(preset):
+    return os.path.join(os.environ[f"ES_SYSTEM_{preset}"], "root/bin/busybox")
+
+
+def image_for(lab, *presets):
+    """The path of one archive with a busybox for each of the processors."""
+    return lab.image(arch=",".join(f"{PRESETS[one][2]}={busybox_of(one)}" for one in presets))
+
+
+def format_disk(path):
+    # Without lazy initialisation, the kernel writes nothing by itself.
+    subprocess.run(["mke2fs", "-q", "-t", "ext4", "-b", "4096", "-E", "lazy_itable_init=0", path,
+                    str(FILE_SYSTEM_BLOCKS)], check=True, stdout=subprocess.DEVNULL)
+    os.truncate(path, (FILE_SYSTEM_BLOCKS + 1) * 4096)
+
+
+class VirtGuest(Guest):
+    """Its root file system is read-only, and its data directory is on the disk `data`.
+
+    `files`: names for files and folders of this machine, which the guest finds in /files.
+    """
+
+    def __init__(self, lab, name, preset, files):
+        super().__init__(lab, name)
+        self.preset = preset
+        self.clock = "utc"  # or a date
+        self.disks = {"data": os.path.join(self.folder, "data.ext4")}  # by their serial numbers
+        self.write_log = None  # a file in which QEMU records what the disk `data` receives
+        format_disk(self.disks["data"])
+        subprocess.run([os.path.join(HERE, "make"), preset, self.folder,
+                        *(f"{name}={path}" for name, path in files.items())], check=True)
+
+    def qemu_command(self):
+        qemu, processor, _ = PRESETS[self.preset]
+        command = [qemu, "-M", "virt", "-cpu", processor, "-m", "256", "-rtc", f"base={self.clock}",
+                   "-kernel", f"{self.folder}/kernel", "-initrd", f"{self.folder}/initramfs",
+                   "-append", f"console=ttyAMA0 quiet panic=-1 system=/dev/vd? name={self.name} "
+                              f"address={self.ip}/24 gateway={SWITCH_ADDRESS} {QUICK_EMULATION}",
+                   "-serial", "stdio", "-device", "virtio-serial-device", "-device", "virtconsole,chardev=shell",
+                   "-device", f"virtio-net-device,netdev=lan,mac={self.mac}"]
+        # The kernel finds the last device first.
+        for name, path in {**self.disks, "root": f"{self.folder}/root"}.items():
+            # A power cut ends QEMU and not this machine, so flushes need not reach our disk.
+            disk = f"file.driver=file,file.filename={path},file.cache.no-flush=on"
+            if name == "data" and self.write_log:
+                disk += f",driver=blklogwrites,log.driver=file,log.filename={self.write_log},log.cache.no-flush=on"
+            else:
+                disk += ",driver=raw"
+            command += ["-blockdev", f"node-name={name},{disk}",
+                        "-device", f"virtio-blk-device,drive={name},serial={name}"]
+        return command
+
+    def start_daemon(self):
+        self.sh("start-daemon")
+        self.wait_for_api()
+
+    def kill_daemon(self, sig=9):
+        self.sh(f"kill -{int(sig)} $(cat /run/daemon.pid)")
+        wait_for("the end of the daemon", lambda: not self.processes("edgeswarm daemon"), pause=0.2)
+
+    def pss_mib(self):
+        return int(self.sh("grep ^Pss: /proc/$(cat /run/daemon.pid)/smaps_rollup").split()[1]) / 1024
+
+    def written_sectors(self):
+        """Of the disk `data`, after the kernel has written all that it has."""
+        return int(self.sh("sync; cat /sys/block/$(basename $(disk data))/stat").split()[6])
