@@ -100,7 +100,9 @@ struct DaemonFacts {
   std::string version;  // "0.1.0"
   std::string git_commit;
   std::string build_time;
+  std::string program;  // the path of its file
   std::string data_folder;
+  std::vector<std::pair<const char*, uint64_t>> store;  // its alignment and wear, by name
   std::string storage_driver = "overlay2";
   std::string cgroup_version = "2";
   std::string runtime;  // "crun 1.21"; empty: none found
@@ -136,6 +138,7 @@ class ClusterControl {
   // --- this node
   virtual LocalStatus status() const = 0;
   virtual ports::BoardFacts board() const = 0;
+  virtual BoardReadings read_board() const { return {}; }
   virtual DaemonFacts facts() const = 0;
   virtual NodeDescription description() const = 0;
   virtual std::vector<Task> local_tasks() const = 0;  // the agent's, on workers and managers

@@ -4,11 +4,11 @@
 #include <iterator>
 #include <utility>
 
-#include "core/model/limits.h"
-#include "core/state/bounds.h"
+#include "platform/linux/board/troubles.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/authority.h"
 #include "platform/linux/crypto/random.h"
+#include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/daemon/daemon.h"
 #include "services/daemon/version.h"
@@ -59,51 +59,14 @@ class Load final : public api::ImageLoad {
   std::unique_ptr<images::ImageUpload> upload_;
 };
 
-api::Metric counter(std::string name, std::string help, uint64_t value) {
-  return {std::move(name), std::move(help), true, {}, static_cast<double>(value)};
-}
-
-api::Metric gauge(std::string name, std::string help, uint64_t value) {
-  return {std::move(name), std::move(help), false, {}, static_cast<double>(value)};
-}
-
-void add_network_metrics(const dns::NameServer& server, std::vector<api::Metric>& all) {
-  all.push_back(gauge("edgeswarm_network_endpoints", "Tasks in the networks of this node",
-                      server.names().task_count()));
-  all.push_back(
-      counter("edgeswarm_dns_queries_total", "DNS queries of tasks", server.counters().queries));
-  all.push_back(counter("edgeswarm_dns_refused_total",
-                        "DNS queries and connections refused because of a limit",
-                        server.counters().refused));
-  all.push_back(gauge("edgeswarm_dns_relayed", "DNS queries waiting for other name servers",
-                      server.relayed()));
-  all.push_back(
-      gauge("edgeswarm_dns_cached", "Cached responses of other name servers", server.cached()));
-}
-
-void add_manager_metrics(const node::Replica& replica, std::vector<api::Metric>& all) {
-  all.push_back(gauge("edgeswarm_raft_term", "Raft term", replica.raft().term()));
-  all.push_back(gauge("edgeswarm_raft_commit_index", "Entries known to be committed",
-                      replica.raft().commit_index()));
-  all.push_back(gauge("edgeswarm_raft_log_bytes", "Size of the Raft log in memory, in bytes",
-                      replica.raft().log().bytes()));
-  all.push_back(gauge("edgeswarm_state_bytes",
-                      "Size of the cluster's state; above " +
-                          std::to_string(state::kMaxStateBytes) +
-                          " bytes, changes that make it larger are refused",
-                      replica.state_bytes()));
-  all.push_back(
-      gauge("edgeswarm_raft_leader", "1 if this node is the leader", replica.leads() ? 1 : 0));
-  all.push_back(gauge("edgeswarm_networks",
-                      "Networks of the cluster; at most " + std::to_string(kMaxNetworksOfCluster),
-                      replica.tables().rows<Network>().size()));
-  all.push_back(gauge("edgeswarm_published_ports",
-                      "Ports that all nodes publish; at most " + std::to_string(kMaxPortsOfCluster),
-                      replica.tables().published_ports().size()));
-  all.push_back(
-      gauge("edgeswarm_stored_files",
-            "Secrets and configs of the cluster; at most " + std::to_string(kMaxFilesOfCluster),
-            replica.tables().rows<StoredFile>().size()));
+void add_node_warnings(const NodeDescription& node, std::vector<std::string>& warnings) {
+  for (const std::string& port : node.refused_ports)
+    warnings.push_back("another program on node " + node.hostname + " uses port " + port +
+                       ", so it is not published there");
+  for (const auto trouble : board::kTroubles) {
+    if (const std::string sentence = trouble(node.board); !sentence.empty())
+      warnings.push_back("node " + node.hostname + ": " + sentence);
+  }
 }
 
 }  // namespace
@@ -119,6 +82,7 @@ api::LocalStatus Control::status() const {
       status.state = api::SwarmState::kPending;
     else if (!status.error.empty())
       status.state = api::SwarmState::kError;
+    if (status.error.empty()) status.error = daemon_.waiting();
     return status;
   }
   status.state = api::SwarmState::kActive;
@@ -139,29 +103,37 @@ api::LocalStatus Control::status() const {
 
 ports::BoardFacts Control::board() const { return daemon_.board(); }
 
+BoardReadings Control::read_board() const { return daemon_.read_board(); }
+
 api::DaemonFacts Control::facts() const {
   api::DaemonFacts facts;
   facts.version = kVersion;
   facts.git_commit = kGitCommit;
   facts.build_time = kCommitTime;
+  facts.program = os::program_path();
   facts.data_folder = daemon_.options().data_dir;
   facts.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
   facts.runtime = daemon_.runtime_name();
   facts.warnings = daemon_.warnings();
+  const store::Wear wear = daemon_.store_counters().wear;
+  facts.store = {{"Alignment", daemon_.options().store_alignment_bytes},
+                 {"WrittenBytes", wear.written_bytes},
+                 {"Blocks4K", wear.blocks_4k},
+                 {"Pages16K", wear.pages_16k},
+                 {"Flushes", wear.flushes},
+                 {"Checkpoints", wear.checkpoints},
+                 {"Repairs", wear.repairs}};
   const network::TaskNetwork* const network = daemon_.network();
   if (network == nullptr) return facts;
   std::ranges::copy(network->obstacles(), std::back_inserter(facts.warnings));
-  const auto warn_of_ports = [&](const std::string& hostname,
-                                 const std::vector<std::string>& ports) {
-    for (const std::string& port : ports)
-      facts.warnings.push_back("another program on node " + hostname + " uses port " + port +
-                               ", so it is not published there");
-  };
+  NodeDescription own = daemon_.description();
+  own.refused_ports = network->refused_ports();
+  add_node_warnings(own, facts.warnings);
   if (const state::Tables* known = tables()) {
-    for (const auto& [id, node] : known->rows<Node>())
-      warn_of_ports(node->description.hostname, node->description.refused_ports);
-  } else {
-    warn_of_ports(daemon_.description().hostname, network->refused_ports());
+    for (const auto& [id, node] : known->rows<Node>()) {
+      if (id != daemon_.member()->node().membership().node)
+        add_node_warnings(node->description, facts.warnings);
+    }
   }
   return facts;
 }
@@ -217,65 +189,6 @@ std::unique_ptr<api::Subscription> Control::after(Duration delay, std::function<
 }
 
 std::string Control::random_bytes(size_t count) { return crypto::random_bytes(count); }
-
-std::vector<api::Metric> Control::metrics() const {
-  const store::StoreCounters store = daemon_.store_counters();
-  std::vector<api::Metric> all{
-      counter("edgeswarm_store_transactions_total", "Transactions made durable",
-              store.transactions),
-      counter("edgeswarm_store_written_bytes_total", "Bytes written to the file system",
-              store.written_bytes),
-      counter("edgeswarm_store_flushes_total", "Flushes to the disk", store.flushes),
-      counter("edgeswarm_store_rejected_total", "Batches rejected because the queue was full",
-              store.rejected),
-      gauge("edgeswarm_store_queued", "Batches waiting for the disk", store.queued),
-      gauge("edgeswarm_image_jobs", "Pulls and other requests for images, running or waiting",
-            daemon_.supply().job_count()),
-      counter("edgeswarm_image_sent_bytes_total", "Bytes of images sent to other nodes",
-              daemon_.supply().exchange().sent_bytes()),
-      counter("edgeswarm_image_evictions_total", "Images removed to make room for others",
-              daemon_.supply().evictions()),
-      gauge("edgeswarm_local_jobs", "Commands in containers, copies and archives in progress",
-            daemon_.local().jobs.count())};
-  const Member* member = daemon_.member();
-  if (member == nullptr) return all;
-  all.push_back(gauge("edgeswarm_disk_trouble", "1 if the data disk is not writable",
-                      member->node().disk_trouble() ? 1 : 0));
-  const node::WriteQueue& writes = member->node().writes();
-  all.push_back(
-      gauge("edgeswarm_node_writes_waiting", "Writes waiting for the store", writes.waiting()));
-  all.push_back(gauge("edgeswarm_node_write_bytes_waiting", "Bytes waiting for the store",
-                      writes.waiting_bytes()));
-  all.push_back(counter("edgeswarm_node_writes_retried_total",
-                        "Writes retried because the store was full", writes.counters().retried));
-  all.push_back(counter("edgeswarm_node_held_back_total",
-                        "Messages dropped because too many writes were waiting",
-                        writes.counters().held_back));
-  const gossip::Counters& gossip = member->node().gossip().counters();
-  all.push_back(counter("edgeswarm_gossip_probes_total", "Probes of other nodes", gossip.probes));
-  all.push_back(counter("edgeswarm_gossip_probes_failed_total", "Probes that got no answer",
-                        gossip.probes_failed));
-  all.push_back(
-      counter("edgeswarm_gossip_malformed_total", "Malformed datagrams", gossip.malformed));
-  all.push_back(counter("edgeswarm_gossip_unreadable_total",
-                        "Datagrams that could not be decrypted",
-                        member->gossip_socket().counters().unreadable));
-  const linux_net::TlsTransport::Counters& links = member->links().counters();
-  all.push_back(counter("edgeswarm_links_refused_total", "Peers refused because of their identity",
-                        links.refused));
-  all.push_back(counter("edgeswarm_links_protocol_errors_total",
-                        "Connections closed after a protocol error", links.protocol_errors));
-  all.push_back(counter("edgeswarm_links_sends_refused_total",
-                        "Messages dropped because the queue was full", links.sends_refused));
-  all.push_back(gauge("edgeswarm_links", "Open connections", member->links().connection_count()));
-  all.push_back(
-      gauge("edgeswarm_tasks", "Tasks on this node", member->node().agent().tasks().size()));
-  all.push_back(gauge("edgeswarm_sessions_waiting", "Sessions waiting to send more assignments",
-                      member->node().waiting_sessions()));
-  if (const auto* network = daemon_.network()) add_network_metrics(network->name_server(), all);
-  if (const auto* replica = member->node().replica()) add_manager_metrics(*replica, all);
-  return all;
-}
 
 const state::Tables* Control::tables() const {
   const Member* member = daemon_.member();

@@ -1,19 +1,19 @@
 #!/usr/bin/env python3
-"""Measures idle daemons: three managers and two workers, one of them with 20 tasks."""
+"""Measures idle daemons beside dockerd, etcd and serf. Three managers are alone at first."""
+import contextlib
 import os
 import time
 
-from report import begin, cpu_ns, median, pss_mib, row, runs
+from report import begin, cpu_ns, median, pss_mib, row, runs, sent_bytes, written_bytes
 
+from docker_engine import DockerEngines
 from lib.lab import Lab
+from lib.namespaces import children_of
 from lib.programs import STAYS
+from peers import etcd_leader, serf_member
 
 MANAGERS, WORKERS = ("m1", "m2", "m3"), ("w1", "w2")
-
-
-def written_bytes(pid):
-    with open(f"/proc/{pid}/io") as file:
-        return next(int(line.split()[1]) for line in file if line.startswith("write_bytes:"))
+LEADER, FOLLOWER = "leader of three", "follower"
 
 
 def start_ms(board):
@@ -23,40 +23,83 @@ def start_ms(board):
     return (time.monotonic() - started) * 1000
 
 
+def start_peers(stack, lab):
+    """The processes of one node of each."""
+    peers = {}
+    if os.access(os.environ.get("ES_ETCD", ""), os.X_OK):
+        peers["  peer: etcd, leader of three"] = [etcd_leader(stack, lab, 3)[1]]
+    if os.access(os.environ.get("ES_SERF", ""), os.X_OK):
+        peers["  peer: serf, one of three"] = [serf_member(stack, lab, 3)]
+    if os.path.isdir(os.environ.get("ES_DOCKER_ENGINE", "")):
+        engines = stack.enter_context(DockerEngines(lab, os.environ["ES_DOCKER_ENGINE"]))
+        engines.form_swarm()
+        dockerd = engines.manager_pid()
+        peers["  peer: dockerd, manager of two nodes"] = [dockerd, *children_with_threads(dockerd)]
+    return peers
+
+
+def children_with_threads(pid):
+    """A program in Go starts its children from any thread."""
+    return [child for thread in os.listdir(f"/proc/{pid}/task") for child in children_of(thread)]
+
+
+def watch(nodes, seconds):
+    """Returns, for each list of processes: % of a processor, bytes sent a second, and bytes written."""
+    def read():
+        return {name: (sum(map(cpu_ns, pids)) / seconds / 1e7, sent_bytes(pids[0]) / seconds, sum(map(written_bytes, pids)))
+                for name, pids in nodes.items()}
+    before = read()
+    time.sleep(seconds)  # the measurement itself, not a wait for something
+    return {name: [now - then for now, then in zip(values, before[name])] for name, values in read().items()}
+
+
+def show(title, values, unit, bar, digits):
+    for name, value in values.items():
+        is_ours = not name.startswith(" ")
+        row(f"{title}, {name}" if is_ours else name, value, unit, bar if is_ours else None, digits)
+
+
+def three_managers(lab, seconds):
+    with contextlib.ExitStack() as stack:
+        leader = lab.leader()
+        nodes = {LEADER: [leader.pid], FOLLOWER: [next(lab[name].pid for name in MANAGERS if lab[name] is not leader)],
+                 **start_peers(stack, lab)}
+        watch(nodes, 10)  # they finish their start
+        costs = watch(nodes, seconds)
+        show("PSS", {name: sum(map(pss_mib, pids)) for name, pids in nodes.items()}, "MiB", 8, 1)
+        for index, column in enumerate((("processor", "%", 0.1, 3), ("sent", "B/s", 600, 0), ("disk", "B", 0, 0))):
+            show(column[0], {name: cost[index] for name, cost in costs.items()}, *column[1:])
+
+
+def workers(lab):
+    for name in WORKERS:
+        lab.board(name).es("join", lab["m1"].es("join-token", "-q", "worker"))
+    row("start → API answers, of a member, median", median([start_ms(lab["w2"]) for _ in range(5)]), "ms", 70)
+    lab.wait_ready(MANAGERS + WORKERS, 3)
+    busy = lab["w1"]
+    busy.es("load", "-i", lab.image())
+    lab["m1"].es("service", "create", "--name", "fifty", "--replicas", "50", "--constraint", "node.hostname==w1",
+                 *STAYS, timeout=120)
+    processor, sent, written = watch({"w2": [lab["w2"].pid]}, 30)["w2"]
+    row("PSS, worker", pss_mib(lab["w2"].pid), "MiB", 5, digits=1)
+    row("processor, worker", processor, "%", digits=3)
+    row("sent, worker", sent, "B/s")
+    row("disk, worker", written, "B", 0)
+    shims = [pss_mib(pid) for pid in busy.shims()]
+    row(f"PSS, worker with {len(shims)} tasks and their monitors", pss_mib(busy.pid) + sum(shims), "MiB", 18, digits=1)
+    row("PSS, one monitor", sum(shims) / len(shims), "MiB", 0.2, digits=3)
+
+
 def main():
-    window = runs(30)
-    begin(f"idle ({window} s watched)")
+    seconds = runs(30)
+    begin(f"idle ({seconds} s watched)")
     # Each board has its own copy of the binary. Daemons that share the pages of one file would each
-    # count only a fifth of them.
+    # count only a part of them.
     with Lab(own_binaries=True) as lab:
-        lab.form()
+        lab.form(MANAGERS, (), with_image=False)
         row("size of the binary", os.path.getsize(lab.binary) / 1e6, "MB", 5, digits=2)
-        row("start → API answers, of a member, median",
-            median([start_ms(lab["w2"]) for _ in range(5)]), "ms", 70)
-        lab.wait_ready(MANAGERS + WORKERS, 3)
-        manager = lab["m1"]
-        manager.es("service", "create", "--name", "twenty", "--replicas", "20", "--constraint",
-                   "node.hostname==w1", *STAYS, timeout=120)
-        pids = {name: board.pid for name, board in lab.boards.items()}
-        before = {name: (cpu_ns(pid), written_bytes(pid)) for name, pid in pids.items()}
-        began = time.monotonic()
-        time.sleep(window)  # the measurement itself, not a wait for something
-        elapsed = time.monotonic() - began
-        cpu = {name: (cpu_ns(pid) - before[name][0]) / elapsed / 1e7 for name, pid in pids.items()}
-        days = elapsed / 86_400
-        disk = {name: (written_bytes(pids[name]) - before[name][1]) / days / 1e6 for name in pids}
-        row("manager at idle, PSS (largest of three)",
-            max(pss_mib(pids[name]) for name in MANAGERS), "MiB", 8, digits=1)
-        row("worker at idle, PSS", pss_mib(pids["w2"]), "MiB", 5, digits=1)
-        row("worker with 20 tasks, PSS", pss_mib(pids["w1"]), "MiB", digits=1)
-        shims = [pss_mib(pid) for pid in lab["w1"].shims()]
-        row(f"monitor of a running task, PSS (mean of {len(shims)})", sum(shims) / len(shims),
-            "MiB", 0.2, digits=3)
-        row("processor at idle, manager (the leader)", cpu[lab.leader().name], "%", 0.1, digits=3)
-        row("processor at idle, worker", cpu["w2"], "%", digits=3)
-        row("disk at idle in a day, manager", max(disk[name] for name in MANAGERS), "MB", 1,
-            digits=2)
-        row("disk at idle in a day, worker", disk["w2"], "MB", 1, digits=2)
+        three_managers(lab, seconds)
+        workers(lab)
 
 
 main()

@@ -38,6 +38,18 @@ fetch_docker_engine() {
   fetch_packages "$ES_DOCKER_ENGINE" docker.io containerd iptables libdevmapper1.02.1 libnftables1 libjansson4
 }
 
+# serf, to compare the cost of gossip with.
+fetch_serf() {
+  export ES_SERF=$EDGESWARM_CACHE/serf/serf
+  [[ -x $ES_SERF ]] || fetch_from_package serf usr/bin/serf "$EDGESWARM_CACHE/serf"
+}
+
+# etcd, to compare the store with.
+fetch_etcd() {
+  export ES_ETCD=$EDGESWARM_CACHE/etcd/etcd
+  [[ -x $ES_ETCD ]] || fetch_from_package etcd-server usr/bin/etcd "$EDGESWARM_CACHE/etcd"
+}
+
 # The programs of config/examples, and the libraries for them that this machine lacks.
 fetch_example_programs() {
   local libraries programs=(haproxy mosquitto mosquitto-clients nginx postgresql-15 postgresql-client-15

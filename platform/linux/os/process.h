@@ -3,6 +3,7 @@
 // one.
 
 #include <cstddef>
+#include <string>
 
 #include "platform/linux/os/file_handle.h"
 
@@ -15,13 +16,16 @@ FileHandle open_process(int pid);
 // pidfd_getfd(2).
 FileHandle copy_descriptor(const FileHandle& process, int number);
 
+// The path of this process's program, also if an update has replaced that file. Empty without /proc.
+std::string program_path();
+
 // How many descriptors this process can have open.
 size_t descriptor_limit();
 // Raises this limit to `wanted`, or as far as the hard limit allows. Child processes inherit it.
 void raise_descriptor_limit(size_t wanted);
 
-// Gives the free pages of the heap back to the system. free() does this only at the end of the
-// heap.
+// Gives the free pages of the heap back to the system, which free() does only at the end of the
+// heap. Also gives back code that was needed only for a while.
 void release_free_memory();
 
 }  // namespace es::os

@@ -4,7 +4,6 @@
 // limits, and each later transaction deletes a few of the invalid rows, because deleting many rows
 // at once would need a lot of memory.
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,14 +11,9 @@
 #include "platform/linux/crypto/aead.h"
 #include "platform/linux/store/database.h"
 #include "platform/linux/store/root.h"
+#include "platform/linux/store/rot.h"
 
 namespace es::store {
-
-// Damage that was found: a description, and the bytes that cannot be decrypted, if any.
-struct Rot {
-  std::string what;
-  std::string evidence;
-};
 
 class LogTable {
  public:
@@ -45,10 +39,9 @@ class LogTable {
   Status sweep(const Root& root);
 
   // Returns all entries that the root names. If one is damaged or missing, returns only those
-  // before it, shortens the log in `root` to them, and describes the damage in `rot`. Errors:
-  // kCorrupt, if the entries are not those that were written last, because raft cannot recover from
-  // that; kIo.
-  Result<std::vector<ports::StoredEntry>> load(Root& root, std::optional<Rot>& rot);
+  // before it, shortens the log in `root` to them, and describes the damage in `rot`. If they are
+  // intact but not those that were written last, it returns none in the same way. Errors: kIo.
+  Result<std::vector<ports::StoredEntry>> load(Root& root, Rot& rot);
 
  private:
   LogTable(const crypto::Aead& aead) : aead_(&aead) {}

@@ -71,6 +71,24 @@ TEST_CASE("an unexpected answer of the disk changes nothing") {
   CHECK_FALSE(manager.node->disk_trouble());
 }
 
+TEST_CASE("a disk whose syncs take 5 s is out of service until one is quick again") {
+  LoneManager manager;
+  manager.settle();
+  manager.create_service("waits");
+  for (int sync = 0; sync < 5; ++sync) {
+    REQUIRE_FALSE(manager.writes.empty());
+    const auto writes = std::exchange(manager.writes, {});
+    manager.now = manager.now + seconds(5);
+    manager.step(Tick{});
+    for (const Persist& write : writes) manager.step(Persisted{write.id, {}});
+    CHECK(manager.node->disk_trouble() == std::string("the data disk is not responding"));
+  }
+  CHECK_FALSE(says(manager, "the data disk is responding again"));
+  manager.settle();
+  CHECK_FALSE(manager.node->disk_trouble());
+  CHECK(manager.writes.empty());
+}
+
 TEST_CASE(
     "a disk hangs: waiting clients get an error, later ones do not wait, and work continues when "
     "it answers") {
@@ -105,6 +123,28 @@ TEST_CASE(
   manager.run(seconds(1));
   CHECK(manager.node->tables()->service_by_name("after") != nullptr);
   CHECK(manager.refusals == 2);
+}
+
+TEST_CASE("a disk whose syncs take 3 s is in service, also with two writes under way") {
+  for (const bool has_hung : {false, true}) {
+    CAPTURE(has_hung);
+    LoneManager manager;
+    manager.settle();
+    manager.create_service("first");
+    const uint64_t term = manager.node->replica()->raft().term();
+    manager.hear(raft::Message{7, 1, term + 5, raft::Vote{1000, 1, true}});
+    if (has_hung) manager.now = manager.now + kDiskPatience;
+    manager.step(Tick{});
+    REQUIRE(manager.writes.size() == 2);
+    for (int sync = 0; sync < 20 && !manager.writes.empty(); ++sync) {
+      manager.now = manager.now + seconds(3);
+      manager.step(Tick{});
+      manager.write_one();
+    }
+    CHECK(manager.writes.empty());
+    CHECK_FALSE(manager.node->disk_trouble());
+    CHECK(says(manager, "has not finished a write") == has_hung);
+  }
 }
 
 }  // namespace es::node
