@@ -107,8 +107,11 @@ def idle_disks(lab):
 
 @suite.test("an idle manager has at most 8 MiB, and an idle worker at most 5 MiB")
 def idle_memory(lab):
-    sizes = {name: round(board.pss_mib(), 2) for name, board in lab.boards.items()}
-    expect(sizes["n1"] <= 8 and sizes["n2"] <= 5 and sizes["n3"] <= 5, "at most 8, 5 and 5 MiB", sizes)
+    def small_sizes():
+        found = {name: round(board.pss_mib(), 2) for name, board in lab.boards.items()}
+        expect(found["n1"] <= 8 and found["n2"] <= 5 and found["n3"] <= 5, "at most 8, 5 and 5 MiB", found)
+        return found
+    sizes = wait_for("little memory", small_sizes, 10, pause=2)  # a daemon gives it back every ten seconds
     return f"manager {sizes['n1']} MiB; workers {sizes['n2']} MiB with aarch64, {sizes['n3']} MiB with armv7"
 
 

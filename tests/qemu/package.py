@@ -39,7 +39,6 @@ def expect_adopted(lab):
 def install(lab):
     # Tasks cannot have their file systems on that of this board, which is an overlay itself.
     sh("mkdir /var/lib/edgeswarm && mount -t tmpfs tmpfs /var/lib/edgeswarm")
-    os.remove("/usr/bin/crun")
     sh(f"dpkg -i {PACKAGE.format(1)}")
     expect_equal((unit("ActiveState"), unit("UnitFileState")), ("active", "enabled"))
     expect_equal(sh("cat /proc/sys/net/netfilter/nf_conntrack_max"), "65536")
@@ -79,6 +78,24 @@ def stop(lab):
     before = unit("MainPID")
     sh(f"kill -9 {before}")
     wait_for("another daemon", lambda: unit("MainPID") not in ("0", before) and unit("ActiveState") == "active", pause=1)
+    expect_adopted(lab)
+
+
+def apply_program(sequence, program):
+    with open("/run/program", "wb") as file:
+        file.write(program)
+    sh(f"edgeswarm bundle create -k /run/key --sequence {sequence} -p /run/program /run/a.bundle")
+    return subprocess.run(["edgeswarm", "bundle", "apply", "/run/a.bundle"], capture_output=True, text=True, check=False)
+
+
+@suite.test("a bundle replaces the program and restarts the daemon; if that fails, the old program is back")
+def bundle(lab):
+    sh("edgeswarm bundle key /run/key >>/etc/edgeswarm.conf")
+    with open("/usr/bin/edgeswarm", "rb") as file:
+        newer = file.read() + b"newer"
+    expect_in("restarted the daemon", apply_program(1, newer).stdout)
+    expect_in("the old one is back", apply_program(2, newer.replace(b"/var/lib/edgeswarm", b"/proc/no/edgeswarm")).stderr)
+    expect_equal(sh(f"tail -c 5 /proc/{unit('MainPID')}/exe; ls /usr/bin/edgeswarm*"), "newer/usr/bin/edgeswarm")
     expect_adopted(lab)
 
 

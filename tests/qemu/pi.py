@@ -166,10 +166,21 @@ def faulty_line(lab):
     expect_equal(pi.read_boot_file("edgeswarm-error.txt"), None)
 
 
+@suite.test("a bundle installs a newer program beside the read-only root")
+def bundle(lab):
+    pi = lab["pi"]
+    task = pi.wait_processes(SERVER, 1)
+    pi.sh("cd /run && edgeswarm bundle key key >trusted.conf && { cat /usr/bin/edgeswarm; echo; } >program && "
+          "edgeswarm bundle create -k key -p program a.bundle")
+    expect_in("Installed /usr/local/bin/edgeswarm, and restarted",
+              pi.sh("edgeswarm bundle apply --config /run/trusted.conf /run/a.bundle"))
+    expect_equal(pi.wait_processes(SERVER, 1), task)
+
+
 @suite.test("after a power cut, the board is back with its task, its keys, its saved time and its newer program")
 def power_cut(lab):
     pi = lab["pi"]
-    pi.sh(f"cp /usr/bin/edgeswarm /usr/local/bin/ && touch -d @{LATER} /data/clock && sync -f /data")
+    pi.sh(f"touch -d @{LATER} /data/clock && sync -f /data")
     pi.power_off()
     pi.power_on()
     pi.wait_processes(SERVER, 1)

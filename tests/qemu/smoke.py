@@ -62,7 +62,7 @@ def limits(board):
     board.es("service", "create", "-d", *SERVICE)
     (pid,) = board.wait_processes(TASK, 1)
     wanted = {"memory.max": 32 * MIB, "cpu.max": "50000 100000", "pids.max": 40,
-              "memory.min": 16 * MIB, "../memory.min": 16 * MIB, "cpu.weight": 10}
+              "memory.low": 16 * MIB, "memory.min": 16 * MIB, "../memory.min": 16 * MIB, "cpu.weight": 10}
     script = f"cd {board.cgroup_of(pid)} && grep -H '' {' '.join(wanted)}"
     wait_for("the settings", lambda: expect_equal(
         board.sh(script).splitlines(), [f"{name}:{value}" for name, value in wanted.items()]) or True, pause=0.5)

@@ -1,7 +1,7 @@
 # usage: ./dev test [PART[:PATTERN]]...
 #
 # Run tests. Without PART, or with `all`, run cluster, fresh (which includes unit) and qemu. At the same time, at a lower
-# priority, run scenario, sim, mutants, fuzz, products and check. Tests whose result depends only on their programs and
+# priority, run scenario, sim, mutants, fuzz, products, gate and check. Tests whose result depends only on their programs and
 # files (scenario, sim, mutants, fuzz) run again only after a change of these, or with ES_REPEAT=1. PATTERN selects
 # programs, scenario files or scripts of a part by name: unit:raft, scenario:election, cluster:01, qemu:pi. Missing packages are
 # installed before the tests start.
@@ -16,7 +16,7 @@
 # The exit status is 1 if a test failed or, with ES_NO_SKIPS=1, if a test was skipped.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
-parts=(unit scenario cluster fresh sim mutants fuzz products qemu check asan tsan)
+parts=(unit scenario cluster fresh sim mutants fuzz products gate qemu check asan tsan)
 case ${1:-all} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
   all) set -- ;;
@@ -233,6 +233,13 @@ part_products() {
   done
 }
 
+# Checks the costs that do not depend on the speed of this machine.
+part_gate() {
+  ./dev setup valgrind
+  build_or_fail gate x86_64 edgeswarm && build_or_fail gate dev edgeswarm simulate || return 0
+  EDGESWARM=build/x86_64/edgeswarm run_counted gate costs 1800 tests/bench/gate.py
+}
+
 # Runs the products on virtual boards. The longest test comes first.
 part_qemu() {
   local name
@@ -386,7 +393,7 @@ run_all() {
     run_parts cluster
     finish_lane fresh-system
     run_skipped_units
-    start_lane after-fresh 5 mutants fuzz products:x86_64
+    start_lane after-fresh 5 mutants fuzz products:x86_64 gate
     run_parts qemu
     for lane in clusters after-fresh simulator; do finish_lane "$lane"; done
     rm -rf "$ES_TAKEN"
