@@ -28,4 +28,5 @@ if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup
   "$root/dev" build x86_64 edgeswarm
 fi
+export EDGESWARM=${EDGESWARM:-$root/build/x86_64/edgeswarm}
 exec "$here/$1.py" "${@:2}"

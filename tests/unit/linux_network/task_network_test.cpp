@@ -294,7 +294,7 @@ TEST_CASE("this kernel can do what tasks need, and foreign tables that drop pack
   CHECK(support.tasks.ok());
   CHECK(support.overlay.ok());
   const Status seen = NetworkNamespace::try_out([]() -> Status {
-    CHECK(tables_that_drop_forwarded().empty());
+    CHECK(forwarding_obstacles().empty());
     CHECK(std::system("nft 'add table inet strict; add chain inet strict forward "
                       "{ type filter hook forward priority 0; policy drop; }; "
                       "add table inet zones; add chain inet zones forward "
@@ -302,7 +302,12 @@ TEST_CASE("this kernel can do what tasks need, and foreign tables that drop pack
                       "counter reject with icmpx admin-prohibited; }; "
                       "add table ip easy; add chain ip easy forward "
                       "{ type filter hook forward priority 0; ct state invalid drop; }'") == 0);
-    CHECK(tables_that_drop_forwarded() == std::set<std::string>{"inet strict", "inet zones"});
+    std::vector<std::string> tables;
+    for (const std::string& sentence : forwarding_obstacles())
+      tables.push_back(sentence.substr(0, sentence.find(" drops")));
+    CHECK(tables == std::vector<std::string>{"the firewall table inet strict",
+                                             "the firewall table inet zones"});
+    CHECK(tables_that_drop_incoming().empty());
     return {};
   });
   CHECK(seen.ok());
