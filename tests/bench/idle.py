@@ -8,7 +8,7 @@ from report import begin, cpu_ns, median, pss_mib, row, runs, sent_bytes, writte
 
 from docker_engine import DockerEngines
 from lib.lab import Lab
-from lib.namespaces import children_of
+from lib.namespaces import children_of, command_of
 from lib.programs import STAYS
 from peers import etcd_leader, serf_member
 
@@ -34,13 +34,14 @@ def start_peers(stack, lab):
         engines = stack.enter_context(DockerEngines(lab, os.environ["ES_DOCKER_ENGINE"]))
         engines.form_swarm()
         dockerd = engines.manager_pid()
-        peers["  peer: dockerd, manager of two nodes"] = [dockerd, *children_with_threads(dockerd)]
+        peers["  peer: dockerd, manager of two nodes"] = [dockerd, *containerd_of(dockerd)]
     return peers
 
 
-def children_with_threads(pid):
+def containerd_of(pid):
     """A program in Go starts its children from any thread."""
-    return [child for thread in os.listdir(f"/proc/{pid}/task") for child in children_of(thread)]
+    return [child for thread in os.listdir(f"/proc/{pid}/task") for child in children_of(thread)
+            if command_of(child) == "containerd"]
 
 
 def watch(nodes, seconds):

@@ -8,6 +8,7 @@
 # `./dev clean dev` once.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
+unset LC_ALL # which other commands set; the compiler cache would miss everything
 presets=(dev clang asan tsan cov fuzz smoke)
 products=(x86_64 aarch64 armv7)
 

@@ -70,6 +70,9 @@ run_counted() {
   fi
 }
 
+# Counts a command as one test. Arguments: part, name, command...
+run_step() { run_counted "$1" "$2" 1800 bash -c '"$@" && echo "1 passed, 0 failed"' bash "${@:3}"; }
+
 indent() { sed -u 's/^/   /'; }
 
 # Runs a test whose result depends only on its command and on FILES. A success is remembered, as ccache remembers what a compiler wrote.
@@ -220,12 +223,15 @@ product_tests() { # preset
 # Checks the code with clang and clang-tidy. Builds the three products, and checks their size, that they are static, and that they run.
 part_products() {
   local preset tests
+  local -A architectures=([x86_64]=amd64 [aarch64]=arm64 [armv7]=armhf)
   if [[ -z $1 || $1 == clang ]] && build_or_fail products clang; then record products clang 0 1 0 0; fi
   for preset in x86_64 aarch64 armv7; do
     [[ $preset == *"$1"* ]] || continue
     mapfile -t tests < <(product_tests "$preset")
     build_or_fail products "$preset" edgeswarm crun "${tests[@]}" || continue
     run_counted products "$preset" 600 bash toolchains/dev/product_check.bash "$preset" edgeswarm
+    run_step products "$preset-package" ./dev package --arch "${architectures[$preset]}"
+    [[ $preset != armv7 ]] || run_step products armv7-image ./dev image --arch armhf # `qemu` boots the other one
     [[ ${#tests[@]} != 0 ]] || continue
     build_or_fail products dev simulate || return 0 # for its traces
     run_pure products "$preset-tests" 2400 "build/dev/tests/simulate ${tests[*]/#/build/$preset/tests/}" \
@@ -376,6 +382,8 @@ share_headers() {
 run_all() {
   rm -f "$logs/times" "$logs/fresh-debian-12.log"
   share_headers
+  # What single parts need. Later, apt could replace the C library under a compiler.
+  ./dev setup valgrind mmdebstrap qemu-system-arm openssh-client cpio e2fsprogs kmod squashfs-tools dosfstools fdisk mtools
   # A developer's build folder stays as it is. The bare system builds in the same way.
   ES_WHOLE=$(sed -n 's/^ES_WHOLE:BOOL=//p' build/dev/CMakeCache.txt 2>/dev/null || say ON)
   export ES_WHOLE

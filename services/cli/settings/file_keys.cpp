@@ -130,9 +130,10 @@ std::vector<const char*> drop_contradictions(Settings& settings) {
     sentences.push_back(
         "Wi-Fi needs both wifi-ssid and wifi-password, which is \"none\" for an open network");
     board.wifi_ssid.clear();
-  }
-  if (board.address.empty() && !board.gateway.empty())
+    board.address.clear();  // it was meant for the Wi-Fi, and a cable must still work
+  } else if (board.address.empty() && !board.gateway.empty()) {
     sentences.push_back("gateway has no effect without address");
+  }
   return sentences;
 }
 

@@ -205,12 +205,14 @@ TEST_CASE("errors in the file say what is right, and repeat no secret") {
 }
 
 TEST_CASE("a wrong password neither stops the daemon nor opens the Wi-Fi") {
-  const ConfigFile file("wifi-ssid = Home\nwifi-password = short\nhostname = pi-2");
+  const ConfigFile file(
+      "wifi-ssid = Home\nwifi-password = short\nhostname = pi-2\naddress = 10.0.0.2/8");
   const Said said = run({"daemon", "--config", file.path});
   CHECK(said.code == 0);
   CHECK(said.err.find("line 2: wifi-password: must have") != std::string::npos);
   CHECK(started.hostname == "pi-2");
   CHECK(board_files(started.board).at(2).text.empty());
+  CHECK(board_files(started.board).at(0).text.find("DHCP=ipv4") != std::string::npos);
 }
 
 TEST_CASE("a used line becomes a comment of the same length") {
