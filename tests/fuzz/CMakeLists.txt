@@ -48,6 +48,7 @@ es_fuzz(settings
         SOURCES services/cli/settings/config_file.cpp services/cli/settings/daemon_flags.cpp
                 services/cli/settings/file_keys.cpp services/cli/settings/board_files.cpp services/cli/advice.cpp
                 services/cli/human.cpp services/cli/values.cpp services/registry/url.cpp
+                services/http/message.cpp
         LIBS es_identity es_json es_linux_os)
 es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_images)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
