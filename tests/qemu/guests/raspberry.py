@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from lib.lab import ROOT
-from lib.waiting import Failed
+from lib.waiting import Failed, wait_for
 
 from .guest import QUICK_EMULATION, Guest
 
@@ -49,6 +49,19 @@ class RaspberryPi(Guest):
                 "-append", " ".join([*options, *ADDED_OPTIONS]), "-serial", "stdio", "-serial", "chardev:shell",
                 "-drive", f"file={self.card},if=sd,format=raw,cache=unsafe",
                 "-device", f"usb-net,netdev=lan,mac={self.mac}"]
+
+    def wait_booted(self):
+        super().wait_booted()
+        wait_for("the network device", self._finds_network_device, 60)
+
+    def _finds_network_device(self):
+        """On a busy machine, the kernel may miss that something is plugged into QEMU's USB controller
+        ("dwc2: Not connected"), and gives up. It looks again when the driver starts again."""
+        try:
+            return wait_for("usb0", lambda: self.run("[ -e /sys/class/net/usb0 ]").returncode == 0, 6, pause=1)
+        except Failed:
+            self.run("cd /sys/bus/platform/drivers/dwc2 && { echo 3f980000.usb >unbind; echo 3f980000.usb >bind; }")
+            return False
 
     def unit(self, name):
         """A property of the daemon's unit."""
