@@ -42,19 +42,6 @@ struct CopyPlace {
   }
 };
 
-class PipeSource final : public images::ByteSource {
- public:
-  explicit PipeSource(int pipe) : pipe_(pipe) {}
-  Result<std::string_view> next() override {
-    ES_TRY(piece_, os::read_rest(pipe_, "the archive", 64 << 10));
-    return std::string_view(piece_);
-  }
-
- private:
-  int pipe_;
-  std::string piece_;
-};
-
 // Like "write | read" in a shell. The error of the first one counts.
 Status through_pipe(const std::function<Status(int)>& write,
                     const std::function<Status(int)>& read) {
@@ -86,7 +73,7 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
   ES_TRY(const os::FileHandle folder,
          os::open_file(is_folder ? to.path : to.parent(), O_RDONLY | O_DIRECTORY));
   return through_pipe(download, [&](int pipe) {
-    PipeSource archive(pipe);
+    images::FilePart archive{os::FileHandle(dup(pipe))};
     return images::extract_tree(
         archive, folder.get(), "", os::Links::kRefused, [&](images::TarEntry& entry) {
           if (!is_folder) entry.path.replace(0, entry.path.find('/'), to.name());
