@@ -15,6 +15,7 @@ constexpr int kFailed = 1;   // an error of the daemon or the system
 constexpr int kMisused = 2;  // an invalid command line
 
 constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
+inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
 
 struct Call;
 

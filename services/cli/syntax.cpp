@@ -12,7 +12,6 @@ namespace es::cli {
 
 namespace {
 
-constexpr std::string_view kSocketName = "/docker.sock";
 constexpr std::string_view kUnixScheme = "unix://";
 
 }  // namespace
@@ -193,7 +192,7 @@ Syntax::Syntax(Call& call, std::initializer_list<std::string_view> examples)
   });
   state.add("run-dir", true, [&call](const std::string& text) -> Status {
     if (text.empty()) return invalid("must be the directory of the daemon socket");
-    call.socket_path = text + std::string(kSocketName);
+    call.socket_path = socket_in(text);
     return {};
   });
 }

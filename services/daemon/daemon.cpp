@@ -21,6 +21,7 @@
 #include "platform/linux/os/folder.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/systemd.h"
+#include "services/cli/command.h"
 #include "services/cli/human.h"
 #include "services/daemon/control.h"
 #include "services/daemon/version.h"
@@ -330,10 +331,10 @@ Status Daemon::open_api() {
       std::make_unique<local::Local>(poster(), images_->store(), [this] { return runtime_.get(); });
   api_ = std::make_unique<api::DockerApi>(*control_, local::routes());
   http::ServerOptions server_options;
-  server_options.path = options_.run_dir + "/docker.sock";
+  server_options.path = cli::socket_in(options_.run_dir);
   server_options.common_headers = api::DockerApi::common_headers(*control_);
   ES_TRY(server_, http::Server::open(loop_, std::move(server_options), *api_));
-  log("API listening on " + options_.run_dir + "/docker.sock");
+  log("API listening on " + cli::socket_in(options_.run_dir));
   return {};
 }
 

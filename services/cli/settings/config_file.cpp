@@ -136,7 +136,7 @@ void declare_config(Syntax& syntax, std::string& path) {
 }
 
 void follow_run_dir(Call& call, const Settings& settings) {
-  if (call.socket_path == kDefaultSocket) call.socket_path = settings.run_dir + "/docker.sock";
+  if (call.socket_path == kDefaultSocket) call.socket_path = socket_in(settings.run_dir);
 }
 
 Status strike_out(const std::string& path, std::string_view key) {
