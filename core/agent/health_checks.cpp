@@ -24,7 +24,7 @@ std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_
     check.test.insert(check.test.begin() + 1, shell.begin(), shell.end());
   }
   // Nobody has validated the numbers of the image.
-  const auto fill = [&](Duration HealthCheck::*member, Duration usual) {
+  const auto fill = [&](Duration HealthCheck::* member, Duration usual) {
     Duration& value = check.*member;
     if (value.ns == 0) value = std::min(image.health_check.*member, kLongestDuration);
     if (value < milliseconds(1)) value = usual;

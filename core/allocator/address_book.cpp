@@ -13,13 +13,11 @@ AddressBook::AddressBook(const state::Draft& draft) : base_(draft.base()) {
     if constexpr (std::is_same_v<T, Task> || std::is_same_v<T, Node> ||
                   std::is_same_v<T, Service>) {
       if (altered.before)
-        state::each_address(*altered.before, [&](const auto& one) {
-          freed_.insert({one.network, one.address});
-        });
+        state::each_address(*altered.before,
+                            [&](const auto& one) { freed_.insert({one.network, one.address}); });
       if (altered.after)
-        state::each_address(*altered.after, [&](const auto& one) {
-          taken_.insert({one.network, one.address});
-        });
+        state::each_address(*altered.after,
+                            [&](const auto& one) { taken_.insert({one.network, one.address}); });
     }
   });
 }

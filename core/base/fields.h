@@ -32,7 +32,7 @@ template <class Struct, class Member>
 struct Field {
   int number;             // 1..2^29-1, unique in its struct
   std::string_view name;  // Docker's name in JSON
-  Member Struct::*member;
+  Member Struct::* member;
   uint32_t since;  // feature level
 };
 
@@ -42,7 +42,7 @@ struct Since {
 constexpr Since since(uint32_t level) { return {level}; }
 
 template <class Struct, class Member>
-constexpr Field<Struct, Member> field(int number, std::string_view name, Member Struct::*member,
+constexpr Field<Struct, Member> field(int number, std::string_view name, Member Struct::* member,
                                       Since since = {}) {
   return {number, name, member, since.level};
 }
@@ -79,9 +79,7 @@ constexpr const Field& field_at(const ListedField<Index, Field>& listed) {
 }
 
 template <class T>
-concept HasFields = requires {
-  T::fields();
-};
+concept HasFields = requires { T::fields(); };
 
 // Calls visit(field, member reference) for each field of the struct, in the order of the list.
 template <HasFields T, class Visit>
@@ -102,9 +100,7 @@ template <class E>
 EnumName(E, const char*) -> EnumName<E>;
 
 template <class E>
-concept NamedEnum = std::is_enum_v<E> && requires(E e) {
-  enum_names(e);
-};
+concept NamedEnum = std::is_enum_v<E> && requires(E e) { enum_names(e); };
 
 template <NamedEnum E>
 constexpr std::string_view to_string(E value) {

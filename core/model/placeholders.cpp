@@ -17,7 +17,7 @@ constexpr std::string_view kLabels = ".Service.Labels";
 
 struct Value {
   std::string_view name;
-  std::string PlaceholderValues::*member;
+  std::string PlaceholderValues::* member;
 };
 constexpr std::array kValues{
     Value{".Service.ID", &PlaceholderValues::service_id},

@@ -201,8 +201,7 @@ struct Form<std::variant<T...>> {
   static void* emplace(void* value, size_t index) {
     constexpr auto functions = []<size_t... I>(std::index_sequence<I...>) {
       return std::array<void* (*)(void*), sizeof...(T)>{emplace_one<I>...};
-    }
-    (std::index_sequence_for<T...>());
+    }(std::index_sequence_for<T...>());
     return functions[index](value);
   }
   static constexpr VariantLayout make() {

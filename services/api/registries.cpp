@@ -141,10 +141,9 @@ void ask_distribution(const CallPtr& call) {
   if (call->control.supply() == nullptr || (here && (!here->is_copy || here->digests.empty())))
     return answer_here(no_registries());
   ES_REPLY_TRY(ports::ImageWish wish, call, wish_of(*call, call->argument(0)));
-  const std::shared_ptr<Subscription> deadline =
-      call->control.after(kLookUpPatience, [answer_here] {
-        answer_here({Errc::kTimeout, "the registry does not answer"});
-      });
+  const std::shared_ptr<Subscription> deadline = call->control.after(
+      kLookUpPatience,
+      [answer_here] { answer_here({Errc::kTimeout, "the registry does not answer"}); });
   call->control.supply()->look_up(
       std::move(wish), [call, answer_here, deadline](const Result<ports::RegistryEntry>& entry) {
         if (!entry.ok()) return answer_here(entry.error());

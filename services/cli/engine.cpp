@@ -147,7 +147,7 @@ Result<http::Response> Engine::request(http::ClientRequest request) {
 Error Engine::explain(const Error& error) const {
   if (error.code != Errc::kUnavailable) return error;
   const std::string where = "cannot connect to the daemon at unix://" + path_;
-  struct stat facts {};
+  struct stat facts{};
   if (::stat(path_.c_str(), &facts) != 0) {
     if (errno == EACCES)
       return unavailable("permission denied for unix://" + path_ + ": run this command with sudo");

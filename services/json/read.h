@@ -45,7 +45,9 @@ Error unknown_name(std::string_view given, const std::vector<std::string_view>& 
 
 template <class T>
 struct Reader {
-  static Status read(const Json& in, T& value, const Path& at) requires std::is_integral_v<T> {
+  static Status read(const Json& in, T& value, const Path& at)
+    requires std::is_integral_v<T>
+  {
     using Wide = std::conditional_t<std::is_signed_v<T>, int64_t, uint64_t>;
     Wide wide = 0;
     if constexpr (std::is_signed_v<T>)
@@ -60,7 +62,9 @@ struct Reader {
   }
 
   // As in Docker, an empty name means the default.
-  static Status read(const Json& in, T& value, const Path& at) requires NamedEnum<T> {
+  static Status read(const Json& in, T& value, const Path& at)
+    requires NamedEnum<T>
+  {
     std::string name;
     ES_CHECK(read_string(in, name, at));
     if (name.empty() || from_string(name, value)) return {};
@@ -69,7 +73,8 @@ struct Reader {
     return unknown_name(name, names, at);
   }
 
-  static Status read(const Json& in, T& object, const Path& at) requires HasFields<T>;
+  static Status read(const Json& in, T& object, const Path& at)
+    requires HasFields<T>;
 };
 
 template <>
@@ -191,7 +196,9 @@ Status read_unlisted(std::string_view name, const Json& in, const Path& at) {
 }
 
 template <class T>
-Status Reader<T>::read(const Json& in, T& object, const Path& at) requires HasFields<T> {
+Status Reader<T>::read(const Json& in, T& object, const Path& at)
+  requires HasFields<T>
+{
   if (!in.is_object()) return at.error(Errc::kInvalid, "expected an object");
   for (const auto& item : in.items()) {
     const std::string& name = item.key();

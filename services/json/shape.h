@@ -44,9 +44,7 @@ template <class T>
 struct Shape {};
 
 template <class T>
-concept HasForm = requires {
-  typename Shape<T>::Form;
-};
+concept HasForm = requires { typename Shape<T>::Form; };
 
 template <class T>
 constexpr bool is_flat() {

@@ -27,12 +27,18 @@ namespace detail {
 
 template <class T>
 struct Writer {
-  static Json write(
-      const T& value) requires std::is_integral_v<T> || std::is_same_v<T, std::string> {
+  static Json write(const T& value)
+    requires std::is_integral_v<T> || std::is_same_v<T, std::string>
+  {
     return value;
   }
-  static Json write(const T& value) requires NamedEnum<T> { return std::string(to_string(value)); }
-  static Json write(const T& value) requires HasFields<T>;
+  static Json write(const T& value)
+    requires NamedEnum<T>
+  {
+    return std::string(to_string(value));
+  }
+  static Json write(const T& value)
+    requires HasFields<T>;
 };
 
 // A whole number is written as one: "0", not "0.0".
@@ -90,7 +96,9 @@ struct Writer<Shared<T>> {
 };
 
 template <class T>
-Json Writer<T>::write(const T& object) requires HasFields<T> {
+Json Writer<T>::write(const T& object)
+  requires HasFields<T>
+{
   [[maybe_unused]] static const T defaults{};
   Json out = Json::object();
   for_each_field(object, [&](const auto& one, const auto& value) {

@@ -74,7 +74,7 @@ struct Inside {
 };
 
 http::Header stat_header(const Inside& inside, int file) {
-  struct stat facts {};
+  struct stat facts{};
   fstat(file, &facts);
   const uint32_t type = S_ISDIR(facts.st_mode)   ? 1u << 31
                         : S_ISLNK(facts.st_mode) ? 1u << 27

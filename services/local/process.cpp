@@ -111,8 +111,7 @@ std::vector<std::string> process_row(int pid) {
   std::snprintf(time, sizeof time, "%02lld:%02lld:%02lld", used_s / 3600, used_s / 60 % 60,
                 used_s % 60);
   std::string command = read("/cmdline");
-  std::ranges::replace_if(
-      command, [](unsigned char c) { return c < ' '; }, ' ');
+  std::ranges::replace_if(command, [](unsigned char c) { return c < ' '; }, ' ');
   return {std::to_string(std::atoll(&status[user_at + 5])),
           std::to_string(pid),
           std::string(fields[1]),

@@ -6,7 +6,7 @@ usage: tests/check/headers.py [BUILD]
 Prints the errors, and exits with 1 if there is one. BUILD has the compiler's flags.
 
 A compiler run for each header would read the same includes hundreds of times. Instead, clang reads each
-header once, as a module that sees only what it includes. clang 14 cannot split the standard library into
+header once, as a module that sees only what it includes. clang cannot split the standard library into
 modules, so a table says which of its headers a name needs.
 """
 import json
@@ -19,7 +19,7 @@ import tempfile
 
 from rules import source_files, without_comments_and_strings
 
-COMPILER = ("clang++-14 -std=c++20 -w -fmodules -fno-implicit-module-maps -fmodule-name=all -Xclang "
+COMPILER = ("clang++-19 -std=c++20 -w -fmodules -fno-implicit-module-maps -fmodule-name=all -Xclang "
             "-fmodules-local-submodule-visibility -Xclang -emit-module -x c++ -c -o /dev/null").split()
 STANDARD_LIBRARY = "/usr/include/c++/12"
 THIRD_PARTY = ("nlohmann/json_fwd.hpp", "nlohmann/json.hpp", "doctest/doctest.h")

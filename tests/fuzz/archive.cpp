@@ -42,7 +42,7 @@ class Pieces final : public images::ByteSource {
 
 void check_devices(const std::string& folder) {
   for (const auto& entry : fs::recursive_directory_iterator(folder)) {
-    struct stat there {};
+    struct stat there{};
     ES_ASSERT(lstat(entry.path().c_str(), &there) == 0);
     ES_ASSERT(!S_ISBLK(there.st_mode));
     ES_ASSERT(!S_ISCHR(there.st_mode) || there.st_rdev == 0);

@@ -99,7 +99,7 @@ endif()
 if(ES_LOOK_ONLY)
   set(CMAKE_CXX_COMPILE_OBJECT
       "<CMAKE_CXX_COMPILER> <DEFINES> <INCLUDES> <FLAGS> -E -C -dD <SOURCE> -o <OBJECT>.code"
-      "bash ${CMAKE_SOURCE_DIR}/toolchains/cmake/tidy.bash <OBJECT>.code clang-tidy-14 --quiet <SOURCE> -- <DEFINES> <INCLUDES> <FLAGS>"
+      "bash ${CMAKE_SOURCE_DIR}/toolchains/cmake/tidy.bash <OBJECT>.code clang-tidy-19 --quiet <SOURCE> -- <DEFINES> <INCLUDES> <FLAGS>"
       "${CMAKE_COMMAND} -E touch <OBJECT>")
   foreach(rule CMAKE_C_COMPILE_OBJECT CMAKE_ASM_COMPILE_OBJECT)
     set(${rule} "${CMAKE_COMMAND} -E touch <OBJECT>")

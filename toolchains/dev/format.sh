@@ -12,4 +12,4 @@ if [[ $# == 0 ]]; then
   mapfile -d '' files < <(find core platform services tests \( -name '*.h' -o -name '*.cpp' \) -print0)
   set -- "${files[@]}"
 fi
-printf '%s\0' "$@" | xargs -0 -n 20 -P "$ES_JOBS" clang-format-14 "${arguments[@]}"
+printf '%s\0' "$@" | xargs -0 -n 20 -P "$ES_JOBS" clang-format-19 "${arguments[@]}"

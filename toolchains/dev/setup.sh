@@ -9,7 +9,7 @@ case ${1:-} in
 esac
 
 packages=(
-  gcc g++ g++-aarch64-linux-gnu g++-arm-linux-gnueabihf clang-14 libclang-rt-14-dev clang-format-14 clang-tidy-14
+  gcc g++ g++-aarch64-linux-gnu g++-arm-linux-gnueabihf clang-19 libclang-rt-19-dev clang-format-19 clang-tidy-19
   cmake ninja-build ccache make tcl dpkg-dev python3 git
   crun runc iproute2 nftables busybox-static qemu-user-static jq tmux zstd xz-utils bzip2 psmisc procps curl ca-certificates
   mount python3-docker "$@"

@@ -18,7 +18,7 @@ constexpr std::string_view kKeyPurpose = "data.key";
 // A file system keeps the blocks of a replaced file. So may a flash card, even after this.
 void overwrite(const os::FileHandle& file) {
   const off_t size = lseek(file.get(), 0, SEEK_END);
-  struct stat facts {};
+  struct stat facts{};
   if (fstat(file.get(), &facts) != 0 || facts.st_nlink != 0)
     return;  // a backup has a hard link to it
   if (size > 0 && lseek(file.get(), 0, SEEK_SET) == 0 &&

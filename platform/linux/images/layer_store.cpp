@@ -25,7 +25,7 @@ constexpr size_t kMountsBytesMax = 64 << 20;  // enough for the tasks of any boa
 
 // After a disk error, assumes that the file exists.
 bool exists(const std::string& path) {
-  struct stat there {};
+  struct stat there{};
   return lstat(path.c_str(), &there) == 0 || errno != ENOENT;
 }
 

@@ -111,7 +111,7 @@ Status Unpacker::whiteout(const std::string& path, const std::string& name) {
 // Hides what the lower layers have under this name. An entry of this layer stays. If it is a
 // folder, it hides the contents of the lower folders.
 Status Unpacker::hide(const RootedDir::Place& place) {
-  struct stat there {};
+  struct stat there{};
   if (fstatat(place.parent.get(), place.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0) {
     return S_ISDIR(there.st_mode) ? set_opaque(path_of(place)) : Status();
   }
@@ -146,7 +146,7 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Place& place, TarR
 }
 
 Status Unpacker::make_folder(const RootedDir::Place& place) {
-  struct stat there {};
+  struct stat there{};
   bool hidden_below = false;
   if (fstatat(place.parent.get(), place.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0) {
     if (S_ISDIR(there.st_mode)) return {};
@@ -183,7 +183,7 @@ Status Unpacker::make_hard_link(const TarEntry& entry, const RootedDir::Place& p
   ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
   if (target_path.empty()) return invalid("a hard link to the root");
   ES_TRY(const RootedDir::Place target, root_.existing(target_path));
-  struct stat there {};
+  struct stat there{};
   if (fstatat(target.parent.get(), target.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) != 0 ||
       S_ISCHR(there.st_mode)) {
     return invalid("a hard link to a file that is not in the same layer");
@@ -235,7 +235,7 @@ Status Unpacker::find_room(uint64_t bytes) {
   if (unchecked_bytes_ < kFreeCheckBytes) return {};
   unchecked_bytes_ = 0;
   do {
-    struct statvfs disk {};
+    struct statvfs disk{};
     if (fstatvfs(root_.descriptor(), &disk) != 0)
       return os::os_error("cannot measure the free space");
     if (uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.free_bytes_min + kFreeCheckBytes)

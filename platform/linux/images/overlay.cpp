@@ -25,9 +25,9 @@ constexpr size_t kImageIdBytesMax = 256;
 constexpr long kOverlayMagic = 0x794c7630;  // OVERLAYFS_SUPER_MAGIC
 
 bool is_mounted(const std::string& rootfs) {
-  struct statfs facts {};
-  struct stat here {};
-  struct stat above {};
+  struct statfs facts{};
+  struct stat here{};
+  struct stat above{};
   if (statfs(rootfs.c_str(), &facts) != 0 || static_cast<long>(facts.f_type) != kOverlayMagic)
     return false;
   // The data folder may itself be on an overlay.

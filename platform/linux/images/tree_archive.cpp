@@ -18,7 +18,7 @@ namespace {
 
 // The files of /proc and /sys do not have the sizes that they claim.
 bool is_of_kernel(int folder) {
-  struct statfs system {};
+  struct statfs system{};
   return fstatfs(folder, &system) == 0 &&
          (system.f_type == PROC_SUPER_MAGIC || system.f_type == SYSFS_MAGIC);
 }
@@ -58,7 +58,7 @@ Result<std::optional<TarWriter::Member>> TreeArchive::next_member() {
 }
 
 Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
-  struct stat facts {};
+  struct stat facts{};
   if (fstat(file.get(), &facts) != 0) return os::os_error("cannot read " + next_path_);
   Member member;
   TarEntry& entry = member.entry;

@@ -33,10 +33,7 @@ class GossipExchange::Conversation {
       : id(number),
         done(std::move(on_done)),
         exchange_(exchange),
-        deadline_(exchange.loop_,
-                  [this] {
-                    fail(Error{Errc::kTimeout, "no answer in time"});
-                  }),
+        deadline_(exchange.loop_, [this] { fail(Error{Errc::kTimeout, "no answer in time"}); }),
         tcp_(exchange.loop_.native(), this, uv_tcp_init) {
     deadline_.after(exchange.limits_.patience);
   }

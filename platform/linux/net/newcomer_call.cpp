@@ -24,9 +24,7 @@ NewcomerCall::NewcomerCall(loop::Loop& loop, const SocketAddress& manager,
       manager_(manager),
       done_(std::move(done)),
       deadline_(loop,
-                [this] {
-                  end(Error{Errc::kTimeout, manager_.to_string() + " does not answer"});
-                }),
+                [this] { end(Error{Errc::kTimeout, manager_.to_string() + " does not answer"}); }),
       report_(loop,
               [this] {
                 const Done report = done_;

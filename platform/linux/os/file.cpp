@@ -19,7 +19,7 @@ constexpr size_t kPieceBytes = 4096;
 // The file's size plus one byte, to detect the end. Not `max_bytes`: a board may not have that much
 // memory.
 size_t first_piece(int file) {
-  struct stat facts {};
+  struct stat facts{};
   const bool has_size = fstat(file, &facts) == 0 && facts.st_size > 0;
   return has_size ? static_cast<size_t>(facts.st_size) + 1 : kPieceBytes;
 }

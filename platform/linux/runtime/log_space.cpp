@@ -19,7 +19,7 @@ constexpr uint64_t kSegmentBytesMin = 16 << 10;
 constexpr uint64_t kFreeBytesEnough = 32 << 20;
 
 bool has_room(const std::string& directory) {
-  struct statvfs facts {};
+  struct statvfs facts{};
   if (statvfs(directory.c_str(), &facts) != 0) return true;
   return facts.f_bavail >= facts.f_blocks / 4 ||
          uint64_t{facts.f_bavail} * facts.f_frsize >= kFreeBytesEnough;
@@ -29,7 +29,7 @@ bool has_room(const std::string& directory) {
 
 uint32_t fitting_segment_bytes(const std::string& logs_directory, uint32_t segments,
                                uint32_t most_bytes) {
-  struct statvfs facts {};
+  struct statvfs facts{};
   if (statvfs(logs_directory.c_str(), &facts) != 0) return most_bytes;
   const uint64_t share = uint64_t{facts.f_blocks} * facts.f_frsize / 2 / kLoggingTasks / segments;
   return static_cast<uint32_t>(std::min<uint64_t>(most_bytes, std::max(share, kSegmentBytesMin)));
@@ -46,7 +46,7 @@ void make_room_for_logs(const std::string& logs_directory,
   std::vector<std::pair<time_t, std::string>> ended;  // by the time of the last new file
   for (const TaskId task : tasks_in(logs_directory)) {
     const std::string path = logs_directory + "/" + task.to_string();
-    struct stat facts {};
+    struct stat facts{};
     if (!is_running(task) && stat(path.c_str(), &facts) == 0)
       ended.emplace_back(facts.st_mtime, path);
   }

@@ -140,7 +140,7 @@ Result<std::string> read_file_in_root(const std::string& rootfs, const char* pat
     if (errno == ENOENT || errno == ENOTDIR) return std::string();
     return os::os_error("cannot open " + rootfs + path);
   }
-  struct stat facts {};
+  struct stat facts{};
   if (fstat(found.get(), &facts) != 0 || !S_ISREG(facts.st_mode)) return std::string();
   const os::FileHandle file(
       open(("/proc/self/fd/" + std::to_string(found.get())).c_str(), O_RDONLY | O_CLOEXEC));

@@ -45,7 +45,7 @@ Result<int> FolderDisk::descriptor(const std::string& name, bool for_writing) {
 }
 
 Result<uint64_t> FolderDisk::size(const std::string& name) {
-  struct stat facts {};
+  struct stat facts{};
   if (stat(path_of(name).c_str(), &facts) == 0) return static_cast<uint64_t>(facts.st_size);
   return errno == ENOENT ? not_found(name + " is gone") : failed("find", name);
 }
@@ -100,7 +100,7 @@ Status FolderDisk::do_remove(const std::string& name) {
 }
 
 uint64_t FolderDisk::free_bytes() {
-  struct statvfs facts {};
+  struct statvfs facts{};
   return statvfs(path_.c_str(), &facts) == 0 ? uint64_t{facts.f_bavail} * facts.f_frsize : 0;
 }
 
@@ -125,7 +125,7 @@ void FolderDisk::drop_cache(const std::string& name) {
 Status FolderDisk::probe() {
   for (const auto& [name, file] : files_) drop_cache(name);
   files_.clear();
-  struct statvfs facts {};
+  struct statvfs facts{};
   if (statvfs(path_.c_str(), &facts) != 0) return failed("find", "");
   if ((facts.f_flag & ST_RDONLY) != 0) return Error{Errc::kIo, reason_for(EROFS)};
   // Space that is reserved for root counts as free, because the daemon is root. But this number

@@ -77,7 +77,7 @@ class TreeCopy {
     const auto checked = [&](bool is_done) {
       return is_done ? Status() : os::os_error("cannot copy " + path);
     };
-    struct stat facts {};
+    struct stat facts{};
     ES_CHECK(checked(fstatat(from, name, &facts, AT_SYMLINK_NOFOLLOW) == 0));
     if (S_ISREG(facts.st_mode)) return checked(copy_or_link(from, to, name, path, facts));
     if (S_ISLNK(facts.st_mode) || S_ISFIFO(facts.st_mode))
@@ -113,7 +113,7 @@ Status copy_tree(int from, int to) { return TreeCopy(to).folder(from, to, "", 0)
 
 // The owner comes first: a change of it clears set-user-ID bits and file capabilities.
 Status copy_attributes(int from, int to) {
-  struct stat facts {};
+  struct stat facts{};
   if (fstat(from, &facts) != 0 || fchown(to, facts.st_uid, facts.st_gid) != 0 ||
       fchmod(to, facts.st_mode & 07777) != 0)
     return os::os_error("cannot copy the owner and mode of a file");

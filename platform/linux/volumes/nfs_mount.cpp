@@ -34,7 +34,7 @@ constexpr std::pair<std::string_view, unsigned long> kMountFlags[] = {{"nosuid",
 
 // Does not ask the server.
 bool is_mount_point(const std::string& path) {
-  struct statx facts {};
+  struct statx facts{};
   return statx(AT_FDCWD, path.c_str(), AT_STATX_DONT_SYNC, 0, &facts) == 0 &&
          (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }

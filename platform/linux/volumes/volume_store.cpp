@@ -51,13 +51,13 @@ Status save_volume(const std::string& folder, const Volume& volume) {
 }
 
 uint64_t free_bytes(const std::string& path) {
-  struct statvfs space {};
+  struct statvfs space{};
   statvfs(path.c_str(), &space);
   return uint64_t{space.f_bfree} * space.f_frsize;
 }
 
 dev_t device_of(const std::string& path) {
-  struct stat facts {};
+  struct stat facts{};
   stat(path.c_str(), &facts);
   return facts.st_dev;
 }

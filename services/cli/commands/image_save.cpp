@@ -31,7 +31,7 @@ Status save_to(const Call& call, const std::vector<std::string>& names, int file
 // A file with this name is always complete, and on its disk: that may be a stick that is about to
 // be pulled.
 Status save_as(const Call& call, const std::vector<std::string>& names, const std::string& path) {
-  struct stat there {};
+  struct stat there{};
   if (lstat(path.c_str(), &there) == 0 && !S_ISREG(there.st_mode))
     return invalid(path + " is not a regular file; redirect standard output instead");
   std::string part = path + ".XXXXXX";

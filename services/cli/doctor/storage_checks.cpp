@@ -88,7 +88,7 @@ void check_sync(Examination& exam, const std::string& folder) {
 
 void check_storage(Examination& exam) {
   const std::string folder = existing_folder(exam.settings.data_dir);
-  struct statfs disk {};
+  struct statfs disk{};
   if (statfs(folder.c_str(), &disk) != 0)
     return exam.judge("disk", os::os_error("cannot examine " + folder).message, {});
   const uint64_t free_bytes = disk.f_bavail * static_cast<uint64_t>(disk.f_bsize);

@@ -25,7 +25,7 @@ class InterruptScope {
  public:
   InterruptScope() {
     was_interrupted = 0;
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = on_interrupt;
     ::sigaction(SIGINT, &action, &before_);
   }
@@ -34,7 +34,7 @@ class InterruptScope {
   InterruptScope& operator=(const InterruptScope&) = delete;
 
  private:
-  struct sigaction before_ {};
+  struct sigaction before_{};
 };
 
 // Gets a list, but removes `member` from each object: it is large and not needed to show progress.

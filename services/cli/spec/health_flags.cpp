@@ -22,12 +22,12 @@ Status set_health_duration(Json& spec, const char* name, const std::string& text
 }
 
 constexpr std::array kHealthFlags{
-    SpecFlag{
-        "health-cmd", "COMMAND", "Shell command that succeeds while the container is healthy",
-        [](Json& spec, const std::string& text) -> Status {
-          health_check(spec)["Test"] = text.empty() ? Json() : Json::array({"CMD-SHELL", text});
-          return {};
-        }},
+    SpecFlag{"health-cmd", "COMMAND", "Shell command that succeeds while the container is healthy",
+             [](Json& spec, const std::string& text) -> Status {
+               health_check(spec)["Test"] =
+                   text.empty() ? Json() : Json::array({"CMD-SHELL", text});
+               return {};
+             }},
     SpecFlag{"health-interval", "DURATION", "Time between health checks (default 30s)",
              [](Json& spec, const std::string& text) {
                return set_health_duration(spec, "Interval", text);

@@ -14,8 +14,8 @@ TEST_CASE("JSON: structure and escapes") {
   out.begin_object();
   out.member("a", int64_t{-1});
   out.member("b", true);
-  out.member_texts("c",
-                   std::vector<std::string>{"x", "quote \" slash \\ line \n tab \t bell \x07 ä 😀"});
+  out.member_texts(
+      "c", std::vector<std::string>{"x", "quote \" slash \\ line \n tab \t bell \x07 ä 😀"});
   out.key("d");
   out.begin_array();
   out.end_array();

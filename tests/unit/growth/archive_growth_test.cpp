@@ -37,9 +37,8 @@ TEST_CASE("files of an archive") {
     }
     return [archive = tar.finish()] {
       TextSource source(archive);
-      const auto contents = images::read_archive(source, {}, [] {
-        return Result<std::string>(Error{Errc::kInvalid, "no layers here"});
-      });
+      const auto contents = images::read_archive(
+          source, {}, [] { return Result<std::string>(Error{Errc::kInvalid, "no layers here"}); });
       REQUIRE(contents.ok());
     };
   });

@@ -160,8 +160,7 @@ TEST_CASE("an incomplete upload ends with the server's answer") {
 
 TEST_CASE("a signal ends a request that waits") {
   ServerThread server;
-  struct sigaction before {
-  }, action{};
+  struct sigaction before{}, action{};
   action.sa_handler = [](int) {};
   ::sigaction(SIGUSR1, &action, &before);
   std::atomic<bool> ended = false;

@@ -289,7 +289,7 @@ TEST_CASE("more clients than the limit") {
 
 TEST_CASE("the socket file") {
   TestServer server;
-  struct stat info {};
+  struct stat info{};
   REQUIRE(::stat(server.path.c_str(), &info) == 0);
   CHECK((info.st_mode & 0777) == 0660);
   SUBCASE("of a daemon that answers is left alone") {

@@ -39,7 +39,9 @@ class Filler {
   }
 
   template <class T>
-  void fill(T& value) requires std::is_integral_v<T> {
+  void fill(T& value)
+    requires std::is_integral_v<T>
+  {
     switch (prng_.below(4)) {
       case 0:
         value = 0;

@@ -158,7 +158,7 @@ TEST_CASE("an identity is one file, private and whole") {
       NodeIdentity::make(certificate, key.copy(), {next.certificate(), authority.certificate()});
   REQUIRE(identity.ok());
   REQUIRE(identity->save(folder.path).ok());
-  struct stat facts {};
+  struct stat facts{};
   REQUIRE(stat((folder.path + "/node.pem").c_str(), &facts) == 0);
   CHECK((facts.st_mode & 0777) == 0600);
 

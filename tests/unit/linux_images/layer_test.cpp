@@ -20,7 +20,7 @@ Result<LayerFacts> unpack(const std::string& tar, const std::string& folder,
 }
 
 struct stat stat_of(const std::string& path) {
-  struct stat facts {};
+  struct stat facts{};
   CHECK(lstat(path.c_str(), &facts) == 0);
   return facts;
 }

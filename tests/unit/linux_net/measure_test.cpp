@@ -78,8 +78,7 @@ TEST_CASE("measure throughput" * doctest::skip()) {
     const auto address = sink.listen({"127.0.0.1", 0});
     id = client.dial(*address, {});
     const Instant began = loop.now();
-    REQUIRE(soon(
-        loop, [&] { return received == count; }, seconds(60)));
+    REQUIRE(soon(loop, [&] { return received == count; }, seconds(60)));
     const double elapsed = static_cast<double>((loop.now() - began).ns) / 1e9;
     std::printf("messages of %zu bytes, both sides in one thread: %.0f a second, %.0f MB/s\n", size,
                 static_cast<double>(count) / elapsed,

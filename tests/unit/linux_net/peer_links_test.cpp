@@ -112,12 +112,10 @@ TEST_CASE(
   a.links.meet(stranger.address);  // a member of another cluster does not count
   a.links.meet(a.address);         // a itself does not count
   a.links.meet(b.address);
-  REQUIRE(soon(
-      loop, [&] { return !a.met.empty(); }, seconds(3)));
+  REQUIRE(soon(loop, [&] { return !a.met.empty(); }, seconds(3)));
   CHECK(a.met == std::vector{std::pair(b.id, b.address)});
   REQUIRE(a.links.send(b.id, {}, "here you are").ok());
-  REQUIRE(soon(
-      loop, [&] { return b.messages.size() == 1; }, seconds(3)));
+  REQUIRE(soon(loop, [&] { return b.messages.size() == 1; }, seconds(3)));
   CHECK(b.messages[0].payload == "here you are");
   CHECK(a.down.empty());
   loop.run_until(loop.now() + milliseconds(200), [] { return false; });

@@ -180,8 +180,7 @@ TEST_CASE("frames of all sizes arrive whole and in order") {
     sent.push_back("small " + std::to_string(i));
     REQUIRE(client.transport.send(id, sent.back()).ok());
   }
-  REQUIRE(soon(
-      loop, [&] { return server.messages.size() == sent.size(); }, seconds(30)));
+  REQUIRE(soon(loop, [&] { return server.messages.size() == sent.size(); }, seconds(30)));
   for (size_t i = 0; i < sent.size(); ++i) CHECK(server.messages[i].second == sent[i]);
   CHECK(client.transport.send(id, std::string((4 << 20) + 1, 'x')).error().code == Errc::kLimit);
   CHECK(client.closed.empty());
@@ -279,8 +278,7 @@ TEST_CASE("a stranger must send one request in time, and is disconnected after t
   REQUIRE(soon(loop, [&] { return server.messages.size() == 1; }));
   const Instant asked = loop.now();
   // The answer takes a while
-  CHECK_FALSE(soon(
-      loop, [&] { return newcomer.closed.size() == 2; }, milliseconds(300)));
+  CHECK_FALSE(soon(loop, [&] { return newcomer.closed.size() == 2; }, milliseconds(300)));
   CHECK(server.transport.send(server.messages[0].first, "no").ok());
   server.transport.finish(server.messages[0].first);
   REQUIRE(soon(loop, [&] { return newcomer.messages.size() == 1 && newcomer.closed.size() == 2; }));

@@ -39,7 +39,7 @@ TEST_CASE("a new file has its mode, and no old file is overwritten") {
   const mode_t before = umask(077);
   CHECK(create_file(path, "one", 0555).ok());
   umask(before);
-  struct stat facts {};
+  struct stat facts{};
   REQUIRE(stat(path.c_str(), &facts) == 0);
   CHECK((facts.st_mode & 07777) == 0555);
   CHECK(create_file(path, "two", 0600).error().code == Errc::kIo);

@@ -51,24 +51,15 @@ ES_CONTAINER_TEST("a container that cannot start gives a clear error") {
        "unable to find user nobody-here: no matching entries"},
       {"unknown group", [](auto& c) { c.user = "web:nogroup"; }, "unable to find group nogroup"},
       {"bind source missing",
-       [](auto& c) {
-         c.mounts = {Mount{MountType::kBind, "/does/not/exist", "/mnt"}};
-       },
+       [](auto& c) { c.mounts = {Mount{MountType::kBind, "/does/not/exist", "/mnt"}}; },
        "bind source path does not exist: /does/not/exist"},
-      {"mount over the root",
-       [](auto& c) {
-         c.mounts = {Mount{MountType::kTmpfs, "", "/"}};
-       },
+      {"mount over the root", [](auto& c) { c.mounts = {Mount{MountType::kTmpfs, "", "/"}}; },
        "invalid mount target"},
       {"mount above the root",
-       [](auto& c) {
-         c.mounts = {Mount{MountType::kTmpfs, "", "/a/../../b"}};
-       },
+       [](auto& c) { c.mounts = {Mount{MountType::kTmpfs, "", "/a/../../b"}}; },
        "invalid mount target"},
       {"volume with a path",
-       [](auto& c) {
-         c.mounts = {Mount{MountType::kVolume, "../x", "/mnt"}};
-       },
+       [](auto& c) { c.mounts = {Mount{MountType::kVolume, "../x", "/mnt"}}; },
        "invalid volume name"},
       {"relative working directory", [](auto& c) { c.dir = "here"; },
        "needs to be an absolute path"},
@@ -154,7 +145,7 @@ ES_CONTAINER_TEST("network none has a working loopback, network host is that of 
             "ip -o link | wc -l; ip addr show lo | grep -c 'inet 127.0.0.1'")) == "1\n1\n");
   auto host = sandbox.script("stat -L -c %i /proc/self/ns/net");
   host.network = ports::NetworkMode::kHost;
-  struct stat mine {};
+  struct stat mine{};
   REQUIRE(stat("/proc/self/ns/net", &mine) == 0);
   CHECK(sandbox.run(host) == std::to_string(mine.st_ino) + "\n");
 }

@@ -11,7 +11,7 @@ namespace es::store {
 
 TEST_CASE("slow: a failed sync or write is final, and earlier acknowledged writes survive") {
   for (int nth = 1; nth <= 30; ++nth) {
-    for (int PowerDisk::*which : {&PowerDisk::fail_sync, &PowerDisk::fail_write}) {
+    for (int PowerDisk::* which : {&PowerDisk::fail_sync, &PowerDisk::fail_write}) {
       CAPTURE(nth);
       PowerDisk disk;
       Prng prng(nth);

@@ -314,7 +314,9 @@ TEST_CASE("a missing or empty database gives a clear error") {
   for (const bool gone : {true, false}) {
     TempDir dir;
     CHECK_FALSE(was_made(dir.path()));
-    { OpenStore store(dir.path()); }
+    {
+      OpenStore store(dir.path());
+    }
     CHECK(was_made(dir.path()));
     for (const char* name : {"/edge.pages", "/edge.log"}) {
       gone ? (void)unlink((dir.path() + name).c_str()) : write_all(dir.path() + name, "");

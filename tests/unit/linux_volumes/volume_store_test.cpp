@@ -26,7 +26,7 @@ struct Disk : images::TempDir {
     return store.attach({MountType::kVolume, "db", target}, path() + "/root");
   }
   struct stat facts_of(const std::string& name) const {
-    struct stat facts {};
+    struct stat facts{};
     lstat((data + "/" + name).c_str(), &facts);
     return facts;
   }

@@ -236,9 +236,8 @@ TEST_CASE(
     });
     alone.settle();
     CHECK(alone.take<wire::Assignments>().empty());
-    alone.work([&](Step& step) {
-      CHECK(alone.leader->assignments_arrived(step, kWorker, {session, 0}));
-    });
+    alone.work(
+        [&](Step& step) { CHECK(alone.leader->assignments_arrived(step, kWorker, {session, 0})); });
     alone.settle();
     CHECK(alone.take<wire::Assignments>().size() == 1);
 

@@ -58,9 +58,7 @@ TEST_CASE("an invalid service specification gives one clear error") {
              {"memlock", -1, -1}, {"core", 0, -1}, {"nofile", -1, 1024}};
        }},
       {"ContainerSpec: invalid ulimit type: foo",
-       [](ServiceSpec& s) {
-         s.task.own().container.ulimits = {{"NOFILE", 1, 1}, {"foo", 1, 1}};
-       }},
+       [](ServiceSpec& s) { s.task.own().container.ulimits = {{"NOFILE", 1, 1}, {"foo", 1, 1}}; }},
       {"ContainerSpec: unknown capability: \"FOO\"",
        [](ServiceSpec& s) {
          s.task.own().container.capability_add = {"cap_net_admin", "ALL", "FOO"};
@@ -74,9 +72,7 @@ TEST_CASE("an invalid service specification gives one clear error") {
       {"ContainerSpec: mount \"/./\": the target cannot be the root of the container",
        [](ServiceSpec& s) { s.task.own().container.mounts = {{.source = "/a", .target = "/./"}}; }},
       {"ContainerSpec: host \"foo\" must be an IP address and a name, separated by a space",
-       [](ServiceSpec& s) {
-         s.task.own().container.hosts = {"10.0.0.1 db", "foo"};
-       }},
+       [](ServiceSpec& s) { s.task.own().container.hosts = {"10.0.0.1 db", "foo"}; }},
       {"ContainerSpec: OomScoreAdj must be between -1000 and 1000, not 1001",
        [](ServiceSpec& s) { s.task.own().container.oom_score_adj = 1001; }},
       {"ContainerSpec: OomScoreAdj must be between -1000 and 1000, not -9223372036854775808",
@@ -86,9 +82,7 @@ TEST_CASE("an invalid service specification gives one clear error") {
       {"ContainerSpec: a command, argument or variable contains a zero byte",
        [](ServiceSpec& s) { s.task.own().container.env = {std::string("A=\0b", 4)}; }},
       {"ContainerSpec: sysctl \"vm.swappiness\" cannot be set for a container",
-       [](ServiceSpec& s) {
-         s.task.own().container.sysctls = {{"vm.swappiness", "1"}};
-       }},
+       [](ServiceSpec& s) { s.task.own().container.sysctls = {{"vm.swappiness", "1"}}; }},
       {"ContainerSpec: sysctl net.ipv4.ip_forward cannot be set in the node's network",
        [](ServiceSpec& s) {
          s.task.own().networks = {{"host", {}}};
@@ -136,9 +130,7 @@ TEST_CASE("an invalid service specification gives one clear error") {
          s.task.own().container.env = {"A={{index .Service.Labels \"none\"}}"};
        }},
       {"TaskTemplate.LogDriver: there is no log driver \"syslog\"; use json-file, memory or none",
-       [](ServiceSpec& s) {
-         s.task.own().log_driver = LogDriver{"syslog", {}};
-       }},
+       [](ServiceSpec& s) { s.task.own().log_driver = LogDriver{"syslog", {}}; }},
       {"a log driver can have at most 256 options, not 257",
        [](ServiceSpec& s) {
          LogDriver& driver = s.task.own().log_driver.emplace();
@@ -177,10 +169,7 @@ TEST_CASE("an invalid service specification gives one clear error") {
          s.endpoint = EndpointSpec{{}, {port, port}};
        }},
       {"network overlay not found",
-       [](ServiceSpec& s) {
-         s.task.own().networks = {{"overlay", {}}};
-       },
-       Errc::kNotFound},
+       [](ServiceSpec& s) { s.task.own().networks = {{"overlay", {}}}; }, Errc::kNotFound},
       {"service web would have a specification of 614429 bytes; the limit is 524288",
        [](ServiceSpec& s) { s.task.own().container.env = {"A=" + std::string(600 * 1024, 'x')}; }},
   };

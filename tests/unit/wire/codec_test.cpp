@@ -86,21 +86,13 @@ TEST_CASE("each kind of field has protobuf's encoding and round-trips") {
       {"enumeration", with([](auto& v) { v.colour = Colour::kGreen; }), bytes({0x20, 0x01})},
       {"time", with([](auto& v) { v.wait = nanoseconds(2); }), bytes({0x28, 0x04})},
       {"text", with([](auto& v) { v.text = "ab"; }), bytes({0x32, 2, 'a', 'b'})},
-      {"id", with([](auto& v) {
-         v.id = {{1, 2}};
-       }),
+      {"id", with([](auto& v) { v.id = {{1, 2}}; }),
        bytes({0x3a, 16, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 2})},
       {"struct", with([](auto& v) { v.inner.number = 0; }), bytes({0x42, 2, 0x08, 0})},
       {"shared", with([](auto& v) { v.shared.own().number = 1; }), bytes({0x4a, 2, 0x08, 2})},
       {"optional", with([](auto& v) { v.maybe = 0; }), bytes({0x50, 0})},
-      {"list", with([](auto& v) {
-         v.list = {"", "x"};
-       }),
-       bytes({0x5a, 0, 0x5a, 1, 'x'})},
-      {"map", with([](auto& v) {
-         v.map = {{"k", 0}};
-       }),
-       bytes({0x62, 5, 0x0a, 1, 'k', 0x10, 0})},
+      {"list", with([](auto& v) { v.list = {"", "x"}; }), bytes({0x5a, 0, 0x5a, 1, 'x'})},
+      {"map", with([](auto& v) { v.map = {{"k", 0}}; }), bytes({0x62, 5, 0x0a, 1, 'k', 0x10, 0})},
       {"variant", with([](auto& v) { v.either = Inner{3}; }), bytes({0x6a, 4, 0x0a, 2, 0x08, 6})},
   };
   for (const Row& row : rows) {
