@@ -1,3 +1,8 @@
+# The tests spend their time in the code under test. Optimising them, too, would double the time to compile them.
+if(NOT ES_PRODUCT)
+  add_compile_options(-O0)
+endif()
+
 # Compile doctest's main only once.
 add_library(es_doctest_main OBJECT main.cpp)
 target_include_directories(es_doctest_main PUBLIC ${CMAKE_SOURCE_DIR})
