@@ -10,7 +10,7 @@ from report import begin, median, row, runs
 from lib.board import Connection
 from lib.lab import Lab
 from lib.namespaces import Machine
-from lib.waiting import expect, wait_for
+from lib.waiting import wait_for
 
 PROGRAM = ["sleep", "86400"]
 
@@ -34,7 +34,7 @@ def create(board, replicas, is_full=False):
         return json.loads(channel.getresponse().read())[0]["ServiceStatus"]["RunningTasks"]
     started = time.monotonic()
     status, answer = board.request("POST", "/services/create", spec("bench", replicas, is_full))
-    expect(status == 201, "201", f"{status}: {answer}")
+    assert status == 201, ("201", f"{status}: {answer}")
     pause = 0.001 if replicas == 1 else 0.005
     wait_for("the tasks", lambda: running() == replicas, 60, pause)
     took = time.monotonic() - started

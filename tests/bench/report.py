@@ -6,7 +6,7 @@ import sys
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "cluster"))
+sys.path.insert(0, os.path.dirname(HERE))
 
 from lib.lab import binary_path, missing  # noqa: E402
 

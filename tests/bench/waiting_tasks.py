@@ -2,8 +2,6 @@
 
 So benchmarks measure the managers and not containers.
 """
-from lib.waiting import expect
-
 TASKS_OF_SERVICE = 50
 
 
@@ -15,7 +13,7 @@ def spec(name, replicas, labels=None):
 
 def ask(board, target, body):
     status, answer = board.request("POST", target, body)
-    expect(status in (200, 201), "200 or 201", f"{status}: {answer}")
+    assert status in (200, 201), ("200 or 201", f"{status}: {answer}")
 
 
 def fill(board, begin, end):

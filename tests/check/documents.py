@@ -3,7 +3,7 @@ import os
 import re
 
 LINK = re.compile(r"\]\(([^)#\s]+)(?:#[^)]*)?\)")
-# `core/raft/raft.h`, `tests/cluster`. Not patterns such as `tests/unit/<module>`, and not commands.
+# `core/raft/raft.h`, `tests/e2e`. Not patterns such as `tests/unit/<module>`, and not commands.
 NAMED_PATH = re.compile(r"`((?:core|platform|services|tests|toolchains|docs)/[\w./-]*\w)`")
 
 

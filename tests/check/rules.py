@@ -8,7 +8,7 @@ Prints "path:line: what is wrong" for each breach, and exits with 1 if there is 
 Includes (docs/HACKING.md): core includes only the standard library and itself, and inside core
 base <- model <- wire <- {everything else} <- node <- driver. platform includes
 core/{base,model,wire,dns,ports}. services include core and platform. Nothing includes services. Unit
-tests of core, scenarios and the simulator include only core. tests/check/rules_test.py proves that
+tests of core, scenarios and the simulator include only core. tests/check/test_rules.py proves that
 each rule can fail.
 """
 import os

@@ -8,7 +8,7 @@ Prints "path:line: what to do" for each function, and exits with 1 if there is o
 The object files of build/dev/edgeswarm show which functions main() and the static constructors
 reach. Inline functions and templates have no code there unless they are called, so this finds those
 whose name occurs only once. It ignores constructors, operators, and small functions that may have
-been inlined. tests/check/unreached_test.py proves that it can fail.
+been inlined. tests/check/test_unreached.py proves that it can fail.
 """
 import os
 import platform

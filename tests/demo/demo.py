@@ -7,12 +7,12 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, "..", "cluster")]
+sys.path[:0] = [HERE, os.path.dirname(HERE)]
 sys.dont_write_bytecode = True
 
 from lib.lab import Lab, missing  # noqa: E402
 from lib.leftovers import identity, owner_of, remove_lab  # noqa: E402
-from lib.waiting import Failed, wait_for  # noqa: E402
+from lib.waiting import wait_for  # noqa: E402
 from screen import Step, bold, dim, rule, say  # noqa: E402
 
 FOLDER = "/tmp/edgeswarm-demo"
@@ -252,7 +252,7 @@ def main():
         done = True
         rule()
         say(f"The demo took {time.monotonic() - started:.0f} s.")
-    except Failed as failure:
+    except AssertionError as failure:
         say(f"\ndemo: {failure}")
         for board in lab.boards.values():
             say(dim(f"--- log of {board.name}\n{board.log_tail(6)}"))

@@ -1,7 +1,5 @@
 # The tests spend their time in the code under test. Optimising them, too, would double the time to compile them.
-if(NOT ES_PRODUCT)
-  add_compile_options(-O0)
-endif()
+add_compile_options(-O0 -U_FORTIFY_SOURCE)
 
 # Compile doctest's main only once.
 add_library(es_doctest_main OBJECT main.cpp)

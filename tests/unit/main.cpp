@@ -14,7 +14,7 @@ int main(int count, char** words) {
   if (name.starts_with("unit_"))
     context.addFilter("source-file", ("*tests/unit/" + name.substr(5) + "/*").c_str());
   const int status = context.run();
-  // toolchains/dev/test.sh reads this line
+  // tests/summary.py reads this line
   std::printf("%zu test cases skipped\n", es::skipped_cases.size());
   return status;
 }

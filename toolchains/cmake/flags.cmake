@@ -4,7 +4,7 @@ option(ES_PRODUCT "the static, stripped binary that is shipped" OFF)
 option(ES_TESTS "build tests/" ON)
 option(ES_LOOK_ONLY "warn, and generate nothing" OFF)
 option(ES_IN_PIECES "compile several files as one (modules.cmake)" ON)
-option(ES_WHOLE "compile each layer as one file (modules.cmake)" $ENV{ES_WHOLE})
+option(ES_WHOLE "compile each layer as one file (modules.cmake)" OFF)
 option(ES_COVERAGE "count executed lines" OFF)
 option(ES_PLANTED_BUGS "let ES_PLANTED_BUG switch on a planted bug (core/base/planted_bug.h)" OFF)
 set(ES_OPTIMIZE 1 CACHE STRING "as -O takes it; not for products")
@@ -98,8 +98,8 @@ endif()
 # clang-tidy reports clang's own warnings, too. It does not write dependencies, so the preprocessor does.
 if(ES_LOOK_ONLY)
   set(CMAKE_CXX_COMPILE_OBJECT
-      "<CMAKE_CXX_COMPILER> <DEFINES> <INCLUDES> <FLAGS> -E -C -dD <SOURCE> -o <OBJECT>.code"
-      "bash ${CMAKE_SOURCE_DIR}/toolchains/cmake/tidy.bash <OBJECT>.code clang-tidy-19 --quiet <SOURCE> -- <DEFINES> <INCLUDES> <FLAGS>"
+      "<CMAKE_CXX_COMPILER> <DEFINES> <INCLUDES> <FLAGS> -E <SOURCE> -o /dev/null"
+      "clang-tidy-19 --quiet <SOURCE> -- <DEFINES> <INCLUDES> <FLAGS>"
       "${CMAKE_COMMAND} -E touch <OBJECT>")
   foreach(rule CMAKE_C_COMPILE_OBJECT CMAKE_ASM_COMPILE_OBJECT)
     set(${rule} "${CMAKE_COMMAND} -E touch <OBJECT>")

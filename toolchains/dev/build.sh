@@ -3,9 +3,6 @@
 # Build PRESET in build/PRESET, and configure it first if necessary. PRESET is dev (default), clang, asan, tsan, cov,
 # fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three, and `all` builds every preset. Builds of the same
 # preset wait for each other. ES_JOBS sets the number of parallel compilers (default: the number of processors).
-#
-# If `./dev test` has created build/dev, it compiles each layer as one file. For quick builds after small changes, run
-# `./dev clean dev` once.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 unset LC_ALL # which other commands set; the compiler cache would miss everything

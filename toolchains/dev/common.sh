@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$ES_ROOT"
 # With an empty value, the folders would be in the root directory.
 export EDGESWARM_CACHE=${EDGESWARM_CACHE:-${HOME:?}/.cache/edgeswarm}
-# Tools that setup only unpacked (the docker client) come last, so that installed tools win.
+# Tools that were only unpacked (packages.bash) come last, so that installed tools win.
 export PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:$EDGESWARM_CACHE/bin
 ES_JOBS=${ES_JOBS:-$(nproc)}
 

@@ -1,4 +1,5 @@
-# Sourced by setup.sh and test.sh: takes single programs out of Debian packages. To install these packages would start services,
+# shellcheck shell=bash
+# Sourced by tools.sh and bench.sh: takes single programs out of Debian packages. To install these packages would start services,
 # or take hundreds of megabytes.
 
 # Puts PATH of the Debian package into FOLDER. Arguments: package, path in it, folder. 1 if it cannot be fetched.
@@ -52,13 +53,13 @@ fetch_etcd() {
 
 # The programs of config/examples, and the libraries for them that this machine lacks.
 fetch_example_programs() {
-  local libraries programs=(haproxy mosquitto mosquitto-clients nginx postgresql-15 postgresql-client-15
-    prometheus-node-exporter redis-tools)
+  local libraries postgresql programs folder
+  postgresql=$(apt-cache depends postgresql | awk '/Depends: postgresql-[0-9]/ { print $2 }')
+  programs=(haproxy mosquitto mosquitto-clients nginx "$postgresql" "${postgresql/-/-client-}" prometheus-node-exporter redis-tools)
   mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
     awk '/^Inst lib/ && !/llvm|z3|perl/ { print $2 }')
-  ES_EXAMPLE_PROGRAMS=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
-  export ES_EXAMPLE_PROGRAMS
-  fetch_packages "$ES_EXAMPLE_PROGRAMS" "${programs[@]}" "${libraries[@]}"
+  folder=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
+  fetch_packages "$folder" "${programs[@]}" "${libraries[@]}" && ln -sfn "$folder" "$EDGESWARM_CACHE/examples"
 }
 
 # A registry, and the tools to fill it.
@@ -68,19 +69,46 @@ fetch_registry() {
     fetch_from_package docker-registry usr/bin/docker-registry "$EDGESWARM_CACHE/bin"
 }
 
-# The tools of other people that tests/cluster uses. Only 26_tools.py skips those that are missing.
-fetch_tools() {
-  command -v dig >/dev/null || ./dev setup bind9-dnsutils
-  command -v ethtool >/dev/null || ./dev setup ethtool
-  command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
-  ./dev setup fish groff-base zsh
-  fetch_registry || warn "cannot fetch docker-registry"
-  [[ -d ${ES_EXAMPLE_PROGRAMS:-} ]] || fetch_example_programs || warn "cannot fetch the programs of the examples"
+# Puts PROGRAM of the newest version of a package of conda-forge into FOLDER. Arguments: package, program, folder. 1 if it
+# cannot be fetched, or if this machine has no micromamba.
+fetch_from_conda() {
+  [[ ! -x $3/$2 ]] || return 0
+  command -v micromamba >/dev/null && micromamba create -q -y -p "$EDGESWARM_CACHE/conda-$1" -c conda-forge "$1" &&
+    install -D "$EDGESWARM_CACHE/conda-$1/bin/$2" "$3/$2"
+}
+
+# Unpacks only the client from a package of a Debian suite, so that no Docker daemon starts here. Arguments: suite, package,
+# folder. 1 if it cannot be fetched, or does not run on this machine. Needs third_party.bash.
+fetch_docker_from_suite() (
+  [[ ! -x $3/docker ]] || exit 0
+  private_apt=$(mktemp -d "$EDGESWARM_CACHE/apt.XXXXXX")
+  trap 'rm -rf "$private_apt"' EXIT
+  read -r main _ < <(debian_mirrors)
+  write_private_apt_configuration "$(dpkg --print-architecture)" <<<"deb [${debian_keyring:?}] $main $1 main"
+  private_apt_get update && APT_CONFIG=$private_apt/apt.conf fetch_from_package "$2" usr/bin/docker "$private_apt" &&
+    "$private_apt/docker" --version && install -D "$private_apt/docker" "$3/docker"
+)
+
+# conda-forge is usually ahead of Debian. Debian 12 has 20.10; its tests are skipped once the mirrors have dropped it.
+fetch_docker_clients() {
+  local newest=$EDGESWARM_CACHE/docker-newest
+  fetch_from_conda docker-cli docker "$newest" || fetch_docker_from_suite sid docker-cli "$newest" ||
+    fetch_docker_from_suite stable docker-cli "$newest" || die "cannot fetch a client of Docker; check the network"
+  fetch_docker_from_suite bookworm docker.io "$EDGESWARM_CACHE/docker-oldest" || warn "cannot fetch Docker's client 20.10"
+}
+
+# The programs of other people that tests/e2e and tests/bench/test_costs.py use. Only test_tools.py skips those that are missing.
+fetch_e2e_tools() {
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
+  ./dev setup bind9-dnsutils ethtool fish groff-base zsh
+  command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
+  fetch_registry || warn "cannot fetch docker-registry"
+  fetch_example_programs || warn "cannot fetch the programs of the examples"
+  # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.
+  fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"
   command -v prometheus >/dev/null || fetch_from_package prometheus usr/bin/prometheus "$EDGESWARM_CACHE/bin" ||
     warn "cannot fetch Prometheus"
   [[ -d $collections/docker ]] ||
     fetch_from_package ansible usr/lib/python3/dist-packages/ansible_collections/community/docker "$collections" ||
     warn "cannot fetch the Docker modules of Ansible"
-  export ANSIBLE_COLLECTIONS_PATH=$EDGESWARM_CACHE/ansible
 }

@@ -3,7 +3,6 @@
 # Install missing Debian packages (also each PACKAGE), and download the third-party sources in toolchains/third_party.list to
 # ${EDGESWARM_CACHE:-~/.cache/edgeswarm}. A second run does nothing.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
-source toolchains/dev/packages.bash
 case ${1:-} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
 esac
@@ -12,7 +11,7 @@ packages=(
   gcc g++ g++-aarch64-linux-gnu g++-arm-linux-gnueabihf clang-19 libclang-rt-19-dev clang-format-19 clang-tidy-19
   cmake ninja-build ccache make tcl dpkg-dev python3 git
   crun runc iproute2 nftables busybox-static qemu-user-static jq tmux zstd xz-utils bzip2 psmisc procps curl ca-certificates
-  mount python3-docker "$@"
+  mount python3-docker python3-pytest flake8 shellcheck "$@"
 )
 
 # dpkg-query exits with 1 if it does not know a package, but still prints the others.
@@ -40,25 +39,9 @@ install_packages() {
   fi
 }
 
-# The tests use our API through a docker client. If this machine has none, take version 28 from
-# conda-forge if micromamba is there. Otherwise, unpack only the client from Debian's package, so that no Docker daemon
-# starts here; the tests of stacks need a newer one than Debian 12 has, and say so.
-fetch_docker_client() {
-  command -v docker >/dev/null && return
-  if command -v micromamba >/dev/null &&
-    micromamba create -q -y -p "$EDGESWARM_CACHE/docker-cli" -c conda-forge docker-cli=28; then
-    install -D "$EDGESWARM_CACHE/docker-cli/bin/docker" "$EDGESWARM_CACHE/bin/docker"
-    return
-  fi
-  fetch_from_package docker-cli usr/bin/docker "$EDGESWARM_CACHE/bin" ||
-    fetch_from_package docker.io usr/bin/docker "$EDGESWARM_CACHE/bin" ||
-    warn "cannot install a docker client; tests that need it are skipped"
-}
-
 install_packages
 mkdir -p "$EDGESWARM_CACHE"
 exec 9>"$EDGESWARM_CACHE/setup.lock"
 flock 9
-fetch_docker_client
 source "$ES_ROOT/toolchains/dev/third_party.bash"
 fetch_third_party

@@ -4,7 +4,7 @@ import shlex
 
 from lib.board import Board
 from lib.tasks import stop
-from lib.waiting import expect, wait_for
+from lib.waiting import wait_for
 
 from .serial_shell import SerialShell
 
@@ -15,7 +15,6 @@ QUICK_EMULATION = "norandmaps rodata=off mitigations=off"
 class Guest(Board):
     """It has the command line and the log of a Board, but this machine sees neither its processes
     nor its socket. A subclass describes the hardware in `qemu_command`."""
-
     def __init__(self, lab, name):
         super().__init__(lab, name, len(lab.boards) + 1)
         lab.boards[name] = self
@@ -62,8 +61,8 @@ class Guest(Board):
     def sh(self, script, timeout=60):
         """Runs a script that must succeed, and returns its output."""
         done = self.run(script, timeout)
-        expect(done.returncode == 0, f"success of `{script}` on {self.name}",
-               f"status {done.returncode}: {(done.stdout + done.stderr)[-2000:]}")
+        assert done.returncode == 0, \
+            (f"success of `{script}` on {self.name}", f"status {done.returncode}: {(done.stdout + done.stderr)[-2000:]}")
         return done.stdout.strip()
 
     def call(self, *words, timeout=60):
@@ -77,7 +76,7 @@ class Guest(Board):
     def wait_processes(self, command, count):
         def counted():
             found = self.processes(command)
-            expect(len(found) == count, count, found)
+            assert len(found) == count, found
             return [found]
         return wait_for(f"{count} of `{command}` on {self.name}", counted, 60, pause=0.5)[0]
 

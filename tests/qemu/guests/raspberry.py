@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from lib.lab import ROOT
-from lib.waiting import Failed, wait_for
+from lib.waiting import wait_for
 
 from .guest import QUICK_EMULATION, Guest
 
@@ -61,7 +61,7 @@ class RaspberryPi(Guest):
         ("dwc2: Not connected"), and gives up. It looks again when the driver starts again."""
         try:
             return wait_for("usb0", lambda: self.run("[ -e /sys/class/net/usb0 ]").returncode == 0, 6, pause=1)
-        except Failed:
+        except AssertionError:
             self.run("cd /sys/bus/platform/drivers/dwc2 && { echo 3f980000.usb >unbind; echo 3f980000.usb >bind; }")
             return False
 
@@ -72,6 +72,6 @@ class RaspberryPi(Guest):
     def log_tail(self, lines=25, since=0):
         try:
             journal = self.sh(f"journalctl -n {lines} -o short-monotonic", 10) if self.is_running else ""
-        except Failed:
+        except AssertionError:
             journal = ""
         return super().log_tail(lines, since) + journal

@@ -1,4 +1,4 @@
-// The file format of bundles. tests/cluster applies them.
+// The file format of bundles. tests/e2e applies them.
 
 #include <fcntl.h>
 

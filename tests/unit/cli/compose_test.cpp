@@ -1,4 +1,4 @@
-// Compose files. tests/cluster/46_compose.py compares the results with those of Docker's client.
+// Compose files. tests/e2e/clients/test_compose.py compares the results with those of Docker's client.
 
 #include <doctest.h>
 

@@ -1,4 +1,4 @@
-// The checks of `doctor` that need a Raspberry Pi. tests/cluster has the others.
+// The checks of `doctor` that need a Raspberry Pi. tests/e2e has the others.
 
 #include <algorithm>
 

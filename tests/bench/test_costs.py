@@ -1,0 +1,125 @@
+"""Fails if a cost that does not depend on the speed of the machine is above its limit.
+
+Uses the product for x86-64, and the preset dev where a static program cannot be measured. The sizes
+of the products are checked with them, and the cost of a commit in tests/e2e/storage/test_write_cost.py.
+"""
+import functools
+import os
+import pathlib
+import re
+import subprocess
+import time
+
+import pytest
+
+from report import pss_mib, sent_bytes, written_bytes
+
+from lib.lab import CACHE, ROOT, Lab
+from lib.programs import STAYS
+from lib.waiting import wait_for
+
+# The bars of docs/BENCHMARKS.md
+MANAGER_MIB, WORKER_MIB, FIFTY_TASKS_MIB = 8, 5, 18
+SENT_BYTES_A_SECOND = 600
+# A fifth to a third above what was measured. Raise one only in a commit that says why.
+ALLOCATIONS_A_SECOND = 85
+WAKEUPS_A_SECOND = 4.6  # they decide the processor time at idle
+INSTRUCTIONS_MILLIONS = 2200
+
+MANAGERS = ("m1", "m2", "m3")
+PROBES = 21  # of a follower: ten seconds, in which each timer of an idle node fires
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.own_binaries = True  # daemons that share a file would each count only a part of it
+    lab.form(MANAGERS, ())
+    # On a busy machine, a node may be silent for so long that its tasks would be replaced.
+    lab["m1"].es("swarm", "update", "--dispatcher-heartbeat", "60s")
+    return lab
+
+
+def at_most(limit, value, unit):
+    assert value <= limit, f"expected at most {limit} {unit}"
+    return f"{value:.4g} of {limit} {unit}"
+
+
+def at_rest(lab, leader, *counters):
+    """By how much each counter grows in a second while Raft rests. On a busy machine, a late answer
+    can end a rest; such a period does not count."""
+    clock = next(lab[name] for name in MANAGERS if lab[name] is not leader)  # questions cost, too
+
+    def probes():
+        assert clock.metric("edgeswarm_raft_resting") == 1, "expected Raft at rest"
+        return clock.metric("edgeswarm_gossip_probes_total")
+
+    def period():
+        first, began, before = probes(), time.monotonic(), [counter() for counter in counters]
+        while probes() < first + PROBES:
+            time.sleep(0.2)  # the measurement itself, not a wait for something
+        return [(counter() - then) / (time.monotonic() - began) for counter, then in zip(counters, before)]
+    periods = [wait_for("a period of rest", period, 180, 0.2) for _ in range(2)]
+    return [min(column) for column in zip(*periods)]
+
+
+def wakeups(pid):
+    threads = pathlib.Path(f"/proc/{pid}/task").glob("*/status")
+    return sum(int(re.search(r"^voluntary_ctxt_switches:\s+(\d+)", one.read_text(), re.M)[1]) for one in threads)
+
+
+def test_traffic(lab):
+    """An idle leader of three: network, wakeups and disk."""
+    leader = lab.leader()
+    sent, woken, written = at_rest(lab, leader, *(functools.partial(one, leader.pid) for one in (sent_bytes, wakeups, written_bytes)))
+    print(", ".join((at_most(SENT_BYTES_A_SECOND, sent, "bytes sent"), at_most(WAKEUPS_A_SECOND, woken, "wakeups"),
+                     at_most(0, written, "bytes written a second"))))
+
+
+def test_memory(lab):
+    """The memory of an idle manager and worker."""
+    worker = lab.board("w1")
+    worker.es("join", lab["m1"].es("join-token", "-q", "worker"))
+    worker.es("load", "-i", lab.image())
+    # A daemon gives memory back every ten seconds.
+    print(wait_for("little memory", lambda: ", ".join((
+       at_most(MANAGER_MIB, max(pss_mib(lab[name].pid) for name in MANAGERS), "MiB"),
+       at_most(WORKER_MIB, pss_mib(worker.pid), "MiB"))), 30))
+
+
+def test_fifty_tasks(lab):
+    """The memory of a worker with 50 tasks, and of their monitors."""
+    worker = lab["w1"]
+    lab["m1"].es("service", "create", "-d", "--name", "fifty", "--replicas", "50", "--constraint", "node.role==worker", *STAYS)
+    lab["m1"].wait_running("fifty", 50, timeout=180)
+    print(at_most(FIFTY_TASKS_MIB, sum(map(pss_mib, [worker.pid, *worker.shims()])), "MiB"))
+
+
+def test_allocations(lab):
+    """The allocations of an idle leader."""
+    for board in lab.boards.values():
+        board.power_off()
+    with Lab() as lab:
+        lab.binary = os.path.join(ROOT, "build/dev/edgeswarm")
+        library = os.path.join(lab.folder, "count_allocations.so")
+        subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library,
+                        os.path.join(ROOT, "tests/tools/count_allocations.c")], check=True)
+        for name in MANAGERS:
+            board = lab.board(name)
+            board.stop_daemon()
+            board.environment = {"LD_PRELOAD": library, "ALLOCATIONS": lab.write(f"{name}.count", bytes(8))}
+            board.start_daemon()
+        lab.form(MANAGERS, (), with_image=False)
+        leader = lab.leader()
+        counter = pathlib.Path(leader.environment["ALLOCATIONS"])
+        (count,) = at_rest(lab, leader, lambda: int.from_bytes(counter.read_bytes(), "little"))
+        assert count > 0
+        print(at_most(ALLOCATIONS_A_SECOND, count, "a second"))
+
+
+def test_instructions():
+    """The instructions of the simulator's typical cluster."""
+    said = subprocess.run([f"{CACHE}/valgrind/usr/bin/valgrind.bin", "--tool=cachegrind", "--cache-sim=no",
+                           "--cachegrind-out-file=/dev/null", os.path.join(ROOT, "build/dev/tests/simulate"), "--speed"],
+                          env={**os.environ, "VALGRIND_LIB": f"{CACHE}/valgrind/usr/libexec/valgrind"},
+                          capture_output=True, text=True, check=True).stderr
+    print(at_most(INSTRUCTIONS_MILLIONS, int(re.search(r"I +refs: +([\d,]+)", said)[1].replace(",", "")) / 1e6, "million"))

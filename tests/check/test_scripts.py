@@ -1,0 +1,40 @@
+"""Lints all Python and shell scripts, and checks that the suite misses no test."""
+import pathlib
+import re
+import subprocess
+import sys
+
+from lib.lab import ROOT
+
+SUITE = pathlib.Path(ROOT, "tests/suite.cmake").read_text()
+
+
+def shell_scripts():
+    for top in ("dev", ".ci", "config", "findings", "tests", "toolchains"):
+        for path in (pathlib.Path(ROOT, top), *pathlib.Path(ROOT, top).rglob("*")):
+            if path.is_file() and (path.suffix in (".sh", ".bash") or re.match(rb"#!.*sh\n", path.read_bytes()[:40])):
+                yield path
+
+
+def findings_of(*command):
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    return (done.stdout + done.stderr or "no output") if done.returncode else ""
+
+
+def test_flake8():
+    found = findings_of(sys.executable, "-m", "flake8", "tests", "toolchains")
+    assert not found, found
+
+
+def test_shellcheck():
+    found = findings_of("shellcheck", "--format=gcc", *shell_scripts())
+    assert not found, found
+
+
+def test_slow_unit_tests_run_in_the_full_tier():
+    slow = {path.parent.name for path in pathlib.Path(ROOT, "tests/unit").glob("*/*.cpp") if '"slow:' in path.read_text()}
+    assert slow == set(re.search(r"foreach\(unit ([\w ]+)\) # check.scripts", SUITE)[1].split())
+
+
+def test_toolchain_tests_are_registered():
+    assert [path.name for path in pathlib.Path(ROOT, "tests/toolchain").glob("test_*.py") if path.name not in SUITE] == []

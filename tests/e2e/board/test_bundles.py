@@ -1,0 +1,172 @@
+"""Bundles bring images, stacks and edgeswarm itself to boards without internet."""
+import base64
+import os
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from lib.programs import STAYS
+from lib.waiting import wait_for
+
+STACK = """
+services:
+  web:
+    image: app:${VERSION}
+    command: [sh, -c, "%s"]
+    configs: [greeting]
+    deploy: {mode: global, update_config: {parallelism: 0}}
+configs:
+  greeting: {file: ./greeting}
+""" % STAYS[-1]
+OTHER = "arm/v7"  # than the machine that runs the tests
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form(("m1", "m2"), ("w1",), with_image=False)
+    lab.key = os.path.join(lab.folder, "field.key")
+    lab.config = lab.write("edgeswarm.conf", laptop(lab, "key", lab.key).stdout)
+    lab.write("greeting", "hello")
+    lab.stack = lab.write("compose.yaml", STACK)
+    return lab
+
+
+def laptop(lab, *words, version="1"):
+    """Runs `edgeswarm bundle` where there is no daemon."""
+    return subprocess.run([lab.binary, "bundle", *words], capture_output=True, text=True, check=False,
+                          env={**os.environ, "VERSION": version})
+
+
+def create(lab, name, *words, version="1", key=None):
+    path = os.path.join(lab.folder, name)
+    done = laptop(lab, "create", "--key", key or lab.key, *words, path, version=version)
+    assert (done.returncode, done.stderr) == (0, "")
+    return path
+
+
+def release(lab, version):
+    name = f"app:{version}"
+    return create(lab, f"{version}.bundle", "--sequence", version, "--stack", f"shop={lab.stack}",
+                  "--images", lab.image(name), "--images", lab.image(name, OTHER), version=version)
+
+
+def apply(board, path, *flags):
+    return board.on_board("bundle", "apply", "--config", board.lab.config, *flags, path)
+
+
+def expect_applied(board, path, text="Applied bundle"):
+    done = apply(board, path)
+    assert done.returncode == 0 and text in done.stdout, done.stdout + done.stderr
+
+
+def state_of(board):
+    """Changes with each write to the data directory."""
+    return {path: path.stat().st_mtime_ns for pattern in ("*", "*/*", "images/*/*")
+            for path in pathlib.Path(board.data_dir).glob(pattern)}
+
+
+def wait_until_quiet(board):
+    states = []
+    wait_for("the end of all writes", lambda: states.append(state_of(board)) or states[-10:] == 10 * states[-1:], pause=0.1)
+    return states[-1]
+
+
+def expect_refused(board, path, reason):
+    before = wait_until_quiet(board)
+    done = apply(board, path)
+    assert done.returncode == 1 and reason in done.stderr, done.stdout + done.stderr
+    assert state_of(board) == before
+
+
+def wait_for_version(lab, version):
+    def runs(board):
+        images = [one["Image"] for one in board.get("/containers/json")]
+        return images == [f"app:{version}"] and len(board.shims()) == 1
+    wait_for(f"app:{version} on all boards", lambda: all(map(runs, lab.boards.values())), 40)
+
+
+def test_applied(lab):
+    """One bundle on one manager: the stack runs everywhere; a second time writes nothing."""
+    manager, path = lab["m1"], release(lab, "1")
+    listed = laptop(lab, "inspect", path).stdout
+    for text in ("default, sequence 1", "shop", "linux/arm/v7", pathlib.Path(lab.config).read_text().split()[-1]):
+        assert text in listed
+    expect_applied(manager, path)
+    wait_for_version(lab, "1")
+    assert manager.es("exec", manager.watched_tasks()[0], "cat", "/greeting") == "hello"
+    before = wait_until_quiet(manager)
+    expect_applied(manager, shutil.copy(path, f"{path}.copy"), "is already applied")
+    assert state_of(manager) == before
+    manager.es("service", "rm", "shop_web")
+    assert "Creating service shop_web" in apply(manager, path, "--again").stdout
+    wait_for_version(lab, "1")
+
+
+def test_older(lab):
+    """A newer bundle updates the stack; then no manager takes the older one."""
+    path = release(lab, "2")
+    expect_applied(lab["w1"], path, "To deploy its stacks, apply it on a manager")
+    expect_applied(lab["m1"], path)
+    wait_for_version(lab, "2")
+    expect_refused(lab["m1"], release(lab, "1"), "this node already has sequence 2")
+    expect_refused(lab["m2"], release(lab, "1"), "the cluster already has sequence 2")
+    expect_refused(lab["w1"], create(lab, "twin", "--sequence", "2", "-i", lab.image()), "already has sequence 2")
+
+
+def test_refused(lab):
+    """A bundle that is changed, cut off, of another key or for another processor changes nothing."""
+    board = lab["m1"]
+    whole = pathlib.Path(release(lab, "3")).read_bytes()
+    for content, reason in ((whole[:-1] + b"x", "does not match its digest"), (whole[:-512], "is incomplete"),
+                            (whole.replace(b'"Sequence":3', b'"Sequence":9'), "signature does not match"),
+                            (b"PK\3\4", "is not a bundle")):
+        expect_refused(board, lab.write("bad.bundle", content), reason)
+    laptop(lab, "key", f"{lab.key}.other")
+    expect_refused(board, create(lab, "bad.bundle", "-i", lab.image(), key=f"{lab.key}.other"), "does not trust")
+    expect_refused(board, create(lab, "bad.bundle", "-i", lab.image(arch=OTHER)), "only for linux/arm/v7")
+
+
+def test_openssl(lab):
+    """Openssl makes a key for bundles, and verifies one."""
+    key = os.path.join(lab.folder, "openssl.key")
+    subprocess.run(["openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "group:P-256", "-out", key], check=True)
+    first, manifest, last, _ = pathlib.Path(create(lab, "o.bundle", "-i", lab.image(), key=key)).read_bytes().split(b"\n", 3)
+    signature = lab.write("signature", base64.b64decode(last.split()[1]))
+    subprocess.run(["openssl", "dgst", "-sha256", "-prverify", key, "-signature", signature],
+                   input=first + b"\n" + manifest + b"\n", check=True, capture_output=True)
+
+
+def test_not_packed(lab):
+    """Secrets and files that are not what they should be stay out of a bundle."""
+    stack = lab.write("secret.yaml", "services: {a: {image: a, secrets: [s]}}\nsecrets: {s: {file: ./greeting}}")
+    path = os.path.join(lab.folder, "none.bundle")
+    for words, reason in ((("-s", f"a={stack}"), "cannot contain secrets"), (("-i", lab.stack), lab.stack),
+                          (("-p", "/bin/true"), "is not an edgeswarm")):
+        assert reason in laptop(lab, "create", "-k", lab.key, *words, path).stderr
+    assert not os.path.exists(path)
+
+
+def test_program(lab):
+    """The program is replaced by a newer one for this processor, and tasks keep running."""
+    board = lab["w1"]
+    board.binary = os.path.join(board.folder, "edgeswarm")
+    subprocess.run(["strip", "-o", board.binary, lab.binary], check=True)
+    board.stop_daemon()
+    board.start_daemon()
+    ours, mark = pathlib.Path(board.binary).read_bytes(), b"edgeswarm commit time: "
+    newer, earlier = (ours.replace(mark + b"20", mark + century) for century in (b"21", b"19"))
+    assert newer != ours, lab.binary
+
+    def with_program(sequence, content):
+        return create(lab, "p.bundle", "--name", "system", "--sequence", sequence, "-p", lab.write("program", content))
+    expect_refused(board, with_program("1", newer[:18] + b"\x28" + newer[19:]), "has no program for")
+    expect_refused(board, with_program("1", newer[:16] + b"\0" + newer[17:]), "does not run on this board")
+    expect_applied(board, with_program("2", earlier), "Keeping edgeswarm, which is newer")
+    assert pathlib.Path(board.binary).read_bytes() == ours
+    expect_applied(board, with_program("3", newer), "Restart the daemon")
+    processes = board.shims()
+    board.stop_daemon()
+    board.start_daemon()
+    assert (board.get("/version")["BuildTime"][:2], board.shims()) == ("21", processes)

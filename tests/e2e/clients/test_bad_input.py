@@ -1,0 +1,370 @@
+"""Bad input from all sides gives one clear error each, no crash and no change."""
+import json
+import os
+import socket
+import sys
+import threading
+import time
+
+import pytest
+
+from lib import archives
+from lib.lab import ROOT
+from lib.programs import STAYS
+from lib.waiting import Failed, wait_for
+
+# Runs on the switch, like a stranger with a cable.
+STRANGER = os.path.join(ROOT, "tests/lib/stranger.py")
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form(managers=["m1"], workers=["w1"])
+    lab.board("free")  # joins no cluster
+    other = lab.board("other")  # has its own cluster
+    other.es("init")
+    lab["m1"].es("service", "create", "--detach", "--name", "web", "--replicas", "2", *STAYS)
+    lab["m1"].wait_running("web", 2)
+    lab.state = state_of(lab)
+    return lab
+
+
+def state_of(lab):
+    """Everything that bad input must not change."""
+    manager, boards = lab["m1"], lab.boards.values()
+    return {"daemons": {board.name: board.pid for board in boards},
+            "alive": {board.name: board.is_running and board.answers() for board in boards},
+            "nodes": {name: (node["ID"], node["Status"]) for name, node in manager.nodes().items()},
+            "images": {board.name: board.es("image", "ls", "-q", "--no-trunc") for board in boards},
+            "tasks": sorted(task["ID"] for task in manager.running("web")),
+            "services": manager.es("service", "ls", "-q")}
+
+
+def unchanged(lab):
+    def same():
+        now = state_of(lab)
+        if now != lab.state:
+            raise Failed(str({key: value for key, value in now.items() if value != lab.state[key]}))
+        return True
+    wait_for("daemons, nodes, images, tasks and services as before", same, 10)
+
+
+def refused(done, what):
+    line = done.stderr.strip()
+    assert done.returncode == 1 and len(line.splitlines()) == 1 and len(line) < 400, \
+        (f"{what}: exit 1 and one clear line", f"exit {done.returncode}: {done.stdout[-200:]} {line[-600:]}")
+
+
+def test_hostile_archives(lab):
+    """Broken and hostile archives are refused, with a one-line error each."""
+    board = lab["m1"]
+    outside = os.path.join(lab.folder, "outside")
+    with open(lab.image(), "rb") as file:
+        good = file.read()
+    told = []
+    for name, data in archives.bad_archives(good, outside).items():
+        path = os.path.join(lab.folder, "bad.tar")
+        with open(path, "wb") as file:
+            file.write(data)
+        done = board.call("image", "load", "-i", path)
+        try:
+            refused(done, name)
+        except AssertionError as failure:
+            told.append(str(failure))
+        assert not os.path.exists(outside), f"expected {name}: nothing outside of the image store"
+    if told:
+        raise Failed("\n     ".join(told))
+    unchanged(lab)
+
+
+def test_device_nodes(lab):
+    """A layer with device nodes gives no access to the host's devices."""
+    board = lab["m1"]
+    path = os.path.join(lab.folder, "devices.tar")
+    with open(path, "wb") as file:
+        file.write(archives.with_layer(archives.member("disk", archives.tarfile.BLKTYPE,
+                                                       device=(254, 0), mode=0o666),
+                                       archives.member("memory", archives.tarfile.CHRTYPE,
+                                                       device=(1, 1), mode=0o666)))
+    done = board.call("image", "load", "-i", path)
+    if done.returncode != 0:
+        refused(done, "device nodes")
+    found = lab["m1"].machine.run("find", board.data_dir, "-type", "b", "-o", "-type",
+                                  "c").stdout.split()
+    assert not found, "expected no device node in the image store"
+    if done.returncode == 0:
+        board.es("image", "rm", "hostile:latest")
+    unchanged(lab)
+
+
+def test_stalled_uploads(lab):
+    """Stalled uploads block neither other uploads nor `image rm`."""
+    board = lab["free"]
+    archive = lab.image("other:1")
+    with open(archive, "rb") as file:
+        start = file.read(3000)
+    stalled = []
+    try:
+        for _ in range(4):
+            assert board.call("image", "load", "-i", archive).returncode == 0, \
+                "expected an image beside " f"{len(stalled)} stalled uploads"
+            assert board.call("image", "rm", "other:1").returncode == 0, "expected its removal"
+            client = socket.socket(socket.AF_UNIX)
+            stalled.append(client)
+            client.connect(board.socket_path)
+            client.sendall(b"POST /images/load HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
+                           b"%x\r\n%b\r\n" % (len(start), start))
+        done = board.call("image", "load", "-i", archive)
+        refused(done, "a fifth upload")
+        assert "already loading 4 archives" in done.stderr
+        stalled.pop().close()
+        wait_for("room for another upload",
+                 lambda: board.call("image", "load", "-i", archive).returncode == 0, 5)
+        board.es("image", "rm", "other:1")
+    finally:
+        for client in stalled:
+            client.close()
+    unchanged(lab)
+
+
+def test_bomb(lab):
+    """A layer of 64 GB of zeros in 64 MB is stopped before the disk is full."""
+    path = os.path.join(lab.folder, "bomb.tar")
+    with open(path, "wb") as file:
+        file.write(archives.bomb(64 << 30))
+    free_before = os.statvfs(lab.folder).f_bavail
+    done = lab["m1"].call("image", "load", "-i", path, timeout=120)
+    refused(done, "a bomb")
+    used = (free_before - os.statvfs(lab.folder).f_bavail) * os.statvfs(lab.folder).f_frsize
+    assert used < 1 << 30, f"{used >> 20} MiB more in use"
+    os.unlink(path)
+    unchanged(lab)
+
+
+def test_bad_requests(lab):
+    """Invalid requests get an error with a message."""
+    board = lab["m1"]
+    service = {"Name": "x", "TaskTemplate": {"ContainerSpec": {"Image": "busybox"}}}
+    cases = [("POST", "/services/create", b"{", 400), ("POST", "/services/create", b"[]", 400),
+             ("POST", "/services/create", b"", 400),
+             ("POST", "/services/create", b"[" * 50_000, 400),
+             ("POST", "/services/create", b'{"Name":"\xff\xfe"}', 400),
+             ("POST", "/services/create", {**service, "Mode": {"Replicated": {"Replicas": -1}}},
+              400),
+             ("POST", "/services/create", {**service, "Mode": {"Replicated": {"Replicas": "many"}}},
+              400),
+             ("POST", "/services/create", {**service, "Mode": {"Replicated": {}, "Global": {}}},
+              400),
+             ("POST", "/services/create", {**service, "Name": "../../etc"}, 400),
+             ("GET", "/services/nosuch", None, 404),
+             ("GET", "/nowhere", None, 404), ("GET", "/v9.99/info", None, 400),
+             ("GET", "/v1.1/info", None, 400),
+             ("POST", "/services/web/update?version=1", service, 500),
+             ("POST", "/services/web/update?version=x", service, 400),
+             ("GET", "/tasks?filters=%7B", None, 400),
+             ("GET", "/tasks?filters=%7B%22nonsense%22%3A%7B%22a%22%3Atrue%7D%7D", None, 400)]
+    wrong = []
+    for method, path, body, wanted in cases:
+        status, answer = board.request(method, path, body)
+        if status != wanted or not isinstance(answer, dict) or not answer.get("message"):
+            wrong.append(f"{method} {path} {str(body)[:60]}: expected {wanted} and a message, "
+                         f"saw {status}: {str(answer)[:200]}")
+    if wrong:
+        raise Failed("\n     ".join(wrong))
+    unchanged(lab)
+
+
+def test_unknown_fields(lab):
+    """Unknown JSON fields are reported and ignored."""
+    board = lab["m1"]
+    status, answer = board.request("POST", "/services/create", {
+        "Name": "odd", "Colour": "blue", "Mode": {"Replicated": {"Replicas": 0, "Speed": 9}},
+        "TaskTemplate": {"ContainerSpec": {"Image": "busybox", "Wings": [1, {"deep": None}]}}})
+    assert status == 201, f"{status}: {answer}"
+    warnings = " ".join(answer["Warnings"])
+    assert all(name in warnings for name in ("Colour", "Mode.Replicated.Speed", "Wings")), ("the fields' names", warnings)
+    board.es("service", "rm", "odd")
+    unchanged(lab)
+
+
+def hostile_bodies():
+    """Bodies of up to 2 MiB: with many members, deep, long, duplicate keys, huge numbers, invalid
+    text."""
+    def service(more, container=None):
+        return {"Name": "x", **more,
+                "TaskTemplate": {"ContainerSpec": {"Image": "busybox", **(container or {})}}}
+    many = {f"label-{number}": "v" for number in range(120_000)}
+    words = [f"W{number}=x" for number in range(120_000)]
+    mounts = [{"Type": "tmpfs", "Target": f"/m{number}"} for number in range(40_000)]
+    rules = [f"node.labels.l{number}==x" for number in range(70_000)]
+    documents = {
+        "labels": service({"Labels": many}), "container labels": service({}, {"Labels": many}),
+        "env": service({}, {"Env": words}), "args": service({}, {"Args": words}),
+        "mounts": service({}, {"Mounts": mounts}),
+        "one long label": service({"Labels": {"a": "x" * 2_000_000}})}
+    ruled = service({})
+    ruled["TaskTemplate"]["Placement"] = {"Constraints": rules}
+    documents["constraints"] = ruled
+    bodies = {name: json.dumps(value).encode() for name, value in documents.items()}
+    bodies["one label, many times"] = (b'{"Name":"x","Labels":{' + b'"a":"b",' * 250_000 +
+                                       b'"a":"b"},"TaskTemplate":{"ContainerSpec":{}}}')
+    bodies["deep"] = b'{"a":' * 300_000
+    bodies["lists in lists"] = b"[" + b"[]," * 600_000 + b"[]]"
+    bodies["a huge number"] = b'{"Name":' + b"9" * 2_000_000 + b"}"
+    bodies["no text"] = b'{"Name":"' + b"\xff" * 2_000_000 + b'"}'
+    return bodies
+
+
+def test_responsive(lab):
+    """A body of 2 MiB of any kind does not delay other requests."""
+    board = lab["m1"]
+    waits, failed, done = [], [], threading.Event()
+
+    def ask():
+        while not done.is_set():
+            begin = time.monotonic()
+            try:
+                status, _ = board.request("GET", "/services")
+            except AssertionError as failure:
+                status = str(failure)
+            waits.append(time.monotonic() - begin)
+            if status != 200:
+                failed.append(status)
+            done.wait(0.02)
+
+    asker = threading.Thread(target=ask)
+    asker.start()
+    told = []
+    node = board.nodes()["m1"]["ID"]
+    many = {f"l{number}": "v" for number in range(120_000)}
+    version = board.get(f"/nodes/{node}")["Version"]["Index"]
+    cases = [("POST", "/services/create", name, body) for name, body in hostile_bodies().items()]
+    cases.append(("POST", f"/nodes/{node}/update?version={version}", "node labels", json.dumps(
+        {"Role": "manager", "Availability": "active", "Labels": many}).encode()))
+    try:
+        for method, path, name, body in cases:
+            begin = time.monotonic()
+            status, answer = board.request(method, path, body)
+            seconds = time.monotonic() - begin
+            message = answer.get("message", "") if isinstance(answer, dict) else ""
+            if not 400 <= status < 500 or not message or len(message) > 400 or seconds > 10:
+                told.append(f"{name}: expected 4xx and one sentence, saw {status} after "
+                            f"{seconds:.1f} s: {str(answer)[:200]}")
+    finally:
+        done.set()
+        asker.join()
+    # One second allows for other programs on a busy machine. The pause was once 22 s.
+    assert not told, ("every body to be refused", "\n     ".join(told))
+    assert not failed and max(waits) < 2, ("every other request to be answered within 2 s", f"{max(waits):.1f} s; {failed}")
+    unchanged(lab)
+
+
+def test_endless(lab):
+    """Endless headers and bodies are cut off."""
+    board = lab["m1"]
+    begin = b"GET /_ping HTTP/1.1\r\nHost: x\r\n"
+    answer = talk(board, begin + b"X: " + b"y" * 4_000_000)
+    assert answer[:12] != b"HTTP/1.1 200", answer[:60]
+    many = b"".join(b"X%d: y\r\n" % number for number in range(100_000))
+    answer = talk(board, begin + many + b"\r\n")
+    assert answer[:12] in (b"HTTP/1.1 431", b"HTTP/1.1 400", b""), answer[:60]
+    answer = talk(board, b"GET /" + b"a" * 200_000 + b" HTTP/1.1\r\nHost: x\r\n\r\n")
+    assert not answer.startswith(b"HTTP/1.1 200"), ("no 200 for a huge path", answer[:60])
+    begin = b"POST /services/create HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999999\r\n\r\n"
+    answer = talk(board, begin + b" " * 20_000_000)
+    assert answer[:10] == b"HTTP/1.1 4" or answer == b"", answer[:60]
+    for garbage in (os.urandom(10_000), b"\x16\x03\x01" + bytes(300), b"GET\r\n\r\n",
+                    b"GET / HTTP/9.9\r\n\r\n", b"\r\n" * 10_000):
+        talk(board, garbage)
+    unchanged(lab)
+
+
+def talk(board, data):
+    """Sends bytes to the API's socket and returns the beginning of the answer."""
+    with socket.socket(socket.AF_UNIX) as channel:
+        channel.settimeout(10)
+        channel.connect(board.socket_path)
+        try:
+            channel.sendall(data)
+            channel.shutdown(socket.SHUT_WR)
+        except OSError:
+            pass
+        try:
+            return channel.recv(4096)
+        except OSError:
+            return b""
+
+
+def test_garbage(lab):
+    """Garbage on the control port, the gossip port and the discovery port."""
+    for board in (lab["m1"], lab["w1"]):
+        done = lab.lan.machine.run(sys.executable, STRANGER, "garbage", board.ip, timeout=90,
+                                   check=False)
+        assert done.returncode == 0, done.stderr[-500:]
+    unchanged(lab)
+
+
+def test_silent(lab):
+    """300 silent connections do not keep others out."""
+    done = lab.lan.machine.run(sys.executable, STRANGER, "silent", lab["m1"].ip, "300", timeout=60,
+                               check=False)
+    assert done.returncode == 0, done.stderr[-500:]
+    unchanged(lab)
+
+
+def test_foreign_certificate(lab):
+    """A certificate of another cluster opens nothing."""
+    for target, identity in ((lab["m1"], lab["other"]), (lab["other"], lab["w1"])):
+        done = lab.lan.machine.run(sys.executable, STRANGER, "certificate", target.ip,
+                                   os.path.join(identity.data_dir, "node.pem"),
+                                   timeout=30, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr[-500:]
+    unchanged(lab)
+
+
+def test_tokens(lab):
+    """Tokens that are mistyped, cut short, from another cluster or of another kind."""
+    token = lab["m1"].es("join-token", "-q", "worker")
+    foreign = lab["other"].es("join-token", "-q", "worker")
+    lab["other"].stop_daemon()  # else its token would find it, and the board would rightly join
+    middle = len(token) // 2
+    other_letter = "4" if token[middle] != "4" else "5"
+    docker = "SWMTKN-1-3pu6hszjas19xyp7ghgosyx9k8atbfcr8p2is99znpy26u2lkl-1awxwuwd3z9j1z3puu7rcgdbx"
+    cases = {"mistyped": [token[:middle] + other_letter + token[middle + 1:]],
+             "cut short": [token[:-20]], "empty": [""], "Docker's": [docker],
+             "of another cluster, asked of this one": [foreign, f"{lab['m1'].ip}:2377"],
+             "a word": ["hello"], "very long": [token * 400]}
+    for name, words in cases.items():
+        done = lab["free"].call("join", *words, timeout=60)
+        line = done.stderr.strip()
+        assert done.returncode in (1, 2) and line and len(line.splitlines()[0]) < 400, \
+            (f"{name}: refused with a clear line", f"exit {done.returncode}: {line[-300:]}")
+        assert lab["free"].get("/info")["Swarm"]["LocalNodeState"] == "inactive", \
+            (f"{name}: still free", lab["free"].get("/info")["Swarm"])
+    lab["other"].start_daemon()
+    lab.state["daemons"]["other"] = lab["other"].pid
+    unchanged(lab)
+
+
+def test_rotated(lab):
+    """After a rotation the old token fails and the new one works."""
+    old = lab["m1"].es("join-token", "-q", "worker")
+    lab["m1"].es("join-token", "--rotate", "worker")
+    done = lab["free"].call("join", old, timeout=60)
+    refused(done, "the old token")
+    new = lab["m1"].es("join-token", "-q", "worker")
+    assert new != old
+    unchanged(lab)
+    lab["free"].es("image", "load", "-q", "-i", lab.image())
+    lab["free"].es("join", new)
+    wait_for("the board to be in",
+             lambda: lab["m1"].nodes().get("free", {}).get("Status") == "Ready", 20)
+
+
+def test_still_works(lab):
+    """The cluster still works after all that."""
+    lab["m1"].es("service", "scale", "--detach", "web=6")
+    lab["m1"].wait_running("web", 6)
+    for board in lab.boards.values():
+        for word in ("assert", "Sanitizer", "terminate"):
+            assert word not in board.log_tail(10_000), board.log_tail(5)

@@ -1,0 +1,94 @@
+"""Tools that know Docker Swarm and not edgeswarm: Ansible manages a service, Prometheus finds nodes and tasks."""
+import json
+import os
+import shutil
+import subprocess
+import urllib.request
+
+import pytest
+
+from lib.waiting import wait_for
+
+PROMETHEUS_PORT = 19_090  # on loopback
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form(["m1"], ["w1"])
+    return lab
+
+
+def with_program(name):
+    if shutil.which(name) is None:
+        pytest.skip(f"no `{name}` here; `./dev tools e2e` fetches it")
+
+
+def play(lab, tasks):
+    """Runs a playbook on this machine, which needs no SSH."""
+    path = os.path.join(lab.folder, "playbook.json")
+    with open(path, "w") as file:
+        json.dump([{"hosts": "localhost", "connection": "local", "gather_facts": False, "tasks": tasks}], file)
+    done = subprocess.run(["ansible-playbook", "-i", "localhost,", path], capture_output=True, text=True, timeout=120,
+                          env={**os.environ, "HOME": lab.folder, "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
+                               "ANSIBLE_LOCALHOST_WARNING": "false"})
+    assert done.returncode == 0, (done.stdout + done.stderr)[-2000:]
+
+
+def test_ansible(lab):
+    """Ansible creates, updates and removes a service, and changes nothing twice."""
+    with_program("ansible-playbook")
+    docker_host = f"unix://{lab['m1'].socket_path}"
+
+    def service(is_changed, **options):
+        return {"name": f"{options} changes something: {is_changed}", "register": "result",
+                "community.docker.docker_swarm_service": {"docker_host": docker_host, "name": "web", **options},
+                "failed_when": f"result is failed or result.changed != {is_changed}"}
+
+    first = {"image": "busybox:latest", "args": ["sleep", "1d"], "replicas": 2, "env": {"COLOUR": "blue"},
+             "networks": ["host"], "limits": {"memory": "32M"}, "stop_grace_period": "1s"}
+    play(lab, [service(True, **first), service(False, **first)])
+    lab["m1"].wait_running("web", 2)
+    play(lab, [service(True, **{**first, "replicas": 3}), service(False, **{**first, "replicas": 3}),
+               {"name": "the nodes", "register": "swarm",
+                "community.docker.docker_swarm_info": {"docker_host": docker_host, "nodes": True},
+                "failed_when": "swarm.nodes | length != 2"}])
+    lab["m1"].wait_running("web", 3)
+    play(lab, [service(True, state="absent"), service(False, state="absent")])
+
+
+def nodes_found():
+    """The host names that Prometheus discovered."""
+    try:
+        with urllib.request.urlopen(f"http://127.0.0.1:{PROMETHEUS_PORT}/api/v1/targets", timeout=5) as answer:
+            targets = json.load(answer)["data"]["activeTargets"]
+    except OSError:
+        return set()
+    return {target["discoveredLabels"].get("__meta_dockerswarm_node_hostname") for target in targets}
+
+
+def test_prometheus(lab):
+    """Prometheus finds the nodes, and reads services and tasks without an error. A service or task becomes a target
+    through its virtual IPs, networks or published ports. There are none yet."""
+    with_program("prometheus")
+    lab["m1"].es("service", "create", "-d", "--name", "metrics", "--mode", "global", "--network", "host", "busybox",
+                 "sleep", "1d")
+    lab["m1"].wait_running("metrics", 2)
+    folder = os.path.join(lab.folder, "prometheus")
+    os.makedirs(folder)
+    config, log = os.path.join(folder, "prometheus.yml"), os.path.join(folder, "log")
+    with open(config, "w") as file:
+        json.dump({"scrape_configs": [
+            {"job_name": role, "dockerswarm_sd_configs": [
+                {"host": f"unix://{lab['m1'].socket_path}", "role": role, "port": 9100, "refresh_interval": "1s"}]}
+            for role in ("services", "tasks", "nodes")]}, file)
+    with open(log, "w") as output:
+        server = subprocess.Popen(["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder}/data",
+                                   f"--web.listen-address=127.0.0.1:{PROMETHEUS_PORT}"], stdout=output, stderr=output)
+    try:
+        wait_for("both nodes in Prometheus", lambda: nodes_found() == {"m1", "w1"}, 30)
+    finally:
+        server.kill()
+        server.wait()
+    with open(log) as output:
+        errors = [line for line in output if "level=error" in line or "level=warn" in line]
+    assert not errors, "expected no errors in the log of Prometheus"

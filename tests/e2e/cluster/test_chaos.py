@@ -1,0 +1,140 @@
+"""Daemons are killed and frozen and links are cut at random, while clients send all kinds of writes
+through all managers, and nodes change their roles, leave, are removed and join again. Then a
+checker (tests/judge) judges the history of the clients, and the cluster must come to rest.
+
+ES_CHAOS_SECONDS sets the duration (60) and ES_CHAOS_SEED the seed (random by default, and printed).
+"""
+import os
+import random
+import subprocess
+import time
+
+import pytest
+
+from lib.asking import Managers
+from lib.chaos import Chaos
+from lib.clients import Clients
+from lib.doorman import Doorman
+from lib.history import Ledger
+from lib.lab import ROOT
+from lib.waiting import Failed, wait_for
+
+SECONDS = float(os.environ.get("ES_CHAOS_SECONDS", "60"))
+SEED = int(os.environ.get("ES_CHAOS_SEED") or random.SystemRandom().randrange(1 << 32))
+MANAGERS = ("m1", "m2", "m3")
+BOARDS = (*MANAGERS, "w1", "w2")
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form()
+    return lab
+
+
+def judge_path():
+    built = os.path.join(os.path.dirname(os.environ.get("EDGESWARM", "")), "tests/judge")
+    # $EDGESWARM has no judge beside it; without it, this path is a folder in ROOT
+    if not os.path.isfile(built):
+        built = os.path.join(ROOT, "build/dev/tests/judge")
+    return built
+
+
+def has_and_wants(service, tasks, nodes):
+    """How many tasks are in the right state, and how many should be."""
+    mode = service["Spec"]["Mode"]
+    running = [task for task in tasks if task["DesiredState"] == "running" and
+               task["Status"]["State"] == "running"]
+    if "Replicated" in mode:
+        return len(running), mode["Replicated"]["Replicas"]
+    if "Global" in mode:
+        return len({task["NodeID"] for task in running}), len(nodes)
+    run = iteration_of(service["JobStatus"])
+    of_this_run = [task for task in tasks if iteration_of(task) == run]
+    complete = [task for task in of_this_run if task["Status"]["State"] == "complete"]
+    if "ReplicatedJob" in mode:
+        slots = {task.get("Slot", 0) for task in complete}
+        return len(slots), mode["ReplicatedJob"]["TotalCompletions"]
+    # Nodes that joined after the run began may have no part in it. All nodes use the same clock
+    # here.
+    begun = min((time_of(task) for task in of_this_run), default="never")
+    wanted = {node["ID"] for node in nodes if time_of(node) < begun}
+    return len(wanted & {task["NodeID"] for task in complete}), len(wanted)
+
+
+def iteration_of(holder):
+    return holder.get("JobIteration", {}).get("Index", 0)
+
+
+def time_of(made):
+    return made["CreatedAt"].rstrip("Z")
+
+
+def converged(board):
+    """True if every service runs what it should; else Failed names one that does not."""
+    tasks, nodes = board.get("/tasks"), board.get("/nodes")
+    for service in board.get("/services"):
+        mine = [task for task in tasks if task["ServiceID"] == service["ID"]]
+        has, wanted = has_and_wants(service, mine, nodes)
+        if has != wanted:
+            raise Failed(f"{service['Spec']['Name']} has {has} of {wanted}")
+    return True
+
+
+def containers_have_tasks(board, boards):
+    """Fails if a container runs without a task, or if a forgotten task has left a folder."""
+    tasks = board.get("/tasks")
+    names = board.node_names()
+    known = {task["ID"] for task in tasks}
+    for one in boards:
+        runs = set(one.watched_tasks())
+        # A task without a node has no NodeID.
+        wanted = {task["ID"] for task in tasks if names.get(task.get("NodeID")) == one.name and
+                  task["DesiredState"] == "running" and task["Status"]["State"] == "running"}
+        if runs != wanted:
+            raise Failed(f"{one.name} runs {sorted(runs - wanted)} besides, and not "
+                         f"{sorted(wanted - runs)}")
+        if set(one.task_ids()) - known:
+            raise Failed(f"{one.name} has folders of {sorted(set(one.task_ids()) - known)}")
+    return True
+
+
+def judge(history):
+    folder = os.path.join(ROOT, "build/test-logs")
+    os.makedirs(folder, exist_ok=True)
+    path = os.path.join(folder, f"chaos-{SEED}.history")
+    history.write(path)
+    judged = subprocess.run([judge_path(), path], capture_output=True, text=True, timeout=300,
+                            check=False)
+    assert judged.returncode == 0, (f"a history that can be explained ({path})", judged.stdout + judged.stderr)
+    return judged.stdout.strip()
+
+
+def test_chaos(lab):
+    """Kills, freezes and cut links under all kinds of writes: the history is linearizable."""
+    print(f"    seed {SEED}, {SECONDS:g} s")
+    boards = [lab[name] for name in BOARDS]
+    managers = Managers(boards, lab[MANAGERS[0]])
+    ledger = Ledger(managers)
+    doorman = Doorman(ledger, managers, boards, SEED)
+    clients = Clients(ledger, managers, doorman, SEED)
+    faults = Chaos(lab, BOARDS, random.Random(SEED))
+    doorman.start()
+    clients.start()
+    try:
+        faults.run(time.monotonic() + SECONDS)
+    finally:
+        clients.stop()
+        faults.heal()
+        doorman.stop()
+    try:
+        doorman.put_in_order(MANAGERS)
+        lab.wait_ready(BOARDS, len(MANAGERS))
+        for name in MANAGERS:
+            wait_for(f"the last reads through {name}",
+                     lambda name=name: clients.read_all(lab[name]), 60)
+    finally:
+        told = judge(ledger.history)
+    wait_for("every service to run what it should", lambda: converged(lab.leader()), 90)
+    wait_for("containers of tasks only", lambda: containers_have_tasks(lab.leader(), boards), 60)
+    print("; ".join((faults.summary(), clients.summary(), doorman.summary(),
+                     ledger.history.summary(), told)))

@@ -1,0 +1,67 @@
+"""Two of three managers are lost for good, and the third one creates a new cluster from its
+data."""
+import pytest
+
+from lib.programs import STAYS
+from lib.waiting import wait_for
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form()
+    return lab
+
+
+def test_forced(lab):
+    """init --force-new-cluster: the same cluster with one manager; services, tasks and workers continue."""
+    first = lab["m1"]
+    first.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *STAYS)
+    first.wait_running("web", 5)
+    swarm = first.get("/swarm")["ID"]
+    token = first.es("join-token", "-q", "worker")
+    ids = {name: node["ID"] for name, node in first.nodes().items()}
+    for name in ("m2", "m3"):
+        lab[name].power_off()
+    shims = {name: lab[name].shims() for name in ("m1", "w1", "w2")}
+    refused = wait_for("a refusal without quorum",
+                       lambda: first.call("node", "ls").returncode != 0)
+    assert refused, "expected a refusal"
+
+    told = first.es("init", "--force-new-cluster")
+    assert ids["m1"] in told
+    wait_for("m1 to lead alone",
+             lambda: first.nodes()["m1"]["ManagerStatus"] == "Leader", 20)
+    assert first.get("/swarm")["ID"] == swarm
+    nodes = first.nodes()
+    assert {name: node["ID"] for name, node in nodes.items()} == ids, nodes
+    assert [name for name in nodes if nodes[name]["ManagerStatus"]] == ["m1"], nodes
+    first.wait_running("web", 5, timeout=30)
+    for name, before in shims.items():
+        assert set(before) <= set(lab[name].shims())
+    first.es("service", "create", "--detach", "--name", "after", *STAYS)
+    first.wait_running("after", 1)
+    # Authority and secrets stay the same: an old token still lets a board in.
+    lab.board("w3").es("join", token)
+    wait_for("w3 to be ready", lambda: first.nodes().get("w3", {}).get("Status") == "Ready")
+
+
+def test_comes_back(lab):
+    """A former manager comes back as a worker, and can be promoted."""
+    first = lab["m1"]
+    lab["m2"].power_on()
+    wait_for("m2 to be a ready worker",
+             lambda: first.nodes()["m2"]["Status"] == "Ready"
+             and lab["m2"].get("/info")["Swarm"]["ControlAvailable"] is False, 30)
+    first.es("node", "promote", "m2")
+    wait_for("m2 to be a manager",
+             lambda: first.nodes()["m2"]["ManagerStatus"] == "Reachable", 30)
+
+
+def test_refused(lab):
+    """A worker cannot force a new cluster, and the state survives a restart of the manager."""
+    told = lab["w1"].call("init", "--force-new-cluster")
+    assert told.returncode == 1 and "only a manager" in told.stderr, told.stderr
+    lab["m1"].kill_daemon()
+    lab["m1"].start_daemon()
+    wait_for("a leader", lambda: lab["m1"].call("node", "ls").returncode == 0, 20)
+    assert "web" in lab["m1"].es("service", "ls")

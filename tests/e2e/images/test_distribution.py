@@ -1,0 +1,113 @@
+"""Nodes take images from one another, and users save, list and prune them."""
+import glob
+import json
+import subprocess
+import time
+
+import pytest
+
+from lib.archives import archive_of_layers, busybox_layer, member, random_layer, tar_of, zipped_layer
+from lib.programs import STAYS
+from lib.scripted_registry import ScriptedRegistry
+from lib.tasks import output_of, start_everywhere
+from lib.waiting import wait_for
+
+RATE = 2 << 20
+SENT = "edgeswarm_image_sent_bytes_total"
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.registry = ScriptedRegistry(lab, 6000)
+    lab.base = busybox_layer(lab)
+    lab.form(("m1",), [f"w{number}" for number in range(1, 10)], with_image=False,
+             flags=("--insecure-registry", lab.registry.address, "--image-share-rate", str(RATE)))
+    return lab
+
+
+def note(text):
+    return zipped_layer(tar_of([member("note", data=text.encode()), member("etc/.wh.group")]))
+
+
+def load(lab, boards, name, layer):
+    lab.load_everywhere(lab.write("load.tar", archive_of_layers([lab.base, layer], name)), boards)
+
+
+def note_on(lab, board, image):
+    return output_of(lab["m1"].docker, "--constraint", f"node.hostname=={board}", image, "cat", "/note")[0]
+
+
+def test_one_copy(lab):
+    """Ten nodes cost the registry one copy."""
+    start_everywhere(lab, "all", lab.registry.add("1", lab.base), *STAYS[1:])
+    assert len(lab.registry.requests_for(lab.base[0])) == 1
+
+
+def test_from_worker(lab):
+    """`image load` on one worker is enough."""
+    load(lab, ["w1"], "notes:1", note("first"))
+    assert [note_on(lab, name, "notes:1") for name in ("w2", "m1")] == ["first", "first"]
+
+
+def test_names(lab):
+    """A manager's image replaces the copies of a name; a worker's image does not."""
+    load(lab, ["w1"], "notes:1", note("forged"))
+    assert [note_on(lab, name, "notes:1") for name in ("w2", "w3")] == ["first", "first"]
+    load(lab, ["m1"], "notes:1", note("second"))
+    assert note_on(lab, "w2", "notes:1") == "second"
+    load(lab, ["w1"], "notes:2", note("one"))
+    load(lab, ["w2"], "notes:2", note("another"))
+    assert "load the right one on a manager" in note_on(lab, "w3", "notes:2")
+
+
+def test_damaged(lab):
+    """A damaged copy is refused, and another node sends the image."""
+    load(lab, ["w1"], "notes:3", note("precious"))
+    (path,) = lab["w1"].files_with("precious")
+    lab.write(path, "tampered")
+    assert "does not match its digest" in note_on(lab, "w3", "notes:3")
+    load(lab, ["w2"], "notes:3", note("precious"))
+    assert {note_on(lab, name, "notes:3") for name in ("w3", "w4", "w5")} == {"precious"}
+
+
+def test_resume(lab):
+    """A sender keeps to its rate; if it dies, the next one continues."""
+    load(lab, ["w8", "w9"], "large:1", random_layer(5 * RATE))
+    before = {name: lab[name].metric(SENT) for name in ("w8", "w9")}
+    begun = time.monotonic()
+    lab["m1"].es("service", "create", "-d", "--name", "large", "--constraint", "node.hostname==w1", "large:1", *STAYS[1:])
+    (first,) = wait_for("two fifths", lambda: [name for name in before if lab[name].metric(SENT) - before[name] > 2 * RATE])
+    lab[first].kill_daemon()
+    lab["m1"].wait_running("large", 1, 60)
+    (second,) = set(before) - {first}
+    rest = lab[second].metric(SENT) - before[second]
+    assert rest < 3.1 * RATE
+    assert time.monotonic() - begun > 4.5
+
+
+def test_save(lab):
+    """Skopeo reads a saved copy in both formats, and it loads with the same ID."""
+    board, path = lab["w2"], f"{lab.folder}/saved.tar"
+    for client, kind in ((board.docker, "docker-archive"), (board.es, "oci-archive")):
+        client("save", "-o", path, "notes:1")
+        subprocess.run(["skopeo", "--insecure-policy", "copy", "-q", f"{kind}:{path}", f"dir:{lab.folder}/{kind}"], check=True)
+    lab["w6"].docker("load", "-i", path)
+    assert lab["w6"].get("/images/notes:1/json")["Id"] == lab["m1"].get("/images/notes:1/json")["Id"]
+    board.expect_refusal("No such image", "save", "-o", path + "2", "nothing")
+    assert glob.glob(path + "2*") == []
+
+
+def test_inventory(lab):
+    """History, system df and prune; build, push and run say what to use."""
+    board = lab["w7"]
+    for client in (board.docker, board.es):
+        client("load", "-i", lab.image())
+        assert "make_busybox_image" in client("history", "busybox")
+        row = json.loads(client("system", "df", "--format", "json").splitlines()[0])
+        assert [row["Type"], row["TotalCount"], row["Active"]] == ["Images", "2", "1"]
+        client("image", "prune", "-f")
+        assert "busybox:latest" in client("image", "prune", "-af")
+        assert len(client("images", "-q").split()) == 1
+    assert "all." in board.docker("system", "df", "-v")
+    for path in ("/build", "/images/busybox/push", "/containers/create"):
+        assert board.request("POST", path, {})[0] == 501

@@ -1,0 +1,263 @@
+"""A node pulls from registries: real ones, and ones that are slow, broken or hostile."""
+import base64
+import json
+import os
+import ssl
+import subprocess
+import threading
+import unittest.mock
+
+import pytest
+
+from lib.archives import archive_of_layers, digest, documents_of, random_layer, to_json
+from lib.lan import SWITCH_ADDRESS
+from lib.name_server import NAME_SERVER, name_servers_of
+from lib.programs import STAYS
+from lib.registry import PASSWORD, USER, Registry
+from lib.scripted_registry import ScriptedRegistry
+from lib.tasks import output_of
+from lib.waiting import wait_for
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.real = Registry(lab)
+    lab.fake, lab.storage, lab.unlisted = (ScriptedRegistry(lab, port) for port in (6000, 6001, 6002))
+    lab.form(("m1",), (), with_image=False, flags=(
+        *lab.real.daemon_flags, "--insecure-registry", lab.fake.address, "--insecure-registry", lab.storage.address,
+        "--registry-mirror", f"http://{lab.fake.address}"))
+    return lab
+
+
+@pytest.fixture(autouse=True)
+def reset_registry(lab):
+    lab.fake.reset()
+
+
+def fresh_archive(lab):
+    return lab.write("fresh.tar", archive_of_layers([random_layer(300_000)]))
+
+
+def expect_no_pull(lab, reason, image):
+    board = lab["m1"]
+    before = board.get("/images/json")
+    board.expect_refusal(reason, "pull", image)
+    assert board.get("/images/json") == before
+
+
+def test_login(lab):
+    """A private image needs a login, which both clients share."""
+    board = lab["m1"]
+    image = lab.real.push(lab.image(), "busybox:1")
+    expect_no_pull(lab, "pull access denied", image)
+    board.expect_refusal("cannot log in", "login", "-u", USER, "--password-stdin", lab.real.address, input="wrong")
+    assert "Login Succeeded" in lab.real.log_in(board.es)
+    assert "No such image" in output_of(board.es, image, "true")[0]
+    assert output_of(board.es, "--with-registry-auth", image, "echo", "here") == ["here"]
+    assert "Image is up to date" in board.docker("pull", image)
+    expect_no_pull(lab, "manifest unknown", image + "0")
+    board.es("logout", lab.real.address)
+    expect_no_pull(lab, "pull access denied", image)
+    lab.real.log_in(board.docker)
+
+
+def test_login_stays(lab):
+    """A login goes only to the nodes of its tasks."""
+    manager = lab["m1"]
+    near, far = (lab.board(name, *lab.real.daemon_flags) for name in ("near", "far"))
+    for board in (near, far):
+        board.es("join", manager.es("join-token", "-q", "worker"))
+    image = lab.real.push(lab.image(), "busybox:2")
+    service = manager.es("service", "create", "-d", "--with-registry-auth", "--constraint", "node.hostname==near", image, *STAYS[1:])
+    manager.wait_running(service, 1)
+    assert [board.has_in_memory(PASSWORD) for board in (near, far)] == [True, False]
+    manager.es("service", "rm", service)
+    for board in (near, far):
+        board.es("leave")
+        manager.es("node", "rm", "--force", board.name)
+
+
+def test_formats(lab):
+    """OCI and Docker manifests, gzip and zstd, by tag and by digest."""
+    board = lab["m1"]
+    for flags in (("--format", "v2s2"), ("--dest-compress-format", "zstd"), ()):
+        image = lab.real.push(fresh_archive(lab), "formats:1", *flags)
+        assert ": Pull complete" in board.docker("pull", image)
+        (pinned,) = board.get(f"/images/{image}/json")["RepoDigests"]
+        board.docker("rmi", image)
+        assert "Downloaded newer image for " + pinned in board.es("pull", pinned)
+
+
+def test_trust(lab):
+    """TLS: the certificate must have a known authority and the server's name; plain HTTP must be allowed."""
+    other = Registry(lab, False, 5001, key=("ec", "-pkeyopt", "ec_paramgen_curve:P-384"))
+    image = other.push(fresh_archive(lab), "open:1")
+    lab["m1"].es("pull", image)
+    os.remove(other.certificate)
+    expect_no_pull(lab, "ca.crt", image)
+    expect_no_pull(lab, "certificate", Registry(lab, False, 5002, certified="10.1.2.3").address + "/open:1")
+    expect_no_pull(lab, "--insecure-registry", lab.unlisted.add("1", random_layer(10)))
+
+
+CHAIN = """
+new() { name=$1; shift; openssl req -x509 -nodes -subj /CN=$name -keyout $name.key -out $name.crt "$@"; }
+new root -newkey rsa:4096
+new middle -newkey ec -pkeyopt ec_paramgen_curve:P-384 -CA root.crt -CAkey root.key -sha384
+new leaf -newkey rsa:2048 -CA middle.crt -CAkey middle.key -addext 'subjectAltName=DNS:*.docker.io'
+cat leaf.crt middle.crt leaf.key >server.pem
+cat /etc/ssl/certs/ca-certificates.crt root.crt >bundle.pem
+"""
+
+
+def test_web(lab):
+    """As on the web: a name from DNS, a chain to the system's authorities, TLS 1.3 and 1.2."""
+    board, switch = lab.board("online"), lab.lan.machine
+    subprocess.run(["sh", "-ec", CHAIN], cwd=lab.folder, check=True, capture_output=True)
+    board.machine.run("mount", "--bind", f"{lab.folder}/bundle.pem", "/etc/ssl/certs/ca-certificates.crt")
+    switch.run("ip", "addr", "add", "192.0.2.1", "dev", "br0")
+    switch.start("python3", "-c", NAME_SERVER, SWITCH_ADDRESS, output=subprocess.DEVNULL)
+    wait_for("the name server", lambda: switch.run("ss", "-Huln", "sport = 53").stdout)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(f"{lab.folder}/server.pem")
+    hub = ScriptedRegistry(lab, 443, tls)
+    with name_servers_of(board, f"nameserver {SWITCH_ADDRESS}\n"):
+        for tls.maximum_version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2):
+            hub.add("latest", random_layer(500_000))
+            assert "Pull complete" in board.docker("pull", "alpine")
+            board.expect_refusal("certificate", "pull", "ghcr.io/alpine")
+
+
+def test_index(lab):
+    """An index gives this node's platform, and a service gets all platforms."""
+    lab.fake.add("amd64", random_layer(10))
+    own = {"digest": digest(lab.fake.contents["amd64"]), "size": 1, "platform": {"os": "linux", "architecture": "amd64"}}
+    arm = {"digest": digest(b""), "size": 1, "platform": {"os": "linux", "architecture": "arm", "variant": "v7"}}
+    image = lab.fake.publish("both", to_json({"schemaVersion": 2, "manifests": [arm, own]}))
+    assert digest(lab.fake.contents["both"]) in lab["m1"].docker("pull", image)
+    for client in (lab["m1"].docker, lab["m1"].es):
+        service = client("service", "create", "-d", "--replicas", "0", image)
+        task = lab["m1"].get(f"/services/{service}")["Spec"]["TaskTemplate"]
+        assert task["ContainerSpec"]["Image"] == image + "@" + digest(lab.fake.contents["both"])
+        assert len(task["Placement"]["Platforms"]) == 2
+    assert "linux/s390x" in lab["m1"].docker("pull", "--platform", "linux/s390x", image, check=False).stderr
+    expect_no_pull(lab, "only for linux/arm/v7", lab.fake.publish("arm", to_json({"schemaVersion": 2, "manifests": [arm]})))
+
+
+def test_token(lab):
+    """A token is renewed when it expires, and is not sent along a redirect."""
+    valid = []
+
+    def as_docker_hub(request):
+        if request.path.startswith("/token?"):
+            valid.append("Bearer " + os.urandom(8).hex())
+            return request.answer(200, to_json({"token": valid[-1][7:]}))
+        if request.headers["Authorization"] not in valid:
+            return request.answer(401, headers={
+                "WWW-Authenticate": f'Bearer realm="http://{lab.fake.address}/token",service="lab"'})
+        valid.clear()
+        return "/blobs/" in request.path and request.answer(307, headers={
+            "Location": f"http://{lab.storage.address}{request.path}"})
+    lab.fake.script, lab.storage.contents = as_docker_hub, lab.fake.contents
+    login = base64.urlsafe_b64encode(to_json({"username": "a", "password": "b"})).decode()
+    _, answer = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("token", random_layer(10)),
+                                  headers={"X-Registry-Auth": login})
+    assert "Downloaded newer image" in answer
+    assert [headers["Authorization"] for path, headers in lab.fake.seen if "/token?" in path] == ["Basic YTpi"] * 3
+    assert [headers["Authorization"] for _, headers in lab.storage.seen] == [None, None]
+
+
+def test_resume(lab):
+    """A download continues after a broken link and a busy server."""
+    stored, _ = layer = random_layer(500_000)
+    troubles = [lambda request: request.answer(200, stored[:200_000], length=len(stored)),
+                lambda request: request.answer(503),
+                lambda request: request.answer(200, stored[:300_000], length=len(stored))]  # ignores Range
+    lab.fake.script = lambda request: request.content == stored and troubles and troubles.pop(0)(request)
+    _, progress = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("resume", layer))
+    for step in ("Downloading", f'"total":{len(stored)}', "Pull complete"):
+        assert step in progress
+    assert [one["Range"] for one in lab.fake.requests_for(stored)] == [None, "bytes=200000-", "bytes=200000-", "bytes=300000-"]
+
+
+def test_mirror(lab):
+    """A mirror stands for Docker Hub."""
+    lab.fake.add("mirrored", random_layer(10))
+    lab["m1"].docker("pull", "alpine:mirrored")
+    assert lab.fake.seen[0][0] == "/v2/library/alpine/manifests/mirrored"
+
+
+def flood(request):
+    request.answer(200, request.content, length=10 << 30)
+    while True:
+        request.wfile.write(bytes(1 << 16))
+
+
+def test_hostile(lab):
+    """A registry that lies, loops or sends 10 GB changes nothing."""
+    stored, _ = layer = random_layer(1000)
+    config, manifest = documents_of([layer])
+    image = lab.fake.add("hostile", layer)
+    for reason, target, script in (
+            ("does not match", stored, lambda request: request.answer(200, random_layer(900)[0])),
+            ("does not match", config, lambda request: request.answer(200, config + b" ")),
+            ("more than", stored, flood), ("more than", config, flood), ("manifest", manifest, flood),
+            ("redirects more than", manifest, lambda request: request.answer(302, headers={"Location": request.path})),
+            ("not valid HTTP", manifest, lambda request: request.answer(200, headers={"X": "x" * 1_000_000}))):
+        lab.fake.script = lambda request: request.content == target and script(request)
+        expect_no_pull(lab, reason, image)
+    lab.fake.reset()
+    lab.fake.contents[digest(b"other")] = manifest
+    expect_no_pull(lab, "does not match", image + "@" + digest(b"other"))
+    huge = json.loads(manifest)
+    huge["layers"][0]["size"] = 10 << 30
+    for reason, text in (("8 GiB", to_json(huge)), ("obsolete", b'{"schemaVersion":1}'), ("image", b"[" * 100_000),
+                         ("digest", manifest.replace(digest(stored).encode(), b"sha256:../../etc"))):
+        expect_no_pull(lab, reason, lab.fake.publish("bad", text))
+
+
+def test_hang(lab):
+    """A registry that hangs holds up nothing; a power cut meanwhile leaves no image."""
+    board, release = lab["m1"], threading.Event()
+    stored, _ = layer = random_layer(900_000)
+    image = lab.fake.add("hang", random_layer(10), layer)
+    lab.fake.script = lambda request: (request.content == stored
+                                       and request.answer(200, stored[:600_000], length=len(stored)) and release.wait())
+    service = board.es("service", "create", "-d", image)
+    wait_for("the download", lambda: lab.fake.requests_for(stored))
+    board.es("service", "rm", service)
+    wait_for("its end", lambda: board.metric("edgeswarm_image_jobs") == 0, 5)
+    threading.Thread(target=board.call, args=("pull", image)).start()
+    wait_for("another download", lambda: len(lab.fake.requests_for(stored)) == 2)
+    board.power_off()
+    release.set()
+    board.power_on().expect_refusal("No such image", "image", "inspect", image)
+    lab.fake.reset()
+    board.es("pull", image)
+
+
+def test_proxy(lab):
+    """The proxies of the environment carry HTTP and TLS."""
+    url = f"http://a:b@{lab.fake.address}"
+    with unittest.mock.patch.dict(os.environ, HTTPS_PROXY=url, HTTP_PROXY=url):
+        board = lab.board("behind", *lab.real.daemon_flags, "--registry-mirror", "http://far.example")
+    lab.real.log_in(board.es)
+    board.es("pull", lab.real.push(fresh_archive(lab), "proxied:1"))
+    lab.fake.add("proxied", random_layer(10))
+    board.es("pull", "alpine:proxied")
+    assert ({(path.split("/v2")[0], headers["Proxy-Authorization"]) for path, headers in lab.fake.seen}
+            == {(lab.real.address, "Basic YTpi"), ("http://far.example", "Basic YTpi")})
+
+
+def test_eviction(lab):
+    """A full disk loses its oldest unused image, but none that a user has loaded."""
+    board = lab.board("small", "--insecure-registry", lab.fake.address)
+    board.stop_daemon()
+    board.machine.run("mount", "-t", "tmpfs", "-o", "size=120m", "tmpfs", board.data_dir)
+    board.start_daemon()
+    board.es("load", "-i", lab.image())
+    names = []
+    while board.metric("edgeswarm_image_evictions_total") == 0:
+        names.append(lab.fake.add(f"big{len(names)}", random_layer(20 << 20)))
+        board.es("pull", names[-1])
+    left = {tag for image in board.get("/images/json") for tag in image["RepoTags"]}
+    assert len(names) > 2 and left == {"busybox:latest", *names[1:]}, left

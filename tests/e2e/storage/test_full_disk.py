@@ -1,0 +1,147 @@
+"""A manager's data disk fills up. It reports this and stops leading, and returns when there is
+room."""
+import functools
+import os
+import subprocess
+
+import pytest
+
+from lib.programs import STAYS
+from lib.waiting import Failed, wait_for
+
+MANAGERS = ("m1", "m2", "m3")
+FULL = "the data disk is full"
+PADDING = "PADDING=" + "x" * 60_000
+
+
+@pytest.fixture(scope="module")
+def lab(lab, request):
+    """Gives each manager its own file system for data. Images need 64 MiB of free space."""
+    for name in MANAGERS:
+        folder = os.path.join(lab.folder, name, "data")
+        os.makedirs(folder)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128m,mode=700", "tmpfs", folder], check=True)
+        request.addfinalizer(functools.partial(subprocess.run, ["umount", "-l", folder], check=False))
+    lab.form(MANAGERS, ("w1",))
+    return lab
+
+
+def fill(board):
+    path = os.path.join(board.data_dir, "filler")
+    with open(path, "wb", buffering=0) as filler:
+        for size in (1 << 20, 4096):
+            try:
+                while True:
+                    filler.write(bytes(size))
+            except OSError:
+                pass
+    return path
+
+
+def create(board, name):
+    board.es("service", "create", "--detach", "--name", name, "--replicas", "0", "--env", PADDING, *STAYS)
+
+
+def write_until_it_says(tag, writer, full, kept):
+    """Creates services through `writer` until `full` reports a full disk."""
+    for number in range(200):
+        name = f"{tag}-{number}"
+        if writer.call("service", "create", "--detach", "--name", name, "--replicas", "0",
+                       "--env", PADDING, *STAYS).returncode == 0:
+            kept.append(name)
+        answer = full.call("service", "ls")
+        if FULL in answer.stderr:
+            return
+    raise Failed(f"{full.name} never said that its disk is full")
+
+
+def all_there(board, kept):
+    there = {row["Name"] for row in board.lines("service", "ls")}
+    missing = [name for name in kept if name not in there]
+    if missing:
+        raise Failed(f"{board.name} lacks {missing}")
+    return True
+
+
+def fills_and_heals(lab, tag, full, writer):
+    kept = []
+    writer.es("service", "create", "--detach", "--name", f"web-{tag}", "--mode", "global", *STAYS)
+    writer.wait_running(f"web-{tag}", 4)
+    shims = sorted(full.shims())
+    log_start = full.log_size()
+    filler = fill(full)
+    try:
+        said_while_full(tag, full, writer, kept, log_start)
+        assert sorted(full.shims()) == shims
+    finally:
+        os.remove(filler)
+    wait_for(f"{full.name} to have all that was acknowledged", lambda: all_there(full, kept), 15)
+    assert sorted(full.shims()) == shims
+    lab.wait_ready((*MANAGERS, "w1"), 3)
+    create(full, f"after-{tag}")
+    return f"{len(kept)} acknowledged services"
+
+
+def said_while_full(tag, full, writer, kept, log_start):
+    write_until_it_says(tag, writer, full, kept)
+    assert FULL in full.call("info").stdout
+    create(writer, f"while-{tag}")
+    kept.append(f"while-{tag}")
+    said = [line for line in full.log_tail(100, since=log_start).splitlines() if FULL in line]
+    assert len(said) == 1
+
+
+def test_leader_full(lab):
+    """The leader's disk is full: another leads, and it comes back by itself."""
+    leader = lab.leader()
+    other = next(lab[name] for name in MANAGERS if lab[name] is not leader)
+    print(fills_and_heals(lab, "leader", leader, other))
+
+
+def test_follower_full(lab):
+    """A follower's disk is full: it acknowledges nothing, and comes back by itself."""
+    leader = lab.leader()
+    other = next(lab[name] for name in MANAGERS if lab[name] is not leader)
+    print(fills_and_heals(lab, "follower", other, leader))
+
+
+def test_power_lost_while_full(lab):
+    """A board loses power while its disk is full: it starts, runs its tasks, reports the problem, and recovers when
+    there is room."""
+    leader = lab.leader()
+    board = next(lab[name] for name in MANAGERS if lab[name] is not leader)
+    leader.es("service", "create", "--detach", "--name", "stays", "--constraint", f"node.hostname=={board.name}", *STAYS)
+    leader.wait_running("stays", 1)
+    filler = fill(board)
+    try:
+        write_until_it_says("before-the-cut", leader, board, [])
+        board.power_off()
+        board.power_on()
+        wait_for(f"info on {board.name} to say why", lambda: FULL in board.call("info").stdout, 15)
+        wait_for(f"{board.name} to run its tasks", board.shims, 30)
+        assert FULL in board.call("info").stdout
+    finally:
+        os.remove(filler)
+    wait_for("a write through it", lambda: board.call("node", "update", "--label-add", "room=yes", board.name).returncode == 0, 20)
+    leader.wait_running("stays", 1)
+    lab.wait_ready((*MANAGERS, "w1"), 3)
+
+
+def test_leaves_while_full(lab):
+    """A board leaves while its disk is full, and joins when there is room."""
+    leader = lab.leader()
+    board = next(lab[name] for name in MANAGERS if lab[name] is not leader)
+    node = board.get("/info")["Swarm"]["NodeID"]
+    filler = fill(board)
+    try:
+        board.es("leave", "--force")
+    finally:
+        os.remove(filler)
+    board.kill_daemon()
+    board.start_daemon()
+    info = board.get("/info")["Swarm"]
+    assert info["LocalNodeState"] == "inactive", info
+    board.es("join", leader.es("join-token", "-q", "manager"))
+    wait_for("the node that left to be down",
+             lambda: any(row["ID"] == node and row["Status"]["State"] == "down" for row in leader.get("/nodes")))
+    assert board.get("/info")["Swarm"]["LocalNodeState"] == "active", board.get("/info")["Swarm"]

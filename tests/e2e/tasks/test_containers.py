@@ -1,0 +1,188 @@
+"""Both clients reach into the containers of a node, with crun and with runc."""
+import fcntl
+import json
+import os
+import pty
+import select
+import shutil
+import signal
+import struct
+import subprocess
+import termios
+import time
+
+import pytest
+
+from lib.programs import shell
+from lib.tasks import start_everywhere
+from lib.waiting import wait_for
+
+SCRIPT = "trap exit TERM; trap 'echo signalled' USR1; echo begun; sleep 1d & while true; do wait; done"
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.board("m1")
+    lab.board("w1", "--runtime", shutil.which("runc"))
+    lab.form(("m1",), ("w1",)).es("network", "create", "net")
+    lab.tasks = start_everywhere(lab, "box", "--network", "net", "-e", "OWN=1", "--limit-memory", "64M", "--mount", "target=/data",
+                                 "--mount", "type=tmpfs,target=/fixed,readonly", *shell(SCRIPT))
+    return lab
+
+
+class Client:
+    def __init__(self, program, board):
+        self.board = board
+        self.words = [program, "-H", f"unix://{board.socket_path}"]
+
+    def __call__(self, *words, status=0, input=b""):
+        done = subprocess.run([*self.words, *words], input=input, capture_output=True, timeout=60, check=False)
+        assert done.returncode == status
+        return (done.stdout + done.stderr).decode("latin-1")
+
+    def start(self, *words, **options):
+        return subprocess.Popen([*self.words, *words], **{"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options})
+
+
+@pytest.fixture(params=[("docker", "m1"), ("docker", "w1"), ("edgeswarm", "m1")], ids=["docker-crun", "docker-runc", "edgeswarm"])
+def client(lab, request):
+    program, board = request.param
+    return Client(lab.binary if program == "edgeswarm" else program, lab[board])
+
+
+@pytest.fixture
+def box(lab, client):
+    """The container on the board of the client."""
+    return lab.tasks[client.board.name]["ID"]
+
+
+def read_until(descriptor, text, poke=lambda: None):
+    seen = bytearray()
+
+    def has_it():
+        poke()
+        if select.select([descriptor], [], [], 0.1)[0]:
+            seen.extend(os.read(descriptor, 4096))
+        assert text.encode() in seen
+        return True
+    wait_for("the output", has_it)
+
+
+def test_execute(client, box):
+    """exec has streams, a status, a user, and the limits of the task."""
+    assert client("exec", box, "sh", "-c", "echo err >&2; echo $OWN; exit 7", status=7) == "1\nerr\n"
+    assert (client("exec", "-u", "nobody", "-w", "/tmp", "-e", "OWN=2", box, "sh", "-c", "echo $(id -u) $PWD $OWN")
+            == "65534 /tmp 2\n")
+    own, first = (client("exec", box, "sh", "-c", f"cd /proc/{pid}; cat cgroup; grep -E 'Cap|Seccomp:' status")
+                  for pid in ("self", "1"))
+    assert own == first
+    data = os.urandom(3_000_000)
+    assert client("exec", "-i", box, "cat", input=data) == data.decode("latin-1"), "expected the same bytes"
+    assert "not found" in client("exec", box, "nothing", status=126)
+    client("exec", "-d", box, "sleep", "4321")
+    wait_for("the detached command", lambda: "sleep 4321" in client("top", box))
+    client("exec", box, "sh", "-c", "kill $(ps | awk '/[s]leep 4321/ {print $1}')")
+
+
+def test_terminal(client, box):
+    """exec -it follows the size of the terminal; a lost client leaves nothing."""
+    near, far = pty.openpty()
+    program = client.start("exec", "-it", box, "sh", stdin=far, stdout=far, stderr=far)
+    read_until(near, "# ")
+    for rows in (31, 47):
+        fcntl.ioctl(near, termios.TIOCSWINSZ, struct.pack("4H", rows, 99, 0, 0))
+        program.send_signal(signal.SIGWINCH)
+        read_until(near, f"{rows} 99", lambda: os.write(near, b"stty size\n"))
+    writer = client.start("exec", box, "yes")
+    writer.stdout.read(10)
+    for one in (program, writer):
+        one.kill()
+        one.wait()
+    wait_for("the end of both commands", lambda: client.board.metric("edgeswarm_local_jobs") == 0)
+
+
+def test_copy(lab, client, box):
+    """cp copies trees both ways, and no link leads out of the container."""
+    tree = os.path.dirname(lab.write(f"{os.urandom(4).hex()}/large", os.urandom(2_000_000)))
+    os.chmod(lab.write(f"{tree}/{'long' * 40}/run", "#!/bin/sh\necho ran"), 0o750)
+    os.symlink(lab.folder, f"{tree}/host")
+    client("cp", tree, f"{box}:/data/tree")
+    assert client("exec", box, f"/data/tree/{'long' * 40}/run") == "ran\n"
+    client("cp", f"{box}:/data/tree", tree + ".back")
+    subprocess.run(["diff", "-r", "--no-dereference", tree, tree + ".back"], check=True)
+    for path in ("/data/tree/host", f"/../..{lab.folder}", f"/proc/self/root{lab.folder}"):
+        client("cp", f"{box}:{path}/owner", f"{tree}/stolen", status=1)
+        client("cp", f"{tree}/large", f"{box}:{path}/planted", status=1)
+    client("cp", f"{tree}/large", f"{box}:/fixed/", status=1)
+    # A link from the first copy must not lead the second one to other files.
+    victim = lab.write(f"{tree}.backup/keys/root", "mine")
+    for change in ("ln -s ../keys /data/tree/way", "rm /data/tree/way; mkdir /data/tree/way; echo >/data/tree/way/root"):
+        client("exec", box, "sh", "-c", change)
+        subprocess.run([*client.words, "cp", f"{box}:/data/tree", f"{tree}.backup"], capture_output=True, check=False)
+    with open(victim) as file:
+        assert file.read() == "mine"
+    client("exec", box, "rm", "-r", "/data/tree")
+
+
+def test_watch(client, box):
+    """ps, inspect, logs, top, stats, attach and kill."""
+    assert client("ps", "-q", "-f", r"name=^/box\.").strip() == box[:12]
+    (shown,) = json.loads(client("container", "inspect", box))
+    assert ([shown["State"]["Status"], shown["Path"], shown["Args"], shown["HostConfig"]["Memory"]]
+            == ["running", "sh", ["-c", SCRIPT], 64 << 20])
+    assert f"HOSTNAME={box[:12]}" in shown["Config"]["Env"]
+    for wish in ("ancestor=busybox", "volume=/data", f"volume={shown['Mounts'][0]['Name']}", "network=net"):
+        assert [client("ps", "-q", "-f", wish + more).strip() for more in ("", "2")] == [box[:12], ""]
+    assert "begun\n" in client("logs", box)
+    assert "sleep 1d" in client("top", box)
+    assert "/ 64" in json.loads(client("stats", "--no-stream", "--format", "json", box))["MemUsage"]
+    for words in (("attach",), ("logs", "-f", "--tail", "0")):
+        with client.start(*words, box) as program:
+            try:
+                read_until(program.stdout.fileno(), "signalled", lambda: client("kill", "-s", "USR1", box))
+            finally:
+                program.kill()
+
+
+def test_attach(lab, client):
+    """attach passes input to a task that has OpenStdin, with and without a terminal."""
+    for has_terminal in (False, True):
+        lab["m1"].request("POST", "/services/create", {"Name": "console", "TaskTemplate": {
+            "Placement": {"Constraints": [f"node.hostname=={client.board.name}"]},
+            "ContainerSpec": {"Image": "busybox", "Args": ["sh"], "OpenStdin": True, "TTY": has_terminal,
+                              "StopGracePeriod": 10**7}}})
+        box = lab["m1"].wait_running("console", 1)[0]["ID"]
+        for number in (6, 7):  # the input stays open for the next client
+            near, far = pty.openpty()
+            with client.start("attach", box, stdin=far) as program:
+                try:
+                    read_until(program.stdout.fileno(), f"is {number * 7}",
+                               lambda: os.write(near, f"echo is $(({number} * 7))\n".encode()))
+                finally:
+                    program.kill()
+        if not has_terminal:  # more than all buffers hold
+            script = lab.write("script", "sleep 0.1\n" + 20_000 * ": 123456789\n" + "echo all read\n")
+            with open(script) as file, client.start("attach", box, stdin=file) as program:
+                try:
+                    read_until(program.stdout.fileno(), "all read")
+                finally:
+                    program.kill()
+        lab["m1"].es("service", "rm", "console")
+
+
+def test_stop(lab, client):
+    """stop and kill end the task, wait tells how, and a new task takes its place."""
+    manager = lab["m1"]
+    service = manager.es("service", "create", "-d", "--restart-delay", "10ms", "--stop-grace-period", "10ms",
+                         "--constraint", f"node.hostname=={client.board.name}", "busybox", "sleep", "1d")
+    for words in (("stop", "-t", "1"), *[("rm", "-f")] * (client.words[0] == "docker"), ("kill",)):
+        task = manager.wait_running(service, 1)[0]["ID"]
+        waiter = client.start("wait", task)
+        client(*words, task)
+        assert waiter.communicate(timeout=20)[0] == b"137\n"
+        wait_for("the failure", lambda: manager.get(f"/tasks/{task}")["Status"]["State"] == "failed")
+        assert "is not running" in client("exec", task, "true", status=1)
+    newest = manager.wait_running(service, 1)[0]["ID"]
+    assert client("ps", "-q", "-n", "2").split() == [newest[:12], task[:12]]
+    manager.es("service", "rm", service)
+    assert "container kill " + task in client("events", "--since", "5m", "--until", str(time.time()), "-f", "event=kill")

@@ -1,0 +1,169 @@
+"""Each flag of `docker service create` has an effect or is refused, with both clients.
+
+docs/service-flags.md is made from the tables below. ES_REWRITE=1 updates it.
+"""
+import os
+import re
+import shlex
+
+import pytest
+
+from lib.documents import leaves
+from lib.lab import ROOT
+from lib.tasks import output_of
+
+pytestmark = pytest.mark.docker(28)
+
+# Flag, a command in the container, and its output.
+INSIDE = (
+    ("--cap-add NET_ADMIN", "ip link set lo mtu 9000 && echo allowed", "allowed"),
+    ("--cap-drop CHOWN", "chown 1 /tmp 2>&- || echo denied", "denied"),
+    ("--env A=1", "echo $A", "1"),
+    ("--env-file LAB/variables", "echo $B", "2"),
+    ("--entrypoint 'env C=3'", "echo $C", "3"),
+    ("--generic-resource radio=1", "echo $DOCKER_RESOURCE_RADIO", "1"),
+    ("--group 77", "id -G", "0 77"),
+    ("--host pump:10.1.2.3", "echo $(grep pump /etc/hosts)", "10.1.2.3 pump"),
+    ("--hostname pump", "hostname", "pump"),
+    ("--init", "echo $PPID", "1"),
+    ("--label tier=web -e 'T={{index .Service.Labels \"tier\"}}'", "echo $T", "web"),
+    ("--name pump -e N={{.Service.Name}}", "echo $N", "pump"),
+    ("--oom-score-adj 500", "cat /proc/self/oom_score_adj", "500"),
+    ("--read-only", "touch /a 2>&- || echo denied", "denied"),
+    ("--sysctl net.core.somaxconn=99", "cat /proc/sys/net/core/somaxconn", "99"),
+    ("--tty", "[ -t 1 ] && echo terminal", "terminal"),
+    ("--ulimit nofile=100:200", "echo $(ulimit -Sn) $(ulimit -Hn)", "100 200"),
+    ("--user nobody:daemon", "echo $(id -u) $(id -g)", "65534 1"),
+    ("--workdir /new", "pwd", "/new"),
+)
+
+# Flag, the field that it sets, and the scenario that shows the effect of this field.
+STEPS = (("delay 7s", "Delay=7000000000", "update_parallelism", "rollback_start_first"),
+         ("failure-action continue", "FailureAction=continue", "update_continue", "rollback_continue"),
+         ("max-failure-ratio 0.5", "MaxFailureRatio=0.5", "update_ratio", "rollback_ratio"),
+         ("monitor 7s", "Monitor=7000000000", "update_monitor", "rollback_start_first"),
+         ("order start-first", "Order=start-first", "update_start_first", "rollback_start_first"),
+         ("parallelism 7", "Parallelism=7", "update_parallelism", "rollback"))
+PLANNED = (
+    ("--constraint node.labels.a==b", "Constraints/0=node.labels.a==b", "constraint_labels"),
+    ("--max-concurrent 7 --mode replicated-job", "MaxConcurrent=7", "job_replicated"),
+    ("--mode replicated-job", "ReplicatedJob/TotalCompletions=1", "job_replicated"),
+    ("--placement-pref spread=node.labels.a", "SpreadDescriptor=node.labels.a", "spread_preference"),
+    ("--replicas 7", "Replicated/Replicas=7", "scale_slots"),
+    ("--replicas-max-per-node 7", "MaxReplicas=7", "max_per_node"),
+    ("--reserve-cpu 0.5", "Reservations/NanoCPUs=500000000", "reservations_cpu"),
+    ("--reserve-memory 8M", "Reservations/MemoryBytes=8388608", "reservations_exact"),
+    ("--restart-condition none", "RestartPolicy/Condition=none", "restart_condition"),
+    ("--restart-delay 7s", "RestartPolicy/Delay=7000000000", "restart_delay_given"),
+    ("--restart-max-attempts 7", "RestartPolicy/MaxAttempts=7", "restart_attempts"),
+    ("--restart-window 7s", "RestartPolicy/Window=7000000000", "restart_window"),
+    *((f"--update-{flag}", f"UpdateConfig/{field}", scenario) for flag, field, scenario, _ in STEPS),
+    *((f"--rollback-{flag}", f"RollbackConfig/{field}", scenario) for flag, field, _, scenario in STEPS),
+)
+
+REFUSED = (
+    ("--credential-spec file://a", "credential", "refused: only for Windows"),
+    ("--isolation hyperv", "isolation", "refused: only for Windows"),
+    ("--log-driver syslog", "syslog", "works with `json-file`, `memory` and `none`; others are refused"),
+)
+
+# What is missing of a flag that works, a value that needs it, and a word of the refusal.
+PARTLY = {
+    "--generic-resource": ("named resources are refused", "radio=first", "resource"),
+    "--mount": ("subpaths, images and volume plugins are refused", "source=a,target=/a,volume-subpath=b", "subpath"),
+    "--network": ("`driver-opt` is refused", "name=host,driver-opt=a=b", "opt"),
+}
+
+OWN = "tasks/test_service_flags.py"
+IN_SCRIPTS = {
+    "tasks/test_limits.py": "limit-cpu limit-memory limit-pids",
+    "network/test_task_networks.py": "network",
+    "network/test_service_discovery.py": "dns dns-option dns-search endpoint-mode",
+    "network/test_published_ports.py": "publish stop-grace-period stop-signal",
+    "tasks/test_health.py": "health-cmd health-interval health-retries health-start-interval health-start-period "
+                            "health-timeout no-healthcheck",
+    "tasks/test_secrets.py": "config secret",
+    "storage/test_volumes.py": "mount",
+    "images/test_registries.py": "with-registry-auth",
+    OWN: "container-label detach log-opt no-resolve-image quiet",
+}
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.write("variables", "B=2\n")
+    lab.form(("m1",), (), flags=("--node-generic-resource", "radio=9"))
+    return lab
+
+
+def cases(lab, table):
+    return [(client, shlex.split(flag.replace("LAB", lab.folder)), *rest)
+            for flag, *rest in table for client in (lab["m1"].docker, lab["m1"].es)]
+
+
+def test_inside(lab):
+    """Flags with an effect inside the container."""
+    for client, words, command, wanted in cases(lab, INSIDE):
+        seen = output_of(client, *words, "busybox", "sh", "-c", command)
+        assert seen == [wanted], f"expected {wanted!r} with {words}"
+
+
+def test_planned(lab):
+    """Flags for placement, restarts and updates."""
+    for client, words, field, _ in cases(lab, PLANNED):
+        service = client("service", "create", "--detach", *words, "--constraint", "node.role==worker", "busybox")
+        seen = leaves(lab["m1"].get(f"/services/{service}")["Spec"])
+        assert any(leaf.endswith("/" + field) for leaf in seen), seen
+
+
+def test_others(lab):
+    """Flags for logs, containers and the client itself."""
+    board = lab["m1"]
+    for client in (board.docker, board.es):
+        service = client("service", "create", "--quiet", "--no-resolve-image", "--container-label", f"by={client.__name__}",
+                         "--update-monitor", "1ms", "--init", "busybox", "sleep", "1d")
+        (task,) = board.running(service)
+        assert board.docker("ps", "-q", "-f", f"label=by={client.__name__}") == task["ID"][:12]
+        assert task["Spec"].get("Placement", {}).get("Platforms") is None
+        for driver in ("json-file", "memory"):
+            kept = output_of(client, "--log-driver", driver, "--log-opt", "max-size=100k", "busybox", "seq", "1000001", "1100000")
+            assert kept[-1] == "1100000" and len(kept) < 50_000, len(kept)
+            assert board.files_with(kept[-2]) == []
+
+
+def test_refused(lab):
+    """Flags that are refused."""
+    parts = [(f"{flag} {value}", reason, None) for flag, (_, value, reason) in PARTLY.items()]
+    for flag, reason, _ in (*REFUSED, *parts):
+        words = ("service", "create", "-d", *flag.split(), "busybox")
+        for done in (lab["m1"].docker(*words, check=False), lab["m1"].call(*words)):
+            assert done.returncode != 0 and reason in done.stderr.lower()
+
+
+def read(path):
+    with open(os.path.join(ROOT, path)) as file:
+        return file.read()
+
+
+def test_document(lab):
+    """Docs/service-flags.md lists all flags of Docker's client."""
+    rows = {flag.split()[0]: ("works", f"e2e/{OWN}") for flag, _, _ in INSIDE}
+    rows |= {flag.split()[0]: (verdict, f"e2e/{OWN}") for flag, _, verdict in REFUSED}
+    for flag, _, scenario in PLANNED:
+        assert "expect" in read(f"tests/scenario/cluster/{scenario}.txt")
+        rows[flag.split()[0]] = ("works", f"scenario/cluster/{scenario}.txt")
+    for script, flags in IN_SCRIPTS.items():
+        for flag in flags.split():
+            assert f'"--{flag}"' in read(f"tests/e2e/{script}"), f"expected --{flag} in {script}"
+            rows[f"--{flag}"] = ("works", f"e2e/{script}")
+    for flag, (limit, _, _) in PARTLY.items():
+        rows[flag] = (f"works; {limit}", rows[flag][1])
+    rows["--log-opt"] = ("works with `max-size` and `max-file`; others are refused, or ignored with a warning", f"e2e/{OWN}")
+    known = re.findall(r"^  (?:-\w,|   ) (--[\w-]+)", lab["m1"].docker("service", "create", "--help"), re.M)
+    assert set(known) - set(rows) == set()
+    text = (f"# Flags of `service create`\n\n`tests/e2e/{OWN}` makes this table, and checks it against "
+            "`docker service create --help`.\n\n| Flag | In edgeswarm | Test, below `tests/` |\n|---|---|---|\n"
+            + "".join(f"| `{flag}` | {verdict} | `{path}` |\n" for flag, (verdict, path) in sorted(rows.items())))
+    if os.environ.get("ES_REWRITE"):
+        lab.write(f"{ROOT}/docs/service-flags.md", text)
+    assert read("docs/service-flags.md") == text, "expected the present table"

@@ -1,0 +1,355 @@
+"""A Board: one machine of the cluster, its daemon, and ways to use it."""
+import contextlib
+import http.client
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import urllib.parse
+
+from .lan import PREFIX
+from .leftovers import cgroups_of, remove_cgroups
+from .namespaces import Machine, children_of, command_of
+from .waiting import Failed, wait_for
+
+
+class Connection(http.client.HTTPConnection):
+    def __init__(self, path, timeout):
+        super().__init__("edgeswarm", timeout=timeout)
+        self._path = path
+
+    def connect(self):
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.settimeout(self.timeout)
+        self.sock.connect(self._path)
+
+
+class Board:
+    """`host`: a machine that shares everything but its network, for several daemons on one host."""
+    def __init__(self, lab, name, number, daemon_flags=(), host=None):
+        self.lab = lab
+        self.name = name
+        self.number = number
+        self.ip = f"{PREFIX}.{number}"
+        self.daemon_flags = list(daemon_flags)
+        self.environment = {}  # additional variables of the daemon
+        self.folder = os.path.join(lab.folder, name)
+        self.data_dir = os.path.join(self.folder, "data")
+        self.run_dir = os.path.join(self.folder, "run")
+        self.socket_path = os.path.join(self.run_dir, "docker.sock")
+        self.log_path = os.path.join(self.folder, "daemon.log")
+        self.host = host
+        self.machine = None
+        self.port = None
+        self._process = None
+        self.pid = None
+        os.makedirs(self.folder, exist_ok=True)
+        self.binary = lab.binary
+        if lab.own_binaries:
+            self.binary = shutil.copy2(lab.binary, os.path.join(self.folder, "edgeswarm"))
+
+    # --- power and daemon
+
+    def move_to(self, number):
+        """DHCP gives it another address at the next start."""
+        self.number = number
+        self.ip = f"{PREFIX}.{number}"
+
+    def power_on(self):
+        self.machine = Machine(self.name, self.lab.outlives)
+        self.port = self.lab.lan.plug_in(self.machine, self.number)
+        self.start_daemon()
+        return self
+
+    def start_daemon(self, wait=True, flags=()):
+        with open(self.log_path, "ab") as log:
+            self._process = (self.host or self.machine).start(
+                self.binary, "daemon", "--data-dir", self.data_dir, "--run-dir", self.run_dir,
+                "--hostname", self.name, *self.daemon_flags, *flags, output=log,
+                network_of=self.machine, environment=self.environment)
+        self.pid = wait_for(f"a daemon on {self.name}", self._daemon_pid, timeout=10, pause=0.002)
+        if wait:
+            wait_for(f"the API of {self.name}", self.answers, timeout=20, pause=0.005)
+
+    def _daemon_pid(self):
+        if self._process.poll() is not None:
+            raise Failed(f"the daemon of {self.name} ended with status {self._process.returncode}: "
+                         f"{self.log_tail(5)}")
+        for pid in children_of(self._process.pid):
+            if command_of(pid) not in ("nsenter", ""):
+                return pid
+        return None
+
+    def answers(self):
+        if not self.is_running:  # it will not answer later either
+            raise Failed(f"the daemon of {self.name} ended with status {self._process.returncode}: "
+                         f"{self.log_tail(5)}")
+        try:
+            connection = Connection(self.socket_path, 5)
+            connection.request("GET", "/_ping")
+            return connection.getresponse().status == 200
+        except OSError:
+            return False
+
+    @property
+    def is_running(self):
+        return self._process is not None and self._process.poll() is None
+
+    def kill_daemon(self, sig=signal.SIGKILL):
+        os.kill(self.pid, sig)
+        self._process.wait(timeout=20)
+
+    def freeze_daemon(self):
+        os.kill(self.pid, signal.SIGSTOP)
+
+    def thaw_daemon(self):
+        """nsenter waits for the daemon, and stopped itself when the daemon stopped. Both must
+        continue."""
+        for pid in (self.pid, self._process.pid):
+            os.kill(pid, signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def frozen(self):
+        """The daemon does nothing meanwhile. It has finished what it was doing."""
+        self.get("/version")
+        self.freeze_daemon()
+        wait_for("nsenter to stop, too", lambda: os.waitid(
+            os.P_PID, self._process.pid, os.WSTOPPED | os.WNOHANG), pause=0.005)
+        try:
+            yield
+        finally:
+            self.thaw_daemon()
+
+    def stop_daemon(self):
+        self.kill_daemon(signal.SIGTERM)
+
+    def power_off(self):
+        """Pulls the plug: every process dies, and everything that a real board keeps in memory is
+        gone."""
+        if self.machine is None:
+            return
+        self.machine.power_off()
+        if self._process is not None:
+            self._process.wait(timeout=20)
+        remove_cgroups(self.task_ids())
+        shutil.rmtree(self.run_dir, ignore_errors=True)
+
+    def task_ids(self):
+        try:
+            return sorted(os.listdir(os.path.join(self.run_dir, "tasks")))
+        except OSError:
+            return []
+
+    def mounts(self):
+        """Mounts below its folders, in its daemon's mount namespace."""
+        with open(f"/proc/{(self.host or self.machine).pid}/mounts") as file:
+            return [line.split()[1] for line in file
+                    if line.split()[1].startswith(self.folder + "/")]
+
+    def files_with(self, text):
+        """The files of its data folder that contain the text."""
+        return subprocess.run(["grep", "-rlF", "-D", "skip", "-e", text, self.data_dir],
+                              capture_output=True, text=True, check=False).stdout.split()
+
+    def has_in_memory(self, text):
+        with open(f"/proc/{self.pid}/maps") as maps, open(f"/proc/{self.pid}/mem", "rb", 0) as memory:
+            for addresses, rights, *_ in map(str.split, maps):
+                first, end = (int(one, 16) for one in addresses.split("-"))
+                if rights == "rw-p" and end - first < 2**27:
+                    if text.encode() in os.pread(memory.fileno(), end - first, first):
+                        return True
+        return False
+
+    def remains_of_tasks(self):
+        """The firewall rules, network devices and mounts that the board has for tasks."""
+        lines = self.machine.run("sh", "-c", "nft list ruleset; ip -o link | grep -E ' es-| edgeswarm'", check=False).stdout
+        return lines.splitlines() + [mount for mount in self.mounts() if "/networks/" in mount or "/tasks/" in mount]
+
+    def has_no_remains_of_tasks(self):
+        """A condition for wait_for() that names what is left."""
+        assert self.remains_of_tasks() == []
+        return True
+
+    def shims(self):
+        """Process ids, as the host sees them, of the monitors of its tasks."""
+        machine = self.host or self.machine
+        space = os.readlink(f"/proc/{machine.pid}/ns/pid")
+        return [pid for pid in processes() if command_of(pid).startswith("edgeswarm-shi")
+                and namespace_of(pid) == space]
+
+    def watched_tasks(self):
+        """The tasks with a running monitor."""
+        return sorted(filter(None, (task_of(pid) for pid in self.shims())))
+
+    def cgroups(self):
+        """The existing cgroups of this board's tasks."""
+        return cgroups_of(self.task_ids())
+
+    # --- using it
+
+    def es(self, *words, check=True, timeout=60, **options):
+        """Runs the binary against this board and returns its output."""
+        done = self.call(*words, timeout=timeout, **options)
+        if check and done.returncode != 0:
+            raise Failed(f"{shown('edgeswarm', *words)} on {self.name} ended with "
+                         f"{done.returncode}: "
+                         f"{(done.stderr or done.stdout).strip()}")
+        return done.stdout.strip()
+
+    def call(self, *words, timeout=60, **options):
+        """Like es(), but returns the exit code and both outputs."""
+        environment = {**os.environ, "COLUMNS": "80", "DOCKER_CONFIG": self.folder}
+        environment.pop("EDGESWARM_HOST", None)
+        options.setdefault("stdin", subprocess.DEVNULL)
+        if "input" in options:
+            options.pop("stdin")
+        try:
+            return subprocess.run([self.lab.binary, "--run-dir", self.run_dir, *words],
+                                  capture_output=True, text=True,
+                                  timeout=timeout, env=environment, **options)
+        except subprocess.TimeoutExpired as late:
+            raise Failed(f"{shown('edgeswarm', *words)} on {self.name} has not ended within "
+                         f"{timeout} s; it printed "
+                         f"{(late.stdout or b'')[-300:]!r}") from None
+
+    def on_board(self, *words, before=()):
+        """Like call(), but the command sees the board's network and files, and is the board's binary."""
+        return self.machine.run(*before, self.binary, *words, check=False, stdin=subprocess.DEVNULL,
+                                env={**os.environ, "EDGESWARM_HOST": f"unix://{self.socket_path}"})
+
+    def docker(self, *words, check=True, timeout=60, **options):
+        environment = {**os.environ, "DOCKER_HOST": f"unix://{self.socket_path}",
+                       "DOCKER_CONFIG": self.folder}
+        options.setdefault("stdin", subprocess.DEVNULL)
+        if "input" in options:
+            options.pop("stdin")
+        done = subprocess.run(["docker", *words], capture_output=True, text=True, timeout=timeout,
+                              env=environment, **options)
+        if check and done.returncode != 0:
+            raise Failed(f"{shown('docker', *words)} on {self.name} ended with {done.returncode}: "
+                         f"{(done.stderr or done.stdout).strip()}")
+        return done.stdout.strip() if check else done
+
+    def expect_refusal(self, reason, *words, **options):
+        """Our client must fail, with `reason` in its message."""
+        done = self.call(*words, **options)
+        assert done.returncode != 0 and reason in done.stderr, (f"{reason!r} from {shown(*words)}", done.stderr or done.stdout)
+
+    def request(self, method, path, body=None, headers=None, timeout=30):
+        """Sends one HTTP request. Returns the status and the body, parsed if it is JSON."""
+        connection = Connection(self.socket_path, timeout)
+        try:
+            data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
+            connection.request(method, path, data,
+                               {"Content-Type": "application/json", **(headers or {})})
+            response = connection.getresponse()
+            raw = response.read()
+        except (OSError, http.client.HTTPException) as trouble:
+            raise Failed(f"{method} {path} on {self.name}: {trouble!r}") from None
+        finally:
+            connection.close()
+        try:
+            return response.status, json.loads(raw)
+        except ValueError:
+            return response.status, raw.decode(errors="replace")
+
+    def get(self, path, **options):
+        status, answer = self.request("GET", path, **options)
+        assert status == 200, (f"200 from GET {path} on {self.name}", f"{status}: {answer}")
+        return answer
+
+    # --- its state
+
+    def lines(self, *words):
+        """A listing as JSON objects."""
+        return [json.loads(line) for line in self.es(*words, "--format", "json").splitlines()]
+
+    def metric(self, name):
+        found = re.search(f"^{name} (.*)$", self.get("/metrics"), re.M)
+        assert found, f"expected the metric {name}"
+        return float(found[1])
+
+    def nodes(self):
+        return {node["Hostname"]: node for node in self.lines("node", "ls")}
+
+    def tasks(self, service, **filters):
+        """Tasks as the API returns them, the oldest slot first."""
+        query = {"service": {service: True},
+                 **{key.replace("_", "-"): {value: True} for key, value in filters.items()}}
+        tasks = self.get("/tasks?filters=" + quote(json.dumps(query)))
+        return sorted(tasks, key=lambda task: (task.get("Slot", 0), task["CreatedAt"]))
+
+    def running(self, service):
+        return [task for task in self.tasks(service) if task["Status"]["State"] == "running"
+                and task["DesiredState"] == "running"]
+
+    def node_names(self):
+        return {node["ID"]: node["Description"]["Hostname"] for node in self.get("/nodes")}
+
+    def placement(self, service):
+        """How many running tasks of a service each board has."""
+        names = self.node_names()
+        counts = {}
+        for task in self.running(service):
+            name = names.get(task["NodeID"], task["NodeID"])
+            counts[name] = counts.get(name, 0) + 1
+        return counts
+
+    def wait_running(self, service, count, timeout=30):
+        def reached():
+            running = self.running(service)
+            if len(running) == count:
+                return running or True
+            states = [(task.get("Slot"), task["Status"]["State"], task["Status"].get("Err", ""))
+                      for task in self.tasks(service)
+                      if task["DesiredState"] == "running"]
+            raise Failed(f"{len(running)} running; {states}")
+        return wait_for(f"{count} running tasks of {service}", reached, timeout)
+
+    def log_size(self):
+        try:
+            return os.path.getsize(self.log_path)
+        except OSError:
+            return 0
+
+    def log_tail(self, lines=25, since=0):
+        """The last lines of the daemon's log, among those written after its size was `since`."""
+        try:
+            with open(self.log_path, errors="replace") as file:
+                file.seek(since)
+                return "".join(file.readlines()[-lines:])
+        except OSError:
+            return ""
+
+
+def shown(*words):
+    """A command for the message of a failed test, shortened, because a word may have a megabyte."""
+    return "`" + " ".join(word if len(word) <= 80 else word[:60] + "…" for word in words) + "`"
+
+
+def quote(text):
+    return urllib.parse.quote(text, safe="")
+
+
+def processes():
+    return [int(name) for name in os.listdir("/proc") if name.isdigit()]
+
+
+def task_of(shim):
+    """The task id from the folder in a monitor's command line. None: the monitor has ended."""
+    try:
+        with open(f"/proc/{shim}/cmdline") as file:
+            folders = re.findall("/tasks/([0-9a-z]+)", file.read())
+    except OSError:
+        return None
+    return folders[0] if folders else None
+
+
+def namespace_of(pid):
+    try:
+        return os.readlink(f"/proc/{pid}/ns/pid")
+    except OSError:
+        return ""

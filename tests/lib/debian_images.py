@@ -1,0 +1,72 @@
+"""Images with Debian's programs that behave like those on Docker Hub, as far as config/examples needs it."""
+import glob
+import io
+import os
+import re
+import shutil
+import subprocess
+import tarfile
+
+from .archives import archive_of_layers, busybox_layer, member, zipped_layer
+from .lab import CACHE
+
+POSTGRES_VERSION = max((path.rpartition("/")[2] for path in glob.glob(f"{CACHE}/examples/usr/lib/postgresql/*")), default="15")
+POSTGRES = f"/usr/lib/postgresql/{POSTGRES_VERSION}"
+START_POSTGRES = """
+[ -f $PGDATA/PG_VERSION ] || {
+  initdb --no-sync -U postgres --pwfile $POSTGRES_PASSWORD_FILE --auth-host scram-sha-256
+  echo host all all all scram-sha-256 >>$PGDATA/pg_hba.conf
+}
+exec postgres -h '*' -k /tmp -c jit=off
+"""
+NOBODY = 65534
+
+# Name: the files, the folders that belong to the user nobody, and the settings.
+IMAGES = {
+    "library/busybox:latest": ([], [], {}),
+    "library/nginx:alpine": (["/usr/sbin/nginx"], ["/var/lib/nginx", "/var/log/nginx", "/run"],
+                             {"Cmd": ["nginx", "-g", "daemon off;"], "StopSignal": "SIGQUIT"}),
+    "library/redis:7-alpine": (["/usr/bin/redis-server", "/usr/bin/redis-cli"], ["/data"],
+                               {"WorkingDir": "/data", "Volumes": {"/data": {}}}),
+    "library/postgres:15-alpine": (
+        [*(f"{POSTGRES}/{name}" for name in ("bin/postgres", "bin/initdb", "bin/pg_isready", "bin/pg_dump",
+                                             "lib/plpgsql.so", "lib/dict_snowball.so")),
+         f"/usr/share/postgresql/{POSTGRES_VERSION}"],
+        ["/var/lib/postgresql/data", "/dumps", "/usr/share/zoneinfo"],
+        {"Cmd": ["sh", "-ec", START_POSTGRES], "User": "nobody", "StopSignal": "SIGINT",
+         "Env": [f"PATH=/bin:{POSTGRES}/bin", "PGDATA=/var/lib/postgresql/data"]}),
+    "library/haproxy:lts-alpine": (["/usr/sbin/haproxy"], [], {
+        "Cmd": ["haproxy", "-f", "/usr/local/etc/haproxy/haproxy.cfg"], "User": "nobody", "StopSignal": "SIGUSR1"}),
+    "library/eclipse-mosquitto:2": (["/usr/sbin/mosquitto", "/usr/bin/mosquitto_pub", "/usr/bin/mosquitto_sub"], [],
+                                    {"Cmd": ["mosquitto", "-c", "/mosquitto/config/mosquitto.conf"]}),
+    "prom/prometheus:latest": (["/usr/bin/prometheus"], ["/prometheus"], {"Entrypoint": ["prometheus"], "User": "nobody"}),
+    "prom/node-exporter:latest": (["/usr/bin/prometheus-node-exporter"], [],
+                                  {"Entrypoint": ["prometheus-node-exporter"], "User": "nobody"}),
+}
+
+
+def with_libraries(paths):
+    """For each path in the image, where the file is on this machine."""
+    root = os.path.realpath(f"{CACHE}/examples")
+    assert os.path.isdir(root), "the programs of the examples are missing; run ./dev tools e2e"
+    elsewhere = {"/usr/bin/prometheus": shutil.which("prometheus"), "/usr/bin/redis-server": f"{root}/usr/bin/redis-check-rdb"}
+    files = {path: elsewhere.get(path, root + path) for path in paths}
+    search = ":".join(f"{root}{prefix}/lib/{os.uname().machine}-linux-gnu" for prefix in ("", "/usr"))
+    needed = subprocess.run(["ldd", *files.values()], env={**os.environ, "LD_LIBRARY_PATH": search},
+                            capture_output=True, text=True, check=False).stdout
+    return files | {path.removeprefix(root): path for path in re.findall(r"(/\S+) \(0x", needed)}
+
+
+def make_image(lab, name):
+    """Returns the path of an archive."""
+    paths, folders, settings = IMAGES[name]
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w") as tar:
+        for path, source in with_libraries(paths).items():
+            tar.add(os.path.realpath(source), path)
+        for folder in folders:
+            info, _ = member(folder[1:], tarfile.DIRTYPE, mode=0o700)
+            info.uid = info.gid = NOBODY
+            tar.addfile(info)
+    layers = [busybox_layer(lab), zipped_layer(out.getvalue())]
+    return lab.write("debian.tar", archive_of_layers(layers, settings=settings))

@@ -1,0 +1,189 @@
+"""Flash and go: a Raspberry Pi 3 boots the card image, and joins a manager on this machine."""
+import select
+import socket
+import struct
+import subprocess
+import time
+
+import pytest
+
+from guests.raspberry import CARD_BYTES, RaspberryPi
+from guests.virt import image_for
+from lib.lan import PREFIX, SWITCH_ADDRESS
+from lib.outside import Outside
+from lib.waiting import wait_for
+
+SERVER = "nc -ll -p 80 -e uname -m"
+# QEMU's network device has another MAC after each boot, so the board gets another address.
+DHCP = """interface br0
+start {prefix}.100
+end {prefix}.199
+option subnet 255.255.255.0
+lease_file {folder}/leases
+pidfile {folder}/udhcpd.pid
+"""
+LATER = int(time.time()) + 86_400
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    manager = lab.form(("m1",), (), with_image=False)
+    manager.es("image", "load", "-i", image_for(lab, "aarch64"))
+    # An emulated node on a busy machine is sometimes silent for so long that its tasks would be replaced.
+    manager.es("swarm", "update", "--dispatcher-heartbeat", "120s")
+    lab.token = manager.es("join-token", "-q", "worker")
+    lab.outside = Outside(lab)
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{lab.folder}/key"], check=True)
+    pi = RaspberryPi(lab, "pi")
+    with open(f"{lab.folder}/key.pub") as key:  # as an editor on Windows writes it
+        settings = f"hostname = pi\r\njoin-token = {lab.token}\r\nssh-key = {key.read().strip()}\r\n"
+    pi.write_boot_file("edgeswarm.conf", pi.read_boot_file("edgeswarm.conf") + settings.encode())
+    dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, folder=lab.folder))
+    lab.lan.machine.start("busybox", "udhcpd", "-f", dhcp, output=subprocess.DEVNULL)
+    lab.lan.unplug(pi.port)
+    pi.power_on()
+    return lab
+
+
+def address_of(pi):
+    return pi.sh(f"ip -color=never -4 -brief address show to {PREFIX}.0/24 | grep -o '{PREFIX}.[0-9]*'")
+
+
+def ssh(lab, command):
+    """The first call remembers the host's key; later ones fail if it has changed."""
+    done = lab.lan.machine.run(
+        "ssh", "-F", "none", "-i", f"{lab.folder}/key", "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new",
+        "-o", f"UserKnownHostsFile={lab.folder}/known_hosts", "-o", "HostKeyAlias=pi", f"root@{address_of(lab['pi'])}",
+        command, check=False, timeout=600)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
+
+
+def expect_started(pi):
+    pi.run("systemctl is-system-running --wait", 120)
+    assert pi.sh("systemctl --failed --plain --no-legend") == ""
+
+
+def expect_answer(lab):
+    wait_for("the task's answer at the manager's port", lambda: lab.outside.ask(lab["m1"].ip, 8080) == "aarch64", 60, pause=1)
+
+
+def test_waits(lab):
+    """Without a network, the first boot waits and keeps its token."""
+    pi = lab["pi"]
+    expect_started(pi)
+    assert (pi.unit("ActiveState"), pi.sh("uname -n")) == ("active", "pi")
+    assert len(lab["m1"].get("/nodes")) == 1
+    assert pi.card_contains(lab.token), "expected the token on the card"
+
+
+def test_card(lab):
+    """The data partition has grown, the root is read-only, and the journal is in memory."""
+    pi = lab["pi"]
+    start, sectors = map(int, pi.sh("cd /sys/class/block/mmcblk?p3 && cat start size").split())
+    assert (start + sectors) * 512 == CARD_BYTES
+    size = int(pi.sh("df -B1 --output=size /var/lib/edgeswarm").split()[1])
+    assert size > 0.9 * sectors * 512
+    assert "Read-only file system" in pi.run("touch /etc/new").stderr
+    assert pi.sh("ls -d /*/log/journal") == "/run/log/journal"
+    assert (pi.sh("cat /sys/class/watchdog/watchdog0/identity; systemctl show --value -p RuntimeWatchdogUSec")
+            == "Broadcom BCM2835 Watchdog timer\n15s")
+    pi.sh("modprobe --dry-run --all vfat exfat ext4 usb-storage uas")  # for USB sticks
+    assert int(pi.sh("date +%Y")) >= 2026, pi.sh("date")
+
+
+def test_joins(lab):
+    """With a network, the board joins and runs a task with a memory limit."""
+    pi = lab["pi"]
+    lab.lan.replug(pi.port)
+    wait_for("the new node", lambda: len(lab["m1"].get("/nodes")) == 2, 120, pause=1)
+    lab["m1"].es("service", "create", "-d", "--name", "web", "--no-resolve-image", "--constraint", "node.hostname==pi",
+                 "--limit-memory", "32m", "--publish", "8080:80", "--restart-delay", "0s", "busybox", *SERVER.split())
+    (pid,) = pi.wait_processes(SERVER, 1)
+    assert pi.sh(f"cat {pi.cgroup_of(pid)}/memory.max") == str(32 << 20)
+    expect_answer(lab)
+
+
+def test_token_gone(lab):
+    """The token is gone from the card, also from its raw bytes."""
+    pi = lab["pi"]
+    wait_for("the file without the token", lambda: lab.token.encode() not in pi.read_boot_file("edgeswarm.conf"))
+    assert b"hostname = pi" in pi.read_boot_file("edgeswarm.conf")
+    for at in range(len("ESWTKN-1-"), len(lab.token) - 20, 40):
+        assert not pi.card_contains(lab.token[at:at + 20]), ("no part of the token", f"the part at {at}")
+
+
+def test_login(lab):
+    """Root logs in with the key of edgeswarm.conf."""
+    lab.machine_id = wait_for("SSH", lambda: ssh(lab, "cat /etc/machine-id"), pause=1)
+    assert len(lab.machine_id) == 32
+
+
+def test_multicast_dns(lab):
+    """The board answers at pi.local."""
+    address = socket.inet_aton(address_of(lab["pi"]))
+    question = struct.pack(">6H", 1, 0, 1, 0, 0, 0) + b"\2pi\5local\0" + struct.pack(">2H", 1, 1)
+    with lab.lan.machine.in_network(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as asker:
+        asker.bind((SWITCH_ADDRESS, 0))
+
+        def is_answered():
+            asker.sendto(question, ("224.0.0.251", 5353))
+            return select.select([asker], [], [], 1)[0] and address in asker.recv(1500)
+        wait_for("the address of the board", is_answered)
+
+
+def test_doctor(lab):
+    """The doctor finds nothing wrong."""
+    done = lab["pi"].call("doctor")
+    assert "/usr/lib/edgeswarm/crun" in done.stdout
+    # On a busy machine, the emulated card is slow.
+    wrong = [line for line in done.stdout.splitlines() if line.startswith("WRONG")]
+    assert all("time to sync" in line for line in wrong), ("nothing wrong", done.stdout)
+    assert done.returncode == (1 if wrong else 0)
+
+
+def test_watchdog(lab):
+    """The watchdog restarts a daemon that hangs, and its task stays."""
+    pi = lab["pi"]
+    task, daemon = pi.wait_processes(SERVER, 1), pi.unit("MainPID")
+    pi.sh(f"kill -STOP {daemon}")
+    wait_for("another daemon", lambda: pi.unit("MainPID") not in ("0", daemon), 60, pause=5)
+    pi.wait_for_api()
+    assert "Watchdog timeout" in pi.sh("journalctl -u edgeswarm -o cat")
+    expect_answer(lab)
+    assert pi.wait_processes(SERVER, 1) == task
+
+
+def test_faulty_line(lab):
+    """A faulty line of edgeswarm.conf is reported in a file on the card."""
+    pi = lab["pi"]
+    pi.sh("cp /etc/edgeswarm.conf /run/good; echo 'colour = blue' >>/etc/edgeswarm.conf")
+    pi.run("systemctl restart edgeswarm-provision")
+    report = pi.read_boot_file("edgeswarm-error.txt")
+    pi.sh("cat /run/good >/etc/edgeswarm.conf; systemctl restart edgeswarm-provision")
+    assert b"colour" in (report or b"")
+    assert pi.read_boot_file("edgeswarm-error.txt") is None
+
+
+def test_bundle(lab):
+    """A bundle installs a newer program beside the read-only root."""
+    pi = lab["pi"]
+    task = pi.wait_processes(SERVER, 1)
+    pi.sh("cd /run && edgeswarm bundle key key >trusted.conf && { cat /usr/bin/edgeswarm; echo; } >program && "
+          "edgeswarm bundle create -k key -p program a.bundle")
+    assert "Installed /usr/local/bin/edgeswarm, and restarted" in pi.sh("edgeswarm bundle apply --config /run/trusted.conf /run/a.bundle")
+    assert pi.wait_processes(SERVER, 1) == task
+
+
+def test_power_cut(lab):
+    """After a power cut, the board is back with its task, its keys, its saved time and its newer program."""
+    pi = lab["pi"]
+    pi.sh(f"touch -d @{LATER} /data/clock && sync -f /data")
+    pi.power_off()
+    pi.power_on()
+    pi.wait_processes(SERVER, 1)
+    expect_started(pi)
+    expect_answer(lab)
+    assert wait_for("SSH", lambda: ssh(lab, "cat /etc/machine-id"), pause=1) == lab.machine_id
+    assert pi.sh(f"readlink /proc/{pi.unit('MainPID')}/exe") == "/usr/local/bin/edgeswarm"
+    assert int(pi.sh("date +%s")) >= LATER, pi.sh("date")

@@ -1,0 +1,70 @@
+"""One board of each ARM processor runs a task: limits, a lack of memory, a killed daemon.
+
+The kernel's processes and files are the evidence, not what the daemon says about its tasks.
+"""
+import os
+
+import pytest
+
+from guests.virt import VirtGuest, image_for
+from lib.waiting import wait_for
+
+MIB = 1 << 20
+TASK = "sleep 100000"
+SERVICE = ("--name", "kept", "--restart-delay", "0s", "--stop-grace-period", "0s",
+           "--reserve-memory", "16m", "--limit-memory", "32m", "--reserve-cpu", "0.1", "--limit-cpu", "0.5",
+           "--limit-pids", "40", "busybox", *TASK.split())
+
+
+@pytest.fixture(scope="module")
+def board(lab, preset):
+    board = VirtGuest(lab, preset, preset, {"busybox.tar": image_for(lab, preset)})
+    yield board.power_on()
+    board.power_off()
+
+
+def test_init(board):
+    """init creates a cluster, and the idle manager has at most 8 MiB."""
+    board.es("init")
+    pss_mib = board.pss_mib()
+    assert pss_mib <= 8
+    print(f"{pss_mib:.1f} MiB")
+
+
+def test_limits(board):
+    """A task of a loaded image has its limits and reservations in its cgroup."""
+    board.es("image", "load", "-i", "/files/busybox.tar")
+    board.es("service", "create", "-d", *SERVICE)
+    (pid,) = board.wait_processes(TASK, 1)
+    wanted = {"memory.max": 32 * MIB, "cpu.max": "50000 100000", "pids.max": 40,
+              "memory.low": 16 * MIB, "memory.min": 16 * MIB, "../memory.min": 16 * MIB, "cpu.weight": 10}
+    script = f"cd {board.cgroup_of(pid)} && grep -H '' {' '.join(wanted)}"
+
+    def has_settings():
+        assert board.sh(script).splitlines() == [f"{name}:{value}" for name, value in wanted.items()]
+        return True
+    wait_for("the settings", has_settings, pause=0.5)
+    assert "Seccomp:\t2" in board.sh(f"cat /proc/{pid}/status")
+
+
+def test_out_of_memory(board):
+    """The kernel kills a task that exceeds its memory, and the task's status says so."""
+    board.es("service", "create", "-d", "--name", "greedy", "--restart-condition", "none", "--limit-memory", "16m",
+             "busybox", "sh", "-c", "x=x; while :; do x=$x$x; done")
+    wait_for("the reason", lambda: "out of memory" in board.es("service", "ps", "--no-trunc", "greedy"), 60, pause=0.5)
+    assert "Memory cgroup out of memory: Killed process" in board.sh("dmesg | grep 'out of memory'")
+    board.es("service", "rm", "greedy")
+
+
+def test_adoption(board):
+    """A daemon that was killed adopts its task."""
+    (pid,) = board.wait_processes(TASK, 1)
+    board.kill_daemon()
+    board.start_daemon()
+    # Only a daemon that has adopted the task can run a program in it, and notices its end.
+    task = os.path.basename(board.cgroup_of(pid))
+    inside = wait_for("exec", lambda: board.es("exec", task, "readlink", "/proc/self/ns/pid"), pause=0.5)
+    assert inside == board.sh(f"readlink /proc/{pid}/ns/pid")
+    assert board.processes(TASK) == [pid]
+    board.sh(f"kill -9 {pid}")
+    wait_for("a new process", lambda: set(board.processes(TASK)) - {pid}, 60, pause=0.5)

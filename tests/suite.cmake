@@ -1,0 +1,203 @@
+# All tests, for CTest. They are registered in the preset `dev`, also those that use other presets. `./dev test` runs them.
+#
+# A name begins with its part: unit.raft, e2e.network.ipv6. The label `quick` marks the tests of `./dev test`; all others
+# have the label `full`. What a test needs (a build, downloaded programs) is a fixture.
+
+# Real clusters mostly wait, so more of them run than there are processors. A build starts a compiler for each processor.
+cmake_host_system_information(RESULT cpus QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR labs "${cpus} + 1")
+math(EXPR emulators "(${cpus} + 1) / 2")
+set(builds 2)
+foreach(resource cpus labs emulators builds)
+  list(APPEND slots "\"${resource}\": [{\"id\": \"0\", \"slots\": ${${resource}}}]")
+endforeach()
+list(JOIN slots ", " slots)
+file(WRITE ${CMAKE_BINARY_DIR}/resources.json "{\"version\": {\"major\": 1, \"minor\": 0}, \"local\": [{${slots}}]}\n")
+
+set(dev ${CMAKE_SOURCE_DIR}/dev)
+set(python /usr/bin/python3 -B) # Debian's, for which ./dev setup has installed the modules
+set(pytest ${python} -m pytest -v -rA --color=no --show-capture=all -o faulthandler_timeout=900)
+# For what only computes: it must not delay the tests that have deadlines.
+set(background nice -n 19)
+
+# es_test(NAME [QUICK] [FIRST] [USES resource] [TIMEOUT seconds] [NEEDS fixture...] [ENVIRONMENT NAME=VALUE...] COMMAND word...)
+# FIRST: a long test, which should start early. The resource is one of `cpus` (default), `labs`, `emulators` and `builds`.
+function(es_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;FIRST" "USES;TIMEOUT" "NEEDS;ENVIRONMENT;COMMAND")
+  add_test(NAME ${name} COMMAND ${arg_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  string(REGEX MATCH "^[a-z0-9]+" part ${name})
+  set(tier full)
+  if(arg_QUICK)
+    set(tier quick)
+  endif()
+  if(NOT arg_USES)
+    set(arg_USES cpus)
+  endif()
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 900)
+  endif()
+  set_tests_properties(${name} PROPERTIES
+    LABELS "${tier};${part}" TIMEOUT ${arg_TIMEOUT} RESOURCE_GROUPS ${arg_USES}:1
+    FIXTURES_REQUIRED "${arg_NEEDS}" ENVIRONMENT "${arg_ENVIRONMENT}")
+  if(arg_FIRST)
+    set_tests_properties(${name} PROPERTIES COST 1000)
+  endif()
+endfunction()
+
+# es_fixture(NAME ...): a step that runs before the tests that need it, and is not counted. Arguments as for es_test.
+function(es_fixture name)
+  es_test(${name} TIMEOUT 7200 ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS fixture FIXTURES_SETUP ${name} COST 2000)
+endfunction()
+
+# es_build(PRESET[.WHAT] [TARGET]... [NEEDS fixture...])
+function(es_build name)
+  string(REGEX MATCH "^[^.]+" preset ${name})
+  es_fixture(build.${name} USES builds COMMAND nice -n 10 ${dev} build ${preset} ${ARGN})
+  set_tests_properties(build.${name} PROPERTIES RESOURCE_LOCK build-${preset})
+endfunction()
+
+# --- what tests need
+
+foreach(group docker e2e qemu lint)
+  es_fixture(tools.${group} COMMAND ${dev} tools ${group})
+  set_tests_properties(tools.${group} PROPERTIES RESOURCE_LOCK tools)
+endforeach()
+
+file(GLOB units CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/*/CMakeLists.txt)
+list(TRANSFORM units REPLACE "/.*" "")
+set(threaded_units) # the core has no threads
+foreach(unit ${units})
+  if(NOT IS_DIRECTORY ${CMAKE_SOURCE_DIR}/core/${unit} AND NOT unit MATCHES "^(sim|judge|growth)$")
+    list(APPEND threaded_units ${unit})
+  endif()
+endforeach()
+list(TRANSFORM units PREPEND unit_ OUTPUT_VARIABLE unit_programs)
+list(TRANSFORM threaded_units PREPEND unit_ OUTPUT_VARIABLE threaded_programs)
+
+es_build(dev.daemon edgeswarm judge)
+es_build(dev.simulator simulate scenario)
+es_build(dev.units ${unit_programs} NEEDS build.dev.simulator)
+foreach(preset x86_64 aarch64 armv7)
+  es_build(${preset} edgeswarm crun)
+endforeach()
+es_build(asan edgeswarm ${unit_programs})
+es_build(tsan edgeswarm ${threaded_programs})
+es_build(smoke fuzz_targets)
+
+# --- checks
+
+es_test(check.rules QUICK COMMAND ${python} tests/check/rules.py)
+es_test(check.format QUICK COMMAND ${background} ${dev} format --check)
+es_test(check.headers QUICK COMMAND ${background} ${python} tests/check/headers.py)
+es_test(check.unreached QUICK NEEDS build.dev.daemon COMMAND ${background} ${python} tests/check/unreached.py)
+es_test(check.scripts QUICK COMMAND ${background} ${pytest} tests/check)
+es_test(tidy.all USES builds TIMEOUT 3600 COMMAND ${background} ${dev} build clang)
+
+# --- unit tests, scenarios and the simulator
+
+set(programs ${CMAKE_BINARY_DIR}/tests)
+foreach(unit ${units})
+  es_test(unit.${unit} QUICK NEEDS build.dev.units COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
+endforeach()
+foreach(unit http linux_store) # check.scripts fails if another one has such cases
+  es_test(unit.${unit}.slow FIRST TIMEOUT 1800 NEEDS build.dev.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
+endforeach()
+
+foreach(grammar raft cluster)
+  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} scenario/${grammar}/*.txt)
+  es_test(scenario.${grammar} QUICK FIRST TIMEOUT 1800 NEEDS build.dev.simulator
+          COMMAND ${background} ${programs}/scenario ${grammar} ${files})
+endforeach()
+
+set(simulate NEEDS build.dev.simulator TIMEOUT 3600 COMMAND ${background})
+foreach(first 1 26 51 76)
+  es_test(sim.seeds.${first} QUICK ${simulate} ${programs}/simulate --from ${first} --seeds 25)
+endforeach()
+es_test(sim.raft QUICK ${simulate} ${programs}/simulate --raft --seeds 2000)
+es_test(sim.random.cluster ${simulate} ${dev} sim --random --seeds 200 --jobs 1)
+es_test(sim.random.raft ${simulate} ${dev} sim --random --raft --seeds 20000)
+es_test(sim.nodes ${simulate} ${programs}/simulate --nodes 300)
+
+es_test(mutants.all FIRST TIMEOUT 3600 NEEDS build.dev.units COMMAND ${background} ${dev} mutants)
+es_test(fuzz.smoke TIMEOUT 1800 NEEDS build.smoke COMMAND ${dev} fuzz --smoke)
+
+# --- real daemons
+
+# The files that find most in the least time, and pass on a busy machine.
+set(quick_e2e cluster.forming clients.docker_cli network.service_discovery storage.volumes tasks.containers tasks.services)
+# One file of each subject, and all that reach networks, registries, volumes and exec.
+set(sanitized_e2e board.bundles clients.docker_cli cluster.failures images.distribution images.registries
+                  network.service_discovery storage.volumes tasks.containers)
+
+# es_e2e_test(NAME SUBJECT.FILE PRESET ...): tests/e2e/SUBJECT/test_FILE.py with the daemon of PRESET. More arguments go to pytest,
+# or to es_test if they begin with one of its keywords.
+function(es_e2e_test name file preset)
+  string(REPLACE . /test_ file ${file})
+  es_test(${name} USES labs NEEDS tools.docker ENVIRONMENT EDGESWARM=${CMAKE_SOURCE_DIR}/build/${preset}/edgeswarm
+          COMMAND ${pytest} tests/e2e/${file}.py ${ARGN})
+endfunction()
+
+file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*/test_*.py)
+list(TRANSFORM files REPLACE "/test_(.*)\\.py" ".\\1")
+foreach(file ${files})
+  if(file IN_LIST quick_e2e)
+    es_e2e_test(e2e.${file} ${file} dev QUICK NEEDS build.dev.daemon)
+  else()
+    es_e2e_test(e2e.${file} ${file} dev NEEDS build.dev.daemon tools.e2e)
+  endif()
+endforeach()
+es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli dev --docker-client=oldest QUICK NEEDS build.dev.daemon)
+
+es_test(costs.all FIRST USES labs TIMEOUT 1800 NEEDS build.x86_64 build.dev.daemon build.dev.simulator tools.e2e
+        ENVIRONMENT EDGESWARM=${CMAKE_SOURCE_DIR}/build/x86_64/edgeswarm COMMAND ${pytest} tests/bench/test_costs.py)
+
+# --- sanitizers
+
+set(asan_units ${units})
+set(tsan_units ${threaded_units})
+foreach(preset asan tsan)
+  set(options NEEDS build.${preset} TIMEOUT 2400
+              ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/toolchains/tsan.supp ES_PATIENCE=3)
+  foreach(unit ${${preset}_units})
+    es_test(${preset}.unit.${unit} ${options} COMMAND ${CMAKE_SOURCE_DIR}/build/${preset}/tests/unit_${unit} --test-case-exclude=slow:*)
+  endforeach()
+  foreach(file ${sanitized_e2e})
+    es_e2e_test(${preset}.e2e.${file} ${file} ${preset} ${options} NEEDS tools.e2e)
+  endforeach()
+endforeach()
+
+# --- the products, and what makes them
+
+es_test(products.aarch64 QUICK NEEDS build.aarch64 COMMAND ${pytest} tests/toolchain/test_products.py -k aarch64)
+foreach(preset x86_64 armv7)
+  es_test(products.${preset} NEEDS build.${preset} COMMAND ${pytest} tests/toolchain/test_products.py -k ${preset})
+endforeach()
+es_test(products.portability TIMEOUT 3600 NEEDS build.aarch64 build.armv7 build.dev.simulator
+        COMMAND ${background} ${pytest} tests/toolchain/test_portability.py)
+
+es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
+es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
+es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_clangd.py)
+es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
+es_test(toolchain.release USES builds TIMEOUT 3600 NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
+        COMMAND ${background} ${pytest} tests/toolchain/test_release.py)
+
+# Each runs `./dev test` itself, and so has the machine for itself.
+foreach(release bookworm trixie)
+  es_test(bare.${release} TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/tests/bare/run ${release})
+  set_tests_properties(bare.${release} PROPERTIES RUN_SERIAL ON)
+endforeach()
+
+# --- virtual boards
+
+set(qemu FIRST USES emulators TIMEOUT 2400 NEEDS tools.qemu build.aarch64)
+es_test(qemu.smoke.aarch64 QUICK ${qemu} COMMAND ${dev} qemu smoke aarch64)
+es_test(qemu.smoke.armv7 ${qemu} build.armv7 COMMAND ${dev} qemu smoke armv7)
+foreach(name units power_cuts cluster)
+  es_test(qemu.${name} ${qemu} build.armv7 COMMAND ${dev} qemu ${name})
+endforeach()
+es_test(qemu.pi ${qemu} build.x86_64 COMMAND ${dev} qemu pi)
+foreach(name network tasks package)
+  es_test(qemu.${name} ${qemu} COMMAND ${dev} qemu ${name})
+endforeach()

@@ -1,0 +1,59 @@
+"""The files that are shipped: their size, how they are linked, and that they run. The products must be built."""
+import os
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from lib.lab import ROOT
+
+MAX_BYTES = 8_000_000  # docs/BENCHMARKS.md, "Bars"
+# As readelf calls the processor, the type of file (DYN: position-independent), and the emulator.
+PRODUCTS = {"x86_64": ("Advanced Micro Devices X86-64", "DYN", "qemu-x86_64-static"),
+            "aarch64": ("AArch64", "DYN", "qemu-aarch64-static"),
+            "armv7": ("ARM", "EXEC", "qemu-arm-static")}
+
+pytestmark = pytest.mark.parametrize("preset", PRODUCTS)
+
+
+def built(preset, name):
+    return pathlib.Path(ROOT, "build", preset, name)
+
+
+def readelf(*words):
+    return subprocess.check_output(["readelf", *words], text=True, env={**os.environ, "LC_ALL": "C"})
+
+
+def test_size(preset):
+    size = built(preset, "edgeswarm").stat().st_size
+    print(f"{size:,} bytes")
+    assert size <= MAX_BYTES
+
+
+@pytest.mark.parametrize("program", ["edgeswarm", "crun"])
+def test_static(preset, program):
+    machine, file_type, _ = PRODUCTS[preset]
+    headers = readelf("--file-header", "--program-headers", "--dynamic", built(preset, program))
+    assert re.search(r"Machine: +(.*)", headers)[1] == machine
+    assert re.search(r"Type: +(\w+)", headers)[1] == file_type
+    assert re.findall("INTERP|NEEDED", headers) == []
+
+
+@pytest.mark.parametrize("program", ["edgeswarm", "crun"])
+def test_runs(preset, program):
+    assert program in subprocess.check_output([PRODUCTS[preset][2], built(preset, program), "--help"], text=True, timeout=60)
+
+
+def test_debug_symbols(preset):
+    """They are beside the product and not in it, and belong to this build."""
+    product, symbols = built(preset, "edgeswarm"), built(preset, "edgeswarm.debug")
+    assert ".debug_line" in readelf("--sections", "--wide", symbols)
+    assert re.findall(r"\.symtab|\.debug_line", readelf("--sections", "--wide", product)) == []
+    first, second = (re.search(r"Build ID: (\w+)", readelf("--notes", path))[1] for path in (product, symbols))
+    assert first == second
+
+
+def test_no_path_of_this_machine(preset):
+    content = built(preset, "edgeswarm").read_bytes()
+    assert [path for path in (ROOT, os.path.expanduser("~")) if f"{path}/".encode() in content] == []

@@ -1,0 +1,28 @@
+# usage: ./dev tools docker|e2e|qemu|lint
+#
+# Fetch programs that only tests need. `./dev test` does this by itself.
+#   docker   the newest client of Docker that can be had, and the oldest that edgeswarm supports; to get a newer one, remove
+#            docker-newest from the cache
+#   e2e      a registry, Ansible, Prometheus, valgrind, and the programs of config/examples
+#   qemu     the emulator, and the Debian system of its guests for arm64
+#   lint     clangd and actionlint
+source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+source toolchains/dev/debian.bash
+source toolchains/dev/packages.bash
+
+# The tests that use the first three need root, and are skipped without it.
+case $#:${1:-}:$(id -u) in
+  *:-h:* | *:--help:*) help_and_exit "${BASH_SOURCE[0]}" ;;
+  1:docker:0) fetch_docker_clients ;;
+  1:e2e:0) fetch_e2e_tools ;;
+  1:qemu:0)
+    ./dev setup qemu-system-arm "${system_tools[@]}"
+    board_system arm64
+    ;;
+  1:docker:* | 1:e2e:* | 1:qemu:*) ;;
+  1:lint:*)
+    ./dev setup clangd-19
+    fetch_from_conda actionlint actionlint "$EDGESWARM_CACHE/bin" || warn "cannot fetch actionlint"
+    ;;
+  *) die "invalid arguments '$*'; use docker, e2e, qemu or lint" ;;
+esac
