@@ -134,7 +134,9 @@ Result<RegistryLogin> next_login(const Call& call, const Service& service,
 void update_service(const CallPtr& call) {
   ES_REPLY_TRY(const Version version, call, call->version("service"));
   const std::string_view rollback = call->query("rollback");
-  if (!rollback.empty() && rollback != "previous") {
+  const bool rolls_back = rollback == "previous";
+  // docker CLI 29 sends "none" where older ones send nothing.
+  if (!rolls_back && !rollback.empty() && rollback != "none") {
     return call->fail(
         invalid("unrecognized rollback option " + std::string(rollback.substr(0, 32))));
   }
@@ -148,11 +150,11 @@ void update_service(const CallPtr& call) {
   resolve_files(*call->control.tables(), spec);
   const Status resolved = resolve_networks(*call->control.tables(), spec);
   if (!resolved.ok()) return call->fail(resolved.error());
-  const Status valid = rollback.empty() ? orchestrator::validate(spec) : Status();
+  const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
   auto warnings = warnings_of(unknown, &service->spec, spec);
   call->control.submit(
-      orchestrator::UpdateService{service->id, version, std::move(spec), !rollback.empty()},
+      orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
       Call::then<CommandAnswer>(
           call, [call, warnings = std::move(warnings)](const CommandAnswer& answer) {
             call->reply({{"Warnings", warnings_document(warnings, answer)}});

@@ -64,6 +64,24 @@ TEST_CASE("a rollback asks for the previous spec") {
                   .contains("Env"));
 }
 
+TEST_CASE("rollback=none, which docker CLI 29 sends, is an ordinary update") {
+  ApiFixture it;
+  it.create("web");
+  Json service = it.ask("GET", "/services/web")->json();
+  const auto update = [&] {
+    return it.ask("POST",
+                  "/services/web/update?rollback=none&version=" +
+                      std::to_string(service["Version"]["Index"].get<uint64_t>()),
+                  json::print(service["Spec"]));
+  };
+  service["Spec"]["TaskTemplate"]["ContainerSpec"]["Dir"] = "relative";
+  CHECK(update()->status == 400);
+  service["Spec"]["TaskTemplate"]["ContainerSpec"]["Dir"] = "/data";
+  CHECK(update()->status == 200);
+  CHECK(it.ask("GET", "/services/web")->json()["Spec"]["TaskTemplate"]["ContainerSpec"]["Dir"] ==
+        "/data");
+}
+
 TEST_CASE("bad bodies change nothing") {
   ApiFixture it;
   for (const std::string body :
