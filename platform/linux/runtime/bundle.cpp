@@ -47,6 +47,7 @@ BundleFacts facts_of(const BundleContext& context, const TaskDirectory& director
   facts.pids_controller = host.has("pids");
   facts.default_pids_max = context.default_pids_max;
   facts.seccomp = context.seccomp;
+  facts.default_network_sysctls = context.default_network_sysctls;
   return facts;
 }
 
@@ -63,6 +64,19 @@ std::vector<std::string> with_engine(const BundleContext& context, std::vector<s
 
 }  // namespace
 
+Labels default_network_sysctls(const std::string& proc) {
+  Labels sysctls;
+  if (os::exists(proc + "/sys/net/ipv4/ip_unprivileged_port_start"))
+    sysctls["net.ipv4.ip_unprivileged_port_start"] = "0";
+  // In a user namespace, such as an unprivileged LXC container, the kernel refuses groups that are
+  // not mapped. Only a map of all groups has this length.
+  const auto gid_map = os::read_small_file(proc + "/self/gid_map");
+  const bool has_all_groups = !gid_map.ok() || gid_map->ends_with(" 4294967295\n");
+  if (has_all_groups && os::exists(proc + "/sys/net/ipv4/ping_group_range"))
+    sysctls["net.ipv4.ping_group_range"] = "0 2147483647";
+  return sysctls;
+}
+
 BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::Tree& cgroups,
                                   const Engine& engine) {
   utsname names{};
@@ -77,6 +91,7 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
           cgroup::default_pids_max(threads_max),
           own_bounding_set(),
           os::exists("/proc/sys/kernel/seccomp/actions_avail"),
+          default_network_sysctls("/proc"),
           SeccompCache()};
 }
 

@@ -24,8 +24,13 @@ struct BundleContext {
   int64_t default_pids_max = 4096;
   uint64_t bounding_capabilities = 0;
   bool seccomp = true;
+  Labels default_network_sysctls;
   SeccompCache seccomp_cache;
 };
+
+// Docker's defaults, with which all users can listen at low ports and ping. Leaves out those that
+// this kernel would refuse. `proc`: where procfs is mounted.
+Labels default_network_sysctls(const std::string& proc);
 
 // Reads facts about the machine. The context keeps references to the arguments.
 BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::Tree& cgroups,

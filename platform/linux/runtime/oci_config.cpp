@@ -167,6 +167,26 @@ void write_resources(JsonWriter& out, const ResourceRequirements& resources,
   out.end_object();
 }
 
+bool has_network_namespace(const ports::ContainerConfig& config, const BundleFacts& facts) {
+  return !facts.network_namespace.empty() || config.network == ports::NetworkMode::kNone;
+}
+
+void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config,
+                   const BundleFacts& facts) {
+  Labels defaults = has_network_namespace(config, facts) ? facts.default_network_sysctls : Labels();
+  out.key("sysctl");
+  out.begin_object();
+  for (const auto& [name, value] : config.sysctls) {
+    out.member(name, value);
+    // With both spellings of a name, the engine would choose the winner.
+    std::string dotted = name;
+    std::ranges::replace(dotted, '/', '.');
+    defaults.erase(dotted);
+  }
+  for (const auto& [name, value] : defaults) out.member(name, value);
+  out.end_object();
+}
+
 void write_namespaces(JsonWriter& out, const ports::ContainerConfig& config,
                       const BundleFacts& facts) {
   out.key("namespaces");
@@ -179,9 +199,7 @@ void write_namespaces(JsonWriter& out, const ports::ContainerConfig& config,
   };
   for (const char* type : {"mount", "uts", "pid", "ipc"}) add(type, "");
   if (facts.cgroup_v2) add("cgroup", "");
-  if (!facts.network_namespace.empty() || config.network == ports::NetworkMode::kNone) {
-    add("network", facts.network_namespace);
-  }
+  if (has_network_namespace(config, facts)) add("network", facts.network_namespace);
   out.end_array();
 }
 
@@ -191,10 +209,7 @@ void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const Bu
   write_namespaces(out, config, facts);
   if (!facts.cgroup_path.empty()) out.member("cgroupsPath", facts.cgroup_path);
   write_resources(out, config.resources, facts);
-  out.key("sysctl");
-  out.begin_object();
-  for (const auto& [name, value] : config.sysctls) out.member(name, value);
-  out.end_object();
+  write_sysctls(out, config, facts);
   out.member_texts("maskedPaths", kMaskedPaths);
   out.member_texts("readonlyPaths", kReadonlyPaths);
   if (facts.seccomp) {

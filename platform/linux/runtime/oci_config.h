@@ -29,6 +29,7 @@ struct BundleFacts {
   bool seccomp = true;
   std::string seccomp_program;  // compiled, in base64; empty: the engine compiles it
   int64_t default_pids_max = 4096;
+  Labels default_network_sysctls;  // for a network namespace of the container's own
 };
 
 // The path of the shim's executable in a container with an init (services/shim/init.h), the same as

@@ -175,6 +175,19 @@ ES_CONTAINER_TEST("ulimits and sysctls reach the container") {
   CHECK(sandbox.run(config) == "512\n1024\n1\n");
 }
 
+ES_CONTAINER_TEST("all users may listen at low ports and ping, unless the service says otherwise") {
+  const std::string show = "cd /proc/sys/net/ipv4; cat ip_unprivileged_port_start ping_group_range";
+  for (const std::string& engine : installed_engines()) {
+    CAPTURE(engine);
+    Sandbox sandbox(engine);
+    CHECK(sandbox.run(sandbox.script(show)) == "0\n0\t2147483647\n");
+    auto own = sandbox.script(show);
+    own.sysctls = {{"net/ipv4/ip_unprivileged_port_start", "500"},
+                   {"net.ipv4.ping_group_range", "7 8"}};
+    CHECK(sandbox.run(own) == "500\n7\t8\n");
+  }
+}
+
 ES_CONTAINER_TEST("stop sends the configured signal, and SIGKILL after the grace period") {
   Sandbox sandbox;
   auto polite =

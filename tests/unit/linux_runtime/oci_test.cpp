@@ -1,7 +1,12 @@
 // The parts of an OCI bundle: JSON, capabilities, signals, engines, records.
 
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
 #include "core/model/signal_name.h"
 #include "doctest/doctest.h"
+#include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/engine.h"
 #include "platform/linux/runtime/oci_config.h"
@@ -172,6 +177,37 @@ TEST_CASE("the network is none, the node's, or a prepared one") {
   prepared.network_namespace = "/run/netns/t";
   CHECK(write_oci_config(config, prepared)
             ->find("{\"type\":\"network\",\"path\":\"/run/netns/t\"}") != std::string::npos);
+}
+
+TEST_CASE("default sysctls are never set in the node's network") {
+  auto config = small_config();
+  BundleFacts machine = facts();
+  machine.default_network_sysctls = {{"net.a", "1"}};
+  const auto has_default = [&] {
+    return write_oci_config(config, machine).value().find("net.a") != std::string::npos;
+  };
+  CHECK(has_default());
+  config.network = ports::NetworkMode::kHost;
+  CHECK_FALSE(has_default());
+  config.network = ports::NetworkMode::kOwn;
+  machine.network_namespace = "/run/netns/t";
+  CHECK(has_default());
+}
+
+TEST_CASE("default sysctls are left out if the kernel would refuse them") {
+  char name[] = "/tmp/edgeswarm-proc-XXXXXX";
+  const std::string proc = mkdtemp(name);
+  for (const char* folder : {"/sys/net/ipv4", "/self"})
+    std::filesystem::create_directories(proc + folder);
+  CHECK(default_network_sysctls(proc).empty());
+  for (const char* file : {"ip_unprivileged_port_start", "ping_group_range"})
+    std::ofstream(proc + "/sys/net/ipv4/" + file) << "1\n";
+  CHECK(default_network_sysctls(proc).size() == 2);
+  std::ofstream(proc + "/self/gid_map") << "         0          0 4294967295\n";
+  CHECK(default_network_sysctls(proc).size() == 2);
+  std::ofstream(proc + "/self/gid_map") << "         0     100000      65536\n";
+  CHECK(default_network_sysctls(proc) == Labels{{"net.ipv4.ip_unprivileged_port_start", "0"}});
+  std::filesystem::remove_all(proc);
 }
 
 TEST_CASE("outer mounts come first, whatever the order in the service") {

@@ -65,6 +65,12 @@ bool can_make_containers() {
   return !skipped_unless(obstacle.empty(), obstacle);
 }
 
+std::vector<std::string> installed_engines() {
+  std::vector<std::string> paths = {find_engine("").value().path};
+  if (const auto runc = find_engine("/usr/sbin/runc"); runc.ok()) paths.push_back(runc->path);
+  return paths;
+}
+
 Sandbox::Sandbox(const std::string& engine, Duration start_timeout) {
   char name[] = "/tmp/edgeswarm-runtime-XXXXXX";
   folder_ = mkdtemp(name);

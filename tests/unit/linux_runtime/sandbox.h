@@ -16,6 +16,9 @@ namespace es::runtime {
 // If false, the current test case counts as skipped.
 bool can_make_containers();
 
+// The paths of the default engine, and of runc if this machine has it.
+std::vector<std::string> installed_engines();
+
 std::string_view embedded_shim();
 
 struct SeenEvent {
