@@ -2,6 +2,7 @@
 // writes down how it ended. It does not need the daemon, never kills the container, and ends with
 // it. docs/formats/shim.md is its manual.
 
+#include "services/shim/bind_sources.h"
 #include "services/shim/exec.h"
 #include "services/shim/init.h"
 #include "services/shim/line_stream.h"
@@ -87,10 +88,7 @@ int run(char** argv, char** envp) {
     return 1;
   }
   log.open(kLogDirectory, options.segment_bytes, options.segments);
-  if (const char* source = missing_source(options)) {
-    // Docker's words
-    reason.add("invalid mount config for type \"bind\": bind source path does not exist: ");
-    reason.add(source);
+  if (!prepare_bind_mounts(options, reason)) {
     start_failed(reason);
     return 1;
   }

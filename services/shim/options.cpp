@@ -1,13 +1,12 @@
 #include "services/shim/options.h"
 
-#include "services/shim/system_call.h"
 #include "services/shim/text.h"
 
 namespace es::shim {
 
 namespace {
 
-constexpr const char* kSourceOption = "--source=";
+constexpr size_t kOffsetMax = 1 << 30;
 
 bool parse_bounded(Bytes text, size_t min, size_t max, size_t& out) {
   const int64_t value = parse_number(text);
@@ -50,7 +49,8 @@ bool parse_option(Bytes text, Options& out) {
     out.has_terminal = true;
     return true;
   }
-  return after_prefix(text, bytes_of(kSourceOption)).data != nullptr;
+  BindSource source;
+  return parse_source(text.data, source);
 }
 
 }  // namespace
@@ -68,12 +68,14 @@ bool parse_options(char** argv, Options& out) {
   return false;
 }
 
-const char* missing_source(const Options& options) {
-  for (char** at = options.words; at + 1 != options.runtime; ++at) {
-    const Bytes source = after_prefix(bytes_of(*at), bytes_of(kSourceOption));
-    if (source.data != nullptr && !exists(source.data)) return source.data;
+bool parse_source(const char* word, BindSource& out) {
+  const Bytes value = after_prefix(bytes_of(word), bytes_of("--source="));
+  for (size_t i = 0; i < value.size; ++i) {
+    if (value.data[i] != ':') continue;
+    out.path = value.data + i + 1;
+    return parse_bounded(value, 0, kOffsetMax, out.options_offset);
   }
-  return nullptr;
+  return false;
 }
 
 }  // namespace es::shim

@@ -33,15 +33,20 @@ struct Options {
   // The container's standard input stays open, without data
   bool has_input = false;
   const char* hidden_mount = nullptr;  // unmounted in the runtime's own mount namespace
-  char** words = nullptr;              // the whole command line, for missing_source()
+  char** words = nullptr;              // the whole command line, for parse_source()
   char** runtime = nullptr;            // what to run, zero-terminated; argv[0] is an absolute path
 };
 
 // Returns false if the command line is invalid.
 bool parse_options(char** argv, Options& out);
 
-// Returns the first path of a --source option that does not exist, or null. This can block forever
-// if a file server does not answer. That is why the shim checks it, and not the daemon.
-const char* missing_source(const Options& options);
+// The source of a bind mount, from --source=OFFSET:PATH.
+struct BindSource {
+  const char* path = nullptr;
+  size_t options_offset = 0;  // in config.json
+};
+
+// Returns false if `word` is another option, or invalid.
+bool parse_source(const char* word, BindSource& out);
 
 }  // namespace es::shim

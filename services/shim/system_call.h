@@ -5,6 +5,7 @@
 
 #include <asm/ioctls.h>
 #include <asm/poll.h>
+#include <asm/statfs.h>
 #include <asm/unistd.h>
 #include <linux/errno.h>
 #include <linux/fcntl.h>
@@ -48,6 +49,18 @@ inline int open_at(int directory, const char* path, int flags, int mode = 0) {
 
 inline bool exists(const char* path) {
   return raw_call(__NR_faccessat, AT_FDCWD, address(path), 0) == 0;
+}
+// The flags of the mount that contains `path`. For MS_RDONLY, MS_NOSUID, MS_NODEV and MS_NOEXEC,
+// statfs(2) uses the same bits as mount(2).
+inline long mount_flags(const char* path) {
+#if defined(__arm__)
+  statfs64 facts{};  // the 32-bit call fails on large file systems
+  const long result = raw_call(__NR_statfs64, address(path), sizeof facts, address(&facts));
+#else
+  statfs facts{};
+  const long result = raw_call(__NR_statfs, address(path), address(&facts));
+#endif
+  return result < 0 ? result : static_cast<long>(facts.f_flags);
 }
 inline void close(int fd) { raw_call(__NR_close, fd); }
 inline long rename_at(int directory, const char* from, const char* to) {

@@ -14,7 +14,7 @@
 #include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/given_files.h"
 #include "platform/linux/runtime/log_space.h"
-#include "platform/linux/runtime/oci_config.h"
+#include "platform/linux/runtime/oci_mounts.h"
 #include "platform/linux/runtime/user_database.h"
 
 namespace es::runtime {
@@ -47,6 +47,7 @@ BundleFacts facts_of(const BundleContext& context, const TaskDirectory& director
   facts.pids_controller = host.has("pids");
   facts.default_pids_max = context.default_pids_max;
   facts.seccomp = context.seccomp;
+  facts.recursive_read_only = context.recursive_read_only;
   facts.default_network_sysctls = context.default_network_sysctls;
   return facts;
 }
@@ -91,15 +92,14 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
           cgroup::default_pids_max(threads_max),
           own_bounding_set(),
           os::exists("/proc/sys/kernel/seccomp/actions_avail"),
+          has_recursive_read_only(),
           default_network_sysctls("/proc"),
           SeccompCache()};
 }
 
-Result<std::vector<std::string>> write_bundle(const BundleContext& context,
-                                              const TaskDirectory& directory,
-                                              const ports::ContainerConfig& config,
-                                              const StopRecord& stop,
-                                              std::string network_namespace) {
+Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& directory,
+                            const ports::ContainerConfig& config, const StopRecord& stop,
+                            std::string network_namespace) {
   ES_CHECK(directory.create());
   BundleFacts facts = facts_of(context, directory);
   facts.network_namespace = std::move(network_namespace);
@@ -108,7 +108,7 @@ Result<std::vector<std::string>> write_bundle(const BundleContext& context,
                                                   context.bounding_capabilities));
   facts.seccomp_program = context.seccomp_cache.find(facts.capabilities);
   ES_CHECK(check_sources(config));
-  ES_TRY(const std::string oci_config, write_oci_config(config, facts));
+  ES_TRY(OciConfig oci_config, write_oci_config(config, facts));
 
   ES_CHECK(directory.write("stop", write_stop(stop), 0600));
   if (config.init) ES_CHECK(directory.write("docker-init", context.options.shim, 0555));
@@ -124,12 +124,13 @@ Result<std::vector<std::string>> write_bundle(const BundleContext& context,
     ES_CHECK(directory.write("probe.json", probe, 0600));
     ES_CHECK(directory.write("health", write_health(*config.health_check), 0600));
   }
-  ES_CHECK(directory.write("config.json", oci_config, 0600));  // the environment may hold secrets
-  return std::move(facts.capabilities);
+  // The environment may hold secrets.
+  ES_CHECK(directory.write("config.json", oci_config.json, 0600));
+  return Bundle{std::move(facts.capabilities), std::move(oci_config.bind_sources)};
 }
 
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,
-                                      const ports::ContainerConfig& config) {
+                                      const ports::ContainerConfig& config, const Bundle& bundle) {
   const RuntimeOptions& options = context.options;
   const uint32_t segments = config.log_bytes == 0 ? 0 : options.log_segments;
   std::vector<std::string> command = {
@@ -142,9 +143,8 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
     command.push_back("--terminal");
   else if (config.open_stdin)
     command.push_back("--stdin");
-  for (const Mount& mount : config.mounts) {
-    if (mount.type == MountType::kBind) command.push_back("--source=" + mount.source);
-  }
+  for (const BindSource& source : bundle.bind_sources)
+    command.push_back("--source=" + std::to_string(source.options_offset) + ":" + source.path);
   return with_engine(context, std::move(command),
                      run_command(context.engine, engine_state_directory(options), directory.path(),
                                  directory.name(), config.tty));

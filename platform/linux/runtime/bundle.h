@@ -8,6 +8,7 @@
 #include "core/ports/runtime.h"
 #include "platform/linux/cgroup/tree.h"
 #include "platform/linux/runtime/engine.h"
+#include "platform/linux/runtime/oci_config.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/seccomp_cache.h"
 #include "platform/linux/runtime/task_directory.h"
@@ -24,6 +25,7 @@ struct BundleContext {
   int64_t default_pids_max = 4096;
   uint64_t bounding_capabilities = 0;
   bool seccomp = true;
+  bool recursive_read_only = true;
   Labels default_network_sysctls;
   SeccompCache seccomp_cache;
 };
@@ -36,18 +38,21 @@ Labels default_network_sysctls(const std::string& proc);
 BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::Tree& cgroups,
                                   const Engine& engine);
 
+struct Bundle {
+  std::vector<std::string> capabilities;  // of the container
+  std::vector<BindSource> bind_sources;
+};
+
 // Creates the directory and writes the bundle. `network_namespace`: a file; empty: see
-// config.network. Returns the container's capabilities. Errors:
-// kInvalid if the container asks for something that it cannot get, kConflict, kIo.
-Result<std::vector<std::string>> write_bundle(const BundleContext& context,
-                                              const TaskDirectory& directory,
-                                              const ports::ContainerConfig& config,
-                                              const StopRecord& stop,
-                                              std::string network_namespace);
+// config.network. Errors: kInvalid if the container asks for something that it cannot get,
+// kConflict, kIo.
+Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& directory,
+                            const ports::ContainerConfig& config, const StopRecord& stop,
+                            std::string network_namespace);
 
 // The shim's command line for this container.
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,
-                                      const ports::ContainerConfig& config);
+                                      const ports::ContainerConfig& config, const Bundle& bundle);
 // The same for one probe of its health check, which can run for at most a day.
 std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
                                        Duration timeout);

@@ -113,6 +113,9 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
   for (const std::string& refused :
        cgroup::protect_daemon(host, runtime->options_.daemon_memory_bytes))
     runtime->warn(refused);
+  if (!runtime->context_.recursive_read_only)
+    runtime->warn(
+        "submounts of a read-only bind mount stay writable: update to Linux 5.12 or later");
   return runtime;
 }
 
@@ -237,8 +240,7 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   if (config.network == ports::NetworkMode::kOwn) {
     ES_TRY(network, network_.create(config.task, config.addresses));
   }
-  ES_TRY(const std::vector<std::string> capabilities,
-         write_bundle(context_, directory, config, stop, std::move(network)));
+  ES_TRY(const Bundle bundle, write_bundle(context_, directory, config, stop, std::move(network)));
   if (const auto used = volumes_.uses().find(config.task); used != volumes_.uses().end())
     ES_CHECK(directory.write("volumes", write_volumes(used->second), 0600));
   ES_TRY(ShimFiles opened, open_shim_files(directory, config.tty));
@@ -246,7 +248,8 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   for (const os::FileHandle& file : opened.given) given.push_back(file.get());
   given.resize(kShimNameSocket - kFirstGivenFile, -1);
   given.push_back(network_.name_server().datagram_socket(config.task));
-  const auto pid = spawn_child(shim_.path(), shim_command(context_, directory, config), given);
+  const auto pid =
+      spawn_child(shim_.path(), shim_command(context_, directory, config, bundle), given);
   opened.given.clear();
   os::FileHandle process = pid.ok() ? os::open_process(*pid) : os::FileHandle();
   if (!process) {
@@ -254,10 +257,7 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
     if (pid.ok()) end_unwatched(directory, *pid);
     return error;
   }
-  const bool has_bind_mount =
-      std::any_of(config.mounts.begin(), config.mounts.end(),
-                  [](const Mount& mount) { return mount.type == MountType::kBind; });
-  starting_[config.task] = {capabilities, loop_.now(), has_bind_mount};
+  starting_[config.task] = {bundle.capabilities, loop_.now(), !bundle.bind_sources.empty()};
   watch(directory, config.task, stop, *pid, std::move(process))
       .expect_start(std::move(opened.started), options_.start_timeout);
   return {};

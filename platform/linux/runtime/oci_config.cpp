@@ -229,8 +229,7 @@ Result<std::string> valid_text(const JsonWriter& out) {
 
 }  // namespace
 
-Result<std::string> write_oci_config(const ports::ContainerConfig& config,
-                                     const BundleFacts& facts) {
+Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const BundleFacts& facts) {
   if (config.args.empty() || config.args[0].empty()) return invalid("no command specified");
   if (!config.dir.empty() && config.dir[0] != '/') {
     return invalid("the working directory '" + config.dir +
@@ -249,7 +248,8 @@ Result<std::string> write_oci_config(const ports::ContainerConfig& config,
   out.member("readonly", config.read_only);
   out.end_object();
   out.member("hostname", config.hostname);
-  ES_CHECK(write_mounts(out, config, facts));
+  OciConfig written;
+  ES_TRY(written.bind_sources, write_mounts(out, config, facts));
   write_linux(out, config, facts);
   if (!facts.seccomp_program.empty()) {
     out.key("annotations");
@@ -258,7 +258,8 @@ Result<std::string> write_oci_config(const ports::ContainerConfig& config,
     out.end_object();
   }
   out.end_object();
-  return valid_text(out);
+  ES_TRY(written.json, valid_text(out));
+  return written;
 }
 
 Result<std::string> write_oci_probe(const ports::ContainerConfig& config,

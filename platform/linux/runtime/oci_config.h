@@ -27,7 +27,8 @@ struct BundleFacts {
   bool cpu_controller = true;
   bool pids_controller = true;
   bool seccomp = true;
-  std::string seccomp_program;  // compiled, in base64; empty: the engine compiles it
+  std::string seccomp_program;      // compiled, in base64; empty: the engine compiles it
+  bool recursive_read_only = true;  // see has_recursive_read_only()
   int64_t default_pids_max = 4096;
   Labels default_network_sysctls;  // for a network namespace of the container's own
 };
@@ -36,9 +37,20 @@ struct BundleFacts {
 // in Docker.
 constexpr const char* kInitPath = "/sbin/docker-init";
 
+// The source of one of the service's bind mounts. Only the shim may look at it, because it may be
+// on a file server that hangs (services/shim/bind_sources.h).
+struct BindSource {
+  std::string path;
+  size_t options_offset = 0;  // in config.json: the mount options that depend on the source
+};
+
+struct OciConfig {
+  std::string json;
+  std::vector<BindSource> bind_sources;
+};
+
 // Errors: kInvalid, with one sentence about the setting that is not possible.
-Result<std::string> write_oci_config(const ports::ContainerConfig& config,
-                                     const BundleFacts& facts);
+Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const BundleFacts& facts);
 
 // The process of the health check, with the user, environment and capabilities of the container.
 // Pre: it has a check. Errors: kInvalid.

@@ -1,6 +1,10 @@
 #include "platform/linux/runtime/oci_mounts.h"
 
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 
 #include "core/model/volume.h"
 #include "platform/linux/runtime/given_files.h"
@@ -11,14 +15,27 @@ namespace {
 
 using Texts = std::vector<std::string>;
 
-void write_mount(JsonWriter& out, std::string_view type, std::string_view source,
+// Leaves the list of options open.
+void begin_mount(JsonWriter& out, std::string_view type, std::string_view source,
                  std::string_view target, const Texts& options) {
   out.begin_object();
   out.member("destination", target);
   out.member("type", type);
   out.member("source", source);
-  out.member_texts("options", options);
+  out.key("options");
+  out.begin_array();
+  for (const std::string& option : options) out.text(option);
+}
+
+void end_mount(JsonWriter& out) {
+  out.end_array();
   out.end_object();
+}
+
+void write_mount(JsonWriter& out, std::string_view type, std::string_view source,
+                 std::string_view target, const Texts& options) {
+  begin_mount(out, type, source, target, options);
+  end_mount(out);
 }
 
 void write_docker_mounts(JsonWriter& out, const ports::ContainerConfig& config,
@@ -48,61 +65,88 @@ bool leaves_the_root(const std::string& target) {
          target.find("/../") != std::string::npos;
 }
 
-Status write_asked(JsonWriter& out, const Mount& mount) {
-  if (mount.target.empty() || mount.target[0] != '/' || mount.target == "/" ||
-      leaves_the_root(mount.target)) {
-    return invalid("invalid mount target \"" + mount.target +
-                   "\": it must be an absolute path below /");
+Status check_target(const Mount& mount) {
+  if (mount.target.starts_with('/') && mount.target != "/" && !leaves_the_root(mount.target))
+    return {};
+  return invalid("invalid mount target \"" + mount.target +
+                 "\": it must be an absolute path below /");
+}
+
+Texts tmpfs_options(const Mount& mount) {
+  Texts options = {"nosuid", "nodev", "noexec",
+                   "mode=" + octal(mount.tmpfs_mode.value_or(kDefaultTmpfsMode) & 07777)};
+  if (mount.tmpfs_size_bytes > 0)
+    options.push_back("size=" + std::to_string(mount.tmpfs_size_bytes));
+  if (mount.read_only) options.push_back("ro");
+  return options;
+}
+
+Texts bind_options(const Mount& mount) {
+  const Volume volume{{}, {}, mount.volume.driver.options};
+  Texts options = {"rbind",
+                   std::string(to_string(mount.propagation.value_or(MountPropagation::kRprivate)))};
+  // With "rprivate", crun would make the bind mount recursive, too.
+  if (volume.is_bind() && !volume.has_flag("rbind")) options = {"bind", "private"};
+  if (mount.read_only) options.emplace_back("ro");
+  for (const char* flag : {"nosuid", "nodev", "noexec"}) {
+    if (volume.has_flag(flag)) options.emplace_back(flag);
   }
-  Texts options;
-  switch (mount.type) {
-    case MountType::kTmpfs:
-      options = {"nosuid", "nodev", "noexec",
-                 "mode=" + octal(mount.tmpfs_mode.value_or(kDefaultTmpfsMode) & 07777)};
-      if (mount.tmpfs_size_bytes > 0)
-        options.push_back("size=" + std::to_string(mount.tmpfs_size_bytes));
-      if (mount.read_only) options.push_back("ro");
-      write_mount(out, "tmpfs", "tmpfs", mount.target, options);
-      return {};
-    case MountType::kBind:
-      options = {"rbind",
-                 std::string(to_string(mount.propagation.value_or(MountPropagation::kRprivate))),
-                 mount.read_only ? "ro" : "rw"};
-      // crun clears these flags of the source unless they are named again.
-      for (const char* flag : {"nosuid", "nodev", "noexec"}) {
-        if (Volume{{}, {}, mount.volume.driver.options}.has_flag(flag)) options.emplace_back(flag);
-      }
-      write_mount(out, "bind", mount.source, mount.target, options);
-      return {};
-    case MountType::kVolume:  // has become a bind mount
-      break;
-  }
-  return invalid("unknown mount type");
+  return options;
+}
+
+// Engines clear the flags of the source that are not named again. So this names all of them, and
+// the shim removes those that do not apply.
+BindSource write_bind_mount(JsonWriter& out, const Mount& mount, const BundleFacts& facts) {
+  begin_mount(out, "bind", mount.source, mount.target, bind_options(mount));
+  const size_t offset = out.bytes().size();
+  for (const char* flag : {"ro", "nosuid", "nodev", "noexec"}) out.text(flag);
+  if (mount.read_only && facts.recursive_read_only) out.text("rro");
+  end_mount(out);
+  return {mount.source, offset};
 }
 
 }  // namespace
 
-Status write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
-                    const BundleFacts& facts) {
-  std::vector<Mount> mounts;  // sorted below, so that a volume at /etc does not hide these
-  for (const std::string name : {"/hostname", "/hosts", "/resolv.conf"})
-    mounts.push_back({MountType::kBind, facts.directory + name, "/etc" + name, config.read_only});
-  mounts.insert(mounts.end(), config.mounts.begin(), config.mounts.end());
-  for (size_t i = 0; i < config.files.size(); ++i)
-    mounts.push_back({.source = given_file_path(facts.directory, i),
-                      .target = config.files[i].path,
-                      .read_only = true});
-  const auto depth = [](const Mount& mount) {
-    return std::ranges::count(plain_path(mount.target), '/');
+// A kernel that has the call refuses these arguments.
+bool has_recursive_read_only() {
+  return syscall(SYS_mount_setattr, -1, "", 0, nullptr, size_t{0}) != 0 && errno == EINVAL;
+}
+
+Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
+                                             const BundleFacts& facts) {
+  struct Entry {
+    Mount mount;
+    bool is_bundle_file = false;  // the daemon has written its source
   };
-  std::stable_sort(mounts.begin(), mounts.end(),
-                   [&](const Mount& a, const Mount& b) { return depth(a) < depth(b); });
+  std::vector<Entry> entries;  // sorted below, so that a volume at /etc does not hide these
+  for (const std::string name : {"/hostname", "/hosts", "/resolv.conf"})
+    entries.push_back(
+        {{MountType::kBind, facts.directory + name, "/etc" + name, config.read_only}, true});
+  for (const Mount& mount : config.mounts) entries.push_back({mount});
+  for (size_t i = 0; i < config.files.size(); ++i)
+    entries.push_back(
+        {{MountType::kBind, given_file_path(facts.directory, i), config.files[i].path, true},
+         true});
+  std::ranges::stable_sort(entries, {}, [](const Entry& entry) {
+    return std::ranges::count(plain_path(entry.mount.target), '/');
+  });
   out.key("mounts");
   out.begin_array();
   write_docker_mounts(out, config, facts);
-  for (const Mount& mount : mounts) ES_CHECK(write_asked(out, mount));
+  std::vector<BindSource> sources;
+  for (const auto& [mount, is_bundle_file] : entries) {
+    ES_CHECK(check_target(mount));
+    if (is_bundle_file)
+      write_mount(out, "bind", mount.source, mount.target, bind_options(mount));
+    else if (mount.type == MountType::kBind)
+      sources.push_back(write_bind_mount(out, mount, facts));
+    else if (mount.type == MountType::kTmpfs)
+      write_mount(out, "tmpfs", "tmpfs", mount.target, tmpfs_options(mount));
+    else  // volumes have become bind mounts
+      return invalid("unknown mount type");
+  }
   out.end_array();
-  return {};
+  return sources;
 }
 
 }  // namespace es::runtime

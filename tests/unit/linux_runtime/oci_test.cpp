@@ -132,7 +132,7 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
   const auto has = [](const std::string& text, const char* part) {
     return text.find(part) != std::string::npos;
   };
-  const std::string v1 = write_oci_config(config, facts()).value();
+  const std::string v1 = write_oci_config(config, facts()).value().json;
   CHECK(has(v1, "\"memory\":{\"limit\":67108864,\"swap\":67108864,\"reservation\":33554432}"));
   CHECK(has(v1, "\"cpu\":{\"shares\":256,\"period\":100000,\"quota\":150000}"));
   CHECK(has(v1, "\"pids\":{\"limit\":4096}"));
@@ -141,7 +141,7 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
 
   BundleFacts v2_facts = facts();
   v2_facts.cgroup_v2 = true;
-  const std::string v2 = write_oci_config(config, v2_facts).value();
+  const std::string v2 = write_oci_config(config, v2_facts).value().json;
   CHECK(has(v2, "\"memory\":{\"limit\":67108864,\"swap\":67108864}"));
   CHECK(has(v2, "\"cpu\":{\"period\":100000,\"quota\":150000}"));
   CHECK(has(v2,
@@ -151,7 +151,7 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
 
   BundleFacts bare = facts();  // as on a Raspberry Pi with its default boot options
   bare.memory_controller = bare.cpu_controller = bare.pids_controller = false;
-  const std::string none = write_oci_config(config, bare).value();
+  const std::string none = write_oci_config(config, bare).value().json;
   for (const char* part : {"\"memory\"", "\"cpu\"", "\"pids\""}) CHECK_FALSE(has(none, part));
 }
 
@@ -159,7 +159,7 @@ TEST_CASE("how the runtimes express \"no limit\"") {
   auto config = small_config();
   config.ulimits = {{"memlock", 1024, -1}};
   config.resources.limits.pids = int64_t{1} << 40;  // more than the kernel accepts
-  const std::string written = write_oci_config(config, facts()).value();
+  const std::string written = write_oci_config(config, facts()).value().json;
   CHECK(written.find("{\"type\":\"RLIMIT_MEMLOCK\",\"hard\":18446744073709551615,\"soft\":1024}") !=
         written.npos);
   CHECK(written.find("\"pids\":{\"limit\":-1}") != written.npos);
@@ -170,13 +170,13 @@ TEST_CASE("the network is none, the node's, or a prepared one") {
   const auto has_network = [](const std::string& text) {
     return text.find("{\"type\":\"network\"") != std::string::npos;
   };
-  CHECK(has_network(write_oci_config(config, facts()).value()));
+  CHECK(has_network(write_oci_config(config, facts()).value().json));
   config.network = ports::NetworkMode::kHost;
-  CHECK_FALSE(has_network(write_oci_config(config, facts()).value()));
+  CHECK_FALSE(has_network(write_oci_config(config, facts()).value().json));
   BundleFacts prepared = facts();
   prepared.network_namespace = "/run/netns/t";
   CHECK(write_oci_config(config, prepared)
-            ->find("{\"type\":\"network\",\"path\":\"/run/netns/t\"}") != std::string::npos);
+            ->json.find("{\"type\":\"network\",\"path\":\"/run/netns/t\"}") != std::string::npos);
 }
 
 TEST_CASE("default sysctls are never set in the node's network") {
@@ -184,7 +184,7 @@ TEST_CASE("default sysctls are never set in the node's network") {
   BundleFacts machine = facts();
   machine.default_network_sysctls = {{"net.a", "1"}};
   const auto has_default = [&] {
-    return write_oci_config(config, machine).value().find("net.a") != std::string::npos;
+    return write_oci_config(config, machine).value().json.find("net.a") != std::string::npos;
   };
   CHECK(has_default());
   config.network = ports::NetworkMode::kHost;
@@ -210,10 +210,24 @@ TEST_CASE("default sysctls are left out if the kernel would refuse them") {
   std::filesystem::remove_all(proc);
 }
 
+TEST_CASE("a read-only bind mount is recursive only if the kernel can do that") {
+  auto config = small_config();
+  config.mounts = {Mount{MountType::kBind, "/a", "/b", true}};
+  BundleFacts machine = facts();
+  for (const bool is_possible : {true, false}) {
+    machine.recursive_read_only = is_possible;
+    const OciConfig written = write_oci_config(config, machine).value();
+    REQUIRE(written.bind_sources.size() == 1);
+    const size_t offset = written.bind_sources[0].options_offset;
+    CHECK(written.json.substr(0, offset).ends_with(R"(["rbind","rprivate","ro")"));
+    CHECK((written.json.find("\"rro\"", offset) != std::string::npos) == is_possible);
+  }
+}
+
 TEST_CASE("outer mounts come first, whatever the order in the service") {
   auto config = small_config();
   config.mounts = {Mount{MountType::kTmpfs, "", "/a/b/c"}, Mount{MountType::kTmpfs, "", "/a"}};
-  const std::string text = write_oci_config(config, facts()).value();
+  const std::string text = write_oci_config(config, facts()).value().json;
   CHECK(text.find("\"destination\":\"/a\"") < text.find("\"destination\":\"/a/b/c\""));
 }
 

@@ -1,0 +1,15 @@
+#pragma once
+// Looks at the sources of bind mounts. This can block forever if a file server does not answer.
+// That is why the shim does it, and not the daemon.
+
+#include "services/shim/options.h"
+#include "services/shim/records.h"
+
+namespace es::shim {
+
+// Checks that each --source exists. In config.json, the daemon has named all mount options that
+// depend on the source; this overwrites those that do not apply with spaces. Returns false, with a
+// `reason`, if the container must not start.
+bool prepare_bind_mounts(const Options& options, Reason& reason);
+
+}  // namespace es::shim
