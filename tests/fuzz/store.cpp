@@ -1,6 +1,6 @@
-// A store with damaged files, in either format: opening it succeeds or fails with a message, and
-// all data that it returns was once written to it. The input is also a page delta, because damage
-// alone never gets past the seal to that parser.
+// A store with damaged files: opening it succeeds or fails with a message, and all data that it
+// returns was once written to it. The input is also a page delta, because damage alone never gets
+// past the seal to that parser.
 
 #include <algorithm>
 #include <iterator>
@@ -50,8 +50,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       store::apply_delta(wire::Reader({reinterpret_cast<const char*>(data), size}), page).ok());
   ES_ASSERT(page.size() == 64);
 
-  static const store::Sample kSamples[] = {store::crashed_sample(), store::crashed_sample(5000),
-                                           store::format1_sample("crashed")};
+  static const store::Sample kSamples[] = {store::crashed_sample(), store::crashed_sample(5000)};
   fuzz::Input in(data, size);
   const store::Sample& sample = kSamples[in.below(std::size(kSamples))];
   store::PowerDisk disk(sample.files);

@@ -73,7 +73,7 @@ void Database::Close::operator()(sqlite3* handle) const { sqlite3_close(handle);
 
 void Database::Close::operator()(PageVfs* vfs) const { delete vfs; }
 
-Result<Database> Database::open(Pages& pages) {
+Result<Database> Database::open(PageStore& pages) {
   sqlite3_hard_heap_limit64(kHeapBytesMax);
   Database database;
   database.vfs_.reset(new PageVfs(pages));

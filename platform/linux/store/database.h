@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "core/base/result.h"
-#include "platform/linux/store/pages.h"
+#include "platform/linux/store/page_store.h"
 
 struct sqlite3;
 struct sqlite3_stmt;
@@ -50,7 +50,7 @@ class Statement {
 class Database {
  public:
   // `pages` must outlive the result. When a transaction has ended, they have all of its writes.
-  static Result<Database> open(Pages& pages);
+  static Result<Database> open(PageStore& pages);
 
   Status execute(const std::string& sql);
   // Destroy the result before this object.

@@ -4,8 +4,8 @@
 // Use it from one thread at a time, and not after the first error.
 //
 // A database is never repaired in place. open() reads what the root can vouch for, and settle()
-// builds a new database from it in one commit. The same path creates a store, takes over one of
-// format 1, and changes the page size.
+// builds a new database from it in one commit. The same path creates a store, and
+// changes the page size.
 
 #include <memory>
 #include <optional>
@@ -47,14 +47,11 @@ class EdgeDb {
   Status finish() { return pages_.is_settled() ? pages_.close() : Status(); }
 
  private:
-  enum class Origin : uint8_t { kPages, kOldFormat, kNothing };
-
   EdgeDb(Disk& disk, const crypto::Aead& aead, const Geometry& geometry)
       : disk_(disk), aead_(aead), pages_(disk, aead, geometry) {}
 
   // edge_db_open.cpp
   Status create();
-  Result<ports::Loaded> load_old_format();
   Result<ports::Loaded> load_pages();
   Result<ports::Loaded> load_tables(Schema& schema);
   Status load_snapshot(LogTable& log, ports::Loaded& loaded);
@@ -76,7 +73,6 @@ class EdgeDb {
   std::vector<std::string> notices_;
 
   // From open() until settle().
-  Origin origin_ = Origin::kPages;
   Rot rot_;
   std::optional<ports::Batch> salvaged_;  // the entries and facts of the database to build
 };

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "platform/linux/store/edge_db.h"
-#include "platform/linux/store/old_pages.h"
 #include "platform/linux/store/snapshot_file.h"
 
 namespace es::store {
@@ -11,11 +10,20 @@ namespace es::store {
 namespace {
 
 constexpr const char* kRotFile = "rot";
+constexpr const char* kFormat1File = "edge.db";
 
 }  // namespace
 
 Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aead,
                                              const Geometry& geometry, ports::Loaded& loaded) {
+  // Format 1 has none of our files, so it would look like an empty or a damaged store.
+  ES_TRY(const bool is_format1, disk.exists(kFormat1File));
+  if (is_format1) {
+    return Error{
+        Errc::kUnsupported,
+        "store/edge.db in the data directory has format 1, which this version cannot read: "
+        "move the data directory away, and create or join a cluster again"};
+  }
   std::unique_ptr<EdgeDb> edge(new EdgeDb(disk, aead, geometry));
   ES_TRY(const bool was_made, disk.exists(kMadeMark));
   if (!was_made) {
@@ -23,12 +31,10 @@ Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aea
     ES_CHECK(edge->create());
     return edge;
   }
-  // As long as edge.db exists, it is the store. Its removal completes the takeover.
-  ES_TRY(const bool is_old, disk.exists(kOldDatabaseFile));
-  ES_TRY(loaded, is_old ? edge->load_old_format() : edge->load_pages());
+  ES_TRY(loaded, edge->load_pages());
   for (const std::string& sentence : edge->rot_.sentences)
     edge->notices_.push_back("the store is damaged: " + sentence);
-  if (is_old || edge->rot_.found() || edge->pages_.page_bytes() != geometry.page_bytes()) {
+  if (edge->rot_.found() || edge->pages_.page_bytes() != geometry.page_bytes()) {
     edge->salvaged_.emplace();
     edge->salvaged_->entries = loaded.entries;
     edge->salvaged_->facts.insert(loaded.facts.begin(), loaded.facts.end());
@@ -38,22 +44,12 @@ Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aea
 
 // Without the mark, nothing was ever acknowledged. Other files are remains of an earlier attempt.
 Status EdgeDb::create() {
-  origin_ = Origin::kNothing;
+  ES_CHECK(pages_.erase());
   salvaged_.emplace();
   ES_CHECK(settle());
   ES_CHECK(disk_.write(kMadeMark, 0, "the store was made\n"));
   ES_CHECK(disk_.sync(kMadeMark));
   return disk_.sync_names();
-}
-
-Result<ports::Loaded> EdgeDb::load_old_format() {
-  origin_ = Origin::kOldFormat;
-  notices_.emplace_back("converting the store to format 2, which older versions cannot read");
-  OldPages pages(disk_);
-  ES_CHECK(pages.recover());
-  ES_TRY(const auto schema, Schema::open(pages, aead_));
-  ES_TRY(root_, schema->read_root());
-  return load_tables(*schema);
 }
 
 // The root comes from the note of the last commit. So term, vote and the end of the log are known
@@ -127,11 +123,8 @@ Status EdgeDb::note_rot(const Status& checked) {
 Status EdgeDb::settle() {
   if (pages_.is_settled()) return {};
   if (rot_.found()) keep_evidence();
-  if (origin_ != Origin::kPages) ES_CHECK(pages_.erase());
   ES_CHECK(pages_.settle());
   if (salvaged_) ES_CHECK(rebuild());
-  ES_CHECK(disk_.remove(kOldDatabaseFile));
-  ES_CHECK(disk_.remove(kOldLogFile));
   return remove_unnamed_snapshots();
 }
 

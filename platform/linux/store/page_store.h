@@ -1,5 +1,6 @@
 #pragma once
-// PageStore: the pages of the database, sealed and log-structured (docs/formats/store.md).
+// PageStore: the pages of the database, sealed and log-structured (docs/formats/store.md). The
+// first page has the number 1.
 //
 // Writes collect in memory. commit() appends their deltas to the log as one record. The changed
 // pages stay in memory until a checkpoint writes them to their homes in edge.pages, and begins a
@@ -19,13 +20,12 @@
 
 #include "platform/linux/store/commit_log.h"
 #include "platform/linux/store/geometry.h"
-#include "platform/linux/store/pages.h"
 #include "platform/linux/store/rot.h"
 #include "platform/linux/store/superblock.h"
 
 namespace es::store {
 
-class PageStore final : public Pages {
+class PageStore {
  public:
   // `disk` and `data_key` must outlive it.
   PageStore(Disk& disk, const crypto::Aead& data_key, const Geometry& geometry);
@@ -40,12 +40,15 @@ class PageStore final : public Pages {
   Status settle();
   bool is_settled() const { return epoch_.has_value(); }
 
-  uint32_t page_bytes() const override { return summary_.page_bytes; }
-  uint32_t page_count() const override { return summary_.page_count; }
-  uint32_t reserved_bytes() const override;
-  Result<std::string> read(uint32_t number) override;
-  void write(uint32_t number, std::string_view page) override;
-  void truncate(uint32_t count) override;
+  uint32_t page_bytes() const { return summary_.page_bytes; }
+  uint32_t page_count() const { return summary_.page_count; }
+  // SQLite does not use this many bytes at the end of each page. They read as zeros.
+  uint32_t reserved_bytes() const;
+  // Pre: 1 <= number <= page_count(). Errors: kCorrupt, kIo.
+  Result<std::string> read(uint32_t number);
+  // These two change only memory. A write beyond the end adds pages of zeros before it.
+  void write(uint32_t number, std::string_view page);
+  void truncate(uint32_t count);
   // Drops all pages; new ones have the geometry's size. Pre: nothing was written since settle().
   void clear();
 

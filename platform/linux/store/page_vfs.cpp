@@ -17,7 +17,7 @@ struct PageVfs::File {
 
   static int write(sqlite3_file* file, const void* from, int length, sqlite3_int64 offset) {
     constexpr size_t kReservedBytesAt = 20;  // in the header; sqlite.org/fileformat2.html §1.3.4
-    Pages& pages = owner_of(file).pages_;
+    PageStore& pages = owner_of(file).pages_;
     const std::string_view page(static_cast<const char*>(from), static_cast<size_t>(length));
     ES_ASSERT(offset % pages.page_bytes() == 0);
     ES_ASSERT(offset != 0 ||
@@ -27,13 +27,13 @@ struct PageVfs::File {
   }
 
   static int truncate(sqlite3_file* file, sqlite3_int64 size) {
-    Pages& pages = owner_of(file).pages_;
+    PageStore& pages = owner_of(file).pages_;
     pages.truncate(static_cast<uint32_t>(size / pages.page_bytes()));
     return SQLITE_OK;
   }
 
   static int size(sqlite3_file* file, sqlite3_int64* bytes) {
-    const Pages& pages = owner_of(file).pages_;
+    const PageStore& pages = owner_of(file).pages_;
     *bytes = sqlite3_int64{pages.page_count()} * pages.page_bytes();
     return SQLITE_OK;
   }
@@ -52,7 +52,7 @@ struct PageVfs::File {
       methods.xCheckReservedLock = [](sqlite3_file*, int* is_held) { return *is_held = 0; };
       methods.xFileControl = [](sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; };
       methods.xSectorSize = [](sqlite3_file*) { return 512; };
-      // True of Pages, whatever the medium does: a write never harms another page.
+      // True of PageStore, whatever the medium does: a write never harms another page.
       methods.xDeviceCharacteristics = [](sqlite3_file*) {
         return SQLITE_IOCAP_POWERSAFE_OVERWRITE;
       };
@@ -66,7 +66,7 @@ struct PageVfs::File {
   }
 };
 
-PageVfs::PageVfs(Pages& pages)
+PageVfs::PageVfs(PageStore& pages)
     : pages_(pages), name_("pages " + std::to_string(reinterpret_cast<uintptr_t>(this))) {
   vfs_.iVersion = 1;
   vfs_.szOsFile = sizeof(File);

@@ -1,21 +1,21 @@
 #pragma once
-// PageVfs: a virtual file system for SQLite (sqlite.org/vfs.html) whose only file is a set of
-// Pages. It has no journals, locks or syncs: SQLite keeps its journal in memory, the file has one
-// user, and the owner of the pages commits them after SQLite has written all of a transaction.
+// PageVfs: a virtual file system for SQLite (sqlite.org/vfs.html) whose only file is a PageStore.
+// It has no journals, locks or syncs: SQLite keeps its journal in memory, the file has one user,
+// and the owner of the pages commits them after SQLite has written all of a transaction.
 
 #include <sqlite3.h>
 
 #include <optional>
 #include <string>
 
-#include "platform/linux/store/pages.h"
+#include "platform/linux/store/page_store.h"
 
 namespace es::store {
 
 class PageVfs {
  public:
   // SQLite knows it by name() as long as it exists. `pages` must outlive it.
-  explicit PageVfs(Pages& pages);
+  explicit PageVfs(PageStore& pages);
   ~PageVfs();
   PageVfs(const PageVfs&) = delete;
   PageVfs& operator=(const PageVfs&) = delete;
@@ -29,7 +29,7 @@ class PageVfs {
 
   int read(char* to, size_t length, uint64_t offset);
 
-  Pages& pages_;
+  PageStore& pages_;
   const std::string name_;
   sqlite3_vfs vfs_{};
   std::optional<Error> read_error_;

@@ -1,7 +1,5 @@
 #include "platform/linux/store/root.h"
 
-#include <algorithm>
-
 #include "core/base/assert.h"
 #include "core/base/hash.h"
 #include "core/wire/codec.h"
@@ -48,16 +46,6 @@ std::string mark(uint64_t transaction) {
   check.add(out.bytes());
   out.big_endian(check.value());
   return std::move(out).take();
-}
-
-std::optional<uint64_t> newest_mark(std::string_view page) {
-  std::optional<uint64_t> newest;
-  for (size_t at = page.find(kMark); at != page.npos; at = page.find(kMark, at + 1)) {
-    if (at + kMark.size() + 8 > page.size()) break;
-    const uint64_t number = number_at(page, at + kMark.size());
-    if (page.substr(at).starts_with(mark(number))) newest = std::max(newest, std::optional(number));
-  }
-  return newest;
 }
 
 std::string seal_root(const crypto::Aead& aead, Root root) {

@@ -5,7 +5,6 @@
 // tags, and a snapshot is identified by its last tag.
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -87,13 +86,8 @@ struct Root {
   }
 };
 
-// The page of the root. It is the same in every database, because the root's table is created
-// first. Beside the root, it contains the number of its transaction as a mark, for code that reads
-// pages without SQLite (old_pages.h).
-constexpr uint32_t kRootPage = 2;
+// The column `mark` beside the root (docs/formats/store.md).
 std::string mark(uint64_t transaction);
-// Returns nothing if there is no mark. Unused bytes of a page may contain older marks.
-std::optional<uint64_t> newest_mark(std::string_view page);
 
 std::string seal_root(const crypto::Aead& aead, Root root);
 // Errors: kCorrupt; kUnsupported if a newer version wrote it.

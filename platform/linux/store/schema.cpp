@@ -10,13 +10,13 @@ constexpr const char* kRootSchema =
 
 }  // namespace
 
-Result<std::unique_ptr<Schema>> Schema::open(Pages& pages, const crypto::Aead& aead) {
+Result<std::unique_ptr<Schema>> Schema::open(PageStore& pages, const crypto::Aead& aead) {
   if (pages.page_count() == 0) return corrupt("the database is empty, although it had data before");
   ES_TRY(Database database, Database::open(pages));
   return prepare(std::move(database), aead);
 }
 
-Result<std::unique_ptr<Schema>> Schema::create(Pages& pages, const crypto::Aead& aead) {
+Result<std::unique_ptr<Schema>> Schema::create(PageStore& pages, const crypto::Aead& aead) {
   ES_ASSERT(pages.page_count() == 0);
   ES_TRY(Database database, Database::open(pages));
   for (const char* sql : {"BEGIN", kRootSchema, LogTable::kSchema, FactTable::kSchema})

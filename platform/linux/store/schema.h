@@ -14,9 +14,9 @@ namespace es::store {
 class Schema {
  public:
   // `pages` and `aead` must outlive the result.
-  static Result<std::unique_ptr<Schema>> open(Pages& pages, const crypto::Aead& aead);
+  static Result<std::unique_ptr<Schema>> open(PageStore& pages, const crypto::Aead& aead);
   // The same for an empty database: begins a transaction, and creates the tables in it.
-  static Result<std::unique_ptr<Schema>> create(Pages& pages, const crypto::Aead& aead);
+  static Result<std::unique_ptr<Schema>> create(PageStore& pages, const crypto::Aead& aead);
 
   Status begin() { return begin_.run(); }
   // Ends the transaction with this root, and returns it sealed. The pages are written then, but not

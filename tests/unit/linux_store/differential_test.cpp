@@ -13,7 +13,7 @@ namespace {
 class StockSqlite {
  public:
   // With the settings that decide which bytes SQLite writes.
-  StockSqlite(const std::string& path, const Pages& like) {
+  StockSqlite(const std::string& path, const PageStore& like) {
     REQUIRE(sqlite3_open(path.c_str(), &handle_) == SQLITE_OK);
     execute("PRAGMA page_size=" + std::to_string(like.page_bytes()));
     int reserved_bytes = static_cast<int>(like.reserved_bytes());
@@ -61,7 +61,7 @@ std::string draw_transaction(Prng& prng) {
 }
 
 // Returns the number of the first page that differs; 0: none.
-uint32_t first_difference(Pages& pages, const std::string& file) {
+uint32_t first_difference(PageStore& pages, const std::string& file) {
   REQUIRE(file.size() == size_t{pages.page_count()} * pages.page_bytes());
   const size_t usable_bytes = pages.page_bytes() - pages.reserved_bytes();
   for (uint32_t number = 1; number <= pages.page_count(); ++number) {

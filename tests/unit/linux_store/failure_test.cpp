@@ -116,22 +116,19 @@ TEST_CASE("a failed store can be reopened in place, with all acknowledged writes
   }
 }
 
-TEST_CASE(
-    "a store, also of format 1, that cannot be settled is loaded, and takes writes when there is "
-    "room") {
-  for (const Sample& sample : {crashed_sample(5000), format1_sample("crashed")}) {
-    PowerDisk disk(sample.files);
-    disk.capacity_bytes = 1;
-    OpenStore store("", {.dir = "", .post = {}, .disk = &disk});
-    CHECK(same(store.loaded, sample.content));
-    CHECK(store.write(entries(71, 71, 4)).error().message == "the data disk is full");
-    disk.capacity_bytes = 0;
-    std::optional<ports::Loaded> found;
-    store->reopen([&](Result<ports::Loaded> loaded) { found = std::move(loaded).value(); });
-    store.loop.run_until([&] { return found.has_value(); });
-    CHECK(same(*found, sample.content));
-    CHECK(store.write(entries(71, 71, 4)).ok());
-  }
+TEST_CASE("a store that cannot be settled is loaded, and takes writes when there is room") {
+  const Sample sample = crashed_sample(5000);
+  PowerDisk disk(sample.files);
+  disk.capacity_bytes = 1;
+  OpenStore store("", {.dir = "", .post = {}, .disk = &disk});
+  CHECK(same(store.loaded, sample.content));
+  CHECK(store.write(entries(71, 71, 4)).error().message == "the data disk is full");
+  disk.capacity_bytes = 0;
+  std::optional<ports::Loaded> found;
+  store->reopen([&](Result<ports::Loaded> loaded) { found = std::move(loaded).value(); });
+  store.loop.run_until([&] { return found.has_value(); });
+  CHECK(same(*found, sample.content));
+  CHECK(store.write(entries(71, 71, 4)).ok());
 }
 
 TEST_CASE("the log does not grow on a disk that is nearly full") {

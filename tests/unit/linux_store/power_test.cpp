@@ -190,15 +190,6 @@ TEST_CASE("control: after a failed sync, a write can be read, but never becomes 
   CHECK(disk.read("file", 0, 3).value() == "old");
 }
 
-TEST_CASE("slow: format 1 is taken over, with a power cut after any operation") {
-  for (const std::string name : {"crashed", "closed"}) {
-    CAPTURE(name);
-    const int outages = check_all_cuts(
-        {.how = {}, .batches = 2, .start = format1_sample(name), .nested_every = 25});
-    MESSAGE(outages << " power cuts");
-  }
-}
-
 TEST_CASE("slow: the alignment is changed, with a power cut after any operation") {
   for (const uint32_t alignment : {512u, 16384u}) {
     const Findings found = cut_everywhere(

@@ -3,7 +3,6 @@
 
 #include <doctest.h>
 
-#include "platform/linux/store/old_pages.h"
 #include "tests/unit/linux_store/fixture.h"
 
 namespace es::store {
@@ -105,12 +104,6 @@ TEST_CASE("slow: a flipped bit is never returned as data") {
   const Outcomes large = flip_bits(crashed_sample(5000), kLogFile, 1000);
   CHECK(large.refused == 0);
   CHECK(large.healed > 500);
-}
-
-TEST_CASE("slow: a flipped bit in format 1 is never taken over as data") {
-  const Sample sample = format1_sample("crashed");
-  CHECK(flip_bits(sample, kOldDatabaseFile, 500).torn == 0);
-  CHECK(flip_bits(sample, kOldLogFile, 500).refused > 100);
 }
 
 TEST_CASE("the loss of any block of edge.pages is never returned as data") {
@@ -275,20 +268,18 @@ TEST_CASE(
 }
 
 TEST_CASE("a store that has lost entries stays as it is until the first write") {
-  for (Sample sample : {crashed_sample(), format1_sample("crashed")}) {
-    sample.files.at("snapshot-1")[100] ^= 1;
-    PowerDisk disk(sample.files);
-    OpenStore store("", {.dir = "", .post = {}, .disk = &disk});
-    store.reopen();
-    CHECK(reports_loss(store.loaded, sample.content));
-    CHECK(disk.files == sample.files);
-    REQUIRE(store.write({}).ok());
-    store.reopen();
-    CHECK(reports_loss(store.loaded, sample.content));
-    CHECK(store->counters().wear.repairs == 1);
-    CHECK_FALSE(disk.files.contains("snapshot-1"));
-    CHECK_FALSE(disk.files.contains(kOldDatabaseFile));
-  }
+  Sample sample = crashed_sample();
+  sample.files.at("snapshot-1")[100] ^= 1;
+  PowerDisk disk(sample.files);
+  OpenStore store("", {.dir = "", .post = {}, .disk = &disk});
+  store.reopen();
+  CHECK(reports_loss(store.loaded, sample.content));
+  CHECK(disk.files == sample.files);
+  REQUIRE(store.write({}).ok());
+  store.reopen();
+  CHECK(reports_loss(store.loaded, sample.content));
+  CHECK(store->counters().wear.repairs == 1);
+  CHECK_FALSE(disk.files.contains("snapshot-1"));
 }
 
 TEST_CASE("a manager whose log is gone or cut short does not start: it may have voted since") {

@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
-
 namespace es::store {
 
 namespace {
@@ -126,17 +123,6 @@ Sample crashed_sample(size_t last_bytes) {
     apply_to(sample.content, batch);
   }
   sample.files = disk.files;
-  return sample;
-}
-
-Sample format1_sample(const std::string& name) {
-  Sample sample;
-  const std::string path = "tests/unit/linux_store/format1/" + name + "/";
-  os::FolderReader folder(path);
-  ES_ASSERT(static_cast<bool>(folder));  // run the tests in the root of the repository
-  while (const dirent* file = folder.next())
-    sample.files[file->d_name] = os::read_file(path + file->d_name, 1 << 20).value();
-  for (const ports::Batch& batch : sample_batches(300)) apply_to(sample.content, batch);
   return sample;
 }
 

@@ -34,9 +34,6 @@ struct Sample {
 };
 // As a crash leaves it: entries 66 to 70, of `last_bytes` each, are only in the log.
 Sample crashed_sample(size_t last_bytes = 300);
-// The same content, written by the last version with format 1 (2bc1e281). `name`: "crashed" has
-// entries 66 to 70 only in its write-ahead log, "closed" has ended in order.
-Sample format1_sample(const std::string& name);
 
 // True if Raft can heal `found`: it is the beginning of the log, and says how long the log was.
 bool reports_loss(const ports::Loaded& found, const ports::Loaded& was);

@@ -218,22 +218,16 @@ TEST_CASE("a store without its log says so, and still has what was written first
   CHECK(open_on(disk, loaded).error().message == "edge.pages is gone");
 }
 
-TEST_CASE("a store of format 1 is taken over at the first start") {
-  for (const char* name : {"crashed", "closed"}) {
-    TempDir dir;
-    const Sample sample = format1_sample(name);
-    for (const auto& [file, bytes] : sample.files) write_all(dir.path() + "/" + file, bytes);
-    std::vector<std::string> said;
-    OpenStore store(dir.path(), {.dir = "", .post = {}, .log = [&](const std::string& line) {
-                                   said.push_back(line);
-                                 }});
-    CHECK(same(store.loaded, sample.content));
-    CHECK_FALSE(std::filesystem::exists(dir.path() + "/edge.db"));
-    CHECK_FALSE(std::filesystem::exists(dir.path() + "/edge.db-wal"));
-    REQUIRE(store.write(entries(71, 71, 4)).ok());
-    store.reopen();
-    CHECK(last_index(store.loaded) == 71);
-    CHECK(said.size() == 1);
+TEST_CASE("a store of format 1 is refused, and stays as it is") {
+  for (Files files : {Files{}, Files{{kMadeMark, "made"}}, crashed_sample().files}) {
+    files["edge.db"] = "SQLite format 3";
+    PowerDisk disk(files);
+    ports::Loaded loaded;
+    const auto store = open_on(disk, loaded);
+    REQUIRE_FALSE(store.ok());
+    CHECK(store.error().code == Errc::kUnsupported);
+    CHECK(store.error().message.starts_with("store/edge.db in the data directory has format 1"));
+    CHECK(disk.files == files);
   }
 }
 
