@@ -10,17 +10,22 @@ set(ES_THIRD_PARTY ${cache}/third_party CACHE PATH "where ./dev setup unpacked t
 set(ES_THIRD_PARTY_CONFIG ${CMAKE_SOURCE_DIR}/toolchains/third_party)
 add_compile_options(-ffile-prefix-map=${ES_THIRD_PARTY}/=third_party/)
 
-# tp_folder(VAR NAME): the folder of a package in third_party.list; see third_party_folder in
-# toolchains/dev/third_party.bash.
+# tp_folder(VAR NAME): the folder of a package in third_party.list, and in VAR_version its upstream version. Setup may
+# have taken another version than the pinned one; see resolution_file in toolchains/dev/third_party.bash.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/toolchains/third_party.list)
 function(tp_folder variable name)
   file(STRINGS ${CMAKE_SOURCE_DIR}/toolchains/third_party.list line REGEX "^${name} ")
-  string(REGEX REPLACE "^[^=]*=([0-9]+:)?([^ ]+) .*$" "\\2" version "${line}")
-  set(folder ${ES_THIRD_PARTY}/${name}-${version})
-  if(NOT IS_DIRECTORY ${folder})
-    message(FATAL_ERROR "no ${folder}; run ./dev setup")
+  string(REGEX REPLACE "^[^=]*=([0-9]+:)?([^ ]+) .*$" "\\2" pinned "${line}")
+  set(resolution ${ES_THIRD_PARTY}/${name}-${pinned}.resolved)
+  if(NOT EXISTS ${resolution})
+    message(FATAL_ERROR "${name} has not been downloaded to ${ES_THIRD_PARTY}; run ./dev setup")
   endif()
-  set(${variable} ${folder} PARENT_SCOPE)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${resolution})
+  file(STRINGS ${resolution} line)
+  string(REGEX REPLACE "^([0-9]+:)?([^ ]+) .*$" "\\2" version "${line}")
+  set(${variable} ${ES_THIRD_PARTY}/${name}-${version} PARENT_SCOPE)
+  string(REGEX MATCH "^[0-9.]*[0-9]" version ${version})
+  set(${variable}_version ${version} PARENT_SCOPE)
 endfunction()
 
 # tp_library(NAME SOURCES... INCLUDE... PRIVATE_INCLUDE... DEFINES... PUBLIC_DEFINES... LIBS...)
@@ -70,9 +75,11 @@ tp_library(trixie_libc SOURCES ${ES_THIRD_PARTY_CONFIG}/trixie_libc.c)
 tp_library(cares INCLUDE ${cares_include} LIBS ${cares_archive} tp_trixie_libc)
 
 tp_folder(yaml yaml)
+string(REGEX MATCH "^([0-9]+)\\.([0-9]+)\\.([0-9]+)" yaml_version ${yaml_version})
 tp_library(yaml
   SOURCES ${yaml}/src/api.c ${yaml}/src/parser.c ${yaml}/src/reader.c ${yaml}/src/scanner.c INCLUDE ${yaml}/include
-  DEFINES YAML_VERSION_MAJOR=0 YAML_VERSION_MINOR=2 YAML_VERSION_PATCH=5 YAML_VERSION_STRING="0.2.5")
+  DEFINES YAML_VERSION_MAJOR=${CMAKE_MATCH_1} YAML_VERSION_MINOR=${CMAKE_MATCH_2} YAML_VERSION_PATCH=${CMAKE_MATCH_3}
+          YAML_VERSION_STRING="${yaml_version}")
 
 include(${ES_THIRD_PARTY_CONFIG}/uv.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/mbedtls.cmake)

@@ -1,21 +1,36 @@
-# Sourced by setup: downloads the sources in toolchains/third_party.list, each to
+# shellcheck shell=bash
+# Sourced by setup: downloads the packages in toolchains/third_party.list, each to
 # $EDGESWARM_CACHE/third_party/<name>-<version>.
 #
 # It uses a private apt configuration with this machine's mirrors. The machine's own lists and
 # architectures do not change, because adding armhf to them breaks `apt-get update` on some mirrors.
-# apt checks the archive's signature, and toolchains/third_party.sha256 has the hash of every file.
+# apt checks the archive's signature, and toolchains/third_party.sha256 has the hash of every pinned file.
+#
+# Mirrors drop a version when the next one appears. Setup then takes the current version, unless ES_REQUIRE_PINS=1.
 
 third_party_root=$EDGESWARM_CACHE/third_party
 private_apt=$EDGESWARM_CACHE/apt
 debian_keyring=signed-by=/usr/share/keyrings/debian-archive-keyring.gpg
 
-# Prints "name kind package=version kept..." lines.
+# Prints "name kind suite use package=version kept..." lines.
 third_party_entries() { grep -v -e '^#' -e '^$' "$ES_ROOT/toolchains/third_party.list"; }
 
-# zlib, zlib=1:1.3-1 -> zlib-1.3-1. CMake computes the same name.
-third_party_folder() {
-  local version=${2#*=}
-  printf '%s/%s-%s' "$third_party_root" "$1" "${version#*:}"
+# zlib, 1:1.3-1 -> zlib-1.3-1. CMake computes the same name.
+third_party_folder() { printf '%s/%s-%s' "$third_party_root" "$1" "${2#*:}"; } # name, version
+
+# The file that says what a pin has resolved to: "version source-package source-version suite". It is written last, so
+# the entry is complete if it exists. CMake reads it, too.
+resolution_file() { printf '%s.resolved' "$(third_party_folder "$1" "${2#*=}")"; } # name, package=version
+
+# Prints "name source-package source-version suite use" for each entry, with the version that is in use.
+third_party_components() {
+  local name use pin file source version suite
+  while read -r name _ _ use pin _; do
+    file=$(resolution_file "$name" "$pin")
+    [[ -f $file ]] || die "$name has not been downloaded; run ./dev setup"
+    read -r _ source version suite <"$file"
+    say "$name $source $version $suite $use"
+  done < <(third_party_entries)
 }
 
 # The base addresses of Debian's main and security archives in this machine's apt configuration. Prints an empty line if there are none.
@@ -31,20 +46,14 @@ debian_mirrors() {
 
 listed_mirrors() {
   local release
+  # shellcheck source=/dev/null
   release=$(. /etc/os-release && printf '%s' "${VERSION_CODENAME:-bookworm}")
+  # shellcheck disable=SC2016 # apt expands these
   apt-get indextargets --format '$(RELEASE) $(REPO_URI)' 'Created-By: Packages' |
     awk -v main="$release" -v security="$release-security" '
       $1 == main && !m { m = $2 }
       $1 == security && !s { s = $2 }
       END { print m, s }'
-}
-
-third_party_sources() {
-  local main security
-  read -r main security < <(debian_mirrors)
-  printf 'deb-src [%s] %s trixie main\n' "$debian_keyring" "$main"
-  printf 'deb [%s] %s trixie main\n' "$debian_keyring" "$main"
-  [[ -z $security ]] || printf 'deb-src [%s] %s trixie-security main\n' "$debian_keyring" "$security"
 }
 
 # Reads a sources.list from standard input. Arguments: the main architecture, others...
@@ -71,106 +80,168 @@ CONF
 }
 
 # Container images switch apt's cache off. Each call would then read all lists again.
-private_apt_get() {
-  APT_CONFIG=$private_apt/apt.conf apt-get -q=2 -o Dir::Cache::pkgcache=pkgcache.bin "$@"
+private_apt_get() { APT_CONFIG=$private_apt/apt.conf apt-get -q=2 -o Dir::Cache::pkgcache=pkgcache.bin "$@"; }
+private_apt_cache() { APT_CONFIG=$private_apt/apt.conf apt-cache -o Dir::Cache::pkgcache=pkgcache.bin "$@"; }
+
+# Prints a sources.list for the entries on standard input, and no more, because each index has some 10 MB.
+third_party_sources() {
+  local main security kind suite type
+  read -r main security < <(debian_mirrors)
+  while read -r _ kind suite _; do
+    type="deb-src [$debian_keyring]"
+    [[ $kind != deb ]] || type="deb [$debian_keyring]"
+    say "$type $main trixie main"
+    [[ -z $security ]] || say "$type $security trixie-security main"
+    [[ $suite == trixie ]] || say "$type $main $suite main"
+  done | sort -u
 }
 
-# Downloads to the current folder. For kind `orig`, the mirror has lost a file that we do not need,
-# so apt fails. verify_downloads checks whether our file has arrived.
-download_package() {
-  local kind=$1 package=$2
-  case $kind in
-    deb) private_apt_get download "$package" ;;
-    dsc) private_apt_get --only-source --download-only source "$package" ;;
-    orig) private_apt_get --only-source --download-only source "$package" >apt.log 2>&1 || true ;;
-  esac
-}
-
-# Checks that toolchains/third_party.sha256 contains each file with this hash.
-verify_downloads() {
-  local file expected actual
-  for file in "$@"; do
-    [[ -f $file ]] || die "cannot download $file$(printf '\n' && cat apt.log 2>/dev/null)"
-    expected=$(awk -v name="${file##*/}" '$2 == name { print $1 }' "$ES_ROOT/toolchains/third_party.sha256")
-    actual=$(sha256sum "$file" | cut -d' ' -f1)
-    [[ -n $expected ]] || die "$file ($actual) is not in toolchains/third_party.sha256"
-    [[ $expected == "$actual" ]] || die "$file has hash $actual, but toolchains/third_party.sha256 requires $expected"
+# Any error counts: without its index, a pin would seem to be gone.
+update_third_party_indexes() { # entry...
+  local log architecture architectures=(amd64)
+  for architecture in arm64 armhf; do
+    [[ $* != *":$architecture="* ]] || architectures+=("$architecture")
   done
+  printf '%s\n' "$@" | third_party_sources | write_private_apt_configuration "${architectures[@]}"
+  log=$(private_apt_get --error-on=any update 2>&1) && return
+  # Some mirrors have no sid, and its keys change sooner than those of a release.
+  if grep -q ' sid ' "$private_apt/sources.list"; then
+    sed -i '/ sid /d' "$private_apt/sources.list"
+    private_apt_get --error-on=any update >/dev/null 2>&1 && warn "cannot use Debian sid:"$'\n'"$log" && return
+  fi
+  die "cannot read Debian's package indexes; check the network, and that debian-archive-keyring is up to date:"$'\n'"$log"
 }
 
-# SQLite recommends to compile the amalgamation; Debian has only the sources from which it is made.
+# Prints "version suite" for each version that may be used, the newest first. A release keeps its interfaces, but sid
+# moves on: it counts only while it has the major version of the pin.
+available_versions() { # kind suite package=version
+  local kind=$1 suite=$2 package=${3%%=*} pinned=${3#*=} index=Sources name version origin other place found=()
+  [[ $kind != deb ]] || index=Packages
+  while IFS='|' read -r name version origin; do
+    name=${name// /} version=${version// /}
+    [[ ${name%:*} == "${package%:*}" && $origin == *" $index" ]] || continue
+    if [[ $origin == *' sid/'* ]]; then
+      [[ $suite == sid && ${version%%.*} == "${pinned%%.*}" ]] || continue
+      origin=sid
+    else
+      origin=trixie
+    fi
+    place=0 # an insertion sort, because only dpkg knows the order of versions
+    for other in "${found[@]}"; do
+      dpkg --compare-versions "${other% *}" lt "$version" || place=$((place + 1))
+    done
+    found=("${found[@]:0:place}" "$version $origin" "${found[@]:place}")
+  done < <(private_apt_cache madison "$package")
+  printf '%s\n' "${found[@]}"
+}
+
+# Downloads to the current folder, which it empties first. Returns 1 if the mirror no longer has a file. Other errors
+# may be temporary, and are no reason to take another version.
+download_package() { # kind package=version
+  local log command
+  case $1 in
+    deb) command=(download) ;;
+    dsc) command=(source --only-source --download-only) ;;
+    orig) command=(source --only-source --download-only --tar-only) ;;
+  esac
+  rm -f ./*
+  log=$(private_apt_get "${command[@]}" "$2" 2>&1) && return
+  [[ $log == *' 404 '* ]] || die "cannot download $2; check the network and run ./dev setup again:"$'\n'"$log"
+  return 1
+}
+
+# Checks that toolchains/third_party.sha256 contains each file of the current folder, with its hash.
+verify_downloads() {
+  local file expected actual unknown=
+  for file in *; do
+    [[ $file != *.asc ]] || continue # upstream's signatures are not used
+    expected=$(awk -v name="$file" '$2 == name { print $1 }' "$ES_ROOT/toolchains/third_party.sha256")
+    actual=$(sha256sum "$file" | cut -d' ' -f1)
+    [[ -n $expected ]] || unknown+=$'\n'"$actual  $file"
+    [[ ${expected:-$actual} == "$actual" ]] || die "$file has hash $actual, but toolchains/third_party.sha256 requires $expected"
+  done
+  [[ -z $unknown ]] || die "add these lines to toolchains/third_party.sha256 if you have changed the pin:$unknown"
+}
+
+# Downloads the pinned version to the current folder, or else the newest that the mirror has. Prints "version suite".
+download_pin_or_current() { # kind suite package=version
+  local kind=$1 pin=$3 package=${3%%=*} pinned=${3#*=} versions version suite
+  versions=$(available_versions "$@")
+  if [[ $'\n'$versions == *$'\n'"$pinned "* ]] && download_package "$kind" "$pin"; then
+    verify_downloads
+    say "$pinned $2"
+    return
+  fi
+  [[ ${ES_REQUIRE_PINS:-} != 1 ]] ||
+    die "$pin is not on the mirror, and ES_REQUIRE_PINS=1 allows no other version; update toolchains/third_party.list"
+  while read -r version suite; do
+    if [[ -n $version && $version != "$pinned" ]] && download_package "$kind" "$package=$version"; then
+      warn "$pin is not on the mirror; using $version from $suite, verified by the archive's signature"
+      say "$version $suite"
+      return
+    fi
+  done <<<"$versions"
+  die "the mirror has no usable version of $package; try another mirror, or update toolchains/third_party.list"
+}
+
+# SQLite recommends to compile the amalgamation; Debian has only the sources from which it is made. Its generators run
+# once, so they are not worth optimizing.
 make_sqlite_amalgamation() {
-  (cd "$1" && ./configure --disable-tcl --disable-readline && make sqlite3.c) >"$1/amalgamation.log" 2>&1 ||
-    die "cannot create the SQLite amalgamation; see $1/amalgamation.log"
+  (cd "$1" && ./configure CFLAGS=-O0 --disable-tcl --disable-readline && make sqlite3.c) >"$1/amalgamation.log" 2>&1 ||
+    die "cannot create the SQLite amalgamation:"$'\n'"$(tail -n 20 "$1/amalgamation.log")"
 }
 
 unpack_package() { # kind folder; the downloads are in the current folder
-  local kind=$1 folder=$2 file
-  case $kind in
-    dsc)
-      verify_downloads ./*.dsc ./*.orig*.tar.[gbx]z* ./*.debian.tar.*
-      dpkg-source -q --no-check -x ./*.dsc "$folder"
-      ;;
-    orig)
-      verify_downloads ./*.orig.tar.?z
-      mkdir "$folder"
-      tar -xf ./*.orig.tar.?z -C "$folder" --strip-components=1
-      ;;
-    deb)
-      for file in ./*.deb; do
-        verify_downloads "$file"
-        dpkg -x "$file" "$folder"
-      done
-      ;;
+  case $1 in
+    dsc) dpkg-source -q --no-check --no-copy -x ./*.dsc "$2" >/dev/null ;;
+    orig) mkdir "$2" && tar -xf ./*.orig.tar.* -C "$2" --strip-components=1 ;;
+    deb) dpkg -x ./*.deb "$2" ;;
   esac
 }
 
-fetch_one() { # name kind package=version kept...
-  local name=$1 kind=$2 package=$3 destination scratch
-  shift 3
-  destination=$(third_party_folder "$name" "$package")
+fetch_one() ( # entry
+  read -r name kind suite _ pin kept <<<"$1"
   scratch=$(mktemp -d "$EDGESWARM_CACHE/fetch.XXXXXX")
+  trap 'rm -rf "$scratch"' EXIT
   mkdir "$scratch/download" "$scratch/kept"
-  # Not `( ... ) || ...`: the subshell would then continue after a failed command.
-  set +e
-  (
-    set -e
-    cd "$scratch/download"
-    download_package "$kind" "$package"
+  cd "$scratch/download" || exit
+  download_pin_or_current "$kind" "$suite" "$pin" >"$scratch/version"
+  read -r version suite <"$scratch/version"
+  source="${pin%%=*} $version"
+  # shellcheck disable=SC2016 # dpkg-deb expands these
+  [[ $kind != deb ]] || source=$(dpkg-deb --show --showformat '${source:Package} ${source:Version}' ./*.deb)
+  folder=$(third_party_folder "$name" "$version")
+  if [[ ! -d $folder ]]; then # another pin may have resolved to this version
     unpack_package "$kind" "$scratch/all"
     [[ $name != sqlite ]] || make_sqlite_amalgamation "$scratch/all"
-    cd "$scratch/all"
-    # Unquoted, because the list may contain patterns.
-    # shellcheck disable=SC2048,SC2086
-    mv $* "$scratch/kept/"
-  )
-  local status=$?
-  set -e
-  [[ $status == 0 ]] || die "cannot fetch $package; see the files in $scratch"
-  mv "$scratch/kept" "$destination"
-  rm -rf "$scratch"
+    cd "$scratch/all" || exit
+    # shellcheck disable=SC2086 # a list of patterns
+    mv $kept "$scratch/kept/"
+    mv "$scratch/kept" "$folder"
+  fi
+  say "$version $source $suite" >"$scratch/resolved"
+  mv "$scratch/resolved" "$(resolution_file "$name" "$pin")"
+)
+
+is_fetched() { # name package=version
+  local file version
+  file=$(resolution_file "$1" "$2")
+  [[ -f $file ]] && read -r version _ <"$file" && [[ -d $(third_party_folder "$1" "$version") ]] &&
+    [[ ${ES_REQUIRE_PINS:-} != 1 || $version == "${2#*=}" ]]
 }
 
 fetch_third_party() {
-  local name kind package kept entry job status=0 wanted=() jobs=()
-  while read -r name kind package kept; do
-    [[ -d $(third_party_folder "$name" "$package") ]] || wanted+=("$name $kind $package $kept")
+  local entry name pin wanted=()
+  while read -r entry; do
+    read -r name _ _ _ pin _ <<<"$entry"
+    is_fetched "$name" "$pin" || wanted+=("$entry")
   done < <(third_party_entries)
   [[ ${#wanted[@]} == 0 ]] && return
   mkdir -p "$third_party_root"
   say "setup: fetching ${#wanted[@]} third-party packages"
-  third_party_sources | write_private_apt_configuration amd64 arm64 armhf
-  private_apt_get update || warn "apt-get update reported errors; continuing anyway"
+  update_third_party_indexes "${wanted[@]}"
   for entry in "${wanted[@]}"; do
-    set -f
-    # shellcheck disable=SC2086 # the entry is a line of words
-    set -- $entry
-    set +f
-    say "setup: $1 ($3)"
-    fetch_one "$@" &
-    jobs+=($!)
+    fetch_one "$entry"
   done
-  for job in "${jobs[@]}"; do wait "$job" || status=1; done
-  [[ $status == 0 ]] || exit 1
   rm -rf "$private_apt"
 }
