@@ -20,12 +20,4 @@ constexpr es::cli::Command kDaemon{
 
 }  // namespace
 
-// Replaces 42 KB of libstdc++, which only make the type of an uncaught exception easier to read.
-#ifdef NDEBUG
-extern "C" char* __cxa_demangle(const char*, char*, size_t*, int* status) {
-  *status = -1;
-  return nullptr;
-}
-#endif
-
 int main(int argc, char** argv) { return es::cli::run(argc, argv, kDaemon); }

@@ -1,7 +1,7 @@
 // --update-… and --rollback-…: the same settings for updates and rollbacks.
 
 #include <array>
-#include <cstdlib>
+#include <charconv>
 
 #include "services/cli/spec/flag.h"
 #include "services/cli/values.h"
@@ -70,10 +70,9 @@ Status set_failure_action(Json& spec, const std::string& text) {
 
 template <const char* const& kWhich>
 Status set_max_failure_ratio(Json& spec, const std::string& text) {
-  char* end = nullptr;
-  const double ratio =
-      std::strtod(text.c_str(), &end);  // from_chars() would add 24 KB to the binary
-  if (text.empty() || end != text.c_str() + text.size() || !(ratio >= 0 && ratio <= 1)) {
+  double ratio = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ratio);
+  if (error != std::errc() || end != text.data() + text.size() || !(ratio >= 0 && ratio <= 1)) {
     return invalid("must be a number from 0 to 1");
   }
   config(spec, kWhich)["MaxFailureRatio"] = ratio;
