@@ -49,13 +49,6 @@ function(tp_library name)
   endif()
 endfunction()
 
-foreach(name json doctest)
-  tp_folder(${name} ${name})
-endforeach()
-tp_library(json INCLUDE ${json}/single_include)
-tp_library(doctest INCLUDE ${doctest} ${doctest}/doctest)
-
-# Building llhttp from source requires npm, so this uses the library that Debian has compiled.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL arm)
   set(debian_architecture armhf)
 elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
@@ -63,6 +56,17 @@ elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
 else()
   set(debian_architecture amd64)
 endif()
+if(ES_PRODUCT)
+  include(${ES_THIRD_PARTY_CONFIG}/glibc.cmake)
+endif()
+
+foreach(name json doctest)
+  tp_folder(${name} ${name})
+endforeach()
+tp_library(json INCLUDE ${json}/single_include)
+tp_library(doctest INCLUDE ${doctest} ${doctest}/doctest)
+
+# Building llhttp from source requires npm, so this uses the library that Debian has compiled.
 tp_folder(llhttp llhttp-${debian_architecture})
 file(GLOB llhttp_archive ${llhttp}/usr/lib/*/libllhttp.a)
 tp_library(llhttp INCLUDE ${llhttp}/usr/include LIBS ${llhttp_archive})
