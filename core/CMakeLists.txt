@@ -1,11 +1,4 @@
 # The firmware: pure, deterministic, standard library only.
-
-# Nothing in it throws or catches: failures are Result, bugs assert. The landing pads and the unwind tables that it never needs are a tenth of
-# its code. What a library throws into it (no memory, an index out of range) ends the daemon, as a bug does.
-if(ES_PRODUCT)
-  add_compile_options(${ES_NO_EXCEPTIONS})
-endif()
-
 es_layer(core)
 add_subdirectory(base)
 add_subdirectory(model)

@@ -1,8 +1,3 @@
-# As in core/, nothing here throws or catches exceptions.
-if(ES_PRODUCT)
-  add_compile_options(${ES_NO_EXCEPTIONS})
-endif()
-
 es_layer(platform)
 add_subdirectory(linux)
 # The Board for the target machine; both folders define es_board.

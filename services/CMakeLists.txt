@@ -6,12 +6,6 @@ add_subdirectory(images)
 add_subdirectory(logs)
 add_subdirectory(api)
 add_subdirectory(local)
-
-# The API answers 500 if the JSON library throws. Nothing below catches exceptions.
-if(ES_PRODUCT)
-  add_compile_options(${ES_NO_EXCEPTIONS})
-  es_layer(programs)
-endif()
 add_subdirectory(registry)
 add_subdirectory(supply)
 add_subdirectory(cli)

@@ -8,6 +8,7 @@ target_compile_options(edgeswarm-shim PRIVATE
   -U_FORTIFY_SOURCE)
 target_link_options(edgeswarm-shim PRIVATE
   -static -nostdlib -Wl,--gc-sections,--build-id=none,-z,noseparate-code -s -fno-sanitize=all)
+set_target_properties(edgeswarm-shim PROPERTIES ES_NO_PIE ON) # only a C library would relocate it
 target_link_libraries(edgeswarm-shim PRIVATE gcc) # 64-bit division on ARM
 
 add_library(es_embedded_shim STATIC)

@@ -1,6 +1,6 @@
 # Compiler flags for every file of every target, including third parties.
 
-option(ES_PRODUCT "the static, stripped binary that is shipped" OFF)
+option(ES_PRODUCT "the static binary that is shipped" OFF)
 option(ES_TESTS "build tests/" ON)
 option(ES_LOOK_ONLY "warn, and generate nothing" OFF)
 option(ES_IN_PIECES "compile several files as one (modules.cmake)" ON)
@@ -28,26 +28,35 @@ if(CCACHE_PROGRAM)
 endif()
 
 if(ES_PRODUCT)
-  # Not position-independent: docs/decisions/0005-who-may-speak.md explains the cost.
-  add_compile_options(-Os -ffunction-sections -fdata-sections -fno-pie -fstack-protector-strong
-                      -fno-asynchronous-unwind-tables # exceptions need tables only for call sites
-                      $<$<COMPILE_LANGUAGE:CXX>:-fno-rtti> # else each lambda in a std::function has a name
-                      $<$<COMPILE_LANGUAGE:CXX>:-funwind-tables> $<$<COMPILE_LANGUAGE:C>:-fno-unwind-tables>)
-  set(ES_NO_EXCEPTIONS $<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions> -fno-unwind-tables)
+  # Exceptions and RTTI stay on, as in the builds that are tested.
+  add_compile_options(-Os -g1 -ffunction-sections -fdata-sections -fstack-protector-strong)
   add_compile_definitions(NDEBUG _FORTIFY_SOURCE=2) # ES_ASSERT ignores NDEBUG; third parties use it
-  add_link_options(-static -no-pie -Wl,--gc-sections -s)
+  add_link_options(-Wl,--gc-sections,--build-id)
+  if(CMAKE_SIZEOF_VOID_P EQUAL 8)
+    add_compile_options(-fPIE)
+    add_link_options($<IF:$<BOOL:$<TARGET_PROPERTY:ES_NO_PIE>>,-static,-static-pie>)
+  else() # glibc has no static PIE for 32-bit ARM
+    add_compile_options(-fno-pie)
+    add_link_options(-static -no-pie)
+  endif()
 else()
   add_compile_options(-O${ES_OPTIMIZE} -g${ES_DEBUG_INFO})
 endif()
+
+# es_split_debug_symbols(TARGET): strips a program of a product, and keeps its symbols in <program>.debug, where gdb and
+# addr2line find them.
+function(es_split_debug_symbols target)
+  set(program $<TARGET_FILE:${target}>)
+  add_custom_command(TARGET ${target} POST_BUILD VERBATIM
+    COMMAND ${CMAKE_OBJCOPY} --only-keep-debug ${program} ${program}.debug
+    COMMAND ${CMAKE_OBJCOPY} --strip-all --add-gnu-debuglink=${program}.debug ${program})
+endfunction()
 
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL arm)
   add_compile_options(-Wno-psabi)
   # GNU ld's stub for the Cortex-A8 erratum turns a tail call of memcpy into a call of its IFUNC resolver. In a static binary, the
   # copy then silently never happens (toolchains/README.md, "Traps").
   add_link_options(-Wl,--no-fix-cortex-a8)
-elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
-  # A Raspberry Pi has pages of 4 or 16 KB; the default of 64 KB wastes 49 KB of the file.
-  add_link_options(-Wl,-z,max-page-size=16384)
 endif()
 
 if(ES_SANITIZE)

@@ -38,17 +38,19 @@ uint64_t mapped_file_bytes() {
 
 // The kernel maps 64 KiB around each page that a program touches, so after a start, nearly all of
 // the file counts as the memory of this process. The pages stay in the kernel's cache, as free
-// memory. Pre: the program is not position-independent.
+// memory.
 void unmap_code() {
-  // NOLINTBEGIN(performance-no-int-to-ptr): the kernel gives these addresses as numbers
-  const auto* const segments = reinterpret_cast<const ElfW(Phdr)*>(getauxval(AT_PHDR));
-  for (const auto& segment : std::span(segments, getauxval(AT_PHNUM))) {
-    if (segment.p_type != PT_LOAD || (segment.p_flags & PF_W) != 0) continue;
-    const size_t before = segment.p_vaddr % getauxval(AT_PAGESZ);
-    madvise(reinterpret_cast<void*>(segment.p_vaddr - before), before + segment.p_memsz,
-            MADV_DONTNEED);
-  }
-  // NOLINTEND(performance-no-int-to-ptr)
+  const auto unmap = [](dl_phdr_info* program, size_t, void*) {
+    for (const auto& segment : std::span(program->dlpi_phdr, program->dlpi_phnum)) {
+      if (segment.p_type != PT_LOAD || (segment.p_flags & PF_W) != 0) continue;
+      const uintptr_t start = program->dlpi_addr + segment.p_vaddr;
+      const size_t before = start % getauxval(AT_PAGESZ);
+      // NOLINTNEXTLINE(performance-no-int-to-ptr): ELF gives addresses as numbers
+      madvise(reinterpret_cast<void*>(start - before), before + segment.p_memsz, MADV_DONTNEED);
+    }
+    return 1;  // stop: the first object is the program itself
+  };
+  dl_iterate_phdr(unmap, nullptr);
 }
 
 }  // namespace
