@@ -21,7 +21,7 @@ TABLE = os.path.join(ROOT, "docs/MUTATIONS.md")
 BEGIN, END = "<!-- begin of the table -->\n", "<!-- end of the table -->\n"
 SEEDS_MAX = 2_000
 SEEDS_AT_ONCE = 20  # the first seed that fails is enough
-CLEAN_SEEDS_MAX = 100  # without a bug; ./dev test sim runs all of them
+CLEAN_SEEDS_MAX = 100  # without a bug; as many as the quick tier runs
 SECONDS_MAX = 240  # of one catcher: a bug that hangs a test is not caught by it
 
 

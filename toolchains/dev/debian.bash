@@ -3,6 +3,7 @@
 source "$ES_ROOT/toolchains/dev/third_party.bash"
 
 debian_cache=$EDGESWARM_CACHE/debian
+# shellcheck disable=SC2034 # for the scripts that source this one
 system_tools=(cpio e2fsprogs kmod squashfs-tools)
 # Files get the time of the commit, so that two builds of it are equal.
 export TZ=UTC LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$ES_ROOT" log -1 --format=%ct 2>/dev/null || date +%s)}

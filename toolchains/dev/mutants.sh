@@ -7,8 +7,6 @@
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
 targets=(tests/scenario tests/simulate)
-for room in $(grep -v '^#' tests/mutants/mutants.txt | grep -oE 'unit:[a-z_]+' | sort -u); do
-  targets+=("unit_${room#unit:}")
-done
+mapfile -t -O 2 targets < <(grep -v '^#' tests/mutants/mutants.txt | grep -oE 'unit:[a-z_]+' | sort -u | tr : _)
 ./dev build dev "${targets[@]}" >&2
 exec python3 tests/mutants/run.py "$ES_ROOT/build/dev" "$@"

@@ -1,4 +1,3 @@
-# shellcheck shell=bash
 # Sourced by tools.sh and bench.sh: takes single programs out of Debian packages. To install these packages would start services,
 # or take hundreds of megabytes.
 

@@ -45,3 +45,4 @@ exec 9>"$EDGESWARM_CACHE/setup.lock"
 flock 9
 source "$ES_ROOT/toolchains/dev/third_party.bash"
 fetch_third_party
+link_third_party

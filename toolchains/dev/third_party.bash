@@ -245,3 +245,15 @@ fetch_third_party() {
   done
   rm -rf "$private_apt"
 }
+
+# Gives each library in compile_flags.txt a path without its version, so that clangd finds its headers.
+link_third_party() {
+  local name pin version flags
+  flags=$(<"$ES_ROOT/compile_flags.txt")
+  mkdir -p "$ES_ROOT/build/third_party"
+  while read -r name _ _ _ pin _; do
+    [[ $flags == *"third_party/$name"* ]] || continue
+    read -r version _ <"$(resolution_file "$name" "$pin")"
+    ln -sfn "$(third_party_folder "$name" "$version")" "$ES_ROOT/build/third_party/$name"
+  done < <(third_party_entries)
+}
