@@ -15,10 +15,11 @@ function(es_own_target target)
 endfunction()
 
 # es_layer(core): with ES_WHOLE, the modules in and below this folder are only names for the library
-# whole_core. The fuzz targets need too little of the other layers for this to pay. `./dev test` builds
-# the product for aarch64 after each change, and must not wait minutes for all of the core.
+# whole_core. The fuzz targets need too little of the other layers for this to pay.
 function(es_layer name)
-  if(ES_PRODUCT AND CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64 AND name STREQUAL core)
+  # `./dev test` builds these presets after each change, and must not wait minutes for all of the core.
+  if(name STREQUAL core AND CMAKE_BINARY_DIR MATCHES "/(test|aarch64)$")
+    set(ES_WHOLE OFF PARENT_SCOPE)
     return()
   endif()
   if(ES_WHOLE AND (name STREQUAL core OR NOT ES_SANITIZE MATCHES fuzzer))
