@@ -1,4 +1,4 @@
-# All tests, for CTest. They are registered in the preset `dev`, also those that use other presets. `./dev test` runs them.
+# All tests, for CTest. The presets `dev` and `test` register them, also those that use other presets. `./dev test` runs them.
 #
 # A name begins with its part: unit.raft, e2e.network.ipv6. The label `quick` marks the tests of `./dev test`; all others
 # have the label `full`. What a test needs (a build, downloaded programs) is a fixture.
@@ -15,6 +15,7 @@ list(JOIN slots ", " slots)
 file(WRITE ${CMAKE_BINARY_DIR}/resources.json "{\"version\": {\"major\": 1, \"minor\": 0}, \"local\": [{${slots}}]}\n")
 
 set(dev ${CMAKE_SOURCE_DIR}/dev)
+cmake_path(GET CMAKE_BINARY_DIR FILENAME native) # this preset
 set(python /usr/bin/python3 -B) # Debian's, for which ./dev setup has installed the modules
 set(pytest ${python} -m pytest -v -rA --color=no --show-capture=all -o faulthandler_timeout=900)
 # For what only computes: it must not delay the tests that have deadlines.
@@ -38,7 +39,7 @@ function(es_test name)
   endif()
   set_tests_properties(${name} PROPERTIES
     LABELS "${tier};${part}" TIMEOUT ${arg_TIMEOUT} RESOURCE_GROUPS ${arg_USES}:1
-    FIXTURES_REQUIRED "${arg_NEEDS}" ENVIRONMENT "${arg_ENVIRONMENT}")
+    FIXTURES_REQUIRED "${arg_NEEDS}" ENVIRONMENT "ES_PRESET=${native};${arg_ENVIRONMENT}")
   if(arg_FIRST)
     set_tests_properties(${name} PROPERTIES COST 1000)
   endif()
@@ -50,9 +51,8 @@ function(es_fixture name)
   set_tests_properties(${name} PROPERTIES LABELS fixture FIXTURES_SETUP ${name} COST 2000)
 endfunction()
 
-# es_build(PRESET[.WHAT] [TARGET]... [NEEDS fixture...])
-function(es_build name)
-  string(REGEX MATCH "^[^.]+" preset ${name})
+# es_build(NAME PRESET [TARGET]... [NEEDS fixture...])
+function(es_build name preset)
   es_fixture(build.${name} USES builds COMMAND nice -n 10 ${dev} build ${preset} ${ARGN})
   set_tests_properties(build.${name} PROPERTIES RESOURCE_LOCK build-${preset})
 endfunction()
@@ -75,22 +75,22 @@ endforeach()
 list(TRANSFORM units PREPEND unit_ OUTPUT_VARIABLE unit_programs)
 list(TRANSFORM threaded_units PREPEND unit_ OUTPUT_VARIABLE threaded_programs)
 
-es_build(dev.daemon edgeswarm judge)
-es_build(dev.simulator simulate scenario)
-es_build(dev.units ${unit_programs} NEEDS build.dev.simulator)
+es_build(daemon ${native} edgeswarm judge)
+es_build(simulator ${native} simulate scenario)
+es_build(units ${native} ${unit_programs} NEEDS build.simulator)
 foreach(preset x86_64 aarch64 armv7)
-  es_build(${preset} edgeswarm crun)
+  es_build(${preset} ${preset} edgeswarm crun)
 endforeach()
-es_build(asan edgeswarm ${unit_programs})
-es_build(tsan edgeswarm ${threaded_programs})
-es_build(smoke fuzz_targets)
+es_build(asan asan edgeswarm ${unit_programs})
+es_build(tsan tsan edgeswarm ${threaded_programs})
+es_build(smoke smoke fuzz_targets)
 
 # --- checks
 
 es_test(check.rules QUICK COMMAND ${python} tests/check/rules.py)
 es_test(check.format QUICK COMMAND ${background} ${dev} format --check)
-es_test(check.headers QUICK COMMAND ${background} ${python} tests/check/headers.py)
-es_test(check.unreached QUICK NEEDS build.dev.daemon COMMAND ${background} ${python} tests/check/unreached.py)
+es_test(check.headers QUICK COMMAND ${background} ${python} tests/check/headers.py build/${native})
+es_test(check.unreached QUICK NEEDS build.daemon COMMAND ${background} ${python} tests/check/unreached.py build/${native})
 es_test(check.scripts QUICK COMMAND ${background} ${pytest} tests/check)
 es_test(tidy.all USES builds TIMEOUT 3600 COMMAND ${background} ${dev} build clang)
 
@@ -98,19 +98,19 @@ es_test(tidy.all USES builds TIMEOUT 3600 COMMAND ${background} ${dev} build cla
 
 set(programs ${CMAKE_BINARY_DIR}/tests)
 foreach(unit ${units})
-  es_test(unit.${unit} QUICK NEEDS build.dev.units COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
+  es_test(unit.${unit} QUICK NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
 endforeach()
 foreach(unit http linux_store) # check.scripts fails if another one has such cases
-  es_test(unit.${unit}.slow FIRST TIMEOUT 1800 NEEDS build.dev.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
+  es_test(unit.${unit}.slow FIRST TIMEOUT 1800 NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
 endforeach()
 
 foreach(grammar raft cluster)
   file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} scenario/${grammar}/*.txt)
-  es_test(scenario.${grammar} QUICK FIRST TIMEOUT 1800 NEEDS build.dev.simulator
+  es_test(scenario.${grammar} QUICK FIRST TIMEOUT 1800 NEEDS build.simulator
           COMMAND ${background} ${programs}/scenario ${grammar} ${files})
 endforeach()
 
-set(simulate NEEDS build.dev.simulator TIMEOUT 3600 COMMAND ${background})
+set(simulate NEEDS build.simulator TIMEOUT 3600 COMMAND ${background})
 foreach(first 1 26 51 76)
   es_test(sim.seeds.${first} QUICK ${simulate} ${programs}/simulate --from ${first} --seeds 25)
 endforeach()
@@ -119,7 +119,7 @@ es_test(sim.random.cluster ${simulate} ${dev} sim --random --seeds 200 --jobs 1)
 es_test(sim.random.raft ${simulate} ${dev} sim --random --raft --seeds 20000)
 es_test(sim.nodes ${simulate} ${programs}/simulate --nodes 300)
 
-es_test(mutants.all FIRST TIMEOUT 3600 NEEDS build.dev.units COMMAND ${background} ${dev} mutants)
+es_test(mutants.all FIRST TIMEOUT 3600 NEEDS build.units COMMAND ${background} ${dev} mutants)
 es_test(fuzz.smoke TIMEOUT 1800 NEEDS build.smoke COMMAND ${dev} fuzz --smoke)
 
 # --- real daemons
@@ -142,14 +142,14 @@ file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*
 list(TRANSFORM files REPLACE "/test_(.*)\\.py" ".\\1")
 foreach(file ${files})
   if(file IN_LIST quick_e2e)
-    es_e2e_test(e2e.${file} ${file} dev QUICK NEEDS build.dev.daemon)
+    es_e2e_test(e2e.${file} ${file} ${native} QUICK NEEDS build.daemon)
   else()
-    es_e2e_test(e2e.${file} ${file} dev NEEDS build.dev.daemon tools.e2e)
+    es_e2e_test(e2e.${file} ${file} ${native} NEEDS build.daemon tools.e2e)
   endif()
 endforeach()
-es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli dev --docker-client=oldest QUICK NEEDS build.dev.daemon)
+es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli ${native} --docker-client=oldest QUICK NEEDS build.daemon)
 
-es_test(costs.all FIRST USES labs TIMEOUT 1800 NEEDS build.x86_64 build.dev.daemon build.dev.simulator tools.e2e
+es_test(costs.all FIRST USES labs TIMEOUT 1800 NEEDS build.x86_64 build.daemon build.simulator tools.e2e
         ENVIRONMENT EDGESWARM=${CMAKE_SOURCE_DIR}/build/x86_64/edgeswarm COMMAND ${pytest} tests/bench/test_costs.py)
 
 # --- sanitizers
@@ -173,7 +173,7 @@ es_test(products.aarch64 QUICK NEEDS build.aarch64 COMMAND ${pytest} tests/toolc
 foreach(preset x86_64 armv7)
   es_test(products.${preset} NEEDS build.${preset} COMMAND ${pytest} tests/toolchain/test_products.py -k ${preset})
 endforeach()
-es_test(products.portability TIMEOUT 3600 NEEDS build.aarch64 build.armv7 build.dev.simulator
+es_test(products.portability TIMEOUT 3600 NEEDS build.aarch64 build.armv7 build.simulator
         COMMAND ${background} ${pytest} tests/toolchain/test_portability.py)
 
 es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)

@@ -3,7 +3,7 @@ import subprocess
 
 import pytest
 
-from lib.lab import ROOT
+from lib.lab import PRESET, ROOT
 
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armv7": "qemu-arm-static"}
 # armv7 has 32-bit words and an unsigned char, which matters to code that handles bytes.
@@ -24,7 +24,7 @@ def traces(preset):
 
 @pytest.fixture(scope="module")
 def native_traces():
-    return traces("dev")
+    return traces(PRESET)
 
 
 @pytest.mark.parametrize("preset", EMULATORS)

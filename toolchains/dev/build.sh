@@ -1,12 +1,12 @@
 # usage: ./dev build [PRESET] [TARGET]...
 #
-# Build PRESET in build/PRESET, and configure it first if necessary. PRESET is dev (default), clang, asan, tsan, cov,
+# Build PRESET in build/PRESET, and configure it first if necessary. PRESET is dev (default), test, clang, asan, tsan, cov,
 # fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three, and `all` builds every preset. Builds of the same
 # preset wait for each other. ES_JOBS sets the number of parallel compilers (default: the number of processors).
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 unset LC_ALL # which other commands set; the compiler cache would miss everything
-presets=(dev clang asan tsan cov fuzz smoke)
+presets=(dev test clang asan tsan cov fuzz smoke)
 products=(x86_64 aarch64 armv7)
 
 build_one() { # preset target...

@@ -6,6 +6,11 @@ cd "$ES_ROOT"
 export EDGESWARM_CACHE=${EDGESWARM_CACHE:-${HOME:?}/.cache/edgeswarm}
 # Tools that were only unpacked (packages.bash) come last, so that installed tools win.
 export PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:$EDGESWARM_CACHE/bin
+# The build whose programs are tested. A developer's is the quickest to bring up to date, and `test` to build from nothing.
+if [[ -z ${ES_PRESET:-} ]]; then
+  if [[ -f build/dev/build.ninja ]]; then ES_PRESET=dev; else ES_PRESET='test'; fi
+fi
+export ES_PRESET
 ES_JOBS=${ES_JOBS:-$(nproc)}
 
 say() { printf '%s\n' "$*"; }

@@ -1,6 +1,6 @@
 # usage: ./dev mutants [--only WORD] [--rewrite]
 #
-# Build the preset `dev`, and check that each planted bug (core/base/planted_bug.h) is caught by the tests that
+# Check that each planted bug (core/base/planted_bug.h) is caught by the tests that
 # tests/mutants/mutants.txt lists for it, and that these tests pass without the bug.
 #   --only WORD   test only bugs with WORD in their name
 #   --rewrite     update the table in docs/MUTATIONS.md
@@ -8,5 +8,5 @@ source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
 targets=(tests/scenario tests/simulate)
 mapfile -t -O 2 targets < <(grep -v '^#' tests/mutants/mutants.txt | grep -oE 'unit:[a-z_]+' | sort -u | tr : _)
-./dev build dev "${targets[@]}" >&2
-exec python3 tests/mutants/run.py "$ES_ROOT/build/dev" "$@"
+./dev build "$ES_PRESET" "${targets[@]}" >&2
+exec python3 tests/mutants/run.py "$ES_ROOT/build/$ES_PRESET" "$@"

@@ -1,6 +1,6 @@
 # usage: ./dev sim [--random] [ARGUMENT]...
 #
-# Build and run build/dev/tests/simulate, by default with one job per processor. tests/sim/main.cpp lists its arguments.
+# Build and run the simulator, by default with one job per processor. tests/sim/main.cpp lists its arguments.
 #   --random   begin at a random seed, and print the command that repeats the run
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 case ${1:-} in
@@ -10,7 +10,7 @@ case ${1:-} in
     say "to repeat this run: ./dev sim $*"
     ;;
 esac
-./dev build dev simulate >&2
+./dev build "$ES_PRESET" simulate >&2
 jobs=(--jobs "$(nproc)")
 for argument in "$@"; do [[ $argument == --jobs || $argument == --trace ]] && jobs=(); done
-exec nice "$ES_ROOT/build/dev/tests/simulate" "${jobs[@]}" "$@"
+exec nice "$ES_ROOT/build/$ES_PRESET/tests/simulate" "${jobs[@]}" "$@"

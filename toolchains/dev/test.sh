@@ -10,6 +10,8 @@
 # The parts are: check unit scenario sim e2e qemu products, and only in `full`: tidy mutants fuzz costs asan tsan toolchain
 # bare. tests/suite.cmake defines them. Tests that need root are skipped without it.
 #
+# The tests use build/dev if it exists, and otherwise build/test, which is quicker to build from nothing. ES_PRESET overrides this.
+#
 # The output of each test is in build/test-logs/. The last line is 'N passed, N failed', followed by ', N skipped' if tests
 # were skipped. The exit status is 1 if a test failed or, with ES_NO_SKIPS=1, if a test was skipped.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
@@ -33,12 +35,12 @@ case ${1:-} in
 esac
 [[ ${1:--} == -* ]] || die "unexpected argument '$1'; see ./dev test --help"
 
-./dev build dev build.ninja # only configures, and finds new tests
+./dev build "$ES_PRESET" build.ninja # only configures, and finds new tests
 results=$(mktemp)
 trap 'rm -f "$results"' EXIT
 status=0
 # The resources limit how many tests run at a time, not --parallel.
-ctest --test-dir build/dev --parallel 1000 --resource-spec-file "$ES_ROOT/build/dev/resources.json" --no-tests=error \
+ctest --test-dir "build/$ES_PRESET" --parallel 1000 --resource-spec-file "$ES_ROOT/build/$ES_PRESET/resources.json" --no-tests=error \
   --no-label-summary --output-junit "$results" --test-output-truncation middle \
   --test-output-size-passed 1000000 --test-output-size-failed 1000000 "${selection[@]}" "$@" </dev/null || status=$?
 [[ -s $results ]] || exit "$status"

@@ -16,7 +16,7 @@ from lib.chaos import Chaos
 from lib.clients import Clients
 from lib.doorman import Doorman
 from lib.history import Ledger
-from lib.lab import ROOT
+from lib.lab import PRESET, ROOT
 from lib.waiting import Failed, wait_for
 
 SECONDS = float(os.environ.get("ES_CHAOS_SECONDS", "60"))
@@ -29,14 +29,6 @@ BOARDS = (*MANAGERS, "w1", "w2")
 def lab(lab):
     lab.form()
     return lab
-
-
-def judge_path():
-    built = os.path.join(os.path.dirname(os.environ.get("EDGESWARM", "")), "tests/judge")
-    # $EDGESWARM has no judge beside it; without it, this path is a folder in ROOT
-    if not os.path.isfile(built):
-        built = os.path.join(ROOT, "build/dev/tests/judge")
-    return built
 
 
 def has_and_wants(service, tasks, nodes):
@@ -103,7 +95,7 @@ def judge(history):
     os.makedirs(folder, exist_ok=True)
     path = os.path.join(folder, f"chaos-{SEED}.history")
     history.write(path)
-    judged = subprocess.run([judge_path(), path], capture_output=True, text=True, timeout=300,
+    judged = subprocess.run([f"{ROOT}/build/{PRESET}/tests/judge", path], capture_output=True, text=True, timeout=300,
                             check=False)
     assert judged.returncode == 0, (f"a history that can be explained ({path})", judged.stdout + judged.stderr)
     return judged.stdout.strip()
