@@ -3,7 +3,9 @@
 
 namespace es::daemon {
 
-constexpr const char* kVersion = "0.1.0";
+// "1.2.3" for the git tag v1.2.3; otherwise the last tag and the time of the commit, such as
+// "1.2.3+20261225215753". toolchains/cmake/commit.cmake writes the definitions.
+extern const char* const kVersion;
 
 // Both are empty if the sources were not in a git repository. The time is that of the commit, not
 // of the build, so that equal sources give equal programs.
