@@ -7,6 +7,9 @@ debian_cache=$EDGESWARM_CACHE/debian
 system_tools=(cpio e2fsprogs kmod squashfs-tools)
 # Files get the time of the commit, so that two builds of it are equal.
 export TZ=UTC LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$ES_ROOT" log -1 --format=%ct 2>/dev/null || date +%s)}
+board_suite=trixie
+# shellcheck disable=SC2016 # fields of dpkg-deb
+versions_format='${Package}\t${Version}\t${source:Package}\t${source:Version}\n'
 
 preset_of() { # Debian architecture
   case $1 in
@@ -35,11 +38,14 @@ SOURCES
   mv "$private_apt"/cache/archives/*.deb .
 }
 
+# Prints where debian_system keeps a system, whether it exists or not. The arguments are the same.
+debian_system_folder() { say "$debian_cache/$1-$2-$(b2sum --length=32 <<<"$* $versions_format" | cut -c1-8)"; }
+
 # Prints the path of a folder in the cache with these packages and their dependencies in root/, and their versions in
 # `versions`. Arguments: suite, architecture, package...
 debian_system() (
   set -e # bash clears this in $(...)
-  folder=$debian_cache/$1-$2-$(b2sum --length=32 <<<"$*" | cut -c1-8)
+  folder=$(debian_system_folder "$@")
   mkdir -p "$debian_cache"
   exec 9>"$debian_cache/$1-$2.lock"
   flock 9
@@ -52,7 +58,7 @@ debian_system() (
     download_with_dependencies "$@" >&2
     for package in *.deb; do
       dpkg-deb --fsys-tarfile "$package" | tar -x --preserve-permissions --no-same-owner --keep-directory-symlink -C root
-      dpkg-deb --show "$package" >>versions
+      dpkg-deb --show --showformat="$versions_format" "$package" >>versions
     done
     rm -rf apt ./*.deb
     depmod -b root "$(kernel_release root)"
@@ -64,7 +70,7 @@ debian_system() (
 # The system of the card image. Its kernel is also that of the guests in tests/qemu.
 board_system() { # architecture
   # shellcheck disable=SC2046 # a list of words
-  debian_system trixie "$1" $(words_of "$ES_ROOT/config/image/packages.list" "$1")
+  debian_system "$board_suite" "$1" $(words_of "$ES_ROOT/config/image/packages.list" "$1")
 }
 
 kernel_release() { basename "$1"/lib/modules/*; } # root folder

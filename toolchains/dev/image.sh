@@ -18,6 +18,6 @@ while [[ $# != 0 ]]; do
 done
 ./dev setup "${system_tools[@]}" dosfstools fdisk mtools >&2
 package=$(./dev package --arch "$architecture")
-if $update; then rm -rf "$debian_cache/trixie-$architecture"-*; fi
+if $update; then rm -rf "$debian_cache/$board_suite-$architecture"-*; fi
 toolchains/image/build "$architecture" "$package" "build/images/edgeswarm-$architecture.img"
 say "build/images/edgeswarm-$architecture.img"
