@@ -9,6 +9,21 @@ unset LC_ALL # which other commands set; the compiler cache would miss everythin
 presets=(dev test clang asan tsan cov fuzz smoke)
 products=(x86_64 aarch64 armv7)
 
+# Copies ninja's output, but of its status lines only one for each fifth of the work, and none in the first seconds.
+show_progress() { # preset
+  local line finished total shown=0 start=$SECONDS
+  while IFS= read -r line; do
+    if [[ $line =~ ^\[([0-9]+)/([0-9]+)\]\  ]]; then
+      finished=${BASH_REMATCH[1]} total=${BASH_REMATCH[2]}
+      ((5 * finished / total > shown && SECONDS - start >= 3)) || continue
+      shown=$((5 * finished / total))
+      say "build $1: $finished of $total steps, $((SECONDS - start)) s"
+    elif [[ $line != 'ninja: Entering directory'* && $line != 'ninja: no work to do.' ]]; then
+      say "$line"
+    fi
+  done
+}
+
 build_one() { # preset target...
   local preset=$1 folder=build/$1
   shift
@@ -19,7 +34,7 @@ build_one() { # preset target...
     cmake --preset "$preset" >"$folder/configure.log" 2>&1 || { cat "$folder/configure.log" >&2; exit 1; }
   fi
   # Compilers must not inherit the lock: a background process could keep it.
-  NINJA_STATUS="[$preset %f/%t] " ninja -C "$folder" -j "$ES_JOBS" -k 20 "$@" 8>&-
+  NINJA_STATUS='[%f/%t] ' ninja -C "$folder" -j "$ES_JOBS" -k 20 "$@" 8>&- | show_progress "$preset"
   exec 8>&-
 }
 
