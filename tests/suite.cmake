@@ -178,6 +178,7 @@ es_test(products.portability TIMEOUT 3600 NEEDS build.aarch64 build.armv7 build.
 
 es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
 es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
+es_test(toolchain.version COMMAND ${pytest} tests/toolchain/test_version.py)
 es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_clangd.py)
 es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
 es_test(toolchain.release USES builds TIMEOUT 3600 NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
