@@ -62,7 +62,9 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   if (is_mounted(rootfs)) return rootfs;
   ES_CHECK(os::make_folders(home, 0711));
   ES_CHECK(os::write_file_atomically(home + "/image", image_id, 0600));
-  for (const char* name : {"/upper", "/work", "/rootfs"})
+  // upper/dev hides whatever else the image has under that name, as Docker's init layer does. crun
+  // before 1.28 relies on /dev being a directory (CVE-2026-47766).
+  for (const char* name : {"/upper", "/upper/dev", "/work", "/rootfs"})
     ES_CHECK(os::make_folders(home + name, 0755));
 
   std::string lower = lower_option(layer_names);

@@ -83,6 +83,20 @@ TEST_CASE("layers are stacked in the image's order") {
   });
 }
 
+TEST_CASE("/dev is a directory, whatever the image has there; crun 1.21 relies on that") {
+  if (!is_root()) return;
+  Layers layers;
+  layers.add(TarBuilder().file("dev", "a regular file"));
+  on_own_thread([&] {
+    auto overlay = Overlay::open(layers.dir.path() + "/mounts", layers.path());
+    REQUIRE(overlay.ok());
+    const auto root = overlay->mount(kTask, "sha256:image", layers.names);
+    REQUIRE_MESSAGE(root.ok(), root.error().message);
+    CHECK(std::filesystem::is_directory(std::filesystem::symlink_status(*root + "/dev")));
+    CHECK(overlay->unmount(kTask).ok());
+  });
+}
+
 TEST_CASE("images without layers, with one layer twice, and with 128") {
   if (!is_root()) return;
   Layers layers;
