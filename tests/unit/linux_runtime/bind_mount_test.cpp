@@ -66,8 +66,8 @@ ES_CONTAINER_TEST("a bind mount keeps the flags of its source") {
         {bind_mount(link), "rw,nosuid,nodev,noexec"},
         {bind_mount(plain.path()), "rw"},
         {bind_mount(locked.path()), "ro,nodev"},
-        {bind_volume("a", stick.path(), "bind"), "rw,nosuid,nodev,noexec"},
-        {bind_volume("b", locked.path(), "bind,noexec"), "ro,nodev,noexec"}};
+        {bind_volume("one", stick.path(), "bind"), "rw,nosuid,nodev,noexec"},
+        {bind_volume("two", locked.path(), "bind,noexec"), "ro,nodev,noexec"}};
     for (const auto& [asked, flags] : cases)
       CHECK(mounts_seen(sandbox, {asked}) == "/mnt " + flags + "\n");
     CHECK(mounts_seen(sandbox, {{MountType::kBind, stick.path() + "/file", "/mnt2/file", true},
@@ -85,7 +85,7 @@ ES_CONTAINER_TEST("a read-only mount is read-only in its submounts") {
     const NodeMount below(top.path() + "/below", MS_NOEXEC);
     const std::string read_only = "/mnt ro\n/mnt/below ro,noexec\n";
     CHECK(mounts_seen(sandbox, {bind_mount(top.path(), true)}) == read_only);
-    CHECK(mounts_seen(sandbox, {bind_volume("a", top.path(), "rbind,ro")}) == read_only);
+    CHECK(mounts_seen(sandbox, {bind_volume("one", top.path(), "rbind,ro")}) == read_only);
     CHECK(mounts_seen(sandbox, {bind_mount(top.path())}) == "/mnt rw\n/mnt/below rw,noexec\n");
     // The service's own mounts keep their mode.
     std::filesystem::create_directory(top.path() + "/scratch");
@@ -101,7 +101,7 @@ ES_CONTAINER_TEST("a volume with o=bind has no submounts") {
     Sandbox sandbox(engine);
     const NodeMount top(sandbox.folder() + "/top");
     const NodeMount below(top.path() + "/below");
-    CHECK(mounts_seen(sandbox, {bind_volume("a", top.path(), "bind")}) == "/mnt rw\n");
+    CHECK(mounts_seen(sandbox, {bind_volume("one", top.path(), "bind")}) == "/mnt rw\n");
   }
 }
 
