@@ -24,7 +24,12 @@ Engine::Kind kind_of(const std::string& path) {
   return name.find("runc") != std::string::npos ? Engine::Kind::kRunc : Engine::Kind::kCrun;
 }
 
-bool executable(const std::string& path) { return access(path.c_str(), X_OK) == 0; }
+// access(2) alone also accepts a directory, such as crun's sources beside this program.
+bool executable(const std::string& path) {
+  struct stat facts = {};
+  return stat(path.c_str(), &facts) == 0 && S_ISREG(facts.st_mode) &&
+         access(path.c_str(), X_OK) == 0;
+}
 
 // Empty if another user owns it: in a folder such as /tmp, anybody can put a file there.
 std::string crun_beside_program() {

@@ -70,6 +70,8 @@ TEST_CASE("an engine's last output becomes one error message") {
   CHECK(engine_reason("").empty());
 }
 
+TEST_CASE("a directory is not an engine") { CHECK_FALSE(find_engine("/tmp").ok()); }
+
 TEST_CASE("an engine's version") {
   CHECK(version_in("crun version 1.8.1\ncommit: f8a096b\nspec: 1.0.0\n") == "1.8.1");
   CHECK(version_in("runc version 1.1.5+ds1") == "1.1.5+ds1");
