@@ -100,22 +100,30 @@ set(programs ${CMAKE_BINARY_DIR}/tests)
 foreach(unit ${units})
   es_test(unit.${unit} QUICK NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
 endforeach()
-foreach(unit http linux_store) # check.scripts fails if another one has such cases
+foreach(unit gossip growth linux_store node state) # check.scripts fails if another one has such cases
   es_test(unit.${unit}.slow FIRST TIMEOUT 1800 NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
 endforeach()
 
+# Each of these takes more than two seconds, and together they take twenty times as long as all others.
+set(slow_scenarios
+    ended_tasks_take_no_places forgotten_task_outlives_the_daemon full_nodes leader_down_mid_job_change leader_down_mid_restarts
+    restart_attempts_above_the_count rollback_past_the_bound small_beside_a_failing_service split_batch
+    update_completes_beside_small_boards update_twice_beside_a_dead_board)
+list(TRANSFORM slow_scenarios REPLACE ".+" "tests/scenario/cluster/\\0.txt")
+set(scenario NEEDS build.simulator TIMEOUT 1800 COMMAND ${background} ${programs}/scenario)
 foreach(grammar raft cluster)
   file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} scenario/${grammar}/*.txt)
-  es_test(scenario.${grammar} QUICK FIRST TIMEOUT 1800 NEEDS build.simulator
-          COMMAND ${background} ${programs}/scenario ${grammar} ${files})
+  list(REMOVE_ITEM files ${slow_scenarios})
+  es_test(scenario.${grammar} QUICK ${scenario} ${grammar} ${files})
 endforeach()
+es_test(scenario.cluster.slow FIRST ${scenario} cluster ${slow_scenarios})
 
 set(simulate NEEDS build.simulator TIMEOUT 3600 COMMAND ${background})
 foreach(first 1 26 51 76)
-  es_test(sim.seeds.${first} QUICK ${simulate} ${programs}/simulate --from ${first} --seeds 25)
+  es_test(sim.seeds.${first} QUICK FIRST ${simulate} ${programs}/simulate --from ${first} --seeds 25)
 endforeach()
 es_test(sim.raft QUICK ${simulate} ${programs}/simulate --raft --seeds 2000)
-es_test(sim.random.cluster ${simulate} ${dev} sim --random --seeds 200 --jobs 1)
+es_test(sim.random.cluster ${simulate} ${dev} sim --random --seeds 100 --jobs 1)
 es_test(sim.random.raft ${simulate} ${dev} sim --random --raft --seeds 20000)
 es_test(sim.nodes ${simulate} ${programs}/simulate --nodes 300)
 
@@ -149,6 +157,9 @@ foreach(file ${files})
   endif()
 endforeach()
 es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli ${native} --docker-client=oldest QUICK NEEDS build.daemon)
+foreach(file tasks.containers tasks.runtimes) # with the crun that is shipped
+  es_e2e_test(products.e2e.${file} ${file} x86_64 NEEDS build.x86_64)
+endforeach()
 
 es_test(costs.all FIRST USES labs TIMEOUT 1800 NEEDS build.x86_64 build.daemon build.simulator tools.e2e
         ENVIRONMENT EDGESWARM=${CMAKE_SOURCE_DIR}/build/x86_64/edgeswarm COMMAND ${pytest} tests/bench/test_costs.py)

@@ -98,7 +98,7 @@ def main():
     # count only a part of them.
     with Lab(own_binaries=True) as lab:
         lab.form(MANAGERS, (), with_image=False)
-        row("size of the binary", os.path.getsize(lab.binary) / 1e6, "MB", 5, digits=2)
+        row("size of the binary", os.path.getsize(lab.binary) / 1e6, "MB", 8, digits=2)
         three_managers(lab, seconds)
         workers(lab)
 

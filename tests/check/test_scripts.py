@@ -32,7 +32,8 @@ def test_shellcheck():
 
 
 def test_slow_unit_tests_run_in_the_full_tier():
-    slow = {path.parent.name for path in pathlib.Path(ROOT, "tests/unit").glob("*/*.cpp") if '"slow:' in path.read_text()}
+    slow = {path.parent.name for path in pathlib.Path(ROOT, "tests/unit").glob("*/*.cpp")
+            if re.search(r'TEST_CASE\(\s*"slow:', path.read_text())}
     assert slow == set(re.search(r"foreach\(unit ([\w ]+)\) # check.scripts", SUITE)[1].split())
 
 

@@ -65,7 +65,9 @@ class Lab:
             raise
 
     def _keep_binary(self, source):
-        """Keeps the binary, so that a build during a test does not change it."""
+        """Keeps the binary, so that a build during a test does not change it, and the crun of a product."""
+        if os.path.isfile(crun := os.path.join(os.path.dirname(source), "crun")):
+            shutil.copy2(crun, self.folder)
         try:
             os.link(source, self.binary)
         except OSError:

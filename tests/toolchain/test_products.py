@@ -40,9 +40,9 @@ def test_static(preset, program):
     assert re.findall("INTERP|NEEDED", headers) == []
 
 
-@pytest.mark.parametrize("program", ["edgeswarm", "crun"])
-def test_runs(preset, program):
-    assert program in subprocess.check_output([PRODUCTS[preset][2], built(preset, program), "--help"], text=True, timeout=60)
+def test_runs(preset):
+    """Not crun: it executes a copy of itself, which needs a whole emulated machine (tests/qemu)."""
+    assert "edgeswarm" in subprocess.check_output([PRODUCTS[preset][2], built(preset, "edgeswarm"), "--help"], text=True, timeout=60)
 
 
 def test_debug_symbols(preset):

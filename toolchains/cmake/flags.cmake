@@ -88,6 +88,10 @@ endif()
 # Warnings for our own code; third parties are compiled with -w. ccache calls the compiler with
 # paths relative to build/<preset>. The option makes __FILE__ start at the root of the repository.
 set(ES_OWN_FLAGS -Wall -Wextra -Wpedantic -Wshadow -Werror -ffile-prefix-map=../../=)
+# Each release of GCC has new warnings, and false ones. They must not stop the first build on a newer system.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+  list(REMOVE_ITEM ES_OWN_FLAGS -Werror)
+endif()
 
 # GCC collects its garbage whenever its memory has doubled, which takes a tenth of its time for a whole layer.
 cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)

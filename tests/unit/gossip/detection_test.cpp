@@ -31,7 +31,7 @@ int deaths(const VirtualNetwork& network) {
 
 }  // namespace
 
-TEST_CASE("all nodes detect a power loss within 3.0 s") {
+TEST_CASE("slow: all nodes detect a power loss within 3.0 s") {
   struct Case {
     size_t nodes;
     uint64_t seeds;
@@ -56,7 +56,7 @@ TEST_CASE("all nodes detect a power loss within 3.0 s") {
   }
 }
 
-TEST_CASE("a node misses the member that it watches within 0.9 s, also in a large cluster") {
+TEST_CASE("slow: a node misses the member that it watches within 0.9 s, also in a large cluster") {
   for (uint64_t seed = 0; seed < 10; ++seed) {
     VirtualNetwork network(seed);
     network.form(25);
@@ -95,7 +95,7 @@ TEST_CASE("a probe for another node counts against its target only at the known 
   CHECK(network.at(1).is_steady(node_id(0)));
 }
 
-TEST_CASE("2 % packet loss causes no false death in ten minutes") {
+TEST_CASE("slow: 2 % packet loss causes no false death in ten minutes") {
   for (const size_t nodes : {size_t{3}, size_t{5}, size_t{7}}) {
     for (uint64_t seed = 0; seed < 4; ++seed) {
       VirtualNetwork network(seed);
@@ -109,7 +109,7 @@ TEST_CASE("2 % packet loss causes no false death in ten minutes") {
   }
 }
 
-TEST_CASE("a node that stalls does not die, and does not suspect the others") {
+TEST_CASE("slow: a node that stalls does not die, and does not suspect the others") {
   for (const size_t nodes : {size_t{3}, size_t{5}, size_t{7}}) {
     for (uint64_t seed = 0; seed < 40; ++seed) {
       VirtualNetwork network(seed);

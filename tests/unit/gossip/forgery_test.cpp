@@ -172,7 +172,7 @@ TEST_CASE("lies cannot remove a member that answers, and a real death is still n
   }
 }
 
-TEST_CASE("hundreds of invented members do not hide a death") {
+TEST_CASE("slow: hundreds of invented members do not hide a death") {
   for (const size_t nodes : {size_t{3}, size_t{5}, size_t{7}}) {
     for (uint64_t seed = 0; seed < 5; ++seed) {
       CAPTURE(nodes);

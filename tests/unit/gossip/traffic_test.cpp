@@ -12,7 +12,8 @@
 namespace es::gossip::test {
 
 TEST_CASE(
-    "an idle cluster sends one probe and one answer a node an interval, small, and no table") {
+    "slow: an idle cluster sends one probe and one answer a node an interval, small, and no "
+    "table") {
   for (const size_t nodes : {size_t{7}, size_t{25}}) {
     VirtualNetwork network(nodes);
     network.form(nodes);
@@ -96,7 +97,8 @@ TEST_CASE("tables that differ are exchanged a bounded number of times") {
   CHECK(network.syncs <= 2 * 7 * 150);
 }
 
-TEST_CASE("a new member of a cluster that is too large for one datagram gets it all in one table") {
+TEST_CASE(
+    "slow: a new member of a cluster that is too large for one datagram gets it all in one table") {
   VirtualNetwork network(6);
   network.form(60);
   network.start(60);

@@ -38,7 +38,7 @@ std::string service_with(const std::string& labels, const std::string& container
          R"(},"TaskTemplate":{"ContainerSpec":{"Image":"busybox")" + container + "}}}";
 }
 
-TEST_CASE("a text of JSON") {
+TEST_CASE("slow: a text of JSON") {
   const auto parsing = [](const std::string& text) { return [text] { (void)json::parse(text); }; };
   const auto objects = [&](auto part) {
     return [=](size_t size) { return parsing(repeated("{", size, "}", part)); };
@@ -62,7 +62,7 @@ TEST_CASE("a text of JSON") {
   });
 }
 
-TEST_CASE("a service's specification, from its text to the leader's answer") {
+TEST_CASE("slow: a service's specification, from its text to the leader's answer") {
   const auto creating = [](const std::string& text) {
     return [text] {
       const auto body = json::parse(text);
@@ -92,7 +92,7 @@ TEST_CASE("a service's specification, from its text to the leader's answer") {
   });
 }
 
-TEST_CASE("a node's specification, from the text of its update to its document") {
+TEST_CASE("slow: a node's specification, from the text of its update to its document") {
   check_growth("labels", 2'000, 4, [](size_t size) {
     const std::string text =
         R"({"Role":"worker","Availability":"active","Labels":{)" + repeated("", size, "}}", label);
@@ -201,7 +201,7 @@ TEST_CASE("the target of a request") {
   });
 }
 
-TEST_CASE("an image's configuration, and its documents") {
+TEST_CASE("slow: an image's configuration, and its documents") {
   const auto config = [](const std::string& members) {
     return R"({"architecture":"arm64","os":"linux","config":{)" + members + "}}";
   };

@@ -44,7 +44,7 @@ TEST_CASE("files of an archive") {
   });
 }
 
-TEST_CASE("entries of a layer") {
+TEST_CASE("slow: entries of a layer") {
   check_growth("files, folders and links", 100, 3, [](size_t size) {
     TarBuilder tar;
     for (size_t i = 0; i < size; ++i) {
@@ -94,7 +94,7 @@ TEST_CASE("names of an image") {
 }
 
 // Four indexes, each with many references to the next one: a limit on the depth is not enough.
-TEST_CASE("indexes that name each other") {
+TEST_CASE("slow: indexes that name each other") {
   TarBuilder tar;
   std::string below = R"({"manifests":[]})";
   for (int depth = 0; depth < 4; ++depth) {

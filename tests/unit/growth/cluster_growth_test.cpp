@@ -96,7 +96,7 @@ Prepare update_among(bool has_nodes) {
   };
 }
 
-TEST_CASE("an update of one service among others") {
+TEST_CASE("slow: an update of one service among others") {
   check_constant("whose tasks wait", 1'000, 3, update_among(false));
   check_constant("whose tasks run", 1'000, 3, update_among(true));
 }

@@ -64,7 +64,7 @@ TEST_CASE("60 tasks of 50 kB start over 2 Mbit/s without extra delay, in one ses
   CHECK(pair.cluster.violation().empty());
 }
 
-TEST_CASE("a set that is larger than a connection's queue arrives") {
+TEST_CASE("slow: a set that is larger than a connection's queue arrives") {
   Pair pair;
   pair.create(120, 100'000);
   REQUIRE(pair.all_run(seconds(30), 120));
@@ -80,7 +80,7 @@ TEST_CASE("a set that is larger than a connection's queue arrives") {
 }
 
 TEST_CASE(
-    "a node reports all ended tasks, even more than it may run, and one that ended without a "
+    "slow: a node reports all ended tasks, even more than it may run, and one that ended without a "
     "session") {
   constexpr uint64_t kJobs = agent::kMaxTasks + 200;
   Pair pair;

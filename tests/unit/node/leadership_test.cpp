@@ -22,7 +22,7 @@ std::vector<Board*> lose_leader(Cluster& cluster) {
 
 }  // namespace
 
-TEST_CASE("after the leader is killed, any manager accepts a write within two seconds") {
+TEST_CASE("slow: after the leader is killed, any manager accepts a write within two seconds") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     Cluster cluster({.seed = seed, .network = {}, .sync_time = milliseconds(1)});

@@ -65,7 +65,7 @@ TEST_CASE("three idle managers stay at rest, and the leader need not probe its f
     CHECK(cluster.leader()->node()->is_reachable(board->id(), cluster.world().schedule.now()));
 }
 
-TEST_CASE("a leader at rest is replaced about as soon as one that sends heartbeats") {
+TEST_CASE("slow: a leader at rest is replaced about as soon as one that sends heartbeats") {
   struct Case {
     const char* what;
     size_t workers;
@@ -173,7 +173,7 @@ TEST_CASE("managers do not rest if gossip cannot replace the heartbeats") {
   CHECK(leading_term(cluster) == term);
 }
 
-TEST_CASE("lost datagrams wake the managers, but cause no election") {
+TEST_CASE("slow: lost datagrams wake the managers, but cause no election") {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     Cluster cluster(with_seed(seed));
     come_to_rest(form(cluster, 3, 0), seed);

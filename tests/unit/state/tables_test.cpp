@@ -489,7 +489,7 @@ void fill(Tables& tables, size_t count) {
 
 }  // namespace
 
-TEST_CASE("tables can be filled up to their limit, and can then be restored") {
+TEST_CASE("slow: tables can be filled up to their limit, and can then be restored") {
   Tables tables;
   fill(tables, kMaxRows - 100);
   const auto service = tables.service(ServiceId{{1, 1}});
@@ -510,7 +510,7 @@ TEST_CASE("tables can be filled up to their limit, and can then be restored") {
   CHECK(again.snapshot() == tables.snapshot());
 }
 
-TEST_CASE("an older version's snapshot beyond the limit is loaded, and may only shrink") {
+TEST_CASE("slow: an older version's snapshot beyond the limit is loaded, and may only shrink") {
   Tables tables;
   fill(tables, kMaxRows);
   // Current versions cannot make such tables, so join two snapshots.
