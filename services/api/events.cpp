@@ -35,7 +35,7 @@ const std::string& attribute(const DockerEvent& event, const std::string& name) 
 // name of its image.
 bool has_image(const Filters& filters, const DockerEvent& event) {
   if (!filters.has("image")) return true;
-  const std::string& name = attribute(event, event.type == "image" ? "name" : "image");
+  const std::string name = attribute(event, event.type == "image" ? "name" : "image");
   if (filters.is_any("image", event.id) || filters.is_any("image", name)) return true;
   const auto parts = ImageReference::parse(name);
   if (!parts || parts->tag.empty()) return false;

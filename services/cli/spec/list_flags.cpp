@@ -156,7 +156,7 @@ Json& ports(Json& spec) { return spec["EndpointSpec"]["Ports"]; }
 SameThing is_same_port(const Json& port) {
   return [port](const Json& element) {
     return element.is_object() && element.value("TargetPort", 0) == port["TargetPort"] &&
-           element.value("Protocol", "tcp") == port["Protocol"];
+           port["Protocol"] == element.value("Protocol", "tcp");
   };
 }
 
