@@ -169,8 +169,9 @@ es_test(costs.all FIRST USES labs TIMEOUT 1800 NEEDS build.x86_64 build.daemon b
 set(asan_units ${units})
 set(tsan_units ${threaded_units})
 foreach(preset asan tsan)
+  # die_after_fork: the tests of adoption fork a daemon, which starts threads.
   set(options NEEDS build.${preset} TIMEOUT 2400
-              ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/toolchains/tsan.supp ES_PATIENCE=3)
+              ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/toolchains/tsan.supp:die_after_fork=0 ES_PATIENCE=3)
   foreach(unit ${${preset}_units})
     es_test(${preset}.unit.${unit} ${options} COMMAND ${CMAKE_SOURCE_DIR}/build/${preset}/tests/unit_${unit} --test-case-exclude=slow:*)
   endforeach()

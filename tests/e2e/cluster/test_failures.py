@@ -5,7 +5,7 @@ import time
 import pytest
 
 from lib.programs import STAYS, shell
-from lib.waiting import wait_for
+from lib.waiting import PATIENCE, wait_for
 from lib.writer import Writer
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -109,6 +109,15 @@ def test_cable(lab):
     assert len(manager.running("web")) == 5, manager.placement("web")
 
 
+@pytest.fixture
+def heartbeat_for_this_machine(lab):
+    """With a sanitizer, a daemon takes so long to start that its node would be down. 5 s is the default."""
+    lab.manager().es("swarm", "update", "--dispatcher-heartbeat", f"{5 * PATIENCE:g}s")
+    yield
+    lab.manager().es("swarm", "update", "--dispatcher-heartbeat", "5s")
+
+
+@pytest.mark.usefixtures("heartbeat_for_this_machine")
 def test_daemon_killed(lab):
     """A daemon is killed and started again: tasks keep running, logs are complete."""
     manager = lab["m1"]
