@@ -21,8 +21,9 @@ class Lan:
         self._ip("".join(f"route replace local {one} dev lo\n" for one in servers))
 
     def _ip(self, batch, machine=None):
-        command = (machine or self.machine).inside("ip", "-batch", "-", new_process_tree=False)
-        subprocess.run(command, input=batch, text=True, check=True, capture_output=True)
+        # Only the network: in Debian 13, `ip` looks up the process of `netns PID` in /proc, and the machine has its own.
+        command = ["nsenter", f"--net=/proc/{(machine or self.machine).pid}/ns/net", "ip", "-batch", "-"]
+        subprocess.run(command, input=batch, text=True, check=True)
 
     def plug_in(self, machine, number):
         """Connects a machine to the switch, with the address 10.88.0.<number>."""
