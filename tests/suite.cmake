@@ -98,7 +98,7 @@ es_test(tidy.all USES builds TIMEOUT 3600 COMMAND ${background} ${dev} build cla
 
 set(programs ${CMAKE_BINARY_DIR}/tests)
 foreach(unit ${units})
-  es_test(unit.${unit} QUICK NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
+  es_test(unit.${unit} QUICK NEEDS build.units tools.docker COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
 endforeach()
 foreach(unit gossip growth linux_store node state) # check.scripts fails if another one has such cases
   es_test(unit.${unit}.slow FIRST TIMEOUT 1800 NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
@@ -170,7 +170,7 @@ set(asan_units ${units})
 set(tsan_units ${threaded_units})
 foreach(preset asan tsan)
   # die_after_fork: the tests of adoption fork a daemon, which starts threads.
-  set(options NEEDS build.${preset} TIMEOUT 2400
+  set(options NEEDS build.${preset} tools.docker TIMEOUT 2400
               ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/toolchains/tsan.supp:die_after_fork=0 ES_PATIENCE=3)
   foreach(unit ${${preset}_units})
     es_test(${preset}.unit.${unit} ${options} COMMAND ${CMAKE_SOURCE_DIR}/build/${preset}/tests/unit_${unit} --test-case-exclude=slow:*)

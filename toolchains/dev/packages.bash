@@ -99,7 +99,7 @@ fetch_docker_clients() {
 # The programs of other people that tests/e2e and tests/bench/test_costs.py use. Only test_tools.py skips those that are missing.
 fetch_e2e_tools() {
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
-  ./dev setup bind9-dnsutils ethtool fish groff-base zsh
+  ./dev setup ethtool fish groff-base zsh
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
   fetch_registry || warn "cannot fetch docker-registry"
   fetch_example_programs || warn "cannot fetch the programs of the examples"

@@ -35,6 +35,7 @@ case ${1:-} in
 esac
 [[ ${1:--} == -* ]] || die "unexpected argument '$1'; see ./dev test --help"
 
+PATH=$EDGESWARM_CACHE/docker-newest:$PATH # unit tests use the client, too
 ./dev build "$ES_PRESET" build.ninja # only configures, and finds new tests
 results=$(mktemp)
 trap 'rm -f "$results"' EXIT
