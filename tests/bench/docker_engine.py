@@ -46,7 +46,7 @@ class DockerEngines:
 
     def docker(self, number, *words, **options):
         socket = f"unix://{self.folder}/{number}/socket"
-        return self.machines[number].run("docker", "-H", socket, *words, **options).stdout.strip()
+        return self.machines[number].run(*self.environment, "docker", "-H", socket, *words, **options).stdout.strip()
 
     def manager_pid(self):
         return children_of(self.processes[0].pid)[0]

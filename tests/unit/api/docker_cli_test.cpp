@@ -170,7 +170,9 @@ TEST_CASE("docker: services") {
 TEST_CASE("docker: images and events") {
   if (!has_docker()) return;
   const CliServer server;
-  check_ok(server, "image ls", "busybox      latest");
+  // Client 29 has another table, with name and tag in one column, unless it gets --no-trunc.
+  check_ok(server, "image ls", "aaaaaaaaaaaa");
+  check_ok(server, "image ls --no-trunc", "busybox      latest");
   check_ok(server, "image inspect busybox --format '{{.Architecture}}'", "amd64");
   check_ok(server, "load -i /proc/self/cmdline", "Loaded image: busybox:latest");
   check_ok(server, "tag busybox tools:1");
