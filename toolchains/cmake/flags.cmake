@@ -93,6 +93,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GRE
   list(REMOVE_ITEM ES_OWN_FLAGS -Werror)
 endif()
 
+# clang 19 warns about a function that std::stable_sort of libstdc++ 12 calls itself. GCC still reports our own uses.
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  list(APPEND ES_OWN_FLAGS -Wno-deprecated-declarations)
+endif()
+
 # GCC collects its garbage whenever its memory has doubled, which takes a tenth of its time for a whole layer.
 cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
 string(REPLACE ";" "/" mib_per_core "${machine}")
