@@ -162,7 +162,7 @@ Status ClusterStory::expect_service(Line& line) {
     ES_CHECK(expect_name(line, "ports", ports_text(service->endpoint.ports)));
     for (const auto& [image, text] : line.options_below("image.")) {
       ES_TRY(const uint64_t expected, parse_number(text));
-      const uint64_t seen = count(tasks, [&image = image](const Task& task) {
+      const uint64_t seen = count(tasks, [&image](const Task& task) {
         return runs(task) && task.spec->container.image == image;
       });
       ES_CHECK(compare("image." + image, std::to_string(expected), std::to_string(seen)));

@@ -157,7 +157,7 @@ void ScriptedRuntime::set_trouble(Trouble trouble) {
   for (auto& [task, state] : containers_) {
     if (!state.held_back) continue;
     state.held_back = false;
-    schedule_.after(milliseconds(1), [this, task = task, run = state.run] {
+    schedule_.after(milliseconds(1), [this, task, run = state.run] {
       const auto found = containers_.find(task);
       if (found == containers_.end() || found->second.run != run) return;
       if (!found->second.last)

@@ -205,14 +205,14 @@ std::string Storm::refused_afterwards() {
   });
   for (const auto& [id, row] : before.rows<es::Node>()) {
     if (!refusal.empty()) return refusal;
-    refusal = refused_afterwards([id = id](const state::Tables& tables) -> Made {
+    refusal = refused_afterwards([id](const state::Tables& tables) -> Made {
       const auto node = tables.node(id);
       return node ? Made(orchestrator::UpdateNode{id, node->meta.version, node->spec}) : Made();
     });
   }
   for (const auto& [id, row] : before.rows<Service>()) {
     if (!refusal.empty()) return refusal;
-    refusal = refused_afterwards([id = id](const state::Tables& tables) -> Made {
+    refusal = refused_afterwards([id](const state::Tables& tables) -> Made {
       const auto service = tables.service(id);
       if (!service) return Made();
       ServiceSpec spec = service->spec;
