@@ -42,9 +42,10 @@ TEST_CASE("timers fire once, in order, and never early") {
   };
   Timer third(loop, [&] { note(3); }), first(loop, [&] { note(1); }),
       second(loop, [&] { note(2); }), never(loop, [&] { note(4); });
-  third.at(began + microseconds(20'500));
+  // Armed in the order of their deadlines, so that a stall between these lines cannot change it.
   first.at(began - seconds(1));
   second.after(milliseconds(10));
+  third.at(loop.now() + microseconds(20'500));
   never.after(milliseconds(5));
   never.cancel();
   CHECK(third.armed());

@@ -236,8 +236,7 @@ TEST_CASE("a reader that does not read fills a queue, not the memory") {
   member.write(hello());
   REQUIRE(soon_polling(loop, [&] { return server.opened.size() == 1; }));
   const ConnectionId id = server.opened[0].id;
-  size_t taken = 0;
-  while (server.transport.send(id, std::string(100'000, 'x')).ok()) ++taken;
+  while (server.transport.send(id, std::string(100'000, 'x')).ok()) continue;
   CHECK(server.transport.queued_bytes(id) <= 1 << 20);
   size_t received = 0;
   CHECK(soon_polling(loop, [&] {  // the member begins to read
