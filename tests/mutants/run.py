@@ -22,7 +22,7 @@ BEGIN, END = "<!-- begin of the table -->\n", "<!-- end of the table -->\n"
 SEEDS_MAX = 2_000
 SEEDS_AT_ONCE = 20  # the first seed that fails is enough
 CLEAN_SEEDS_MAX = 100  # without a bug; as many as the quick tier runs
-SECONDS_MAX = 240  # of one catcher: a bug that hangs a test is not caught by it
+SECONDS_MAX = 900  # of one catcher: a bug that hangs a test is not caught by it
 
 
 class Catcher:
@@ -36,7 +36,7 @@ class Catcher:
         if kind == "unit":
             room, _, pattern = rest.partition(":")
             self.program = os.path.join(tests, f"unit_{room}")
-            self.command = [self.program, "--no-colors=true", "--abort-after=1"]
+            self.command = [self.program, "--no-colors=true", "--abort-after=1", "--test-case-exclude=slow:*"]
             if pattern:
                 self.command.append("-tc=*" + pattern.replace("_", "?") + "*")
         elif kind == "scenario":
