@@ -87,11 +87,12 @@ es_build(smoke smoke fuzz_targets)
 
 # --- checks
 
+# In the background, they get hardly any processor time until a first build has ended.
 es_test(check.rules QUICK COMMAND ${python} tests/check/rules.py)
-es_test(check.format QUICK COMMAND ${background} ${dev} format --check)
-es_test(check.headers QUICK COMMAND ${background} ${python} tests/check/headers.py build/${native})
-es_test(check.unreached QUICK NEEDS build.daemon COMMAND ${background} ${python} tests/check/unreached.py build/${native})
-es_test(check.scripts QUICK COMMAND ${background} ${pytest} tests/check)
+es_test(check.format QUICK TIMEOUT 3600 COMMAND ${background} ${dev} format --check)
+es_test(check.headers QUICK TIMEOUT 3600 COMMAND ${background} ${python} tests/check/headers.py build/${native})
+es_test(check.unreached QUICK TIMEOUT 3600 NEEDS build.daemon COMMAND ${background} ${python} tests/check/unreached.py build/${native})
+es_test(check.scripts QUICK TIMEOUT 3600 COMMAND ${background} ${pytest} tests/check)
 es_test(tidy.all USES builds TIMEOUT 3600 COMMAND ${background} ${dev} build clang)
 
 # --- unit tests, scenarios and the simulator
