@@ -33,7 +33,7 @@ constexpr uint8_t kToAll = kToManagers | bit(Receiver::kWorker);
 
 constexpr size_t kKiB = 1024;
 constexpr size_t kFew = 4 * kKiB;        // a few numbers and addresses
-constexpr size_t kFrame = 4'096 * kKiB;  // the largest message (platform/linux/net/frame.h)
+constexpr size_t kFrame = 4'096 * kKiB;  // the largest message (platform/linux/transport/frame.h)
 
 // A list of small items needs more bytes in memory than on the wire: a reported task three times as
 // many, an assigned task or a label eight to sixteen times. Short messages get a small budget.

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/planted_bug.h"
-#include "core/orchestrator/size.h"
+#include "core/orchestrator/commands/size.h"
 
 namespace es::node {
 

@@ -13,7 +13,7 @@
 #include "core/identity/certificate_policy.h"
 #include "core/model/peer_identity.h"
 #include "core/node/message.h"
-#include "core/orchestrator/command.h"
+#include "core/orchestrator/commands/command.h"
 #include "core/ports/store.h"
 #include "core/state/event.h"
 

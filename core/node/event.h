@@ -13,7 +13,7 @@
 #include "core/base/time.h"
 #include "core/model/peer_identity.h"
 #include "core/node/message.h"
-#include "core/orchestrator/command.h"
+#include "core/orchestrator/commands/command.h"
 #include "core/ports/runtime.h"
 #include "core/ports/store.h"
 

@@ -6,7 +6,7 @@
 #include "core/base/planted_bug.h"
 #include "core/node/authority_rotation.h"
 #include "core/node/versions.h"
-#include "core/orchestrator/size.h"
+#include "core/orchestrator/commands/size.h"
 #include "core/state/bounds.h"
 
 namespace es::node {

@@ -5,7 +5,7 @@
 
 #include "core/node/leader.h"
 #include "core/node/versions.h"
-#include "core/orchestrator/size.h"
+#include "core/orchestrator/commands/size.h"
 #include "core/wire/codec.h"
 
 namespace es::node {

@@ -6,7 +6,7 @@
 #include "core/base/planted_bug.h"
 #include "core/node/leader.h"
 #include "core/orchestrator/enforcer.h"
-#include "core/orchestrator/size.h"
+#include "core/orchestrator/commands/size.h"
 #include "core/state/bounds.h"
 
 namespace es::node {

@@ -14,7 +14,7 @@
 #include "core/identity/authorization.h"
 #include "core/model/address.h"
 #include "core/model/node.h"
-#include "core/orchestrator/command.h"
+#include "core/orchestrator/commands/command.h"
 #include "core/raft/message.h"
 #include "core/wire/join.h"
 #include "core/wire/session.h"

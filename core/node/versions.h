@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "core/base/result.h"
-#include "core/orchestrator/command.h"
+#include "core/orchestrator/commands/command.h"
 #include "core/state/draft.h"
 #include "core/state/tables.h"
 

@@ -10,7 +10,7 @@
 
 #include "core/base/result.h"
 #include "services/api/cluster_control.h"
-#include "services/api/event_log.h"
+#include "services/api/streams/event_log.h"
 #include "services/http/responder.h"
 #include "services/json/json.h"
 

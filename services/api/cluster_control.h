@@ -18,7 +18,7 @@
 #include "core/model/address.h"
 #include "core/model/cluster.h"
 #include "core/model/node.h"
-#include "core/orchestrator/command.h"
+#include "core/orchestrator/commands/command.h"
 #include "core/ports/board.h"
 #include "core/ports/image_supply.h"
 #include "core/ports/images.h"
@@ -26,9 +26,9 @@
 #include "core/state/tables.h"
 #include "core/wire/log_stream.h"
 #include "services/api/news.h"
-#include "services/api/watchers.h"
+#include "services/api/streams/watchers.h"
 
-namespace es::local {
+namespace es::container_api {
 struct Local;
 }
 
@@ -190,8 +190,8 @@ class ClusterControl {
   virtual std::unique_ptr<ImageLoad> load_image(ImageLoad::Events events) = 0;
   virtual ports::ImageSupply* supply() { return nullptr; }  // null: there are no registries
 
-  // Only for the routes of services/local.
-  virtual local::Local* local() { return nullptr; }
+  // Only for the routes of services/container_api.
+  virtual container_api::Local* local() { return nullptr; }
 
   // Null if the daemon could not open its runtime. Do not keep the pointer.
   virtual ports::Volumes* volumes() { return nullptr; }

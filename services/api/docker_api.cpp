@@ -3,8 +3,8 @@
 #include <exception>
 
 #include "services/api/access.h"
-#include "services/api/routes.h"
-#include "services/api/unsupported.h"
+#include "services/api/routes/routes.h"
+#include "services/api/routes/unsupported.h"
 
 namespace es::api {
 

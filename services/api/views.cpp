@@ -1,7 +1,7 @@
 #include "services/api/views.h"
 
 #include "core/base/base64.h"
-#include "services/api/shapes.h"
+#include "services/api/documents/shapes.h"
 
 namespace es::api {
 

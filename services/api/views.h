@@ -4,7 +4,7 @@
 #include "core/model/service.h"
 #include "core/model/task.h"
 #include "services/api/cluster_control.h"
-#include "services/api/documents.h"
+#include "services/api/documents/documents.h"
 
 namespace es::api {
 

@@ -4,11 +4,11 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "services/cli/advice.h"
+#include "services/cli/args/advice.h"
 #include "services/cli/commands.h"
-#include "services/cli/help.h"
-#include "services/cli/human.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/help.h"
+#include "services/cli/format/human.h"
+#include "services/cli/args/syntax.h"
 #include "services/daemon/version.h"
 
 namespace es::cli {

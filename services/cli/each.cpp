@@ -1,6 +1,6 @@
 #include "services/cli/each.h"
 
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 
 namespace es::cli {
 

@@ -1,5 +1,5 @@
 # Connects core, platform and services.
-es_module(daemon DEPS driver node linux board json http images supply local logs api cli version EXCEPT main.cpp)
+es_module(daemon DEPS driver node linux board json http images distribution container_api logs api cli version EXCEPT main.cpp)
 
 # Each build looks up the commit. This file is compiled only if the commit has changed.
 set(commit ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp)

@@ -123,7 +123,7 @@ api::DaemonFacts Control::facts() const {
                  {"Flushes", wear.flushes},
                  {"Checkpoints", wear.checkpoints},
                  {"Repairs", wear.repairs}};
-  const network::TaskNetwork* const network = daemon_.network();
+  const dataplane::TaskNetwork* const network = daemon_.network();
   if (network == nullptr) return facts;
   std::ranges::copy(network->obstacles(), std::back_inserter(facts.warnings));
   NodeDescription own = daemon_.description();
@@ -283,7 +283,7 @@ Result<RootCa> Control::new_authority() {
 }
 
 ports::ImageSupply* Control::supply() { return &daemon_.supply(); }
-local::Local* Control::local() { return &daemon_.local(); }
+container_api::Local* Control::local() { return &daemon_.local(); }
 ports::Images& Control::images() { return daemon_.images(); }
 ports::Volumes* Control::volumes() { return daemon_.volumes(); }
 

@@ -52,7 +52,7 @@ class Control final : public api::ClusterControl {
 
   ports::Images& images() override;
   ports::ImageSupply* supply() override;
-  local::Local* local() override;
+  container_api::Local* local() override;
   ports::Volumes* volumes() override;
   std::unique_ptr<api::ImageLoad> load_image(api::ImageLoad::Events events) override;
 

@@ -15,14 +15,14 @@
 #include "platform/linux/board/troubles.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/random.h"
-#include "platform/linux/network/kernel_support.h"
+#include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/folder.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/systemd.h"
 #include "services/cli/command.h"
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 #include "services/daemon/control.h"
 #include "services/daemon/version.h"
 
@@ -122,10 +122,10 @@ Status Daemon::open_images() {
   image_options.post = poster();
   ES_TRY(images_, images::LocalImages::open(std::move(image_options)));
   for (const std::string& warning : images_->warnings()) warn(warning);
-  supply::ClusterLink& link = *this;
-  supply_ = std::make_unique<supply::ImageSupply>(
+  distribution::ClusterLink& link = *this;
+  supply_ = std::make_unique<distribution::ImageSupply>(
       loop_, poster(), link, *images_,
-      supply::SupplyOptions{options_.registries, options_.share_bytes_per_second},
+      distribution::SupplyOptions{options_.registries, options_.share_bytes_per_second},
       [this](const std::string& line) { log(line); });
   return {};
 }
@@ -222,7 +222,7 @@ BoardReadings Daemon::read_board() {
 }
 
 void Daemon::describe_networks() {
-  const network::NetworkSupport support = network::try_networks();
+  const dataplane::NetworkSupport support = dataplane::try_networks();
   description_.task_networks = support.tasks.ok();
   description_.overlay_networks = support.overlay.ok();
   description_.ipv6_networks = support.ipv6.ok();
@@ -234,7 +234,7 @@ void Daemon::describe_networks() {
 // A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such
 // networks.
 std::string Daemon::use_tunnel_key(crypto::Secret key) {
-  auto public_key = network::try_encrypted_networks(key.view());
+  auto public_key = dataplane::try_encrypted_networks(key.view());
   if (!public_key.ok()) {
     log("encrypted networks need WireGuard in the kernel, which this node does not have: " +
         public_key.error().message);
@@ -328,8 +328,8 @@ std::string Daemon::runtime_name() const {
 Status Daemon::open_api() {
   control_ = std::make_unique<Control>(*this);
   local_ =
-      std::make_unique<local::Local>(poster(), images_->store(), [this] { return runtime_.get(); });
-  api_ = std::make_unique<api::DockerApi>(*control_, local::routes());
+      std::make_unique<container_api::Local>(poster(), images_->store(), [this] { return runtime_.get(); });
+  api_ = std::make_unique<api::DockerApi>(*control_, container_api::routes());
   http::ServerOptions server_options;
   server_options.path = cli::socket_in(options_.run_dir);
   server_options.common_headers = api::DockerApi::common_headers(*control_);

@@ -24,13 +24,13 @@
 #include "services/daemon/member.h"
 #include "services/http/server.h"
 #include "services/images/local_images.h"
-#include "services/local/local.h"
+#include "services/container_api/container_api.h"
 
 namespace es::daemon {
 
 class Control;
 
-class Daemon final : private supply::ClusterLink {
+class Daemon final : private distribution::ClusterLink {
  public:
   // `shim` is the executable file of the task monitor. Errors: kIo, kCorrupt, kPrecondition; one
   // sentence for the operator.
@@ -69,15 +69,15 @@ class Daemon final : private supply::ClusterLink {
   const NodeDescription& description() const { return description_; }
   const std::vector<std::string>& warnings() const { return warnings_; }
   images::LocalImages& images() { return *images_; }
-  supply::ImageSupply& supply() { return *supply_; }
-  local::Local& local() { return *local_; }
+  distribution::ImageSupply& supply() { return *supply_; }
+  container_api::Local& local() { return *local_; }
   store::StoreCounters store_counters() const {
     return store_ ? store_->counters() : store::StoreCounters{};
   }
   // "crun 1.8.1"; without the version until the program has reported it.
   std::string runtime_name() const;
   // Null if the daemon could not open its runtime.
-  const network::TaskNetwork* network() const { return runtime_ ? &runtime_->network() : nullptr; }
+  const dataplane::TaskNetwork* network() const { return runtime_ ? &runtime_->network() : nullptr; }
   ports::Volumes* volumes() { return runtime_ ? &runtime_->volumes() : nullptr; }
 
   api::Watchers<api::News>& watchers() { return watchers_; }
@@ -171,7 +171,7 @@ class Daemon final : private supply::ClusterLink {
   std::optional<crypto::Aead> aead_;
   std::unique_ptr<store::SqliteStore> store_;
   std::unique_ptr<images::LocalImages> images_;
-  std::unique_ptr<supply::ImageSupply> supply_;
+  std::unique_ptr<distribution::ImageSupply> supply_;
   std::unique_ptr<runtime::ContainerRuntime> runtime_;
   std::string runtime_version_;
   std::thread asks_version_;
@@ -188,7 +188,7 @@ class Daemon final : private supply::ClusterLink {
   api::Done<void> leave_done_;
   api::Watchers<api::News> watchers_;
 
-  std::unique_ptr<local::Local> local_;
+  std::unique_ptr<container_api::Local> local_;
   std::unique_ptr<Control> control_;
   std::unique_ptr<api::DockerApi> api_;
   std::unique_ptr<http::Server> server_;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "platform/linux/net/interfaces.h"
+#include "platform/linux/transport/interfaces.h"
 #include "services/cli/settings/config_file.h"
 #include "services/daemon/daemon.h"
 
@@ -35,7 +35,7 @@ void Enrollment::attempt() {
                         [this](const Status& joined) { attempted(joined); });
   }
   // A cluster at the loopback address would stay there.
-  if (settings.advertise_address.empty() && !linux_net::has_lan())
+  if (settings.advertise_address.empty() && !transport::has_lan())
     return attempted(unavailable("this board has no network address"));
   daemon_.init({{}, settings.advertise_address, false, {}}, [this](const Result<NodeId>& created) {
     attempted(created.ok() ? Status() : created.error());

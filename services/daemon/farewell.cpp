@@ -18,7 +18,7 @@ Farewell::Farewell(loop::Loop& loop, const crypto::NodeIdentity& identity,
            }),
       links_(loop, {},
              {.on_message =
-                  [this](const PeerIdentity&, linux_net::Channel, std::string_view answer) {
+                  [this](const PeerIdentity&, transport::Channel, std::string_view answer) {
                     if (driver::kind_of(answer) != identity::MessageKind::kRemoved) return;
                     is_removed_ = true;
                     end_.after(milliseconds(0));

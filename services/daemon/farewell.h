@@ -6,7 +6,7 @@
 
 #include "core/wire/join.h"
 #include "platform/linux/crypto/node_identity.h"
-#include "platform/linux/net/peer_links.h"
+#include "platform/linux/transport/peer_links.h"
 
 namespace es::daemon {
 
@@ -23,7 +23,7 @@ class Farewell {
  private:
   bool is_removed_ = false;
   loop::Timer end_;
-  linux_net::PeerLinks links_;
+  transport::PeerLinks links_;
 };
 
 }  // namespace es::daemon

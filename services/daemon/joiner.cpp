@@ -35,7 +35,7 @@ void Joiner::ask_next() {
   const SocketAddress manager = to_ask_.front();
   to_ask_.erase(to_ask_.begin());
   asked_.insert(manager);
-  call_ = std::make_unique<linux_net::NewcomerCall>(
+  call_ = std::make_unique<transport::NewcomerCall>(
       loop_, manager, authority_, driver::encode(driver::Envelope{node::Message{request_}}),
       kCallPatience,
       [this, manager](Result<std::string> answer) { answered(manager, std::move(answer)); });
@@ -44,7 +44,7 @@ void Joiner::ask_next() {
 // No known address has answered. Managers may still be on this LAN.
 void Joiner::search() {
   searched_ = true;
-  finder_ = std::make_unique<linux_net::DiscoveryFinder>(
+  finder_ = std::make_unique<transport::DiscoveryFinder>(
       loop_, authority_,
       [this](std::vector<SocketAddress> found) {
         to_ask_.insert(to_ask_.end(), found.begin(), found.end());
@@ -54,7 +54,7 @@ void Joiner::search() {
         finder_.reset();
         if (!call_) next_.after(milliseconds(0));
       });
-  if (const Status started = finder_->start(loop_.now() + linux_net::kSearchTime); !started.ok()) {
+  if (const Status started = finder_->start(loop_.now() + transport::kSearchTime); !started.ok()) {
     tried_.push_back("LAN: " + started.error().message);
     finder_.reset();
     next_.after(milliseconds(0));

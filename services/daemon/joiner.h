@@ -14,8 +14,8 @@
 #include "core/node/desk.h"
 #include "core/wire/join.h"
 #include "platform/linux/crypto/node_identity.h"
-#include "platform/linux/net/discovery.h"
-#include "platform/linux/net/newcomer_call.h"
+#include "platform/linux/transport/discovery.h"
+#include "platform/linux/transport/newcomer_call.h"
 
 namespace es::daemon {
 
@@ -56,8 +56,8 @@ class Joiner {
   std::vector<SocketAddress> to_ask_;
   std::set<SocketAddress> asked_;
   std::vector<std::string> tried_;  // address and outcome, for the error message
-  std::unique_ptr<linux_net::NewcomerCall> call_;
-  std::unique_ptr<linux_net::DiscoveryFinder> finder_;
+  std::unique_ptr<transport::NewcomerCall> call_;
+  std::unique_ptr<transport::DiscoveryFinder> finder_;
   bool searched_ = false;
   loop::Timer next_;
 };

@@ -16,7 +16,7 @@
 #include "services/daemon/log_relay.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/peer_transport.h"
-#include "services/supply/image_supply.h"
+#include "services/distribution/image_supply.h"
 
 namespace es::daemon {
 
@@ -26,7 +26,7 @@ struct MemberPorts {
   ports::Store& store;
   ports::Images& images;
   ports::Runtime& runtime;
-  supply::ImageSupply& supply;
+  distribution::ImageSupply& supply;
   const crypto::Vault& vault;
   std::function<std::string(TaskId)> log_directory;
   // Takes the node's private key for encrypted networks, and returns the public one. Empty: the
@@ -63,8 +63,8 @@ class Member final : private driver::Host {
   const node::Firmware& node() const { return driver_->node(); }
   const crypto::NodeIdentity& identity() const { return signer_.identity(); }
   LogRelay& logs() { return logs_; }
-  const linux_net::PeerLinks& links() const { return transport_.links(); }
-  const linux_net::GossipSocket& gossip_socket() const { return transport_.gossip_socket(); }
+  const transport::PeerLinks& links() const { return transport_.links(); }
+  const transport::GossipSocket& gossip_socket() const { return transport_.gossip_socket(); }
 
  private:
   Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity);

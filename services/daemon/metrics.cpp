@@ -148,7 +148,7 @@ std::vector<api::Metric> Control::metrics() const {
   all.push_back(counter("edgeswarm_gossip_unreadable_total",
                         "Datagrams that could not be decrypted",
                         member->gossip_socket().counters().unreadable));
-  const linux_net::TlsTransport::Counters& links = member->links().counters();
+  const transport::TlsTransport::Counters& links = member->links().counters();
   all.push_back(counter("edgeswarm_links_refused_total", "Peers refused because of their identity",
                         links.refused));
   all.push_back(counter("edgeswarm_links_protocol_errors_total",

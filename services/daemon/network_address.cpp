@@ -15,10 +15,10 @@
 #include "core/model/ipv4.h"
 #include "core/model/ipv6.h"
 #include "core/model/limits.h"
-#include "platform/linux/net/native_address.h"
-#include "platform/linux/net/probes.h"
-#include "platform/linux/network/names.h"
-#include "platform/linux/network/route.h"
+#include "platform/linux/transport/native_address.h"
+#include "platform/linux/transport/probes.h"
+#include "platform/linux/dataplane/names.h"
+#include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
@@ -39,7 +39,7 @@ std::string range_around(const std::string& ip, const sockaddr* mask) {
   if (const auto bytes = parse_ipv6(ip))
     return ipv6_range_text(read_big_endian(std::string_view(*bytes).substr(0, 8)));
   const auto address = parse_ipv4(ip);
-  const auto bits = parse_ipv4(mask != nullptr ? linux_net::from_native(mask).ip : "");
+  const auto bits = parse_ipv4(mask != nullptr ? transport::from_native(mask).ip : "");
   if (!address || !bits || *bits == UINT32_MAX) return {};
   return Subnet::around(*address, static_cast<uint32_t>(std::popcount(*bits))).to_string();
 }
@@ -51,8 +51,8 @@ std::vector<LocalAddress> local_addresses() {
   std::vector<LocalAddress> found;
   for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next) {
     if (one->ifa_addr == nullptr || (one->ifa_flags & IFF_UP) == 0) continue;
-    if (network::is_for_tasks(one->ifa_name)) continue;  // other nodes do not reach it
-    const std::string ip = linux_net::from_native(one->ifa_addr).ip;
+    if (dataplane::is_for_tasks(one->ifa_name)) continue;  // other nodes do not reach it
+    const std::string ip = transport::from_native(one->ifa_addr).ip;
     // A link-local address needs a zone, which differs on each node
     if (ip.empty() || ip.starts_with("fe80:")) continue;
     found.push_back({one->ifa_name, ip, range_around(ip, one->ifa_netmask),
@@ -98,10 +98,10 @@ Result<SocketAddress> resolve(const std::string& wish, uint16_t default_port,
 
 // Empty for a default route, which VPNs also write as two halves, and for a single host: a VPN may
 // add and remove one for each of its peers.
-std::string routed_range(const network::IpRange& route) {
+std::string routed_range(const dataplane::IpRange& route) {
   constexpr uint64_t kLinkLocal = uint64_t{0xfe80} << 48;
   const auto& [first, bits] = route;
-  if (first.family == network::Family::kIpv6)
+  if (first.family == dataplane::Family::kIpv6)
     return bits == 64 && first.prefix != kLinkLocal ? ipv6_range_text(first.prefix) : "";
   return bits >= 8 && bits < 32 ? Subnet{first.last, bits}.to_string() : "";
 }
@@ -119,9 +119,9 @@ Result<SocketAddress> listen_wish(const std::string& text, uint16_t default_port
 }
 
 Status check_listen(const SocketAddress& control, uint16_t gossip_port) {
-  ES_CHECK(linux_net::try_to_bind(control, SOCK_STREAM));
-  ES_CHECK(linux_net::try_to_bind({control.ip, gossip_port}, SOCK_DGRAM));
-  return linux_net::try_to_bind({control.ip, gossip_port}, SOCK_STREAM);
+  ES_CHECK(transport::try_to_bind(control, SOCK_STREAM));
+  ES_CHECK(transport::try_to_bind({control.ip, gossip_port}, SOCK_DGRAM));
+  return transport::try_to_bind({control.ip, gossip_port}, SOCK_STREAM);
 }
 
 Result<SocketAddress> advertised_address(const std::string& wish, const SocketAddress& listen) {
@@ -170,7 +170,7 @@ std::vector<std::string> connected_ranges() {
     interfaces.insert(address.interface);
   }
   for (const std::string& interface : interfaces) {
-    for (const network::IpRange& route : network::routes_through(interface))
+    for (const dataplane::IpRange& route : dataplane::routes_through(interface))
       add(routed_range(route));
   }
   return {ranges.begin(), ranges.end()};

@@ -6,9 +6,9 @@ namespace es::daemon {
 
 namespace {
 
-linux_net::Channel linux_channel(ports::Channel channel) {
-  return channel == ports::Channel::kBulk ? linux_net::Channel::kBulk
-                                          : linux_net::Channel::kControl;
+transport::Channel linux_channel(ports::Channel channel) {
+  return channel == ports::Channel::kBulk ? transport::Channel::kBulk
+                                          : transport::Channel::kControl;
 }
 
 }  // namespace
@@ -17,24 +17,24 @@ PeerTransport::PeerTransport(loop::Loop& loop, std::function<void(std::string)> 
     : loop_(loop),
       log_(std::move(log)),
       links_(loop, {}, link_callbacks(),
-             [this](linux_net::LogLevel, std::string_view line) { log_(std::string(line)); }) {}
+             [this](transport::LogLevel, std::string_view line) { log_(std::string(line)); }) {}
 
-linux_net::PeerLinks::Callbacks PeerTransport::link_callbacks() {
-  linux_net::PeerLinks::Callbacks callbacks;
-  callbacks.on_message = [this](const PeerIdentity& from, linux_net::Channel,
+transport::PeerLinks::Callbacks PeerTransport::link_callbacks() {
+  transport::PeerLinks::Callbacks callbacks;
+  callbacks.on_message = [this](const PeerIdentity& from, transport::Channel,
                                 std::string_view payload) { listener_->on_message(from, payload); };
-  callbacks.on_down = [this](NodeId node, linux_net::Channel channel,
-                             const linux_net::Closed& closed) {
-    const bool bulk = channel == linux_net::Channel::kBulk;
+  callbacks.on_down = [this](NodeId node, transport::Channel channel,
+                             const transport::Closed& closed) {
+    const bool bulk = channel == transport::Channel::kBulk;
     // A log stream ends with its connection, no matter which side closed it.
-    if (!bulk && closed.kind == linux_net::CloseKind::kByUs) return;
+    if (!bulk && closed.kind == transport::CloseKind::kByUs) return;
     listener_->on_peer_lost(node, bulk ? ports::Channel::kBulk : ports::Channel::kControl);
   };
   callbacks.on_met = [this](const PeerIdentity& peer, const SocketAddress& address) {
     if (peer.role != NodeRole::kManager) return;
     listener_->on_manager_found(peer.node, address);
   };
-  callbacks.on_stranger = [this](linux_net::ConnectionId connection, const SocketAddress& from,
+  callbacks.on_stranger = [this](transport::ConnectionId connection, const SocketAddress& from,
                                  std::string_view payload) {
     listener_->on_stranger(connection, from, payload);
   };
@@ -50,15 +50,15 @@ Status PeerTransport::open(Listener& listener, const crypto::NodeIdentity& ident
   static_cast<void>(control);
   const SocketAddress gossip_address{listen.ip, gossip_port};
   ES_TRY(auto keys, crypto::KeyRing::make(gossip_keys));
-  gossip_ = std::make_unique<linux_net::GossipSocket>(
+  gossip_ = std::make_unique<transport::GossipSocket>(
       loop_, std::move(keys), [this](const SocketAddress& from, std::string_view payload) {
         listener_->on_datagram(from, payload);
       });
   ES_TRY(const SocketAddress udp, gossip_->open(gossip_address));
   static_cast<void>(udp);
   ES_TRY(auto exchange_keys, crypto::KeyRing::make(gossip_keys));
-  exchange_ = std::make_unique<linux_net::GossipExchange>(
-      loop_, linux_net::GossipExchange::Limits{}, std::move(exchange_keys),
+  exchange_ = std::make_unique<transport::GossipExchange>(
+      loop_, transport::GossipExchange::Limits{}, std::move(exchange_keys),
       [this](const SocketAddress&, std::string_view question) {
         listener_->on_sync(question);
         return std::string();  // if gossip answers, it uses another exchange
@@ -109,7 +109,7 @@ void PeerTransport::answer_seekers(Managers managers) {
   managers_ = managers;
   if (!managers) return;
   responder_ =
-      std::make_unique<linux_net::DiscoveryResponder>(loop_, authority_, std::move(managers));
+      std::make_unique<transport::DiscoveryResponder>(loop_, authority_, std::move(managers));
   if (const Status opened = responder_->start(); !opened.ok()) {
     log_("other nodes cannot find this manager on the LAN: " + opened.error().message);
   }
@@ -117,14 +117,14 @@ void PeerTransport::answer_seekers(Managers managers) {
 
 void PeerTransport::seek_managers() {
   if (finder_) return;
-  finder_ = std::make_unique<linux_net::DiscoveryFinder>(
+  finder_ = std::make_unique<transport::DiscoveryFinder>(
       loop_, authority_,
       [this](const std::vector<SocketAddress>& found) {
         for (const SocketAddress& address : found) links_.meet(address);
       },
       [this] { finder_.reset(); });
   // There is no LAN yet; the caller tries again later
-  if (!finder_->start(loop_.now() + linux_net::kSearchTime).ok()) finder_.reset();
+  if (!finder_->start(loop_.now() + transport::kSearchTime).ok()) finder_.reset();
 }
 
 }  // namespace es::daemon

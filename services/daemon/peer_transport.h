@@ -11,10 +11,10 @@
 
 #include "core/ports/transport.h"
 #include "platform/linux/crypto/node_identity.h"
-#include "platform/linux/net/discovery.h"
-#include "platform/linux/net/gossip_exchange.h"
-#include "platform/linux/net/gossip_socket.h"
-#include "platform/linux/net/peer_links.h"
+#include "platform/linux/transport/discovery.h"
+#include "platform/linux/transport/gossip_exchange.h"
+#include "platform/linux/transport/gossip_socket.h"
+#include "platform/linux/transport/peer_links.h"
 
 namespace es::daemon {
 
@@ -41,23 +41,23 @@ class PeerTransport final : public ports::Transport {
   void answer_seekers(Managers managers) override;
   void seek_managers() override;
 
-  const linux_net::PeerLinks& links() const { return links_; }
+  const transport::PeerLinks& links() const { return links_; }
   // Pre: open().
-  const linux_net::GossipSocket& gossip_socket() const { return *gossip_; }
+  const transport::GossipSocket& gossip_socket() const { return *gossip_; }
 
  private:
-  linux_net::PeerLinks::Callbacks link_callbacks();
+  transport::PeerLinks::Callbacks link_callbacks();
 
   loop::Loop& loop_;
   std::function<void(std::string)> log_;
   Listener* listener_ = nullptr;
   crypto::Digest authority_{};
   Managers managers_;  // of the responder
-  linux_net::PeerLinks links_;
-  std::unique_ptr<linux_net::GossipSocket> gossip_;
-  std::unique_ptr<linux_net::GossipExchange> exchange_;
-  std::unique_ptr<linux_net::DiscoveryResponder> responder_;
-  std::unique_ptr<linux_net::DiscoveryFinder> finder_;  // while it searches the LAN
+  transport::PeerLinks links_;
+  std::unique_ptr<transport::GossipSocket> gossip_;
+  std::unique_ptr<transport::GossipExchange> exchange_;
+  std::unique_ptr<transport::DiscoveryResponder> responder_;
+  std::unique_ptr<transport::DiscoveryFinder> finder_;  // while it searches the LAN
 };
 
 }  // namespace es::daemon

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "platform/linux/os/systemd.h"
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 #include "services/daemon/daemon.h"
 
 namespace es::daemon {

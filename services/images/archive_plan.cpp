@@ -4,8 +4,8 @@
 #include <set>
 
 #include "core/model/image_reference.h"
-#include "platform/linux/images/layer_store.h"
-#include "platform/linux/images/rooted_dir.h"
+#include "platform/linux/layers/layer_store.h"
+#include "platform/linux/layers/rooted_dir.h"
 #include "services/images/image_config.h"
 #include "services/images/lenient_json.h"
 #include "services/images/manifest.h"
@@ -32,7 +32,7 @@ struct Offer {
 
 class Planner {
  public:
-  Planner(const ArchiveContents& contents, const Platform& node)
+  Planner(const layers::ArchiveContents& contents, const Platform& node)
       : contents_(&contents), node_(&node) {}
 
   Result<std::vector<PlannedImage>> from_docker_manifest(const std::string& text) const;
@@ -51,7 +51,7 @@ class Planner {
                        const std::vector<std::string>& digests) const;
   Result<std::string> follow_links(const std::string& path) const;
 
-  const ArchiveContents* contents_;
+  const layers::ArchiveContents* contents_;
   const Platform* node_;
   size_t descriptors_ = 0;     // visited
   size_t document_bytes_ = 0;  // read
@@ -79,7 +79,7 @@ Status add_tag(PlannedImage& planned, const std::string& name) {
 }
 
 Result<std::string> Planner::follow_links(const std::string& path) const {
-  ES_TRY(std::string at, RootedDir::clean(path));
+  ES_TRY(std::string at, layers::RootedDir::clean(path));
   for (int links = 0; links < kLinksMax; ++links) {
     const auto link = contents_->links.find(at);
     if (link == contents_->links.end()) return at;
@@ -100,7 +100,7 @@ Status Planner::attach_layers(PlannedImage& planned, const std::vector<std::stri
     const auto found = contents_->layers.find(path);
     if (found == contents_->layers.end())
       return invalid("layer \"" + paths[i] + "\" is in the manifest, but not in the archive");
-    const UnpackedLayer& layer = found->second;
+    const layers::UnpackedLayer& layer = found->second;
     const bool blob_fits = digests.empty() || layer.blob_digest == digests[i];
     if (!blob_fits || layer.diff_id != diff_ids[i]) {
       return invalid("layer \"" + paths[i] + "\" does not match its digest");
@@ -158,7 +158,7 @@ Result<std::string> Planner::document(const std::string& digest) {
   document_bytes_ += found->second.size();
   if (document_bytes_ > kVisitedBytesMax)
     return Error{Errc::kLimit, "the archive's indexes refer to the same documents too often"};
-  if (digest_of(found->second) != digest)
+  if (layers::digest_of(found->second) != digest)
     return invalid("the content of " + digest + " does not match this digest");
   return found->second;
 }
@@ -291,7 +291,7 @@ Result<bool> names_index(const std::string& text) {
 // Since version 25, `docker save` writes both files. manifest.json has all names. But if an image
 // supports several platforms (an index in index.json), manifest.json lists only the platform of the
 // machine that saved it.
-Result<std::vector<PlannedImage>> plan_images(const ArchiveContents& contents,
+Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& contents,
                                               const Platform& node) {
   Planner planner(contents, node);
   const auto manifest = contents.documents.find("manifest.json");

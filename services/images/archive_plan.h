@@ -9,7 +9,7 @@
 #include "core/base/result.h"
 #include "core/model/platform.h"
 #include "core/ports/images.h"
-#include "platform/linux/images/archive_reader.h"
+#include "platform/linux/layers/archive_reader.h"
 
 namespace es::images {
 
@@ -18,11 +18,11 @@ struct PlannedImage {
   std::string config_text;
   std::vector<std::string>
       manifests;  // and indexes, that lead from its digests to its configuration
-  std::vector<const UnpackedLayer*> layers;  // lowest first; point into `contents`
+  std::vector<const layers::UnpackedLayer*> layers;  // lowest first; point into `contents`
 };
 
 // Errors: kInvalid, kLimit.
-Result<std::vector<PlannedImage>> plan_images(const ArchiveContents& contents,
+Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& contents,
                                               const Platform& node);
 
 }  // namespace es::images

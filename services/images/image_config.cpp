@@ -1,7 +1,7 @@
 #include "services/images/image_config.h"
 
 #include "core/model/image_reference.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/images/lenient_json.h"
 #include "services/json/time_text.h"
 
@@ -93,7 +93,7 @@ Result<ports::Image> read_image_config(std::string_view json_text) {
   auto image = document.ok() ? read(*document) : Result<ports::Image>(std::move(document).error());
   if (!image.ok())
     return Error{image.error().code, "the image's configuration: " + image.error().message};
-  image->id = digest_of(json_text);
+  image->id = layers::digest_of(json_text);
   return image;
 }
 

@@ -1,7 +1,7 @@
 #include "services/images/image_index.h"
 
 #include "core/wire/codec.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 
@@ -20,7 +20,7 @@ Result<Index> read_index(const std::string& path) {
   if (!file.ok()) return std::move(file).error();
   const std::string_view bytes = *file;
   const size_t line = bytes.find('\n');
-  if (line == bytes.npos || digest_of(bytes.substr(line + 1)) != bytes.substr(0, line)) {
+  if (line == bytes.npos || layers::digest_of(bytes.substr(line + 1)) != bytes.substr(0, line)) {
     return corrupt(path + " is damaged");
   }
   return wire::decode<Index>(bytes.substr(line + 1));
@@ -28,7 +28,7 @@ Result<Index> read_index(const std::string& path) {
 
 Status write_index(const std::string& path, const Index& index) {
   const std::string bytes = wire::encode(index);
-  return os::write_file_atomically(path, digest_of(bytes) + "\n" + bytes, 0600);
+  return os::write_file_atomically(path, layers::digest_of(bytes) + "\n" + bytes, 0600);
 }
 
 }  // namespace es::images

@@ -17,7 +17,7 @@ IndexEntry entry_of(const PlannedImage& planned) {
   const ports::Image& image = planned.image;
   IndexEntry entry{image.id,        image.tags,        image.layers,  image.size_bytes, {},
                    image.platforms, image.copied_tags, image.digests, image.is_copy};
-  for (const std::string& text : planned.manifests) entry.blobs.push_back(digest_of(text));
+  for (const std::string& text : planned.manifests) entry.blobs.push_back(layers::digest_of(text));
   return entry;
 }
 
@@ -75,7 +75,7 @@ std::string index_path(const std::string& dir) { return dir + "/index"; }
 }  // namespace
 
 Result<ImageLibrary> ImageLibrary::open(const std::string& dir) {
-  ES_TRY(LayerStore store, LayerStore::open(dir));
+  ES_TRY(layers::LayerStore store, layers::LayerStore::open(dir));
   ImageLibrary library(dir, std::move(store));
   auto index = read_index(index_path(dir));
   if (!index.ok() && index.error().code != Errc::kCorrupt) return std::move(index).error();
@@ -139,8 +139,8 @@ Result<std::vector<std::string>> ImageLibrary::take_over(const std::vector<Plann
   std::vector<std::string> names;
   Index index = index_;
   for (const PlannedImage& one : planned) {
-    for (const UnpackedLayer* layer : one.layers) ES_CHECK(store_.adopt_layer(*layer));
-    for (const std::string& text : one.manifests) ES_CHECK(store_.put_blob(digest_of(text), text));
+    for (const layers::UnpackedLayer* layer : one.layers) ES_CHECK(store_.adopt_layer(*layer));
+    for (const std::string& text : one.manifests) ES_CHECK(store_.put_blob(layers::digest_of(text), text));
     ES_CHECK(store_.put_blob(one.image.id, one.config_text));
     ES_CHECK(insert(index, entry_of(one)));
     names.insert(names.end(), one.image.tags.begin(), one.image.tags.end());

@@ -8,7 +8,7 @@
 
 #include "core/base/result.h"
 #include "core/ports/images.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/images/image_index.h"
 #include "services/images/unpacked_archive.h"
 
@@ -26,7 +26,7 @@ class ImageLibrary {
 
   // A pull adds its layers one by one, so that the next attempt finds them. A layer without an
   // image stays until an image is removed or the daemon starts, or for as long as it is held.
-  Status adopt_layer(const UnpackedLayer& layer) { return store_.adopt_layer(layer); }
+  Status adopt_layer(const layers::UnpackedLayer& layer) { return store_.adopt_layer(layer); }
   void hold(const std::vector<std::string>& diff_ids) {
     held_.insert(diff_ids.begin(), diff_ids.end());
   }
@@ -43,10 +43,10 @@ class ImageLibrary {
 
   const std::vector<ports::Image>& images() const { return images_; }
   const std::vector<std::string>& warnings() const { return warnings_; }
-  const LayerStore& layers() const { return store_; }
+  const layers::LayerStore& layers() const { return store_; }
 
  private:
-  ImageLibrary(std::string dir, LayerStore store)
+  ImageLibrary(std::string dir, layers::LayerStore store)
       : dir_(std::move(dir)), store_(std::move(store)) {}
 
   Result<std::vector<std::string>> take_over(const std::vector<PlannedImage>& planned);
@@ -55,7 +55,7 @@ class ImageLibrary {
   Status collect_garbage(const Index& index);
 
   std::string dir_;
-  LayerStore store_;
+  layers::LayerStore store_;
   Index index_;
   std::multiset<std::string> held_;
   std::vector<ports::Image> images_;  // the readable images of index_, in its order

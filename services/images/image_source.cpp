@@ -1,7 +1,7 @@
 #include "services/images/image_source.h"
 
 #include "core/model/image_reference.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/images/image_config.h"
 #include "services/images/lenient_json.h"
 #include "services/images/manifest.h"
@@ -18,7 +18,7 @@ Result<std::string> verified(ImageSource& source,
   if (!is_digest(digest))
     return invalid("a digest in the image's manifest is missing, or is not a sha256 digest");
   ES_TRY(std::string text, (source.*fetch)(digest));
-  if (digest_of(text) == digest) return text;
+  if (layers::digest_of(text) == digest) return text;
   return invalid("the content of " + digest + " does not match this digest");
 }
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "platform/linux/images/byte_source.h"
+#include "platform/linux/layers/byte_source.h"
 #include "services/images/archive_plan.h"
 
 namespace es::images {
@@ -27,7 +27,7 @@ class ImageSource {
   virtual Result<std::string> manifest(const std::string& digest) = 0;  // or index
   virtual Result<std::string> config(const std::string& digest) = 0;
   // May be compressed. This object must outlive the result.
-  virtual std::unique_ptr<ByteSource> layer(const LayerBlob& blob) = 0;
+  virtual std::unique_ptr<layers::ByteSource> layer(const LayerBlob& blob) = 0;
 };
 
 struct RemoteImage {

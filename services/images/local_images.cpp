@@ -27,7 +27,7 @@ struct ImageUpload::Listener {
   }
 };
 
-ImageUpload::ImageUpload(std::shared_ptr<ChunkPipe> pipe, std::shared_ptr<Listener> listener)
+ImageUpload::ImageUpload(std::shared_ptr<layers::ChunkPipe> pipe, std::shared_ptr<Listener> listener)
     : pipe_(std::move(pipe)), listener_(std::move(listener)) {}
 
 ImageUpload::~ImageUpload() {
@@ -47,12 +47,12 @@ void ImageUpload::finish() {
 
 Result<std::unique_ptr<LocalImages>> LocalImages::open(LocalImagesOptions options) {
   ES_TRY(ImageLibrary library, ImageLibrary::open(options.dir));
-  ES_TRY(Overlay overlay, Overlay::open(options.dir + "/mounts", library.layers().layers_dir()));
+  ES_TRY(layers::Overlay overlay, layers::Overlay::open(options.dir + "/mounts", library.layers().layers_dir()));
   return std::unique_ptr<LocalImages>(
       new LocalImages(std::move(options), std::move(library), std::move(overlay)));
 }
 
-LocalImages::LocalImages(LocalImagesOptions options, ImageLibrary library, Overlay overlay)
+LocalImages::LocalImages(LocalImagesOptions options, ImageLibrary library, layers::Overlay overlay)
     : options_(std::move(options)),
       images_(library.images()),
       warnings_(library.warnings()),
@@ -119,7 +119,7 @@ void LocalImages::mount(TaskId task, const std::string& image_id,
         on_loop([done, image_id] { done(not_found("No such image: " + image_id)); }));
   }
   std::vector<std::string> names;
-  for (const std::string& diff_id : image->layers) names.push_back(LayerStore::layer_name(diff_id));
+  for (const std::string& diff_id : image->layers) names.push_back(layers::LayerStore::layer_name(diff_id));
   const uint64_t mount = ++mounts_;
   const bool posted = mounter_.post([this, task, mount, image_id, names = std::move(names), done] {
     auto rootfs = overlay_.mount(task, image_id, names);
@@ -232,7 +232,7 @@ void LocalImages::change(const std::function<Status(ImageLibrary&)>& change,
 std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
   auto listener = std::make_shared<ImageUpload::Listener>();
   listener->events = std::move(events);
-  auto pipe = std::make_shared<ChunkPipe>([this, listener] {
+  auto pipe = std::make_shared<layers::ChunkPipe>([this, listener] {
     options_.post(on_loop([listener] {
       if (!listener->closed && listener->events.flow) listener->events.flow(false);
     }));
@@ -244,7 +244,7 @@ std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
   return std::unique_ptr<ImageUpload>(new ImageUpload(std::move(pipe), std::move(listener)));
 }
 
-Status LocalImages::start_load(const std::shared_ptr<ChunkPipe>& pipe,
+Status LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
                                const std::shared_ptr<ImageUpload::Listener>& listener) {
   if (loads_.size() >= kLoadsMax) {
     return Error{Errc::kLimit, "this node is already loading " + std::to_string(kLoadsMax) +
@@ -267,7 +267,7 @@ Status LocalImages::start_load(const std::shared_ptr<ChunkPipe>& pipe,
 }
 
 // Runs on the load's own thread. That thread also deletes the temporary files, which can take long.
-Result<std::vector<std::string>> LocalImages::read_load(ByteSource& source) {
+Result<std::vector<std::string>> LocalImages::read_load(layers::ByteSource& source) {
   ES_TRY(const UnpackedArchive archive,
          unpack_archive(source, library_.layers(), options_.node, options_.limits));
   std::vector<std::string> names;

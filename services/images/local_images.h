@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "core/ports/images.h"
-#include "platform/linux/images/archive_reader.h"
-#include "platform/linux/images/chunk_pipe.h"
-#include "platform/linux/images/overlay.h"
-#include "platform/linux/images/worker.h"
+#include "platform/linux/layers/archive_reader.h"
+#include "platform/linux/layers/chunk_pipe.h"
+#include "platform/linux/layers/overlay.h"
+#include "platform/linux/layers/worker.h"
 #include "services/images/image_library.h"
 
 namespace es::images {
@@ -30,7 +30,7 @@ struct LocalImagesOptions {
   // Runs a function on the loop's thread. Called from any thread. Must keep the order of the calls,
   // and must not lose any.
   std::function<void(std::function<void()>)> post;
-  ArchiveLimits limits = {};
+  layers::ArchiveLimits limits = {};
 };
 
 class LocalImages;
@@ -53,9 +53,9 @@ class ImageUpload {
  private:
   friend class LocalImages;
   struct Listener;
-  ImageUpload(std::shared_ptr<ChunkPipe> pipe, std::shared_ptr<Listener> listener);
+  ImageUpload(std::shared_ptr<layers::ChunkPipe> pipe, std::shared_ptr<Listener> listener);
 
-  std::shared_ptr<ChunkPipe> pipe_;
+  std::shared_ptr<layers::ChunkPipe> pipe_;
   std::shared_ptr<Listener> listener_;
   bool finished_ = false;
 };
@@ -91,7 +91,7 @@ class LocalImages final : public ports::Images {
   // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit;
   // its own.
   Status change_and_wait(const std::function<Status(ImageLibrary&)>& change);
-  const LayerStore& store() const { return library_.layers(); }
+  const layers::LayerStore& store() const { return library_.layers(); }
   const Platform& platform() const { return options_.node; }
   // An image with this ID, or from a manifest or index with this digest. Prefers one that runs on
   // `platform`. Do not keep the pointer.
@@ -101,14 +101,14 @@ class LocalImages final : public ports::Images {
   const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
-  LocalImages(LocalImagesOptions options, ImageLibrary library, Overlay overlay);
+  LocalImages(LocalImagesOptions options, ImageLibrary library, layers::Overlay overlay);
   const ports::Image* find_image(const std::string& reference) const;
   uint64_t last_mount(TaskId task) const;
   void change(const std::function<Status(ImageLibrary&)>& change,
               const std::function<void(Status)>& done);
-  Status start_load(const std::shared_ptr<ChunkPipe>& pipe,
+  Status start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
                     const std::shared_ptr<ImageUpload::Listener>& listener);
-  Result<std::vector<std::string>> read_load(ByteSource& source);
+  Result<std::vector<std::string>> read_load(layers::ByteSource& source);
   void end_load(uint64_t number);
   std::function<void()> on_loop(std::function<void()> function);
 
@@ -124,7 +124,7 @@ class LocalImages final : public ports::Images {
   std::map<TaskId, Use> used_;
   uint64_t mounts_ = 0;
   struct Load {
-    std::shared_ptr<ChunkPipe> pipe;
+    std::shared_ptr<layers::ChunkPipe> pipe;
     std::thread reader;
   };
   std::map<uint64_t, Load> loads_;  // by their numbers
@@ -134,9 +134,9 @@ class LocalImages final : public ports::Images {
       std::make_shared<int>();  // posted functions do nothing once this is destroyed
 
   ImageLibrary library_;  // changed only by disk_
-  Overlay overlay_;       // used only by mounter_
-  Worker mounter_;        // last: the threads end first
-  Worker disk_;
+  layers::Overlay overlay_;       // used only by mounter_
+  layers::Worker mounter_;        // last: the threads end first
+  layers::Worker disk_;
 };
 
 }  // namespace es::images

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "platform/linux/images/tar_writer.h"
+#include "platform/linux/layers/tar_writer.h"
 #include "services/images/image_config.h"
 #include "services/images/reference.h"
 #include "services/json/json.h"
@@ -19,30 +19,30 @@ Json descriptor_of(const std::string& type, const std::string& digest, uint64_t 
   return {{"mediaType", "application/vnd.oci.image." + type}, {"digest", digest}, {"size", size}};
 }
 
-class SavedArchive final : public TarWriter {
+class SavedArchive final : public layers::TarWriter {
  public:
-  SavedArchive(const LayerStore& store, std::vector<ports::Image> images)
+  SavedArchive(const layers::LayerStore& store, std::vector<ports::Image> images)
       : store_(store), images_(std::move(images)) {}
 
  private:
   Result<std::optional<Member>> next_member() override {
     if (!images_.empty()) ES_CHECK(describe_all());
     Member member;
-    member.entry.kind = TarEntry::Kind::kFile;
+    member.entry.kind = layers::TarEntry::Kind::kFile;
     member.entry.mode = 0644;
     if (!layer_sizes_.empty()) {
       const auto layer = layer_sizes_.extract(layer_sizes_.begin());
       ES_TRY(auto archive, store_.layer_archive(layer.key()));
       member.entry.path = path_in_layout(layer.key());
       member.entry.size = layer.mapped();
-      member.content = std::make_unique<VerifiedSource>(
+      member.content = std::make_unique<layers::VerifiedSource>(
           std::move(archive), layer.key(),
           corrupt("layer " + layer.key() + " has changed on this node's disk"));
     } else if (!documents_.empty()) {
       const auto document = documents_.extract(documents_.begin());
       member.entry.path = document.key();
       member.entry.size = document.mapped().size();
-      member.content = std::make_unique<StringSource>(document.mapped());
+      member.content = std::make_unique<layers::StringSource>(document.mapped());
     }
     return member.content ? std::optional(std::move(member)) : std::nullopt;
   }
@@ -78,19 +78,19 @@ class SavedArchive final : public TarWriter {
                   {"config", add_document("config.v1+json", config)},
                   {"layers", Json::array()}};
     for (const std::string& diff_id : image.layers) {
-      ES_TRY(const LayerArchive::Sizes sizes, store_.layer_sizes(diff_id));
+      ES_TRY(const layers::LayerArchive::Sizes sizes, store_.layer_sizes(diff_id));
       layer_sizes_[diff_id] = sizes.archive_bytes;
       manifest["layers"].push_back(descriptor_of("layer.v1.tar", diff_id, sizes.archive_bytes));
     }
     return add_document("manifest.v1+json", json::print(manifest));
   }
   Json add_document(const char* type, const std::string& text) {
-    const std::string digest = digest_of(text);
+    const std::string digest = layers::digest_of(text);
     documents_[path_in_layout(digest)] = text;
     return descriptor_of(type, digest, text.size());
   }
 
-  const LayerStore& store_;
+  const layers::LayerStore& store_;
   // What is still to be done
   std::vector<ports::Image> images_;
   std::map<std::string, uint64_t> layer_sizes_;   // by diff ID
@@ -99,7 +99,7 @@ class SavedArchive final : public TarWriter {
 
 }  // namespace
 
-std::unique_ptr<ByteSource> save_images(const LayerStore& store, std::vector<ports::Image> images) {
+std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store, std::vector<ports::Image> images) {
   return std::make_unique<SavedArchive>(store, std::move(images));
 }
 

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "core/ports/images.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 
 namespace es::images {
 
 // Reads the disk only in next(), on any thread. `store` must outlive the result.
-std::unique_ptr<ByteSource> save_images(const LayerStore& store, std::vector<ports::Image> images);
+std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store, std::vector<ports::Image> images);
 
 }  // namespace es::images

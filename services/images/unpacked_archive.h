@@ -6,21 +6,21 @@
 
 #include "core/base/result.h"
 #include "core/model/platform.h"
-#include "platform/linux/images/archive_reader.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/archive_reader.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/images/archive_plan.h"
 
 namespace es::images {
 
 struct UnpackedArchive {
-  TemporaryFolder folder;
-  ArchiveContents contents;          // in that folder
+  layers::TemporaryFolder folder;
+  layers::ArchiveContents contents;          // in that folder
   std::vector<PlannedImage> images;  // their layers point into `contents`
 };
 
 // Reads the archive to its end. Can run on any thread: it calls only thread-safe functions of the
 // store. Errors: kInvalid, kLimit, kIo; those of the source.
-Result<UnpackedArchive> unpack_archive(ByteSource& archive, const LayerStore& store,
-                                       const Platform& node, const ArchiveLimits& limits);
+Result<UnpackedArchive> unpack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
+                                       const Platform& node, const layers::ArchiveLimits& limits);
 
 }  // namespace es::images

@@ -1,1 +1,1 @@
-es_module(registry DEPS http images linux_web)
+es_module(registry DEPS http images linux_tls_client)

@@ -11,7 +11,7 @@ Download::Download(bool is_tunnel)
         return true;
       }) {}
 
-Result<std::unique_ptr<Download>> Download::start(std::unique_ptr<web::Connection> connection,
+Result<std::unique_ptr<Download>> Download::start(std::unique_ptr<tls_client::Connection> connection,
                                                   const std::string& request, Keep keep) {
   ES_CHECK(connection->write(request));
   std::unique_ptr<Download> download(new Download(request.starts_with("CONNECT ")));

@@ -5,20 +5,20 @@
 #include <memory>
 #include <string>
 
-#include "platform/linux/images/byte_source.h"
-#include "platform/linux/web/connection.h"
+#include "platform/linux/layers/byte_source.h"
+#include "platform/linux/tls_client/connection.h"
 #include "services/http/response_parser.h"
 
 namespace es::registry {
 
-class Download final : public images::ByteSource {
+class Download final : public layers::ByteSource {
  public:
   // Gets the connection back, if the answer is complete and another request may follow.
-  using Keep = std::function<void(std::unique_ptr<web::Connection>)>;
+  using Keep = std::function<void(std::unique_ptr<tls_client::Connection>)>;
 
   // Sends `request`, and reads the head of a 2xx answer, or all of another one. Errors (also of
   // next()): kCorrupt, kLimit, kUnavailable; those of the connection.
-  static Result<std::unique_ptr<Download>> start(std::unique_ptr<web::Connection> connection,
+  static Result<std::unique_ptr<Download>> start(std::unique_ptr<tls_client::Connection> connection,
                                                  const std::string& request, Keep keep);
 
   const http::Response& answer() const { return *parser_.head(); }
@@ -34,7 +34,7 @@ class Download final : public images::ByteSource {
   Status receive();
 
   const bool is_tunnel_;  // CONNECT: the answer ends with its head
-  std::unique_ptr<web::Connection> connection_;
+  std::unique_ptr<tls_client::Connection> connection_;
   Keep keep_;
   http::ResponseParser parser_;
   size_t other_bytes_ = 0;  // since the last byte of the body

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/registry/challenge.h"
 
 namespace es::registry {
@@ -26,7 +26,7 @@ Duration backoff(int failures) { return milliseconds(250 << failures); }
 }  // namespace
 
 // Continues a broken download where it ended (RFC 9110 §14.2).
-class Repository::Resuming final : public images::ByteSource {
+class Repository::Resuming final : public layers::ByteSource {
  public:
   Resuming(Repository& repository, std::string path, uint64_t bytes_max)
       : repository_(repository), path_(std::move(path)), bytes_max_(bytes_max) {}
@@ -145,11 +145,11 @@ Result<ports::RegistryEntry> Repository::find() {
                        " not found: " + error.message);
     return error;
   }
-  auto text = images::read_all(**download, images::kDocumentBytesMax);
+  auto text = layers::read_all(**download, images::kDocumentBytesMax);
   if (!text.ok())
     return Error{text.error().code, "cannot read the manifest: " + text.error().message};
   found_ = std::move(*text);
-  const std::string digest = images::digest_of(found_);
+  const std::string digest = layers::digest_of(found_);
   if (!name_.digest.empty() && digest != name_.digest)
     return invalid("the content of " + name_.digest + " does not match this digest");
   return ports::RegistryEntry{digest,
@@ -160,18 +160,18 @@ Result<ports::RegistryEntry> Repository::find() {
 
 Result<std::string> Repository::document(const std::string& path) {
   Resuming source(*this, name_.path + path, images::kDocumentBytesMax);
-  return images::read_all(source, images::kDocumentBytesMax);
+  return layers::read_all(source, images::kDocumentBytesMax);
 }
 
 Result<std::string> Repository::manifest(const std::string& digest) {
-  return digest == images::digest_of(found_) ? found_ : document("/manifests/" + digest);
+  return digest == layers::digest_of(found_) ? found_ : document("/manifests/" + digest);
 }
 
 Result<std::string> Repository::config(const std::string& digest) {
   return document("/blobs/" + digest);
 }
 
-std::unique_ptr<images::ByteSource> Repository::layer(const images::LayerBlob& blob) {
+std::unique_ptr<layers::ByteSource> Repository::layer(const images::LayerBlob& blob) {
   return std::make_unique<Resuming>(*this, name_.path + "/blobs/" + blob.digest, blob.size_bytes);
 }
 

@@ -29,7 +29,7 @@ class Repository final : public images::ImageSource {
   // Pre: find() has succeeded. These try again for about two minutes after each progress.
   Result<std::string> manifest(const std::string& digest) override;
   Result<std::string> config(const std::string& digest) override;
-  std::unique_ptr<images::ByteSource> layer(const images::LayerBlob& blob) override;
+  std::unique_ptr<layers::ByteSource> layer(const images::LayerBlob& blob) override;
 
  private:
   class Resuming;

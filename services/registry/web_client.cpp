@@ -69,22 +69,22 @@ Result<std::unique_ptr<Download>> WebClient::send_once(const WebRequest& request
     // The server may have closed it meanwhile.
     if (download.ok() || download.error().code != Errc::kUnavailable) return download;
   }
-  Connected connected = connect(request.url, proxy, web::TlsVersions::kBoth);
+  Connected connected = connect(request.url, proxy, tls_client::TlsVersions::kBoth);
   if (!connected.ok() && connected.error().code == Errc::kUnsupported)
-    connected = connect(request.url, proxy, web::TlsVersions::kOnlyOlder);
+    connected = connect(request.url, proxy, tls_client::TlsVersions::kOnlyOlder);
   ES_TRY(auto connection, std::move(connected));
   return Download::start(std::move(connection), text, keep);
 }
 
 WebClient::Connected WebClient::connect(const Url& url, const std::optional<Url>& proxy,
-                                        web::TlsVersions versions) const {
+                                        tls_client::TlsVersions versions) const {
   const Url& first = proxy ? *proxy : url;
   ES_TRY(auto connection,
-         web::connect_tcp(first.host, first.port, settings_.patience, cancellation_));
+         tls_client::connect_tcp(first.host, first.port, settings_.patience, cancellation_));
   ES_TRY(connection, secure(std::move(connection), first, versions));
   if (!proxy || !url.is_secure) return connection;
   const std::string host = SocketAddress{url.host, url.port}.to_string();  // RFC 9110 §9.3.6
-  std::unique_ptr<web::Connection> tunnel;
+  std::unique_ptr<tls_client::Connection> tunnel;
   ES_TRY(const auto answer, Download::start(std::move(connection),
                                             "CONNECT " + host + " HTTP/1.1\r\nHost: " + host +
                                                 "\r\n" + proxy_header(*proxy) + "\r\n",
@@ -94,12 +94,12 @@ WebClient::Connected WebClient::connect(const Url& url, const std::optional<Url>
                      std::to_string(answer->answer().status));
 }
 
-WebClient::Connected WebClient::secure(std::unique_ptr<web::Connection> plain, const Url& url,
-                                       web::TlsVersions versions) const {
+WebClient::Connected WebClient::secure(std::unique_ptr<tls_client::Connection> plain, const Url& url,
+                                       tls_client::TlsVersions versions) const {
   if (!url.is_secure) return plain;
-  ES_TRY(web::Trust trust, web::Trust::load(settings_.certificates_dir + "/" + url.authority()));
+  ES_TRY(tls_client::Trust trust, tls_client::Trust::load(settings_.certificates_dir + "/" + url.authority()));
   trust.accepts_any = settings_.is_insecure(url);
-  return web::start_tls(std::move(plain), url.host, trust, versions);
+  return tls_client::start_tls(std::move(plain), url.host, trust, versions);
 }
 
 }  // namespace es::registry

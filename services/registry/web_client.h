@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "platform/linux/web/secure_connection.h"
+#include "platform/linux/tls_client/secure_connection.h"
 #include "services/registry/download.h"
 #include "services/registry/settings.h"
 
@@ -29,18 +29,18 @@ class WebClient {
   Result<std::unique_ptr<Download>> send(WebRequest request);
 
  private:
-  using Connected = Result<std::unique_ptr<web::Connection>>;
+  using Connected = Result<std::unique_ptr<tls_client::Connection>>;
 
   Result<std::unique_ptr<Download>> send_once(const WebRequest& request);
   Connected connect(const Url& url, const std::optional<Url>& proxy,
-                    web::TlsVersions versions) const;
-  Connected secure(std::unique_ptr<web::Connection> plain, const Url& url,
-                   web::TlsVersions versions) const;
+                    tls_client::TlsVersions versions) const;
+  Connected secure(std::unique_ptr<tls_client::Connection> plain, const Url& url,
+                   tls_client::TlsVersions versions) const;
 
   const Settings& settings_;
   const os::Cancellation& cancellation_;
   std::string idle_origin_;
-  std::unique_ptr<web::Connection> idle_;
+  std::unique_ptr<tls_client::Connection> idle_;
 };
 
 }  // namespace es::registry

@@ -13,44 +13,44 @@ function(es_fuzz name)
   set_property(GLOBAL APPEND PROPERTY es_fuzz_targets fuzz_${name})
 endfunction()
 
-es_fuzz(frame SOURCES platform/linux/net/frame.cpp LIBS es_wire)
+es_fuzz(frame SOURCES platform/linux/transport/frame.cpp LIBS es_wire)
 es_fuzz(log_frame SOURCES platform/linux/runtime/log_frame.cpp LIBS es_base)
 es_fuzz(join_token LIBS es_identity)
 es_fuzz(dns LIBS es_dns)
 es_fuzz(netlink
-        SOURCES platform/linux/network/kernel_messages.cpp platform/linux/network/nft_contents.cpp
-                platform/linux/network/nft_set.cpp
+        SOURCES platform/linux/dataplane/netlink/kernel_messages.cpp platform/linux/dataplane/nftables/nft_contents.cpp
+                platform/linux/dataplane/nftables/nft_set.cpp
         LIBS es_base)
 es_fuzz(constraint LIBS es_state)
 es_fuzz(http_request SOURCES services/http/request_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
 es_fuzz(wire LIBS es_wire es_model)
 es_fuzz(gossip LIBS es_gossip)
 es_fuzz(json_body
-        SOURCES services/api/service_document.cpp
-                services/api/node_document.cpp services/api/cluster_document.cpp services/api/shapes.cpp
+        SOURCES services/api/documents/service_document.cpp
+                services/api/documents/node_document.cpp services/api/documents/cluster_document.cpp services/api/documents/shapes.cpp
         LIBS es_json es_orchestrator)
 set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp services/images/lenient_json.cpp
                   services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp)
-es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_images)
+es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
 es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
-es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_images)
+es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_layers)
 es_fuzz(http_response
         SOURCES services/http/response_parser.cpp services/http/message.cpp services/images/lenient_json.cpp
                 services/registry/challenge.cpp services/registry/download.cpp services/registry/url.cpp
-        LIBS es_json es_linux_images tp_llhttp)
+        LIBS es_json es_linux_layers tp_llhttp)
 file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/cli/compose/*.cpp
-     ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/*_text.cpp)
+     ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/args/*_text.cpp)
 es_fuzz(compose
-        SOURCES ${stack_sources} services/cli/advice.cpp services/cli/document.cpp services/cli/human.cpp
-                services/cli/image_name.cpp services/cli/values.cpp services/images/reference.cpp
+        SOURCES ${stack_sources} services/cli/args/advice.cpp services/cli/client/document.cpp services/cli/format/human.cpp
+                services/cli/args/image_name.cpp services/cli/args/values.cpp services/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(settings
         SOURCES services/cli/settings/config_file.cpp services/cli/settings/daemon_flags.cpp
-                services/cli/settings/file_keys.cpp services/cli/settings/board_files.cpp services/cli/advice.cpp
-                services/cli/human.cpp services/cli/values.cpp services/registry/url.cpp
+                services/cli/settings/file_keys.cpp services/cli/settings/board_files.cpp services/cli/args/advice.cpp
+                services/cli/format/human.cpp services/cli/args/values.cpp services/registry/url.cpp
                 services/http/message.cpp
         LIBS es_identity es_json es_linux_os)
-es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_images)
+es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_layers)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 

@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "platform/linux/images/archive_reader.h"
+#include "platform/linux/layers/archive_reader.h"
 #include "services/images/archive_plan.h"
 #include "tests/fuzz/input.h"
 
@@ -26,7 +26,7 @@ const std::string& scratch() {
   return kScratch;
 }
 
-class Pieces final : public images::ByteSource {
+class Pieces final : public layers::ByteSource {
  public:
   Pieces(std::string_view bytes, size_t piece) : rest_(bytes), piece_(piece) {}
   Result<std::string_view> next() override {
@@ -57,12 +57,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string bytes = input.rest();
   const std::string inside = scratch() + "/inside";
   fs::create_directory(inside);
-  images::ArchiveLimits limits;
+  layers::ArchiveLimits limits;
   limits.layer = {1 << 20, 200, 0};
   limits.files_max = 64;
   int folders = 0;
   Pieces source(bytes, piece);
-  const auto contents = images::read_archive(source, limits, [&]() -> Result<std::string> {
+  const auto contents = layers::read_archive(source, limits, [&]() -> Result<std::string> {
     const std::string folder = inside + "/" + std::to_string(folders++);
     fs::create_directory(folder);
     return folder;

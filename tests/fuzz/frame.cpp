@@ -3,12 +3,12 @@
 
 #include <vector>
 
-#include "platform/linux/net/frame.h"
+#include "platform/linux/transport/frame.h"
 #include "tests/fuzz/input.h"
 
 namespace {
 
-using es::linux_net::FrameReader;
+using es::transport::FrameReader;
 
 struct Seen {
   std::vector<std::pair<uint8_t, std::string>> frames;

@@ -6,7 +6,7 @@
 
 namespace {
 
-struct FuzzedServer final : es::web::Connection {
+struct FuzzedServer final : es::tls_client::Connection {
   explicit FuzzedServer(es::fuzz::Input input)
       : piece(size_t{1} + input.byte()), rest(input.view()) {}
   es::Status write(std::string_view) override { return {}; }
@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ES_ASSERT(!next.ok() ||
             (next->authority() + next->target).find_first_of(" \r\n") == std::string::npos);
   if (download.is_ok())
-    ES_ASSERT(es::images::read_all(download, 2 * size).value_or("").size() < size);
+    ES_ASSERT(es::layers::read_all(download, 2 * size).value_or("").size() < size);
   else
     ES_ASSERT(!refusal_in(download.answer()).message.empty());
   return 0;

@@ -3,10 +3,10 @@
 
 #include "core/base/base64.h"
 #include "core/model/placeholders.h"
-#include "core/orchestrator/command.h"
-#include "core/orchestrator/validate.h"
+#include "core/orchestrator/commands/command.h"
+#include "core/orchestrator/commands/validate.h"
 #include "core/wire/codec.h"
-#include "services/api/documents.h"
+#include "services/api/documents/documents.h"
 #include "tests/fuzz/input.h"
 
 namespace {

@@ -4,7 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/model/image_reference.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/images/image_source.h"
 #include "tests/fuzz/input.h"
 
@@ -16,7 +16,7 @@ struct FuzzedRegistry final : es::images::ImageSource {
     return documents[digest];
   }
   es::Result<std::string> config(const std::string& digest) override { return manifest(digest); }
-  std::unique_ptr<es::images::ByteSource> layer(const es::images::LayerBlob&) override {
+  std::unique_ptr<es::layers::ByteSource> layer(const es::images::LayerBlob&) override {
     return {};
   }
 
@@ -27,11 +27,11 @@ struct FuzzedRegistry final : es::images::ImageSource {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   FuzzedRegistry registry;
-  std::string digest = es::images::digest_of("");
+  std::string digest = es::layers::digest_of("");
   for (const std::string_view line : es::parts_of(es::fuzz::Input(data, size).view(), '\n')) {
     std::string text;
     for (const char c : line) text += c == '@' ? digest : std::string(1, c);
-    digest = es::images::digest_of(text);
+    digest = es::layers::digest_of(text);
     registry.documents[digest] = text;
   }
   static_cast<void>(es::images::list_platforms(registry, digest).ok());

@@ -275,7 +275,7 @@ std::vector<size_t> Board::connected_with(NodeId node, ports::Channel channel) c
   return boards;
 }
 
-// Chooses like platform/linux/net: of several connections with one identity the newest; without a
+// Chooses like platform/linux/transport: of several connections with one identity the newest; without a
 // connection, the board at the address where the node was dialled last.
 std::optional<size_t> Board::recipient(NodeId to, ports::Channel channel) const {
   const auto known = world_.boards_by_node.find(to);

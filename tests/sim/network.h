@@ -17,7 +17,7 @@
 
 namespace es::sim {
 
-// The same as in the product's transport (platform/linux/net).
+// The same as in the product's transport (platform/linux/transport).
 constexpr Duration kSilenceTimeout = seconds(3);  // until TCP gives up on a silent peer
 constexpr size_t kSendQueueBytes = 8 << 20;
 

@@ -7,7 +7,7 @@
 #include "platform/linux/dns/name_server.h"
 #include "platform/linux/dns/stream_frame.h"
 #include "platform/linux/loop/stream.h"
-#include "platform/linux/net/native_address.h"
+#include "platform/linux/transport/native_address.h"
 
 namespace es::dns {
 
@@ -33,7 +33,7 @@ std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) 
     SocketAddress server{std::string(line.substr(0, line.find_first_of(" \t\r#;"))), kPort};
     // Some services name it with --dns. The query would come back here.
     if (is_in_task && server.ip == kServerAddress) continue;
-    if (linux_net::to_native(server).ok()) servers.push_back(std::move(server));
+    if (transport::to_native(server).ok()) servers.push_back(std::move(server));
   }
   return servers;
 }
@@ -60,7 +60,7 @@ void RelayedQuery::ask_next() {
   tcp_.reset();
   received_.clear();
   while (next_ < servers_.size()) {
-    const auto server = linux_net::to_native(servers_[next_++]);
+    const auto server = transport::to_native(servers_[next_++]);
     message_.replace(0, kIdSize, crypto::random_bytes(kIdSize));
     const bool is_sent = carrier_ == Carrier::kDatagram
                              ? send_datagram(reinterpret_cast<const sockaddr*>(&server.value()))

@@ -17,7 +17,7 @@
 #include "core/ports/runtime.h"
 #include "platform/linux/cgroup/tree.h"
 #include "platform/linux/loop/timer.h"
-#include "platform/linux/network/task_network.h"
+#include "platform/linux/dataplane/task_network.h"
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/engine.h"
 #include "platform/linux/runtime/exec_process.h"
@@ -48,7 +48,7 @@ class ContainerRuntime final : public ports::Runtime {
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
-  const network::TaskNetwork& network() const { return network_; }
+  const dataplane::TaskNetwork& network() const { return network_; }
   ports::Volumes& volumes() { return volumes_; }
 
   // The program that creates the containers: "crun" or "runc".
@@ -102,7 +102,7 @@ class ContainerRuntime final : public ports::Runtime {
   Engine engine_;
   ShimProgram shim_;
   BundleContext context_;
-  network::TaskNetwork network_;
+  dataplane::TaskNetwork network_;
   volumes::LocalVolumes volumes_;
   // Containers that wait for their volumes; true: they were asked to stop meanwhile
   std::map<TaskId, bool> attaching_;

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/ports/volumes.h"
-#include "platform/linux/images/worker.h"
+#include "platform/linux/layers/worker.h"
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/volumes/volume_store.h"
 
@@ -40,7 +40,7 @@ class LocalVolumes final : public ports::Volumes {
   const VolumeStore store_;
   std::map<TaskId, std::vector<std::string>> uses_;  // no list is empty
   loop::Mailbox results_;
-  images::Worker disk_;  // last: its thread ends first
+  layers::Worker disk_;  // last: its thread ends first
 };
 
 }  // namespace es::volumes

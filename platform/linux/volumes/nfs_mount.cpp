@@ -11,8 +11,8 @@
 #include "core/base/text.h"
 #include "platform/linux/os/folder.h"
 #include "platform/linux/os/os_error.h"
-#include "platform/linux/web/connection.h"
-#include "platform/linux/web/host_lookup.h"
+#include "platform/linux/tls_client/connection.h"
+#include "platform/linux/tls_client/host_lookup.h"
 
 namespace es::volumes {
 
@@ -43,9 +43,9 @@ bool is_mount_point(const std::string& path) {
 Result<std::string> find_server(const Volume& volume) {
   const os::Cancellation never;
   const auto port = static_cast<uint16_t>(std::atoi(volume.flag_value("port").c_str()));
-  ES_TRY(const auto addresses, web::look_up(volume.flag_value("addr"), never));
+  ES_TRY(const auto addresses, tls_client::look_up(volume.flag_value("addr"), never));
   for (const std::string& address : addresses) {
-    if (web::connect_tcp(address, port == 0 ? kNfsPort : port, seconds(3), never).ok())
+    if (tls_client::connect_tcp(address, port == 0 ? kNfsPort : port, seconds(3), never).ok())
       return address;
   }
   return unavailable("the NFS server " + volume.flag_value("addr") + " does not answer");

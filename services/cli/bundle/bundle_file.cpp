@@ -28,19 +28,19 @@ Result<BundleFile> BundleFile::open(const std::string& path,
 Status BundleFile::verify() const {
   for (const Part& part : parts()) {
     ES_TRY(const auto source, read(part));
-    ES_CHECK(images::skip_all(*source));
+    ES_CHECK(layers::skip_all(*source));
   }
   return {};
 }
 
-Result<std::unique_ptr<images::ByteSource>> BundleFile::read(const Part& part) const {
+Result<std::unique_ptr<layers::ByteSource>> BundleFile::read(const Part& part) const {
   uint64_t offset = head_.size_bytes;
   for (const Part* before = parts().data(); before != &part; ++before) offset += before->size_bytes;
   ES_TRY(os::FileHandle file, os::open_file(path_, O_RDONLY));
   if (lseek(file.get(), static_cast<off_t>(offset), SEEK_SET) < 0)
     return os::os_error("cannot read " + path_);
-  return std::unique_ptr<images::ByteSource>(std::make_unique<images::VerifiedSource>(
-      std::make_unique<images::FilePart>(std::move(file), part.size_bytes), part.digest,
+  return std::unique_ptr<layers::ByteSource>(std::make_unique<layers::VerifiedSource>(
+      std::make_unique<layers::FilePart>(std::move(file), part.size_bytes), part.digest,
       corrupt(path_ + " is damaged or was changed: " + part.name + " does not match its digest")));
 }
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "platform/linux/images/byte_source.h"
+#include "platform/linux/layers/byte_source.h"
 #include "services/cli/bundle/manifest.h"
 
 namespace es::cli::bundle {
@@ -25,7 +25,7 @@ class BundleFile {
   Status verify() const;
 
   // `part`: an element of parts(). The source ends with kCorrupt if the bytes are wrong.
-  Result<std::unique_ptr<images::ByteSource>> read(const Part& part) const;
+  Result<std::unique_ptr<layers::ByteSource>> read(const Part& part) const;
 
  private:
   BundleFile(std::string path, Head head) : path_(std::move(path)), head_(std::move(head)) {}

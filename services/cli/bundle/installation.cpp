@@ -8,18 +8,18 @@
 
 #include "core/base/text.h"
 #include "platform/linux/board/board.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/folder.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
-#include "services/cli/cluster_settings.h"
-#include "services/cli/deployment.h"
-#include "services/cli/document.h"
-#include "services/cli/human.h"
-#include "services/cli/image_loading.h"
-#include "services/cli/values.h"
+#include "services/cli/args/cluster_settings.h"
+#include "services/cli/stack/deployment.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
+#include "services/cli/client/image_loading.h"
+#include "services/cli/args/values.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
 
@@ -97,7 +97,7 @@ Result<std::vector<const Part*>> Installation::fitting(PartKind kind) const {
 
 Result<std::string> Installation::bytes_of(const Part& part, size_t bytes_max) const {
   ES_TRY(const auto source, bundle_.read(part));
-  return images::read_all(*source, bytes_max);
+  return layers::read_all(*source, bytes_max);
 }
 
 // The daemon keeps nothing of a request that ends with an error.
@@ -147,7 +147,7 @@ Status Installation::replace_program(const Part& part, const std::string& path) 
     console_.out("Keeping edgeswarm, which is newer than the one in the bundle\n");
     return {};
   }
-  if (images::digest_of(os::read_file(path, kMaxProgramBytes).value_or("")) == part.digest)
+  if (layers::digest_of(os::read_file(path, kMaxProgramBytes).value_or("")) == part.digest)
     return {};
   ES_TRY(const std::string program, bytes_of(part, kMaxProgramBytes));
   return update_program(console_, path, program, options_.may_restart);

@@ -7,7 +7,7 @@
 
 #include "services/cli/bundle/bundle_file.h"
 #include "services/cli/console.h"
-#include "services/cli/engine.h"
+#include "services/cli/client/engine.h"
 
 namespace es::cli::bundle {
 

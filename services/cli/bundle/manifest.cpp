@@ -4,7 +4,7 @@
 
 #include "core/base/base64.h"
 #include "core/base/text.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/json/read.h"
 #include "services/json/write.h"
 
@@ -25,7 +25,7 @@ Status check_bundle_name(std::string_view name) {
   return invalid("the name of a bundle must have 1 to 63 letters, digits, '-' and '_'");
 }
 
-std::string signer_of(const crypto::PrivateKey& key) { return images::digest_of(key.public_key()); }
+std::string signer_of(const crypto::PrivateKey& key) { return layers::digest_of(key.public_key()); }
 
 std::string write_head(const Manifest& manifest, const crypto::PrivateKey& key) {
   const std::string signed_lines =
@@ -45,7 +45,7 @@ Result<Head> read_head(std::string_view start, const std::vector<std::string>* t
   const std::string signature = from_base64(cut_at(last_line, ' ').second).value_or("");
   // Does not print the line to add: it must come from the owner of the key, not from this file.
   if (trusted != nullptr && !key.empty() &&
-      std::ranges::count(*trusted, images::digest_of(key)) == 0)
+      std::ranges::count(*trusted, layers::digest_of(key)) == 0)
     return Error{
         Errc::kUnauthorized,
         "is signed with a key that this board does not trust; add the line that `edgeswarm "
@@ -54,8 +54,8 @@ Result<Head> read_head(std::string_view start, const std::vector<std::string>* t
       !crypto::verify_signature(key, signed_lines, signature))
     return corrupt("is damaged or was changed: its signature does not match");
   Head head{{},
-            images::digest_of(signed_lines),
-            images::digest_of(key),
+            layers::digest_of(signed_lines),
+            layers::digest_of(key),
             signed_lines.size() + last_line.size() + 1};
   const auto document = json::parse(text);
   Status read = document.ok() ? json::read(*document, head.manifest) : document.error();

@@ -6,14 +6,14 @@
 
 #include <algorithm>
 
-#include "platform/linux/images/archive_reader.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/archive_reader.h"
+#include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/deployment.h"
-#include "services/cli/document.h"
-#include "services/cli/human.h"
+#include "services/cli/stack/deployment.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
 #include "services/daemon/version.h"
 #include "services/images/image_config.h"
 #include "services/json/json.h"
@@ -26,7 +26,7 @@ namespace {
 std::string file_name(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 Content in_memory(PartKind kind, std::string name, std::string bytes) {
-  Part part{kind, std::move(name), bytes.size(), images::digest_of(bytes), {}, {}};
+  Part part{kind, std::move(name), bytes.size(), layers::digest_of(bytes), {}, {}};
   return {std::move(part), {}, std::move(bytes)};
 }
 
@@ -52,13 +52,13 @@ std::optional<WallTime> commit_time_of(std::string_view program) {
 }
 
 Status append_content(int file, const std::string& path, const Content& content) {
-  std::unique_ptr<images::ByteSource> source =
-      std::make_unique<images::StringSource>(content.bytes);
+  std::unique_ptr<layers::ByteSource> source =
+      std::make_unique<layers::StringSource>(content.bytes);
   if (!content.path.empty()) {
     ES_TRY(os::FileHandle from, os::open_file(content.path, O_RDONLY));
-    source = std::make_unique<images::FilePart>(std::move(from));
+    source = std::make_unique<layers::FilePart>(std::move(from));
   }
-  images::VerifiedSource verified(std::move(source), content.part.digest,
+  layers::VerifiedSource verified(std::move(source), content.part.digest,
                                   corrupt(content.path + " changed while it was read"));
   for (;;) {
     ES_TRY(const std::string_view piece, verified.next());
@@ -79,17 +79,17 @@ Status write_all_of_bundle(const std::string& path, const std::string& head,
 
 Result<Content> pack_images(const std::string& path) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
-  images::FilePart bytes(std::move(file));
-  images::HashedSource hashed(bytes);
+  layers::FilePart bytes(std::move(file));
+  layers::HashedSource hashed(bytes);
   std::vector<Platform> platforms;
   Status scanned =
-      images::scan_archive(hashed, images::kConfigBytesMax, [&](const std::string& text) {
+      layers::scan_archive(hashed, images::kConfigBytesMax, [&](const std::string& text) {
         const Platform platform = images::read_image_config(text).value_or({}).platform;
         // Attestations have the form of images, for "unknown/unknown".
         if (platform.os == "linux" && std::ranges::count(platforms, platform) == 0)
           platforms.push_back(platform);
       });
-  if (scanned.ok()) scanned = images::skip_all(hashed);
+  if (scanned.ok()) scanned = layers::skip_all(hashed);
   if (!scanned.ok()) return Error{scanned.error().code, path + ": " + scanned.error().message};
   if (platforms.empty())
     return invalid(path + " contains no image for Linux; make it with `docker save` or skopeo");

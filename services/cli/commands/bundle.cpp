@@ -7,12 +7,12 @@
 #include "services/cli/bundle/installation.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/human.h"
-#include "services/cli/inspect.h"
+#include "services/cli/format/human.h"
+#include "services/cli/format/inspect.h"
 #include "services/cli/settings/config_file.h"
-#include "services/cli/syntax.h"
-#include "services/cli/table.h"
-#include "services/cli/values.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/format/table.h"
+#include "services/cli/args/values.h"
 
 namespace es::cli {
 

@@ -1,11 +1,11 @@
 #include "core/base/text.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 #include "services/cli/each.h"
-#include "services/cli/engine.h"
-#include "services/cli/human.h"
-#include "services/cli/object_list.h"
-#include "services/cli/syntax.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/human.h"
+#include "services/cli/format/object_list.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -4,14 +4,14 @@
 #include <thread>
 
 #include "core/base/text.h"
-#include "platform/linux/images/tree_archive.h"
-#include "platform/linux/images/tree_extractor.h"
+#include "platform/linux/layers/tree_archive.h"
+#include "platform/linux/layers/tree_extractor.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/syntax.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -73,14 +73,14 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
   ES_TRY(const os::FileHandle folder,
          os::open_file(is_folder ? to.path : to.parent(), O_RDONLY | O_DIRECTORY));
   return through_pipe(download, [&](int pipe) {
-    images::FilePart archive{os::FileHandle(dup(pipe))};
-    return images::extract_tree(
-        archive, folder.get(), "", os::Links::kRefused, [&](images::TarEntry& entry) {
+    layers::FilePart archive{os::FileHandle(dup(pipe))};
+    return layers::extract_tree(
+        archive, folder.get(), "", os::Links::kRefused, [&](layers::TarEntry& entry) {
           if (!is_folder) entry.path.replace(0, entry.path.find('/'), to.name());
           // They belong to this user, so a container must not choose set-ID bits.
           entry.uid = entry.gid = UINT32_MAX;
           entry.mode =
-              (entry.mode & 0777) | (entry.kind == images::TarEntry::Kind::kDirectory ? 0700 : 0);
+              (entry.mode & 0777) | (entry.kind == layers::TarEntry::Kind::kDirectory ? 0700 : 0);
         });
   });
 }
@@ -89,7 +89,7 @@ Status copy_to_container(Engine& engine, const CopyPlace& from, const CopyPlace&
   const bool is_folder = from.path == "-" || to.path.ends_with('/') ||
                          engine.request(to.request("HEAD", to.path + "/")).ok();
   http::ClientRequest request = to.request("PUT", is_folder ? to.path : to.parent());
-  std::optional<images::TreeArchive> archive;
+  std::optional<layers::TreeArchive> archive;
   if (from.path == "-") {
     request.upload_fd = STDIN_FILENO;
   } else {

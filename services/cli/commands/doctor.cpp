@@ -7,10 +7,10 @@
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/doctor/examination.h"
-#include "services/cli/document.h"
-#include "services/cli/human.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
 #include "services/cli/settings/config_file.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/syntax.h"
 
 namespace es::cli {
 

@@ -1,8 +1,8 @@
 #include "platform/linux/os/wall_clock.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/human.h"
-#include "services/cli/object_list.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
+#include "services/cli/format/object_list.h"
 
 namespace es::cli {
 

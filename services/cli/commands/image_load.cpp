@@ -3,10 +3,10 @@
 
 #include "platform/linux/os/file.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/engine.h"
-#include "services/cli/human.h"
-#include "services/cli/image_loading.h"
-#include "services/cli/syntax.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/human.h"
+#include "services/cli/client/image_loading.h"
+#include "services/cli/args/syntax.h"
 
 namespace es::cli {
 

@@ -1,12 +1,12 @@
 #include <algorithm>
 
-#include "services/cli/call_options.h"
+#include "services/cli/args/call_options.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/human.h"
-#include "services/cli/image_name.h"
-#include "services/cli/listing.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/human.h"
+#include "services/cli/args/image_name.h"
+#include "services/cli/format/listing.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,13 +1,13 @@
 #include <algorithm>
 
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/human.h"
-#include "services/cli/image_name.h"
-#include "services/cli/logins.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/human.h"
+#include "services/cli/args/image_name.h"
+#include "services/cli/client/logins.h"
 #include "services/cli/progress/display.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,9 +1,9 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 #include "services/cli/each.h"
-#include "services/cli/engine.h"
-#include "services/cli/human.h"
-#include "services/cli/syntax.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/human.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

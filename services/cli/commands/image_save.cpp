@@ -5,9 +5,9 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/syntax.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

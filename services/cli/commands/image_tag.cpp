@@ -1,7 +1,7 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/engine.h"
-#include "services/cli/image_name.h"
-#include "services/cli/syntax.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/args/image_name.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

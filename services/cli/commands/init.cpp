@@ -1,11 +1,11 @@
-#include "services/cli/call_options.h"
-#include "services/cli/cluster_settings.h"
+#include "services/cli/args/call_options.h"
+#include "services/cli/args/cluster_settings.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/join_lines.h"
-#include "services/cli/syntax.h"
-#include "services/cli/values.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/join_lines.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/args/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/engine.h"
-#include "services/cli/syntax.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -6,8 +6,8 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/folder.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/help.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/help.h"
+#include "services/cli/args/syntax.h"
 
 namespace es::cli {
 

@@ -1,10 +1,10 @@
-#include "services/cli/board_text.h"
-#include "services/cli/call_options.h"
+#include "services/cli/format/board_text.h"
+#include "services/cli/args/call_options.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/human.h"
-#include "services/cli/inspect.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/human.h"
+#include "services/cli/format/inspect.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,5 +1,5 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/tasks/task_listing.h"
+#include "services/cli/format/task_listing.h"
 
 namespace es::cli {
 

@@ -1,8 +1,8 @@
-#include "services/cli/call_options.h"
-#include "services/cli/change.h"
+#include "services/cli/args/call_options.h"
+#include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/syntax.h"
-#include "services/cli/values.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/args/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,7 +1,7 @@
-#include "services/cli/call_options.h"
+#include "services/cli/args/call_options.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/engine.h"
-#include "services/cli/inspect.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/inspect.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,13 +1,13 @@
 #include <optional>
 
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/human.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/human.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/logs/task_prefix.h"
-#include "services/cli/syntax.h"
-#include "services/cli/values.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/args/values.h"
 #include "services/json/json.h"
 #include "services/json/time_text.h"
 

@@ -1,7 +1,7 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 #include "services/cli/each.h"
-#include "services/cli/tasks/task_listing.h"
+#include "services/cli/format/task_listing.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,5 +1,5 @@
-#include "services/cli/call_options.h"
-#include "services/cli/change.h"
+#include "services/cli/args/call_options.h"
+#include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
 #include "services/json/json.h"
 

@@ -1,13 +1,13 @@
 #include <algorithm>
 
-#include "services/cli/call_options.h"
-#include "services/cli/change.h"
+#include "services/cli/args/call_options.h"
+#include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 #include "services/cli/each.h"
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 #include "services/cli/progress/wait.h"
-#include "services/cli/values.h"
+#include "services/cli/args/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {

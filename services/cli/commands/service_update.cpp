@@ -1,8 +1,8 @@
-#include "services/cli/call_options.h"
-#include "services/cli/change.h"
+#include "services/cli/args/call_options.h"
+#include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/logins.h"
-#include "services/cli/network_names.h"
+#include "services/cli/client/logins.h"
+#include "services/cli/client/network_names.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
 

@@ -1,13 +1,13 @@
 #include <algorithm>
 #include <map>
 
-#include "services/cli/call_options.h"
+#include "services/cli/args/call_options.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/deployment.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
+#include "services/cli/stack/deployment.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
 #include "services/cli/progress/wait.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,9 +1,9 @@
-#include "services/cli/cluster_settings.h"
+#include "services/cli/args/cluster_settings.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
 #include "services/cli/progress/wait.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/terminal.h"
 #include "services/json/json.h"
 

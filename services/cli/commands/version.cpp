@@ -1,9 +1,9 @@
 #include "services/daemon/version.h"
-#include "services/cli/call_options.h"
+#include "services/cli/args/call_options.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/engine.h"
-#include "services/cli/inspect.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/inspect.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/document.h"
-#include "services/cli/object_list.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/object_list.h"
 
 namespace es::cli {
 

@@ -10,8 +10,8 @@
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/advice.h"
-#include "services/cli/values.h"
+#include "services/cli/args/advice.h"
+#include "services/cli/args/values.h"
 
 namespace es::cli::compose {
 

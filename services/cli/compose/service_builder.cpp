@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 #include "services/cli/spec/flag.h"
 
 namespace es::cli::compose {

@@ -2,8 +2,8 @@
 
 #include "core/base/text.h"
 #include "services/cli/compose/service_builder.h"
-#include "services/cli/image_name.h"
-#include "services/cli/values.h"
+#include "services/cli/args/image_name.h"
+#include "services/cli/args/values.h"
 
 namespace es::cli::compose {
 

@@ -6,7 +6,7 @@
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 
 namespace es::cli::compose {
 

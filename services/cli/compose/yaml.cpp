@@ -10,7 +10,7 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli::compose {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/ports/board.h"
-#include "services/cli/engine.h"
+#include "services/cli/client/engine.h"
 #include "services/cli/settings/settings.h"
 #include "services/json/json.h"
 

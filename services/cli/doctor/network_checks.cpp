@@ -3,11 +3,11 @@
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
 #include "core/model/network.h"
-#include "platform/linux/net/interfaces.h"
-#include "platform/linux/net/probes.h"
-#include "platform/linux/network/foreign_tables.h"
+#include "platform/linux/transport/interfaces.h"
+#include "platform/linux/transport/probes.h"
+#include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "services/cli/doctor/examination.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 
 namespace es::cli {
 
@@ -32,8 +32,8 @@ void check_ports(Examination& exam) {
   const SocketAddress gossip{control.ip, exam.settings.gossip_port};
   std::vector<std::string> troubles;
   for (const Status& bound :
-       {linux_net::try_to_bind(control, SOCK_STREAM), linux_net::try_to_bind(gossip, SOCK_STREAM),
-        linux_net::try_to_bind(gossip, SOCK_DGRAM)}) {
+       {transport::try_to_bind(control, SOCK_STREAM), transport::try_to_bind(gossip, SOCK_STREAM),
+        transport::try_to_bind(gossip, SOCK_DGRAM)}) {
     if (!bound.ok() && troubles.empty())
       troubles.push_back(
           bound.error().message +
@@ -46,8 +46,8 @@ void check_ports(Examination& exam) {
 // not, the other nodes find out.
 void check_firewall(Examination& exam) {
   if (!exam.can_check("firewall")) return;
-  std::vector<std::string> notes = network::forwarding_obstacles();
-  for (const std::string& table : network::tables_that_drop_incoming())
+  std::vector<std::string> notes = dataplane::forwarding_obstacles();
+  for (const std::string& table : dataplane::tables_that_drop_incoming())
     notes.push_back("the firewall table " + table +
                     " drops incoming packets; its rules must accept " + needed_ports(exam));
   for (const std::string& sentence : notes) exam.note("firewall", sentence);
@@ -56,19 +56,19 @@ void check_firewall(Examination& exam) {
 
 void check_addresses(Examination& exam) {
   if (!exam.can_check("addresses")) return;
-  const std::vector<linux_net::Interface> interfaces = linux_net::lan_interfaces();
+  const std::vector<transport::Interface> interfaces = transport::lan_interfaces();
   std::vector<std::string> troubles;
-  if (!linux_net::has_lan())
+  if (!transport::has_lan())
     troubles.emplace_back(
         "this board has no IPv4 address on a LAN; check its cable, Wi-Fi or DHCP server");
-  const auto rivals = linux_net::find_address_rivals();
+  const auto rivals = transport::find_address_rivals();
   if (!rivals.ok()) return exam.note("addresses", rivals.error().message);
-  for (const linux_net::AddressRival& rival : *rivals)
+  for (const transport::AddressRival& rival : *rivals)
     troubles.push_back("the machine " + rival.mac + " also uses " + rival.ip +
                        "; give one of the two another address");
   for (const Json& network : is_member(exam) ? exam.engine.get("/networks").value_or({}) : Json()) {
     const auto subnet = parse_subnet(text_at(network, "/IPAM/Config/0/Subnet"));
-    for (const linux_net::Interface& one : interfaces) {
+    for (const transport::Interface& one : interfaces) {
       if (subnet && subnet->contains(ntohl(one.address.s_addr)))
         troubles.push_back("network " + text_at(network, "/Name") + " (" + subnet->to_string() +
                            ") overlaps the LAN at " + one.name +
@@ -94,7 +94,7 @@ void check_managers(Examination& exam) {
   std::vector<SocketAddress> ports;
   for (const SocketAddress& control : controls)
     ports.insert(ports.end(), {control, {control.ip, exam.settings.gossip_port}});
-  const std::vector<Status> outcomes = linux_net::try_to_connect(ports, kConnectPatience);
+  const std::vector<Status> outcomes = transport::try_to_connect(ports, kConnectPatience);
   std::vector<std::string> troubles;
   for (size_t i = 0; i < outcomes.size(); i += 2) {
     const Status& outcome = outcomes[outcomes[i].ok() ? i + 1 : i];

@@ -11,7 +11,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/doctor/examination.h"
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 
 namespace es::cli {
 

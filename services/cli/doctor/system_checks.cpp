@@ -6,13 +6,13 @@
 #include "platform/linux/board/linux_board.h"
 #include "platform/linux/board/troubles.h"
 #include "platform/linux/cgroup/host.h"
-#include "platform/linux/network/kernel_support.h"
+#include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/engine.h"
-#include "services/cli/board_text.h"
+#include "services/cli/format/board_text.h"
 #include "services/cli/doctor/examination.h"
 #include "services/daemon/version.h"
 #include "services/json/time_text.h"
@@ -56,7 +56,7 @@ void check_kernel(Examination& exam) {
   if (!exam.can_check("kernel")) return;
   const std::string& release = exam.facts.kernel_release;
   std::vector<std::string> troubles;
-  if (std::string trouble = network::try_networks().trouble(); !trouble.empty())
+  if (std::string trouble = dataplane::try_networks().trouble(); !trouble.empty())
     troubles.push_back(std::move(trouble));
   if (!os::FileHandle(static_cast<int>(syscall(SYS_fsopen, "overlay", 0))) && errno == ENODEV)
     troubles.emplace_back("no task can run, because the kernel has no overlay file system");
@@ -69,7 +69,7 @@ void check_kernel(Examination& exam) {
     troubles.push_back("Linux " + release + " is too old; install 5.3 or later");
   exam.judge_all("kernel", troubles,
                  "Linux " + release + " has the modules for tasks and networks");
-  if (!network::try_encrypted_networks(std::string(32, 'k')).ok())
+  if (!dataplane::try_encrypted_networks(std::string(32, 'k')).ok())
     exam.note("kernel", "it has no WireGuard, which only encrypted networks need");
 }
 

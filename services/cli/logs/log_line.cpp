@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "services/cli/values.h"
+#include "services/cli/args/values.h"
 
 namespace es::cli {
 

@@ -1,7 +1,7 @@
 #include "services/cli/logs/task_prefix.h"
 
-#include "services/cli/document.h"
-#include "services/cli/human.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli {

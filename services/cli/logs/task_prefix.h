@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "services/cli/engine.h"
+#include "services/cli/client/engine.h"
 #include "services/cli/logs/log_line.h"
 
 namespace es::cli {

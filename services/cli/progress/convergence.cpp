@@ -1,6 +1,6 @@
 #include "services/cli/progress/convergence.h"
 
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 
 namespace es::cli {
 

@@ -5,8 +5,8 @@
 #include <map>
 #include <set>
 
-#include "services/cli/document.h"
-#include "services/cli/human.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "services/cli/console.h"
-#include "services/cli/engine.h"
+#include "services/cli/client/engine.h"
 
 namespace es::cli {
 

@@ -9,9 +9,9 @@
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/advice.h"
-#include "services/cli/human.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/advice.h"
+#include "services/cli/format/human.h"
+#include "services/cli/args/syntax.h"
 
 namespace es::cli {
 

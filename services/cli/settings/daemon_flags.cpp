@@ -6,7 +6,7 @@
 #include "core/model/ipv4.h"
 #include "platform/linux/store/geometry.h"
 #include "services/cli/settings/settings.h"
-#include "services/cli/values.h"
+#include "services/cli/args/values.h"
 
 namespace es::cli {
 

@@ -10,7 +10,7 @@
 #include "core/model/image_reference.h"
 #include "core/model/ipv4.h"
 #include "services/cli/settings/settings.h"
-#include "services/cli/values.h"
+#include "services/cli/args/values.h"
 
 namespace es::cli {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "services/cli/document.h"
-#include "services/cli/image_name.h"
-#include "services/cli/values.h"
+#include "services/cli/client/document.h"
+#include "services/cli/args/image_name.h"
+#include "services/cli/args/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "services/cli/spec/flag.h"
-#include "services/cli/syntax.h"
+#include "services/cli/args/syntax.h"
 
 namespace es::cli {
 

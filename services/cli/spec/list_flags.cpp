@@ -3,11 +3,11 @@
 #include <functional>
 
 #include "core/model/address.h"
-#include "services/cli/file_text.h"
-#include "services/cli/mount_text.h"
-#include "services/cli/port_text.h"
+#include "services/cli/args/file_text.h"
+#include "services/cli/args/mount_text.h"
+#include "services/cli/args/port_text.h"
 #include "services/cli/spec/flag.h"
-#include "services/cli/values.h"
+#include "services/cli/args/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "services/cli/spec/flag.h"
-#include "services/cli/values.h"
+#include "services/cli/args/values.h"
 #include "services/json/json.h"
 
 namespace es::cli {

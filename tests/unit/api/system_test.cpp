@@ -4,7 +4,7 @@
 
 #include "core/base/base64.h"
 #include "doctest/doctest.h"
-#include "services/api/metrics_text.h"
+#include "services/api/documents/metrics_text.h"
 #include "tests/unit/api/api_fixture.h"
 
 namespace es::api {
@@ -231,7 +231,7 @@ TEST_CASE("networks, and objects that edgeswarm does not have") {
 }
 
 // All other routes of Docker's API (moby, daemon/server/router): none answers "page not found".
-// Except those of services/local, which need a real node.
+// Except those of services/container_api, which need a real node.
 TEST_CASE("every route of Docker's API has an answer") {
   ApiFixture it;
   struct Case {

@@ -11,7 +11,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/folder.h"
 #include "platform/x86/x86_board.h"
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::board {
 

@@ -3,11 +3,11 @@
 #include <fcntl.h>
 
 #include "doctest/doctest.h"
-#include "platform/linux/images/layer_store.h"
+#include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/bundle/bundle_file.h"
 #include "services/cli/bundle/packing.h"
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::cli::bundle {
 namespace {
@@ -17,7 +17,7 @@ struct SmallBundle {
     std::vector<Content> contents;
     for (const std::string bytes : {"first", "", "third"})
       contents.push_back(
-          {{PartKind::kStack, "s", bytes.size(), images::digest_of(bytes), {}, {}}, "", bytes});
+          {{PartKind::kStack, "s", bytes.size(), layers::digest_of(bytes), {}, {}}, "", bytes});
     REQUIRE(write_bundle(path, {"field", 7, {}}, contents, key).ok());
     whole = os::read_small_file(path).value();
   }
@@ -62,9 +62,9 @@ TEST_CASE("a part that changes after the bundle was verified ends with an error"
   const SmallBundle bundle;
   const BundleFile file = BundleFile::open(bundle.path).value();
   REQUIRE(file.verify().ok());
-  CHECK(images::read_all(*file.read(file.parts()[2]).value(), 100).value() == "third");
+  CHECK(layers::read_all(*file.read(file.parts()[2]).value(), 100).value() == "third");
   bundle.replace(bundle.whole.substr(0, bundle.whole.size() - 1) + "D");
-  CHECK(images::read_all(*file.read(file.parts()[2]).value(), 100).error().code == Errc::kCorrupt);
+  CHECK(layers::read_all(*file.read(file.parts()[2]).value(), 100).error().code == Errc::kCorrupt);
 }
 
 TEST_CASE("the name of a bundle cannot leave its folder") {

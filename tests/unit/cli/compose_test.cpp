@@ -3,7 +3,7 @@
 #include <doctest.h>
 
 #include "services/cli/compose/stack.h"
-#include "services/cli/document.h"
+#include "services/cli/client/document.h"
 
 namespace es::cli::compose {
 

@@ -4,9 +4,9 @@
 
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/board_text.h"
+#include "services/cli/format/board_text.h"
 #include "services/cli/doctor/examination.h"
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::cli {
 namespace {

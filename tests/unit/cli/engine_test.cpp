@@ -1,6 +1,6 @@
 // The CLI's client with a fake daemon: answers that exceed the limit for one answer.
 
-#include "services/cli/engine.h"
+#include "services/cli/client/engine.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

@@ -1,16 +1,16 @@
 // Tables, templates and human-readable values.
 
-#include "services/cli/listing.h"
+#include "services/cli/format/listing.h"
 
 #include <algorithm>
 #include <sstream>
 
 #include "doctest/doctest.h"
-#include "services/cli/advice.h"
-#include "services/cli/human.h"
-#include "services/cli/image_name.h"
-#include "services/cli/table.h"
-#include "services/cli/text_template.h"
+#include "services/cli/args/advice.h"
+#include "services/cli/format/human.h"
+#include "services/cli/args/image_name.h"
+#include "services/cli/format/table.h"
+#include "services/cli/format/text_template.h"
 #include "services/json/json.h"
 #include "tests/unit/cli/recorder.h"
 

@@ -1,7 +1,7 @@
 // The progress display: how far a service is, and when it has converged.
 
 #include "doctest/doctest.h"
-#include "services/cli/human.h"
+#include "services/cli/format/human.h"
 #include "services/cli/progress/convergence.h"
 #include "services/cli/progress/display.h"
 #include "services/json/json.h"

@@ -4,7 +4,7 @@
 
 #include "doctest/doctest.h"
 #include "services/cli/commands.h"
-#include "services/cli/mount_text.h"
+#include "services/cli/args/mount_text.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
 #include "tests/unit/cli/recorder.h"

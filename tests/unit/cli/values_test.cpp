@@ -1,6 +1,6 @@
 // The values of flags: parsed exactly, or refused with a clear error.
 
-#include "services/cli/values.h"
+#include "services/cli/args/values.h"
 
 #include <unistd.h>
 

@@ -2,12 +2,12 @@
 // twice the work; 160,000 labels once blocked the daemon's loop for 22 s.
 
 #include "core/agent/container.h"
-#include "core/orchestrator/command.h"
-#include "core/orchestrator/validate.h"
+#include "core/orchestrator/commands/command.h"
+#include "core/orchestrator/commands/validate.h"
 #include "core/state/constraint.h"
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
-#include "services/api/documents.h"
+#include "services/api/documents/documents.h"
 #include "services/api/filters.h"
 #include "services/http/message.h"
 #include "services/images/image_config.h"

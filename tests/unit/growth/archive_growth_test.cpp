@@ -1,12 +1,12 @@
 // Image archives: files, entries of layers, attributes, tags, and indexes that refer to each other.
 
 #include "doctest/doctest.h"
-#include "platform/linux/images/archive_reader.h"
-#include "platform/linux/images/layer_unpacker.h"
+#include "platform/linux/layers/archive_reader.h"
+#include "platform/linux/layers/layer_unpacker.h"
 #include "services/images/archive_plan.h"
 #include "tests/unit/growth/cost.h"
 #include "tests/unit/images/archives.h"
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::growth {
 namespace {
@@ -21,7 +21,7 @@ std::string refusal(const std::string& archive) {
   const TempDir dir;
   TextSource source(archive);
   int folders = 0;
-  auto contents = images::read_archive(
+  auto contents = layers::read_archive(
       source, {}, [&] { return Result<std::string>(dir.make(std::to_string(folders++))); });
   REQUIRE(contents.ok());
   const auto planned = images::plan_images(*contents, kNode);
@@ -37,7 +37,7 @@ TEST_CASE("files of an archive") {
     }
     return [archive = tar.finish()] {
       TextSource source(archive);
-      const auto contents = images::read_archive(
+      const auto contents = layers::read_archive(
           source, {}, [] { return Result<std::string>(Error{Errc::kInvalid, "no layers here"}); });
       REQUIRE(contents.ok());
     };
@@ -55,7 +55,7 @@ TEST_CASE("slow: entries of a layer") {
     return [layer = tar.finish()] {
       const TempDir dir;
       TextSource source(layer);
-      const auto facts = images::unpack_layer(source, dir.path(), {});
+      const auto facts = layers::unpack_layer(source, dir.path(), {});
       REQUIRE_MESSAGE(facts.ok(), facts.error().message);
     };
   });
@@ -68,7 +68,7 @@ TEST_CASE("an extended header of a layer") {
     return [layer] {
       const TempDir dir;
       TextSource source(layer);
-      (void)images::unpack_layer(source, dir.path(), {});
+      (void)layers::unpack_layer(source, dir.path(), {});
     };
   };
   check_growth("access control lists", 1'000, 4, [&](size_t size) {

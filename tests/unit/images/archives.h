@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "platform/linux/images/layer_store.h"
-#include "tests/unit/linux_images/compress.h"
-#include "tests/unit/linux_images/tar_builder.h"
+#include "platform/linux/layers/layer_store.h"
+#include "tests/unit/linux_layers/compress.h"
+#include "tests/unit/linux_layers/tar_builder.h"
 
 namespace es::images {
 
@@ -23,7 +23,7 @@ struct TestImage {
   std::string config() const {
     std::string ids;
     for (const std::string& layer : layers)
-      ids += (ids.empty() ? "\"" : ",\"") + digest_of(layer) + "\"";
+      ids += (ids.empty() ? "\"" : ",\"") + layers::digest_of(layer) + "\"";
     return R"({"created":"2026-01-02T03:04:05Z","architecture":")" + architecture +
            R"(","os":"linux","variant":")" + variant + R"(","config":{)" + more_config +
            R"(},"rootfs":{"type":"layers","diff_ids":[)" + ids + "]}}";
@@ -37,11 +37,11 @@ inline std::string docker_archive(const TestImage& image, Pack pack = as_is) {
   TarBuilder tar;
   std::string layers;
   for (const std::string& layer : image.layers) {
-    const std::string path = hex(digest_of(layer)) + "/layer.tar";
-    tar.file(hex(digest_of(layer)) + "/VERSION", "1.0").file(path, pack(layer));
+    const std::string path = hex(layers::digest_of(layer)) + "/layer.tar";
+    tar.file(hex(layers::digest_of(layer)) + "/VERSION", "1.0").file(path, pack(layer));
     layers += (layers.empty() ? "\"" : ",\"") + path + "\"";
   }
-  const std::string config = hex(digest_of(image.config())) + ".json";
+  const std::string config = hex(layers::digest_of(image.config())) + ".json";
   tar.file(config, image.config());
   tar.file("manifest.json", R"([{"Config":")" + config + R"(","RepoTags":[")" + image.name +
                                 R"("],"Layers":[)" + layers + "]}]");
@@ -52,11 +52,11 @@ inline std::string docker_archive(const TestImage& image, Pack pack = as_is) {
 inline std::string descriptor(const std::string& type, const std::string& bytes,
                               const std::string& more = {}) {
   return R"({"mediaType":"application/vnd.oci.image.)" + type + R"(","digest":")" +
-         digest_of(bytes) + R"(","size":)" + std::to_string(bytes.size()) + more + "}";
+         layers::digest_of(bytes) + R"(","size":)" + std::to_string(bytes.size()) + more + "}";
 }
 
 inline void add_blob(TarBuilder& tar, const std::string& bytes) {
-  tar.file("blobs/sha256/" + hex(digest_of(bytes)), bytes);
+  tar.file("blobs/sha256/" + hex(layers::digest_of(bytes)), bytes);
 }
 
 // Adds the image's blobs and returns its manifest.
@@ -133,7 +133,7 @@ inline std::string containerd_archive(const std::vector<TestImage>& platforms, s
   add_oci_index(tar, platforms, as_is, there);
   const TestImage& first = platforms.front();
   const auto path = [](const std::string& blob) {
-    return "\"blobs/sha256/" + hex(digest_of(blob)) + "\"";
+    return "\"blobs/sha256/" + hex(layers::digest_of(blob)) + "\"";
   };
   tar.file("manifest.json", "[{\"Config\":" + path(first.config()) + ",\"RepoTags\":[\"" +
                                 first.name + "\"],\"Layers\":[" + path(first.layers.at(0)) + "]}]");

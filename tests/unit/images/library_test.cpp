@@ -5,7 +5,7 @@
 
 #include "services/images/image_library.h"
 #include "tests/unit/images/archives.h"
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::images {
 
@@ -15,11 +15,11 @@ const Platform kNode{"amd64", "linux", ""};
 
 struct Library {
   TempDir dir;
-  ArchiveLimits limits;
+  layers::ArchiveLimits limits;
   Platform node;
   ImageLibrary library = open(dir.path());
 
-  explicit Library(const ArchiveLimits& within = {}, const Platform& on = kNode)
+  explicit Library(const layers::ArchiveLimits& within = {}, const Platform& on = kNode)
       : limits(within), node(on) {}
   static ImageLibrary open(const std::string& dir) {
     auto opened = ImageLibrary::open(dir + "/images");
@@ -83,8 +83,8 @@ std::string replaced(std::string text, const std::string& from, const std::strin
 std::string docker_archive_with_manifest(const TestImage& image, const std::string& manifest) {
   TarBuilder tar;
   for (const std::string& layer : image.layers)
-    tar.file(hex(digest_of(layer)) + "/layer.tar", layer);
-  tar.file(hex(digest_of(image.config())) + ".json", image.config())
+    tar.file(hex(layers::digest_of(layer)) + "/layer.tar", layer);
+  tar.file(hex(layers::digest_of(image.config())) + ".json", image.config())
       .file("manifest.json", manifest);
   return tar.finish();
 }
@@ -105,9 +105,9 @@ TEST_CASE("docker save and OCI archives load, however they are packed") {
         store.reopen();
         REQUIRE(store.library.images().size() == 1);
         const ports::Image& found = store.library.images()[0];
-        CHECK(found.id == digest_of(image.config()));
+        CHECK(found.id == layers::digest_of(image.config()));
         CHECK(found.tags == *loaded);
-        CHECK(found.layers == std::vector<std::string>{digest_of(image.layers[0])});
+        CHECK(found.layers == std::vector<std::string>{layers::digest_of(image.layers[0])});
         CHECK(found.size_bytes == 9);
         CHECK(found.platform == kNode);
         CHECK(found.created_at.ns == 1'767'323'045'000'000'000);
@@ -120,7 +120,7 @@ TEST_CASE("docker save and OCI archives load, however they are packed") {
         CHECK(found.config.volumes == std::vector<std::string>{"/data"});
         CHECK(found.config.labels == Labels{{"who", "me"}});
         const std::string layer =
-            store.library.layers().layers_dir() + "/" + LayerStore::layer_name(found.layers[0]);
+            store.library.layers().layers_dir() + "/" + layers::LayerStore::layer_name(found.layers[0]);
         CHECK(read_file(layer + "/bin/sh") == "shell");
         CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 1);  // only the configuration
       }
@@ -154,7 +154,7 @@ TEST_CASE("layers and archives of umoci, which end with the last byte of their l
   const auto loaded = store.load(archive.substr(0, archive.rfind("{}") + 2));
   REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
   const auto& layers = store.library.layers();
-  CHECK(read_file(layers.layers_dir() + "/" + LayerStore::layer_name(digest_of(layer)) + "/a") ==
+  CHECK(read_file(layers.layers_dir() + "/" + layers::LayerStore::layer_name(layers::digest_of(layer)) + "/a") ==
         std::string(700, 'x'));
   image.layers = {layer.substr(0, layer.size() - 1)};
   CHECK(contains(cannot_load(docker_archive(image)), "not a complete tar archive"));
@@ -175,7 +175,7 @@ TEST_CASE("an OCI layout whose image names are only tags") {
       store.load(skopeo_archive({named("first", "amd64"), named("second", "amd64"), nameless}));
   REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
   CHECK(*loaded ==
-        std::vector<std::string>{"first:latest", "second:latest", digest_of(nameless.config())});
+        std::vector<std::string>{"first:latest", "second:latest", layers::digest_of(nameless.config())});
 
   // Images with the same name are one image for several platforms. Their configurations contain the
   // platforms.
@@ -184,7 +184,7 @@ TEST_CASE("an OCI layout whose image names are only tags") {
   CHECK(arm.load(skopeo_archive({named("first", "amd64"), for_arm})).value_or({}) ==
         std::vector<std::string>{"first:latest"});
   REQUIRE(arm.library.images().size() == 1);
-  CHECK(arm.library.images()[0].id == digest_of(for_arm.config()));
+  CHECK(arm.library.images()[0].id == layers::digest_of(for_arm.config()));
 }
 
 TEST_CASE("configurations that Docker accepts") {
@@ -210,7 +210,7 @@ TEST_CASE("configurations that Docker accepts") {
     REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
     store.reopen();
     const ports::Image& found = store.library.images().at(0);
-    CHECK(found.id == digest_of(image.config()));
+    CHECK(found.id == layers::digest_of(image.config()));
     CHECK(found.config.entrypoint == one.entrypoint);
     CHECK(found.config.command == one.command);
     CHECK(found.config.labels == (one.label.empty() ? Labels() : Labels{{"who", one.label}}));
@@ -245,7 +245,7 @@ TEST_CASE("a layer that docker save wrote once and linked twice") {
     REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
     CHECK(*loaded ==
           // an image without a name is listed by its id
-          std::vector<std::string>{digest_of(twice.config())});
+          std::vector<std::string>{layers::digest_of(twice.config())});
     CHECK(store.library.images()[0].layers.size() == 2);
   }
 }
@@ -289,7 +289,7 @@ TEST_CASE("from an image for several platforms the node's variant is loaded") {
     const auto& layers = store.library.layers();
     CHECK(entries_in(layers.layers_dir()) == 1);
     CHECK(read_file(layers.layers_dir() + "/" +
-                    LayerStore::layer_name(store.library.images()[0].layers[0]) + "/which") ==
+                    layers::LayerStore::layer_name(store.library.images()[0].layers[0]) + "/which") ==
           one.expected);
     store.reopen();
     CHECK(store.library.images()[0].platforms == std::vector<Platform>{{"arm64", "linux", "v8"},
@@ -316,7 +316,7 @@ TEST_CASE("an image that docker save wrote for several platforms, or with one of
     const auto loaded = store.load(containerd_archive(images, there));
     REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
     CHECK(*loaded == std::vector<std::string>{"busybox:latest"});
-    CHECK(store.library.images().at(0).id == digest_of(images[there - 1].config()));
+    CHECK(store.library.images().at(0).id == layers::digest_of(images[there - 1].config()));
     CHECK(store.library.images().at(0).platforms ==
           std::vector<Platform>{kNode, {"arm64", "linux", ""}});
   }
@@ -341,11 +341,11 @@ TEST_CASE("names move, images without names stay, and unused layers are removed"
   const std::string layers = store.library.layers().layers_dir();
   CHECK(entries_in(layers) == 3);
 
-  CHECK(store.library.remove(digest_of(first.config())).ok());
+  CHECK(store.library.remove(layers::digest_of(first.config())).ok());
   CHECK(entries_in(layers) == 2);
   CHECK(store.library.untag("busybox:latest").ok());
   CHECK(store.library.images()[0].tags.empty());
-  CHECK(store.library.remove(digest_of(second.config())).ok());
+  CHECK(store.library.remove(layers::digest_of(second.config())).ok());
   CHECK(entries_in(layers) == 0);
   CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 0);
   store.reopen();
@@ -369,14 +369,14 @@ TEST_CASE("a layer is stored once, and gives back its archive from any offset") 
   const std::string& tar = image.layers[0];
   REQUIRE(store.load(oci_archive({image}, gzip)).ok());
   store.reopen();
-  CHECK_FALSE(store.library.layers().blob(digest_of(gzip(tar)), 1 << 20).ok());
+  CHECK_FALSE(store.library.layers().blob(layers::digest_of(gzip(tar)), 1 << 20).ok());
   for (const size_t offset : std::array<size_t, 5>{0, 1, 1'536, 70'000, tar.size()}) {
-    const auto archive = store.library.layers().layer_archive(digest_of(tar)).value();
+    const auto archive = store.library.layers().layer_archive(layers::digest_of(tar)).value();
     REQUIRE(archive->skip(offset).ok());
-    CHECK((read_all(*archive, 1 << 20).value() == tar.substr(offset)));
+    CHECK((layers::read_all(*archive, 1 << 20).value() == tar.substr(offset)));
   }
-  CHECK(store.library.remove(digest_of(image.config())).ok());
-  CHECK_FALSE(store.library.layers().layer_archive(digest_of(tar)).ok());
+  CHECK(store.library.remove(layers::digest_of(image.config())).ok());
+  CHECK_FALSE(store.library.layers().layer_archive(layers::digest_of(tar)).ok());
   CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 0);
 }
 
@@ -384,15 +384,15 @@ TEST_CASE("a zstd layer may end where a piece ends") {
   if (!is_root()) return;
   TestImage image;
   image.layers = {TarBuilder().file("a", "text").finish()};
-  image.layers[0].resize(kPieceBytes);
+  image.layers[0].resize(layers::kPieceBytes);
   CHECK(Library().load(oci_archive({image}, zstd)).ok());
 }
 
 TEST_CASE("invalid archives are refused and change nothing") {
   if (!is_root()) return;
   const TestImage image;
-  const std::string config = hex(digest_of(image.config())) + ".json";
-  const std::string layer = hex(digest_of(image.layers[0])) + "/layer.tar";
+  const std::string config = hex(layers::digest_of(image.config())) + ".json";
+  const std::string layer = hex(layers::digest_of(image.layers[0])) + "/layer.tar";
   const auto with = [&](const std::string& manifest) {
     return cannot_load(docker_archive_with_manifest(image, manifest));
   };
@@ -501,7 +501,7 @@ TEST_CASE("an archive that is cut off at any of 50 places is refused") {
       Library store;
       const auto loaded = store.load(archive.substr(0, length));
       if (loaded.ok())
-        CHECK(store.library.images()[0].id == digest_of(image.config()));
+        CHECK(store.library.images()[0].id == layers::digest_of(image.config()));
       else
         CHECK(store.library.images().empty());
       // The image does not need the last part of the archive.
@@ -519,7 +519,7 @@ TEST_CASE("damaged files are reported, and the rest still works") {
   other.more_config = "\"Cmd\":[\"other\"]";
   REQUIRE(store.load(docker_archive(TestImage())).ok());
   REQUIRE(store.load(docker_archive(other)).ok());
-  std::ofstream(store.images_dir() + "/blobs/sha256/" + hex(digest_of(other.config())),
+  std::ofstream(store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(other.config())),
                 std::ios::app)
       << "rot";
   store.reopen();
@@ -541,7 +541,7 @@ TEST_CASE("an image that the disk cannot read is back when the disk works") {
   Library store;
   const TestImage image;
   REQUIRE(store.load(docker_archive(image)).ok());
-  const std::string config = store.images_dir() + "/blobs/sha256/" + hex(digest_of(image.config()));
+  const std::string config = store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(image.config()));
   std::filesystem::rename(config, store.dir.path() + "/config");
   std::filesystem::create_symlink(config, config);  // a file that cannot be opened
   store.reopen();
@@ -552,7 +552,7 @@ TEST_CASE("an image that the disk cannot read is back when the disk works") {
   other.name = "other:1";
   other.layers = {TarBuilder().file("other", "1").finish()};
   REQUIRE(store.load(docker_archive(other)).ok());
-  REQUIRE(store.library.remove(digest_of(other.config())).ok());
+  REQUIRE(store.library.remove(layers::digest_of(other.config())).ok());
 
   std::filesystem::rename(store.dir.path() + "/config", config);
   store.reopen();
@@ -569,7 +569,7 @@ TEST_CASE("on a full disk images can be removed, on one that takes no writes the
   TestImage image;
   image.layers = {TarBuilder().file("large", std::string(5'000'000, 'x')).finish()};
   REQUIRE(store.load(docker_archive(image)).ok());
-  const std::string id = digest_of(image.config());
+  const std::string id = layers::digest_of(image.config());
 
   disk.remount(MS_RDONLY);
   CHECK_FALSE(store.library.remove(id).ok());
@@ -590,7 +590,7 @@ TEST_CASE("a load that fails at the end leaves no layers") {
   if (!is_root()) return;
   Library store;
   const TestImage image;
-  const std::string config = store.images_dir() + "/blobs/sha256/" + hex(digest_of(image.config()));
+  const std::string config = store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(image.config()));
   std::filesystem::create_directories(config + ".new/in the way");
   CHECK(contains(store.load(docker_archive(image)).error().message, "cannot replace"));
   CHECK(entries_in(store.library.layers().layers_dir()) == 0);

@@ -8,7 +8,7 @@
 #include "services/images/local_images.h"
 #include "services/images/reference.h"
 #include "tests/unit/images/archives.h"
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::images {
 
@@ -156,7 +156,7 @@ TEST_CASE("an upload larger than the pipe, found by name, id and prefix") {
   image.layers = {TarBuilder().file("large", std::string(9'000'000, 'x')).finish()};
   const auto loaded = node.load(docker_archive(image));
   REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
-  const std::string id = digest_of(image.config());
+  const std::string id = layers::digest_of(image.config());
   for (const std::string& reference : {std::string("busybox"), std::string("busybox:latest"),
                                        std::string("docker.io/library/busybox"), id, hex(id),
                                        id.substr(0, 12), hex(id).substr(0, 6)}) {
@@ -306,7 +306,7 @@ TEST_CASE("an image gets a name, which the previous image loses") {
   other.more_config = "\"Cmd\":[\"other\"]";
   REQUIRE(node.load(docker_archive(TestImage())).ok());
   REQUIRE(node.load(docker_archive(other)).ok());
-  const std::string id = digest_of(other.config());
+  const std::string id = layers::digest_of(other.config());
   CHECK(node.tag(hex(id).substr(0, 12), "busybox").ok());
   CHECK(node.tag("other:1", "docker.io/library/other:1").ok());
   node.reopen();

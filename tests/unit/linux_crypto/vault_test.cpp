@@ -4,12 +4,12 @@
 
 #include <doctest.h>
 
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::crypto {
 
 TEST_CASE("a vault that starts locked never uses a key that was on the disk in clear") {
-  const images::TempDir dir;
+  const layers::TempDir dir;
   const std::string unlock_key(32, 'k');
   Vault vault(dir.path());
   const Aead clear = vault.data_key(true).value();

@@ -12,13 +12,13 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/folder.h"
 #include "platform/linux/os/remove_tree.h"
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::os {
 
-using images::count_files;
-using images::is_root;
-using images::TempDir;
+using layers::count_files;
+using layers::is_root;
+using layers::TempDir;
 
 TEST_CASE("files are replaced as a whole, and never through a link") {
   const TempDir dir;

@@ -8,16 +8,16 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
-#include "tests/unit/linux_images/temp_dir.h"
+#include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::volumes {
 
 namespace {
 
-using images::count_files;
-using images::read_file;
+using layers::count_files;
+using layers::read_file;
 
-struct Disk : images::TempDir {
+struct Disk : layers::TempDir {
   const std::string image = make("root/data");
   const VolumeStore store{path() + "/volumes"};
   const std::string data = store.data_path("db");
@@ -35,7 +35,7 @@ struct Disk : images::TempDir {
 }  // namespace
 
 TEST_CASE("the copy keeps owners, modes, attributes and links, and leaves out devices") {
-  if (!images::is_root()) return;
+  if (!layers::is_root()) return;
   const Disk disk;
   const std::string file = disk.make("root/data/deep") + "/file";
   std::ofstream(file) << "text";
@@ -101,7 +101,7 @@ TEST_CASE("an anonymous volume that is mounted by its name counts as named") {
 }
 
 TEST_CASE("what people do in one volume blocks neither it nor others") {
-  if (!images::is_root()) return;
+  if (!layers::is_root()) return;
   const Disk disk;
   REQUIRE(disk.attach().ok());
   REQUIRE(std::filesystem::remove(disk.data));

@@ -1,6 +1,6 @@
 #pragma once
 // Lan: a manager, a worker and copies of their data directories, as whole nodes without a driver.
-// As in platform/linux/net, each board finds its connections by the peer's identity, the newest
+// As in platform/linux/transport, each board finds its connections by the peer's identity, the newest
 // last. Two boards with the same identity have separate connections.
 
 #include <doctest.h>

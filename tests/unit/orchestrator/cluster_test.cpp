@@ -1,5 +1,5 @@
 #include "core/base/prng.h"
-#include "core/orchestrator/command.h"
+#include "core/orchestrator/commands/command.h"
 #include "doctest/doctest.h"
 
 namespace es::orchestrator {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "core/orchestrator/command.h"
+#include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/control_loop.h"
 #include "core/scheduler/scheduler.h"
 #include "core/state/tables.h"

@@ -1,6 +1,6 @@
 // A server that hangs cannot hold a pull for ever.
 
-#include "platform/linux/web/connection.h"
+#include "platform/linux/tls_client/connection.h"
 
 #include <arpa/inet.h>
 #include <doctest.h>
@@ -10,7 +10,7 @@
 
 #include "platform/linux/os/file_handle.h"
 
-namespace es::web {
+namespace es::tls_client {
 
 TEST_CASE("a server that sends nothing, or only single bytes, times out") {
   const os::FileHandle listener(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -34,4 +34,4 @@ TEST_CASE("a server that sends nothing, or only single bytes, times out") {
   CHECK(os::steady_now() - begun < milliseconds(400));
 }
 
-}  // namespace es::web
+}  // namespace es::tls_client

@@ -1,0 +1,449 @@
+#include <algorithm>
+#include <utility>
+
+#include "core/allocator/ports.h"
+#include "core/allocator/subnet.h"
+#include "core/base/ascii.h"
+#include "core/base/planted_bug.h"
+#include "core/model/limits.h"
+#include "core/model/removed_nodes.h"
+#include "core/orchestrator/commands/command.h"
+#include "core/orchestrator/commands/file_rules.h"
+#include "core/orchestrator/commands/size.h"
+#include "core/orchestrator/slot.h"
+#include "core/orchestrator/commands/validate.h"
+#include "core/orchestrator/commands/warnings.h"
+#include "core/state/bounds.h"
+#include "core/state/growth.h"
+#include "core/wire/codec.h"
+
+namespace es::orchestrator {
+
+namespace {
+
+using state::Draft;
+using state::Ref;
+using Outcome = Result<CommandAnswer>;
+
+constexpr size_t kSecretBytes = 16;
+// Limit for all services together. With the history of each slot, the tables contain several times
+// as many tasks.
+constexpr uint64_t kMaxReplicasInAll = 10'000;
+// Limit for the tables after a rollback or scaling, which must also work in a full cluster.
+constexpr size_t kMaxBytesInOrder = state::kMaxStateBytes + state::kReservedStateBytes;
+
+Error out_of_sequence() { return {Errc::kOutOfSequence, "update out of sequence"}; }
+Error precondition(std::string message) { return {Errc::kPrecondition, std::move(message)}; }
+Error unsupported(std::string message) { return {Errc::kUnsupported, std::move(message)}; }
+// Swarm's message.
+Error name_conflict(const char* kind, const std::string& name) {
+  return {Errc::kConflict, std::string("name conflicts with an existing object: ") + kind + " " +
+                               name + " already exists"};
+}
+
+// The version must be current, and no earlier command of the same draft may have changed the
+// object.
+template <class T>
+bool is_current(const Draft& draft, const Ref<T>& object, Version version) {
+  if (ES_PLANTED(version_not_checked)) return true;
+  return object->meta.version == version &&
+         state::find_row<T>(draft.base().rows<T>(), object->id) == object;
+}
+
+bool same_mode(const ServiceMode& a, const ServiceMode& b) {
+  return a.replicated.has_value() == b.replicated.has_value() &&
+         a.global.has_value() == b.global.has_value() &&
+         a.replicated_job.has_value() == b.replicated_job.has_value() &&
+         a.global_job.has_value() == b.global_job.has_value();
+}
+
+uint64_t replicas_of(const ServiceSpec& spec) {
+  if (spec.mode.replicated) return spec.mode.replicated->replicas.value_or(1);
+  if (!spec.mode.replicated_job) return 0;
+  const ReplicatedJobMode& job = *spec.mode.replicated_job;
+  return job.total_completions.value_or(job.max_concurrent.value_or(1));
+}
+
+// A new manager, or one that was away for long, receives the tables as one snapshot, which has a
+// limited size. Commands that shrink the tables are never refused.
+Status take_room(const CommandContext& context, int64_t growth_bytes, size_t bound_bytes) {
+  if (growth_bytes <= 0) return {};
+  const size_t grown = context.state_bytes + static_cast<size_t>(growth_bytes);
+  if (grown > bound_bytes) {
+    return Error{Errc::kLimit, "the cluster's state would have " + std::to_string(grown) +
+                                   " bytes; the limit is " + std::to_string(bound_bytes) +
+                                   ": remove services that you do not need"};
+  }
+  context.state_bytes = grown;
+  return {};
+}
+
+// Returns the size of the parts that can have any length. The other parts are small, and are needed
+// to put a full cluster in order: drains, promotions, limits, scaling.
+size_t written_bytes(NodeSpec spec) {
+  spec.role = {};
+  spec.availability = {};
+  return wire::encoded_size(spec);
+}
+
+size_t written_bytes(ClusterSpec spec) {
+  spec.task_history = {};
+  spec.node_certificate_validity = {};
+  return wire::encoded_size(spec);
+}
+
+size_t written_bytes(ServiceSpec spec) {
+  spec.mode = {};
+  spec.update = {};
+  spec.rollback = {};
+  return wire::encoded_size(spec);
+}
+
+size_t written_bytes(const FileSpec& spec) { return wire::encoded_size(spec); }
+
+template <class Spec>
+Status take_room(const CommandContext& context, const Spec& before, const Spec& after) {
+  return take_room(
+      context,
+      static_cast<int64_t>(written_bytes(after)) - static_cast<int64_t>(written_bytes(before)),
+      state::kMaxStateBytes);
+}
+
+// The same for a service, whose own size is limited, too.
+Status take_room_for(const CommandContext& context, const Draft& draft, const Service& before,
+                     const Service& after, size_t bound_bytes) {
+  ES_CHECK(checked_size(after));
+  return take_room(context, state::growth_bytes(draft.base(), before, after), bound_bytes);
+}
+
+// The tables are limited, and a service that does not fit must not block other requests. If an
+// automatic rollback has led to too many replicas, their number may still be reduced.
+Status check_room(const Draft& draft, ServiceId id, const ServiceSpec& spec) {
+  uint64_t replicas = replicas_of(spec);
+  const Ref<Service> before = draft.service(id);
+  if (before && replicas <= replicas_of(before->spec)) return {};
+  for (const Ref<Service>& other : draft.services()) {
+    if (other->id != id) replicas += replicas_of(other->spec);
+  }
+  if (replicas <= kMaxReplicasInAll) return {};
+  return Error{Errc::kLimit, "all services together would have " + std::to_string(replicas) +
+                                 " replicas; the limit is " + std::to_string(kMaxReplicasInAll)};
+}
+
+Status check_networks(const Draft& draft, const ServiceSpec& spec) {
+  for (const NetworkAttachmentConfig& one : spec.task->networks) {
+    const auto id = NetworkId::parse(one.target);
+    if (!id) continue;  // a predefined one
+    const Ref<Network> network = draft.find<Network>(*id);
+    if (!network) return not_found("network " + one.target + " not found");
+    if (network->spec.ingress) {
+      return precondition("Service cannot be explicitly attached to the ingress network \"" +
+                          network->spec.name + "\"");
+    }
+  }
+  return {};
+}
+
+Outcome run(const CreateService& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(validate(command.spec));
+  ES_CHECK(check_networks(draft, command.spec));
+  ES_CHECK(check_files(draft, command.spec));
+  if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
+  for (const Ref<Service>& other : draft.services()) {
+    const bool is_taken = equal_in_any_case(other->spec.name, command.spec.name);
+    if (is_taken && !ES_PLANTED(name_taken_twice))
+      return name_conflict("service", other->spec.name);
+  }
+  if (state::is_full<Service>(draft)) {
+    return Error{Errc::kLimit, "the cluster has reached its limit of " +
+                                   std::to_string(state::kMaxRows) + " services"};
+  }
+  ES_CHECK(check_room(draft, ServiceId(), command.spec));
+  Service service;
+  service.id = ServiceId::draw(context.prng);
+  service.spec = command.spec;
+  if (is_job(service)) service.job_status = JobStatus{{}, context.wall};
+  ES_TRY(const size_t bytes, checked_size(service));
+  ES_CHECK(take_room(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
+  CommandAnswer answer{service.id.to_string(), warnings_about(*service.spec.task, draft)};
+  draft.put(std::move(service));
+  return answer;
+}
+
+void begin_next_run(Service& job, const CommandContext& context) {
+  job.job_status = JobStatus{{job.job_status->iteration.index + 1}, context.wall};
+}
+
+Outcome roll_back(const Service& before, Draft& draft, const CommandContext& context) {
+  if (!before.previous_spec)
+    return precondition("service " + before.spec.name + " does not have a previous spec");
+  ES_CHECK(check_room(draft, before.id, *before.previous_spec));
+  ES_CHECK(check_files(draft, *before.previous_spec));
+  if (before.previous_spec->endpoint)
+    ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
+  Service after = before;
+  std::swap(after.spec, *after.previous_spec);
+  std::swap(after.spec_version, after.previous_spec_version);
+  if (after.job_status) {
+    begin_next_run(after, context);
+  } else {
+    after.update_status = UpdateStatus{.state = UpdateState::kRollbackStarted,
+                                       .started_at = context.wall,
+                                       .completed_at = {},
+                                       .message = "manually requested rollback"};
+  }
+  ES_CHECK(take_room_for(context, draft, before, after, kMaxBytesInOrder));
+  CommandAnswer answer{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  draft.put(std::move(after));
+  return answer;
+}
+
+// Continues a paused update, like Docker.
+void resume_update(Service& service) {
+  if (!is_update_paused(service)) return;
+  UpdateStatus& status = *service.update_status;
+  const bool rolls_back = status.state == UpdateState::kRollbackPaused;
+  status.state = rolls_back ? UpdateState::kRollbackStarted : UpdateState::kUpdating;
+  status.message = rolls_back ? "rollback in progress" : "update in progress";
+}
+
+// A new spec starts an update, and the old one is kept for a rollback. The kept one stays if an
+// update that may roll back is in progress, because the current spec may not work, or if the same
+// spec is sent again (docs/decisions/0009).
+void take_spec(Service& service, const ServiceSpec& spec) {
+  const bool keeps_previous = may_roll_back(service);
+  const bool keeps_task = spec.task == service.spec.task;
+  if (keeps_previous) service.previous_spec->mode = spec.mode;
+  if (keeps_previous && keeps_task) {
+    service.spec = spec;
+    return;
+  }
+  if (spec == service.spec) return resume_update(service);
+  service.update_status.reset();
+  ServiceSpec before = std::exchange(service.spec, spec);
+  const Version before_version = std::exchange(service.spec_version, service.meta.version);
+  if (keeps_previous) return;
+  service.previous_spec = std::move(before);
+  service.previous_spec_version = before_version;
+}
+
+Outcome run(const UpdateService& command, Draft& draft, const CommandContext& context) {
+  const Ref<Service> before = draft.service(command.id);
+  if (!before) return not_found("service " + command.id.to_string() + " not found");
+  if (!command.rollback) ES_CHECK(validate(command.spec));
+  if (!is_current(draft, before, command.version)) return out_of_sequence();
+  if (command.rollback) return roll_back(*before, draft, context);
+  if (command.spec.name != before->spec.name)
+    return unsupported("renaming services is not supported");
+  if (!same_mode(command.spec.mode, before->spec.mode))
+    return unsupported("service mode change is not allowed");
+  ES_CHECK(check_networks(draft, command.spec));
+  ES_CHECK(check_files(draft, command.spec));
+  if (command.spec.endpoint)
+    ES_CHECK(allocator::check_ports(draft, command.id, *command.spec.endpoint));
+  ES_CHECK(check_room(draft, command.id, command.spec));
+
+  Service after = *before;
+  take_spec(after, command.spec);
+  if (after.job_status) begin_next_run(after, context);
+  const bool scales = after.spec.task == before->spec.task &&
+                      written_bytes(after.spec) <= written_bytes(before->spec);
+  ES_CHECK(take_room_for(context, draft, *before, after,
+                         scales ? kMaxBytesInOrder : state::kMaxStateBytes));
+  CommandAnswer answer{command.id.to_string(), warnings_about(*after.spec.task, draft)};
+  draft.put_update(std::move(after));
+  return answer;
+}
+
+Outcome run(const RemoveService& command, Draft& draft, const CommandContext&) {
+  if (!draft.service(command.id))
+    return not_found("service " + command.id.to_string() + " not found");
+  draft.remove(command.id);
+  return CommandAnswer{command.id.to_string(), {}};
+}
+
+size_t count_managers(const Draft& draft) {
+  const auto nodes = draft.nodes();
+  return static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), [](const Ref<Node>& node) {
+    return node->spec.role == NodeRole::kManager;
+  }));
+}
+
+Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& context) {
+  const Ref<Node> before = draft.node(command.id);
+  if (!before) return not_found("node " + command.id.to_string() + " not found");
+  ES_CHECK(validate(command.spec));
+  if (!is_current(draft, before, command.version)) return out_of_sequence();
+  const bool demotes =
+      before->spec.role == NodeRole::kManager && command.spec.role == NodeRole::kWorker;
+  if (demotes && count_managers(draft) == 1)
+    return precondition("attempting to demote the last manager of the swarm");
+  if (!command.spec.name.empty()) {
+    for (const Ref<Node>& other : draft.nodes()) {
+      if (other->id != command.id && equal_in_any_case(other->spec.name, command.spec.name)) {
+        return name_conflict("node", other->spec.name);
+      }
+    }
+  }
+  Node after = *before;
+  after.spec = command.spec;
+  ES_CHECK(checked_size(after));
+  ES_CHECK(take_room(context, before->spec, after.spec));
+  draft.put_update(std::move(after));
+  return CommandAnswer{command.id.to_string(), {}};
+}
+
+Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& context) {
+  const Ref<Node> node = draft.node(command.id);
+  const std::string name = "node " + command.id.to_string();
+  if (!node) return not_found(name + " not found");
+  if (node->spec.role == NodeRole::kManager || node->manager) {
+    return precondition(name +
+                        " is a cluster manager and is a member of the raft cluster. It must be "
+                        "demoted to worker before removal");
+  }
+  if (!command.force && context.liveness.of(command.id) == NodeState::kReady) {
+    return precondition(name + " is not down and can't be removed");
+  }
+  if (const Ref<Cluster> before = draft.cluster()) {
+    Cluster after = *before;
+    add_removed(after.removed_nodes, command.id);
+    draft.put(std::move(after));
+  }
+  draft.remove(command.id);
+  return CommandAnswer{command.id.to_string(), {}};
+}
+
+bool is_secret_or_empty(const std::string& secret) {
+  return secret.empty() || secret.size() == kSecretBytes;
+}
+
+Status begin_rotation(const Draft& draft, const RootCa& fresh, Cluster& cluster) {
+  if (fresh.certificate.empty() || fresh.key.empty()) return out_of_sequence();
+  if (cluster.is_rotating_ca)
+    return precondition(
+        "the certificate authority is already being replaced; this waits for all nodes, so start "
+        "or remove those that are down");
+  for (const Ref<Node>& node : draft.nodes()) {
+    if (node->feature_level < kTrustLevel)
+      return precondition("node " + node->description.hostname +
+                          " runs an older version of edgeswarm; update it first");
+  }
+  cluster.other_ca = fresh;
+  cluster.is_rotating_ca = true;
+  return {};
+}
+
+Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& context) {
+  const Ref<Cluster> before = draft.cluster();
+  if (!before) return not_found("this node is not part of a cluster");
+  const auto& fresh = command.fresh_secrets;
+  if (!is_secret_or_empty(fresh.worker) || !is_secret_or_empty(fresh.manager)) {
+    return invalid("a join secret must have 16 bytes");
+  }
+  ES_CHECK(validate(command.spec));
+  if (!is_current(draft, before, command.version)) return out_of_sequence();
+  if (command.spec.name != before->spec.name)
+    return unsupported("renaming the cluster is not supported");
+  Cluster after = *before;
+  after.spec = command.spec;
+  if (!fresh.worker.empty() && !ES_PLANTED(token_not_rotated))
+    after.join_secrets.worker = fresh.worker;
+  if (!fresh.manager.empty()) after.join_secrets.manager = fresh.manager;
+  if (!command.fresh_unlock_key.empty()) after.unlock_key = command.fresh_unlock_key;
+  if (!after.spec.auto_lock) after.unlock_key.clear();
+  if (after.spec.auto_lock && after.unlock_key.size() != kUnlockKeyBytes) return out_of_sequence();
+  if (after.spec.force_rotate != before->spec.force_rotate)
+    ES_CHECK(begin_rotation(draft, command.fresh_ca, after));
+  ES_CHECK(checked_size(after));
+  ES_CHECK(take_room(context, before->spec, after.spec));
+  draft.put_update(std::move(after));
+  return CommandAnswer{before->id.to_string(), {}};
+}
+
+Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(validate(command.spec));
+  if (draft.network_by_name(command.spec.name)) {
+    return Error{Errc::kConflict, "network with name " + command.spec.name + " already exists"};
+  }
+  if (draft.count<Network>() >= kMaxNetworksOfCluster) {
+    return Error{Errc::kLimit, "the cluster has reached its limit of " +
+                                   std::to_string(kMaxNetworksOfCluster) +
+                                   " networks; remove unused ones with `network prune`"};
+  }
+  Network network;
+  network.id = NetworkId::draw(context.prng);
+  network.spec = command.spec;
+  ES_TRY(network.subnet, allocator::choose_subnet(draft, command.spec.subnet));
+  ES_TRY(network.ipv6_prefix, allocator::choose_ipv6_prefix(draft, network));
+  ES_CHECK(
+      take_room(context, static_cast<int64_t>(wire::encoded_size(network)), state::kMaxStateBytes));
+  CommandAnswer answer{network.id.to_string(), {}};
+  draft.put(std::move(network));
+  return answer;
+}
+
+Outcome run(const RemoveNetwork& command, Draft& draft, const CommandContext&) {
+  const Ref<Network> network = draft.find<Network>(command.id);
+  const std::string id = command.id.to_string();
+  if (!network) return not_found("network " + id + " not found");
+  if (network->spec.ingress)
+    return unsupported("the ingress network cannot be removed; edgeswarm needs it");
+  for (const Ref<Service>& service : draft.services()) {
+    if (is_in(*service->spec.task, id))
+      return precondition("network " + network->spec.name + " is in use by service " +
+                          service->spec.name);
+  }
+  draft.remove<Network>(command.id);
+  return CommandAnswer{id, {}};
+}
+
+Outcome run(const CreateFile& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(validate(command.spec));
+  ES_CHECK(check_new_file(draft, command.spec));
+  ES_CHECK(take_room(context, FileSpec{}, command.spec));
+  const FileId id = FileId::draw(context.prng);
+  draft.put(StoredFile{id, {}, command.spec});
+  return CommandAnswer{id.to_string(), {}};
+}
+
+Outcome run(const LabelFile& command, Draft& draft, const CommandContext& context) {
+  const Ref<StoredFile> before = draft.find<StoredFile>(command.id);
+  if (!before) return not_found("secret or config " + command.id.to_string() + " not found");
+  if (!is_current(draft, before, command.version)) return out_of_sequence();
+  StoredFile after = *before;
+  after.spec.labels = command.labels;
+  ES_CHECK(validate(after.spec));
+  ES_CHECK(take_room(context, before->spec, after.spec));
+  // Each `stack deploy` sends the same labels again. That must not write the content to all disks.
+  draft.put(std::move(after));
+  return CommandAnswer{command.id.to_string(), {}};
+}
+
+Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
+  const Ref<StoredFile> file = draft.find<StoredFile>(command.id);
+  if (!file) return not_found("secret or config " + command.id.to_string() + " not found");
+  ES_CHECK(check_unused(draft, *file));
+  draft.remove<StoredFile>(command.id);
+  return CommandAnswer{command.id.to_string(), {}};
+}
+
+#ifdef ES_PLANTED_BUGS
+Outcome run(const CreateSample& command, Draft& draft, const CommandContext& context) {
+  Sample sample;
+  sample.id = Id<SampleTag>::draw(context.prng);
+  sample.text = command.text;
+  CommandAnswer answer{sample.id.to_string(), {}};
+  draft.put(std::move(sample));
+  return answer;
+}
+#endif
+
+}  // namespace
+
+Result<CommandAnswer> execute(const Command& command, state::Draft& draft,
+                              const CommandContext& context) {
+  return std::visit([&](const auto& one) { return run(one, draft, context); }, command);
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,74 @@
+#include "core/orchestrator/commands/file_rules.h"
+
+#include <algorithm>
+#include <string>
+
+#include "core/base/ascii.h"
+#include "core/base/utf8.h"
+#include "core/model/limits.h"
+#include "core/model/placeholders.h"
+#include "core/orchestrator/slot.h"
+#include "core/orchestrator/commands/validate.h"
+
+namespace es::orchestrator {
+
+namespace {
+
+// Swarm looks only at the present specification. Then a rollback fails, and so does an old task
+// that its node starts again after a reboot.
+bool needs_file(const state::Draft& draft, const Service& service, FileId file) {
+  const auto refers = [&](const TaskSpec& spec) {
+    return std::ranges::count(files_of(spec.container), file, &FileUse::id) > 0;
+  };
+  if (refers(*service.spec.task) ||
+      (may_roll_back(service) && refers(*service.previous_spec->task)))
+    return true;
+  return std::ranges::any_of(draft.tasks_of_service(service.id), [&](const auto& task) {
+    return task->desired_state <= TaskState::kComplete && !is_terminal(task->status.state) &&
+           refers(*task->spec);
+  });
+}
+
+}  // namespace
+
+Status check_new_file(const state::Draft& draft, const FileSpec& spec) {
+  const auto files = draft.all<StoredFile>();
+  for (const auto& other : files) {
+    if (other->spec.kind == spec.kind && equal_in_any_case(other->spec.name, spec.name))
+      return Error{Errc::kConflict, file_title(spec.kind, other->spec.name) + " already exists"};
+  }
+  if (files.size() < kMaxFilesOfCluster) return {};
+  return Error{Errc::kLimit, "the cluster has reached its limit of " +
+                                 std::to_string(kMaxFilesOfCluster) +
+                                 " secrets and configs; remove those that you do not need"};
+}
+
+Status check_files(const state::Draft& draft, const ServiceSpec& spec) {
+  size_t bytes = 0;
+  for (const FileUse& use : files_of(spec.task->container)) {
+    const auto file = draft.find<StoredFile>(use.id);
+    if (!file || file->spec.kind != use.kind || file->spec.name != use.name)
+      return invalid(std::string(to_string(use.kind)) + " not found: " + shortened(use.name));
+    if (reads_service_labels(file->spec)) ES_CHECK(check_readable(spec.labels));
+    bytes += file->spec.data.size();
+  }
+  if (bytes <= kMaxFileBytesOfTask) return {};
+  return invalid("the secrets and configs of a task would have " + std::to_string(bytes) +
+                 " bytes; the limit is " + std::to_string(kMaxFileBytesOfTask));
+}
+
+Status check_unused(const state::Draft& draft, const StoredFile& file) {
+  std::string users;
+  size_t count = 0;
+  for (const auto& service : draft.services()) {
+    if (needs_file(draft, *service, file.id))
+      users += (count++ == 0 ? "" : ", ") + service->spec.name;
+  }
+  if (count == 0) return {};
+  constexpr size_t kShownBytes = 512;
+  return invalid(file_title(file.spec.kind, "'" + file.spec.name + "'") +
+                 " is in use by the following service" + (count == 1 ? ": " : "s: ") +
+                 shortened(users, kShownBytes));
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,19 @@
+#pragma once
+// Checks the size of objects in requests. An object must fit into one log change, together with
+// what belongs to it. Objects that are too large are refused immediately, before they can delay
+// other requests.
+
+#include "core/orchestrator/commands/command.h"
+
+namespace es::orchestrator {
+
+// Returns the encoded size of a command, before the object that it changes is known. Errors (of all
+// functions below): kInvalid, with the name of the object, its size and the limit.
+Result<size_t> checked_size(const Command& command);
+
+// The size of the object after the command.
+Result<size_t> checked_size(const Service& service);
+Result<size_t> checked_size(const Node& node);
+Result<size_t> checked_size(const Cluster& cluster);
+
+}  // namespace es::orchestrator

@@ -1,0 +1,111 @@
+#include "platform/linux/dataplane/encrypted_tunnel.h"
+
+#include <net/if.h>
+
+#include <utility>
+#include <vector>
+
+#include "platform/linux/dataplane/names.h"
+#include "platform/linux/dataplane/netlink/route.h"
+
+namespace es::dataplane {
+
+namespace {
+
+constexpr const char* kFailed = "cannot change the encrypted overlay network";
+
+}  // namespace
+
+Status EncryptedTunnel::use_key(crypto::Secret key) {
+  key_ = std::move(key);
+  if (device_ == 0) return {};
+  ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
+  return device.set_key(key_.view(), kEncryptedPort);
+}
+
+void EncryptedTunnel::add(NodeId node, const IpAddress& address) {
+  if (peers_[node].wanted.addresses.insert(address).second) changed_.insert(node);
+}
+
+void EncryptedTunnel::remove(NodeId node, const IpAddress& address) {
+  const auto peer = peers_.find(node);
+  if (peer != peers_.end() && peer->second.wanted.addresses.erase(address) > 0)
+    changed_.insert(node);
+}
+
+void EncryptedTunnel::place(const wire::NodePlace& place) {
+  WireGuardPeer& wanted = peers_[place.id].wanted;
+  const uint32_t ip = parse_ipv4(place.ip).value_or(0);
+  if (wanted.key == place.tunnel_key && wanted.ip == ip) return;
+  wanted.key = place.tunnel_key;
+  wanted.ip = ip;
+  wanted.port = kEncryptedPort;
+  changed_.insert(place.id);
+}
+
+void EncryptedTunnel::forget(NodeId node) {
+  const auto peer = peers_.extract(node);
+  if (peer && !peer.mapped().installed_key.empty())
+    strange_keys_.insert(peer.mapped().installed_key);
+}
+
+Status EncryptedTunnel::settle(uint32_t mtu, bool has_ipv6) {
+  if (device_ == 0) ES_CHECK(open(mtu, has_ipv6));
+  const Status settled = settle_peers();
+  if (!settled.ok()) device_ = 0;  // everything again, perhaps with a new device
+  return settled;
+}
+
+Status EncryptedTunnel::settle_peers() {
+  if (changed_.empty() && strange_keys_.empty()) return {};
+  ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
+  for (const NodeId node : std::exchange(changed_, {})) {
+    const auto peer = peers_.find(node);
+    if (peer != peers_.end()) ES_CHECK(settle(device, peer->second));
+  }
+  for (const std::string& key : std::exchange(strange_keys_, {})) ES_CHECK(device.remove(key));
+  return {};
+}
+
+Status EncryptedTunnel::settle(WireGuard& device, Peer& peer) {
+  const WireGuardPeer& wanted = peer.wanted;
+  const bool is_reachable = !wanted.key.empty() && wanted.ip != 0 && !wanted.addresses.empty();
+  if (!peer.installed_key.empty() && (!is_reachable || peer.installed_key != wanted.key))
+    strange_keys_.insert(std::exchange(peer.installed_key, {}));
+  if (!is_reachable) return {};
+  strange_keys_.erase(wanted.key);
+  ES_CHECK(device.put(wanted));
+  peer.installed_key = wanted.key;
+  std::vector<Message> routes;
+  for (const IpAddress& address : wanted.addresses) routes.push_back(add_route(device_, address));
+  return change_routes(std::move(routes), kFailed);
+}
+
+Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
+  may_exist_ = true;
+  if (if_nametoindex(kEncryptedDevice) == 0)
+    ES_CHECK(change_routes(create_wireguard(kEncryptedDevice), kFailed));
+  ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
+  ES_CHECK(device.set_key(key_.view(), kEncryptedPort));
+  ES_TRY(WireGuardKeys keys, device.keys());
+  strange_keys_ = std::move(keys.peers);
+  for (auto& [node, peer] : peers_) peer.installed_key.clear();
+  ES_CHECK(prepare_device(kEncryptedDevice, has_ipv6));
+  const auto index = static_cast<int>(if_nametoindex(kEncryptedDevice));
+  ES_CHECK(change_routes(set_mtu(index, mtu), kFailed));
+  ES_CHECK(change_routes(bring_up(index), kFailed));
+  device_ = index;
+  for (const auto& [node, peer] : peers_) changed_.insert(node);
+  return {};
+}
+
+void EncryptedTunnel::close() {
+  if (!std::exchange(may_exist_, false)) return;
+  device_ = 0;
+  for (auto& [node, peer] : peers_) peer.installed_key.clear();
+  strange_keys_.clear();
+  if (if_nametoindex(kEncryptedDevice) != 0)
+    static_cast<void>(change_routes(delete_device(kEncryptedDevice), kFailed).ok());
+}
+
+}  // namespace es::dataplane

@@ -1,0 +1,90 @@
+#include "platform/linux/dataplane/kernel_watch.h"
+
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "platform/linux/dataplane/netlink/kernel_messages.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::dataplane {
+
+namespace {
+
+// Many changes belong together.
+constexpr Duration kPause = milliseconds(50);
+
+}  // namespace
+
+KernelWatch::Source our_table() { return {NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_table}; }
+
+KernelWatch::Source any_forwarding() {
+  return {NETLINK_ROUTE, {RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF}, [](std::string_view) {
+            return true;
+          }};
+}
+
+KernelWatch::Source damage_to(std::function<bool(int device)> is_ours) {
+  return {NETLINK_ROUTE,
+          {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE},
+          [is_ours = std::move(is_ours)](std::string_view messages) {
+            return std::ranges::any_of(damaged_devices(messages), is_ours);
+          }};
+}
+
+// Reads what is there. Returns whether it is news.
+bool KernelWatch::drain() {
+  std::array<char, 16 << 10> messages;
+  bool has_changed = false;
+  for (;;) {
+    const ssize_t size = ::recv(socket_, messages.data(), messages.size(), MSG_DONTWAIT);
+    if (size < 0 && errno == EINTR) continue;
+    if (size < 0 && errno != ENOBUFS) return has_changed;
+    // After an overrun, nobody knows.
+    has_changed =
+        has_changed || size < 0 || source_.is_news({messages.data(), static_cast<size_t>(size)});
+  }
+}
+
+KernelWatch::KernelWatch(loop::Loop& loop, const Source& source, std::function<void()> changed)
+    : loop_(loop), source_(source), changed_(loop, [this, changed = std::move(changed)] {
+        is_due_ = true;
+        changed();
+      }) {}
+
+bool KernelWatch::has_news() { return (readable_ && drain()) || changed_.armed() || is_due_; }
+
+Status KernelWatch::restart() {
+  changed_.cancel();
+  is_due_ = false;
+  if (readable_) {
+    drain();
+    return {};
+  }
+  os::FileHandle socket(
+      ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, source_.protocol));
+  sockaddr_nl any{};
+  any.nl_family = AF_NETLINK;
+  const auto joins = [&](int group) {
+    return setsockopt(socket.get(), SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof group) == 0;
+  };
+  if (!socket || bind(socket.get(), reinterpret_cast<const sockaddr*>(&any), sizeof any) != 0 ||
+      !std::ranges::all_of(source_.groups, joins))
+    return os::os_error("cannot watch the network settings of the kernel");
+  socket_ = socket.get();
+  readable_.emplace(loop_, std::move(socket), [this] { on_ready(); });
+  return {};
+}
+
+void KernelWatch::on_ready() {
+  if (drain() && !changed_.armed()) changed_.after(kPause);
+}
+
+}  // namespace es::dataplane

@@ -1,0 +1,52 @@
+#pragma once
+// KernelWatch: finds out that somebody else has changed settings of the kernel that we depend on,
+// for example with `nft flush ruleset`.
+
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "core/base/result.h"
+#include "platform/linux/loop/loop.h"
+#include "platform/linux/loop/readable.h"
+#include "platform/linux/loop/timer.h"
+#include "platform/linux/os/file_handle.h"
+
+namespace es::dataplane {
+
+class KernelWatch {
+ public:
+  struct Source {
+    int protocol;  // NETLINK_ROUTE or NETLINK_NETFILTER
+    std::vector<int> groups;
+    std::function<bool(std::string_view messages)> is_news;
+  };
+
+  // `changed` is called soon after a change, once for several.
+  KernelWatch(loop::Loop& loop, const Source& source, std::function<void()> changed);
+
+  // Somebody has changed something since the last restart().
+  bool has_news();
+  // Reports what changes from now on, and nothing earlier. Call this after each change of our own.
+  // Errors: kIo.
+  Status restart();
+
+ private:
+  void on_ready();
+  bool drain();
+
+  loop::Loop& loop_;
+  const Source source_;
+  int socket_ = -1;  // of readable_
+  std::optional<loop::Readable> readable_;
+  bool is_due_ = false;  // `changed` was called, but nothing has followed
+  loop::Timer changed_;
+};
+
+KernelWatch::Source our_table();       // in nftables
+KernelWatch::Source any_forwarding();  // of any device
+// One of these devices is removed, goes down, or loses a route.
+KernelWatch::Source damage_to(std::function<bool(int device)> is_ours);
+
+}  // namespace es::dataplane

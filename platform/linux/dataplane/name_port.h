@@ -1,0 +1,12 @@
+#pragma once
+// The port of a task's name server (platform/linux/dns/name_server.h).
+
+#include "core/base/result.h"
+
+namespace es::dataplane {
+
+// Lets programs in the network namespace of the calling thread reach the name server at port 53,
+// while a program of the task can still bind this port. Errors: kIo.
+Status redirect_name_port();
+
+}  // namespace es::dataplane

@@ -1,0 +1,180 @@
+#include "platform/linux/dataplane/netlink/kernel_messages.h"
+
+#include <arpa/inet.h>
+#include <linux/genetlink.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <linux/wireguard.h>
+#include <net/if.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <optional>
+
+#include "core/base/big_endian.h"
+#include "platform/linux/dataplane/netlink/attributes.h"
+#include "platform/linux/dataplane/names.h"
+
+namespace es::dataplane {
+
+namespace {
+
+bool is_udp(std::string_view tuple) {
+  const std::string_view number = attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
+  return !number.empty() && static_cast<uint8_t>(number[0]) == IPPROTO_UDP;
+}
+
+// The last 32 bits
+uint32_t source_of(std::string_view tuple) {
+  const std::string_view source = attribute(tuple, CTA_TUPLE_IP);
+  std::string_view bytes = attribute(source, CTA_IP_V4_SRC);
+  if (bytes.empty()) bytes = attribute(source, CTA_IP_V6_SRC);
+  constexpr size_t kSize = sizeof(uint32_t);
+  bytes.remove_prefix(std::max(bytes.size(), kSize) - kSize);
+  return static_cast<uint32_t>(read_big_endian(bytes));
+}
+
+uint16_t source_port_of(std::string_view tuple) {
+  return ntohs(native<uint16_t>(attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT)));
+}
+
+}  // namespace
+
+int first_error(std::string_view messages) {
+  while (messages.size() >= sizeof(nlmsghdr)) {
+    nlmsghdr header;
+    std::memcpy(&header, messages.data(), sizeof header);
+    if (header.nlmsg_len < sizeof header || header.nlmsg_len > messages.size()) return EPROTO;
+    if (header.nlmsg_type == NLMSG_ERROR) {
+      int code = 0;
+      if (header.nlmsg_len < NLMSG_HDRLEN + sizeof code) return EPROTO;
+      std::memcpy(&code, messages.data() + NLMSG_HDRLEN, sizeof code);
+      constexpr int kErrorMax = 4'095;  // MAX_ERRNO of the kernel
+      if (code != 0) return code < 0 && code >= -kErrorMax ? -code : EPROTO;
+    }
+    messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
+  }
+  return 0;
+}
+
+bool is_about_table(std::string_view messages) {
+  // The first attribute of each message about an object of nftables is the name of its table.
+  constexpr size_t kBody = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(nfgenmsg)) + NLA_HDRLEN;
+  const std::string_view table(kTable, std::strlen(kTable) + 1);
+  while (messages.size() >= kBody) {
+    nlmsghdr header;
+    std::memcpy(&header, messages.data(), sizeof header);
+    if (header.nlmsg_len < kBody || header.nlmsg_len > messages.size()) return false;
+    if (messages.substr(kBody, table.size()) == table) return true;
+    messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
+  }
+  return false;
+}
+
+std::vector<IpRange> route_destinations(std::string_view messages) {
+  std::vector<IpRange> ranges;
+  while (const auto route = take_next<rtmsg>(messages)) {
+    if (route->type != RTM_NEWROUTE || route->body.rtm_type != RTN_UNICAST) continue;
+    const auto family = static_cast<Family>(route->body.rtm_family);
+    std::string bytes(attribute(route->attributes, RTA_DST));
+    bytes.resize(address_size(family));  // a default route has none
+    const auto last = static_cast<uint32_t>(read_big_endian(bytes.substr(bytes.size() - 4)));
+    ranges.emplace_back(ip_address(family, last, read_big_endian(bytes.substr(0, 8))),
+                        route->body.rtm_dst_len);
+  }
+  return ranges;
+}
+
+std::set<int> damaged_devices(std::string_view messages) {
+  std::set<int> devices;
+  for (std::string_view rest = messages; const auto route = take_next<rtmsg>(rest);) {
+    if (route->type == RTM_DELROUTE)
+      devices.insert(native<int>(attribute(route->attributes, RTA_OIF)));
+  }
+  while (const auto link = take_next<ifinfomsg>(messages)) {
+    const bool is_down = link->type == RTM_NEWLINK && (link->body.ifi_flags & IFF_UP) == 0;
+    if (is_down || link->type == RTM_DELLINK) devices.insert(link->body.ifi_index);
+  }
+  devices.erase(0);
+  return devices;
+}
+
+uint64_t counted_packets(std::string_view messages) {
+  const auto counter = take_next(messages);
+  if (!counter) return 0;
+  const std::string_view packets =
+      attribute(attribute(counter->attributes, NFTA_OBJ_DATA), NFTA_COUNTER_PACKETS);
+  return read_big_endian(packets.substr(0, sizeof(uint64_t)));
+}
+
+uint16_t family_number(std::string_view messages) {
+  const auto family = take_next(messages);
+  return family ? native<uint16_t>(attribute(family->attributes, CTRL_ATTR_FAMILY_ID)) : 0;
+}
+
+WireGuardKeys wireguard_keys(std::string_view messages) {
+  WireGuardKeys keys;
+  while (const auto device = take_next(messages)) {
+    const std::string_view own = attribute(device->attributes, WGDEVICE_A_PUBLIC_KEY);
+    if (!own.empty()) keys.own = own;
+    each_attribute(attribute(device->attributes, WGDEVICE_A_PEERS),
+                   [&](int, std::string_view peer) {
+                     keys.peers.emplace(attribute(peer, WGPEER_A_PUBLIC_KEY));
+                     return true;
+                   });
+  }
+  keys.peers.erase("");
+  return keys;
+}
+
+std::vector<BaseChain> chains_at_hook(std::string_view messages, uint32_t hook) {
+  std::vector<BaseChain> chains;
+  while (const auto chain = take_next(messages)) {
+    const std::string_view place = attribute(chain->attributes, NFTA_CHAIN_HOOK);
+    if (!is_number(attribute(place, NFTA_HOOK_HOOKNUM), hook)) continue;
+    chains.push_back({chain->body.nfgen_family, text_attribute(chain->attributes, NFTA_CHAIN_TABLE),
+                      text_attribute(chain->attributes, NFTA_CHAIN_NAME),
+                      is_number(attribute(chain->attributes, NFTA_CHAIN_POLICY), NF_DROP)});
+  }
+  return chains;
+}
+
+bool has_rule_that_drops_all(std::string_view messages) {
+  bool drops = false;
+  const auto look_at = [&](int, std::string_view expression) {
+    const std::string name = text_attribute(expression, NFTA_EXPR_NAME);
+    const std::string_view verdict = attribute(
+        attribute(attribute(expression, NFTA_EXPR_DATA), NFTA_IMMEDIATE_DATA), NFTA_DATA_VERDICT);
+    drops = name == "reject" ||
+            (name == "immediate" && is_number(attribute(verdict, NFTA_VERDICT_CODE), NF_DROP));
+    return name == "counter" || name == "log";  // anything else may be a condition
+  };
+  while (const auto rule = take_next(messages)) {
+    each_attribute(attribute(rule->attributes, NFTA_RULE_EXPRESSIONS), look_at);
+    if (drops) return true;
+  }
+  return false;
+}
+
+std::vector<std::string> find_flows(const StaleFlows& stale, std::string_view messages) {
+  std::vector<std::string> found;
+  while (const auto flow = take_next(messages)) {
+    // Who replies is where the packets go.
+    const std::string_view reply = attribute(flow->attributes, CTA_TUPLE_REPLY);
+    const bool has_reply =
+        (ntohl(native<uint32_t>(attribute(flow->attributes, CTA_STATUS))) & IPS_SEEN_REPLY) != 0;
+    if ((!has_reply && stale.silent.contains(source_of(reply))) ||
+        (is_udp(reply) &&
+         (stale.tasks.contains(source_of(reply)) || stale.ports.contains(source_port_of(reply)))))
+      found.emplace_back(attribute(flow->attributes, CTA_TUPLE_ORIG));
+  }
+  return found;
+}
+
+}  // namespace es::dataplane

@@ -1,0 +1,267 @@
+#include "platform/linux/dataplane/netlink/route.h"
+
+#include <arpa/inet.h>
+#include <linux/if_link.h>
+#include <linux/neighbour.h>
+#include <linux/rtnetlink.h>
+#include <linux/veth.h>
+#include <net/if.h>
+
+#include <utility>
+
+#include "platform/linux/dataplane/netlink/kernel_messages.h"
+#include "platform/linux/dataplane/names.h"
+#include "platform/linux/os/file.h"
+
+namespace es::dataplane {
+
+namespace {
+
+constexpr uint16_t kCreateNew = NLM_F_CREATE | NLM_F_EXCL;
+constexpr uint16_t kReplace = NLM_F_CREATE | NLM_F_REPLACE;
+
+std::string_view bytes_of(const Mac& mac) {
+  return {reinterpret_cast<const char*>(mac.data()), mac.size()};
+}
+
+rtmsg route_header(Family family, unsigned char scope) {
+  rtmsg route{};
+  route.rtm_family = static_cast<unsigned char>(family);
+  route.rtm_table = RT_TABLE_MAIN;
+  route.rtm_protocol = kProtocol;
+  route.rtm_scope = scope;
+  route.rtm_type = RTN_UNICAST;
+  return route;
+}
+
+}  // namespace
+
+Message create_veth(const VethPair& pair) {
+  Message message(RTM_NEWLINK, kCreateNew, ifinfomsg{});
+  message.add_text(IFLA_IFNAME, pair.outer);
+  message.add(IFLA_ADDRESS, bytes_of(pair.outer_mac));
+  message.add_number(IFLA_MTU, pair.mtu);
+  message.add_nested(IFLA_LINKINFO, [&] {
+    message.add_text(IFLA_INFO_KIND, "veth");
+    message.add_nested(IFLA_INFO_DATA, [&] {
+      message.add_nested(VETH_INFO_PEER, [&] {
+        message.add_body(ifinfomsg{});
+        message.add_text(IFLA_IFNAME, pair.inner);
+        message.add(IFLA_ADDRESS, bytes_of(pair.inner_mac));
+        message.add_number(IFLA_MTU, pair.mtu);
+        message.add_number(IFLA_NET_NS_FD, pair.inner_namespace);
+      });
+    });
+  });
+  return message;
+}
+
+Message delete_device(const std::string& name) {
+  Message message(RTM_DELLINK, 0, ifinfomsg{});
+  message.add_text(IFLA_IFNAME, name);
+  return message;
+}
+
+Message bring_up(int device) {
+  ifinfomsg link{};
+  link.ifi_index = device;
+  link.ifi_flags = link.ifi_change = IFF_UP;
+  return Message(RTM_NEWLINK, 0, link);
+}
+
+Message set_mtu(int device, uint32_t mtu) {
+  ifinfomsg link{};
+  link.ifi_index = device;
+  Message message(RTM_NEWLINK, 0, link);
+  message.add_number(IFLA_MTU, mtu);
+  return message;
+}
+
+Message add_address(int device, const IpAddress& address) {
+  ifaddrmsg header{};
+  header.ifa_family = static_cast<unsigned char>(address.family);
+  header.ifa_prefixlen = address.bits();
+  // Nobody else can have the address, so the kernel need not ask for it first.
+  if (address.family == Family::kIpv6) header.ifa_flags = IFA_F_NODAD;
+  header.ifa_index = static_cast<uint32_t>(device);
+  Message message(RTM_NEWADDR, kReplace, header);
+  message.add(IFA_LOCAL, address.bytes());
+  message.add(IFA_ADDRESS, address.bytes());
+  return message;
+}
+
+Message add_neighbour(int device, const IpAddress& address, const Mac& mac) {
+  ndmsg header{};
+  header.ndm_family = static_cast<unsigned char>(address.family);
+  header.ndm_ifindex = device;
+  header.ndm_state = NUD_PERMANENT;
+  Message message(RTM_NEWNEIGH, kReplace, header);
+  message.add(NDA_DST, address.bytes());
+  message.add(NDA_LLADDR, bytes_of(mac));
+  return message;
+}
+
+Message add_route(int device, const IpAddress& destination) {
+  rtmsg header = route_header(destination.family, RT_SCOPE_LINK);
+  header.rtm_dst_len = destination.bits();
+  Message message(RTM_NEWROUTE, kReplace, header);
+  message.add(RTA_DST, destination.bytes());
+  message.add_number(RTA_OIF, device);
+  return message;
+}
+
+Message add_route(int device, const IpRange& range, const IpAddress& gateway,
+                  const IpAddress& source, uint32_t mtu) {
+  rtmsg header = route_header(range.first.family, RT_SCOPE_UNIVERSE);
+  header.rtm_dst_len = range.prefix_bits;
+  Message message(RTM_NEWROUTE, kReplace, header);
+  message.add(RTA_DST, range.first.bytes());
+  message.add(RTA_GATEWAY, gateway.bytes());
+  message.add(RTA_PREFSRC, source.bytes());
+  message.add_number(RTA_OIF, device);
+  message.add_nested(RTA_METRICS, [&] { message.add_number(RTAX_MTU, mtu); });
+  return message;
+}
+
+Message remove_route(const IpAddress& destination) {
+  rtmsg header{};
+  header.rtm_family = static_cast<unsigned char>(destination.family);
+  header.rtm_table = RT_TABLE_MAIN;
+  header.rtm_dst_len = destination.bits();
+  header.rtm_scope = RT_SCOPE_NOWHERE;  // any
+  Message message(RTM_DELROUTE, 0, header);
+  message.add(RTA_DST, destination.bytes());
+  return message;
+}
+
+Message create_tunnel(const Tunnel& tunnel) {
+  Message message(RTM_NEWLINK, kCreateNew, ifinfomsg{});
+  message.add_text(IFLA_IFNAME, tunnel.name);
+  message.add(IFLA_ADDRESS, bytes_of(tunnel.end.mac));
+  message.add_number(IFLA_MTU, tunnel.mtu);
+  message.add_nested(IFLA_LINKINFO, [&] {
+    message.add_text(IFLA_INFO_KIND, "vxlan");
+    message.add_nested(IFLA_INFO_DATA, [&] {
+      message.add_number(IFLA_VXLAN_ID, tunnel.end.number);
+      message.add_number(IFLA_VXLAN_PORT, htons(tunnel.end.port));
+      message.add_number(IFLA_VXLAN_LOCAL, htonl(tunnel.local));
+      message.add_number(IFLA_VXLAN_LEARNING, uint8_t{0});
+    });
+  });
+  return message;
+}
+
+Message create_wireguard(const std::string& name) {
+  Message message(RTM_NEWLINK, kCreateNew, ifinfomsg{});
+  message.add_text(IFLA_IFNAME, name);
+  message.add_nested(IFLA_LINKINFO, [&] { message.add_text(IFLA_INFO_KIND, "wireguard"); });
+  return message;
+}
+
+namespace {
+
+Message tunnel_end(uint16_t type, uint16_t flags, int device, const Mac& mac, uint32_t address) {
+  ndmsg header{};
+  header.ndm_family = AF_BRIDGE;
+  header.ndm_ifindex = device;
+  header.ndm_state = NUD_PERMANENT;
+  header.ndm_flags = NTF_SELF;
+  Message message(type, flags, header);
+  message.add(NDA_LLADDR, bytes_of(mac));
+  message.add_number(NDA_DST, htonl(address));
+  return message;
+}
+
+}  // namespace
+
+Message add_tunnel_end(int device, const Mac& mac, uint32_t address) {
+  return tunnel_end(RTM_NEWNEIGH, kReplace, device, mac, address);
+}
+
+Message remove_tunnel_end(int device, const Mac& mac, uint32_t address) {
+  return tunnel_end(RTM_DELNEIGH, 0, device, mac, address);
+}
+
+Message add_tunnel_route(int device, const IpAddress& destination, const IpAddress& node) {
+  rtmsg header = route_header(destination.family, RT_SCOPE_UNIVERSE);
+  header.rtm_dst_len = destination.bits();
+  header.rtm_flags = RTNH_F_ONLINK;
+  Message message(RTM_NEWROUTE, kReplace, header);
+  message.add(RTA_DST, destination.bytes());
+  message.add(RTA_GATEWAY, node.bytes());
+  message.add_number(RTA_OIF, device);
+  return message;
+}
+
+Message add_default_route(int device, const IpAddress& gateway,
+                          const std::optional<IpAddress>& source) {
+  Message message(RTM_NEWROUTE, kReplace, route_header(gateway.family, RT_SCOPE_UNIVERSE));
+  message.add(RTA_GATEWAY, gateway.bytes());
+  message.add_number(RTA_OIF, device);
+  if (source) message.add(RTA_PREFSRC, source->bytes());
+  return message;
+}
+
+Message add_ipv6_loopback(int device) {
+  const IpAddress loopback(0, 1);
+  rtmsg header = route_header(Family::kIpv6, RT_SCOPE_HOST);
+  header.rtm_table = RT_TABLE_LOCAL;
+  header.rtm_type = RTN_LOCAL;
+  header.rtm_dst_len = loopback.bits();
+  Message message(RTM_NEWROUTE, kReplace, header);
+  message.add(RTA_DST, loopback.bytes());
+  message.add_number(RTA_OIF, device);
+  // The route of the loopback device comes first. Two with the same priority would replace each
+  // other.
+  constexpr int kLate = 2'048;
+  message.add_number(RTA_PRIORITY, kLate + device);
+  return message;
+}
+
+Status change_routes(std::vector<Message> messages, std::string_view what) {
+  NetlinkSocket socket(NETLINK_ROUTE);
+  return socket.request(std::move(messages), what);
+}
+
+Status change_routes(Message message, std::string_view what) {
+  std::vector<Message> messages;
+  messages.push_back(std::move(message));
+  return change_routes(std::move(messages), what);
+}
+
+std::vector<IpRange> routes_through(const std::string& device) {
+  std::vector<IpRange> ranges;
+  const auto take = [&](std::string_view answers) {
+    for (const IpRange& range : route_destinations(answers)) ranges.push_back(range);
+  };
+  const uint32_t index = if_nametoindex(device.c_str());
+  NetlinkSocket socket(NETLINK_ROUTE);
+  if (index == 0) return ranges;
+  for (const Family family : kFamilies) {
+    rtmsg header{};
+    header.rtm_family = static_cast<unsigned char>(family);
+    Message message(RTM_GETROUTE, NLM_F_DUMP, header);
+    message.add_number(RTA_OIF, index);
+    static_cast<void>(socket.list(std::move(message), take).ok());
+  }
+  return ranges;
+}
+
+Status prepare_device(const std::string& device, bool has_ipv6) {
+  const std::string settings = "/proc/sys/net/";
+  const std::string ipv6 = settings + "ipv6/conf/" + device + "/";
+  if (os::exists(ipv6)) {
+    // The device has only the addresses that we give it, and believes nobody.
+    constexpr const char* kNoAddress = "1";
+    ES_CHECK(os::write_small_file(ipv6 + "addr_gen_mode", kNoAddress));
+    ES_CHECK(os::write_small_file(ipv6 + "accept_ra", "0"));
+    ES_CHECK(os::write_small_file(ipv6 + "disable_ipv6", has_ipv6 ? "0" : "1"));
+  }
+  // Packets may come from another node than the one to which the route to their source leads. With
+  // 2, the kernel accepts this, also if the setting for all devices is 1.
+  ES_CHECK(os::write_small_file(settings + "ipv4/conf/" + device + "/rp_filter", "2"));
+  // Programs of the node use published ports from 127.0.0.1.
+  return os::write_small_file(settings + "ipv4/conf/" + device + "/route_localnet", "1");
+}
+
+}  // namespace es::dataplane

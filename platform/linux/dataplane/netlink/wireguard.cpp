@@ -1,0 +1,98 @@
+#include "platform/linux/dataplane/netlink/wireguard.h"
+
+#include <arpa/inet.h>
+#include <linux/genetlink.h>
+#include <linux/wireguard.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace es::dataplane {
+
+namespace {
+
+// A list in a message has at most 64 KiB.
+constexpr size_t kAddressesAtOnce = 1'000;
+
+Result<uint16_t> find_family(NetlinkSocket& socket) {
+  Message message(GENL_ID_CTRL, 0, genlmsghdr{CTRL_CMD_GETFAMILY, 1, 0});
+  message.add_text(CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
+  ES_TRY(const std::string answer, socket.list(std::move(message)));
+  const uint16_t number = family_number(answer);
+  if (number == 0) return not_found("the kernel has no WireGuard");
+  return number;
+}
+
+void add_address(Message& message, const IpAddress& address) {
+  message.add_nested(0, [&] {
+    message.add_number(WGALLOWEDIP_A_FAMILY, static_cast<uint16_t>(address.family));
+    message.add(WGALLOWEDIP_A_IPADDR, address.bytes());
+    message.add_number(WGALLOWEDIP_A_CIDR_MASK, address.bits());
+  });
+}
+
+}  // namespace
+
+Result<WireGuard> WireGuard::open(std::string device) {
+  NetlinkSocket socket(NETLINK_GENERIC);
+  ES_TRY(const uint16_t family, find_family(socket));
+  return WireGuard(std::move(device), std::move(socket), family);
+}
+
+Message WireGuard::message(uint8_t command, uint16_t flags) const {
+  Message message(family_, flags, genlmsghdr{command, WG_GENL_VERSION, 0});
+  message.add_text(WGDEVICE_A_IFNAME, device_);
+  return message;
+}
+
+Status WireGuard::set_key(std::string_view private_key, uint16_t port) {
+  Message change = message(WG_CMD_SET_DEVICE);
+  change.add(WGDEVICE_A_PRIVATE_KEY, private_key);
+  change.add_number(WGDEVICE_A_LISTEN_PORT, port);
+  return socket_.request(std::move(change), "cannot set up the encryption between nodes");
+}
+
+template <class Fill>
+Status WireGuard::change_peer(std::string_view key, uint32_t flags, Fill fill) {
+  Message change = message(WG_CMD_SET_DEVICE);
+  change.add_nested(WGDEVICE_A_PEERS, [&] {
+    change.add_nested(0, [&] {
+      change.add(WGPEER_A_PUBLIC_KEY, key);
+      change.add_number(WGPEER_A_FLAGS, flags);
+      fill(change);
+    });
+  });
+  return socket_.request(std::move(change), "cannot change the encryption between nodes");
+}
+
+Status WireGuard::put(const WireGuardPeer& peer) {
+  sockaddr_in node{};
+  node.sin_family = AF_INET;
+  node.sin_port = htons(peer.port);
+  node.sin_addr.s_addr = htonl(peer.ip);
+  const std::vector<IpAddress> addresses(peer.addresses.begin(), peer.addresses.end());
+  size_t next = 0;
+  do {
+    const size_t end = std::min(next + kAddressesAtOnce, addresses.size());
+    const uint32_t flags = next == 0 ? uint32_t{WGPEER_F_REPLACE_ALLOWEDIPS} : 0;
+    ES_CHECK(change_peer(peer.key, flags, [&](Message& change) {
+      change.add(WGPEER_A_ENDPOINT, {reinterpret_cast<const char*>(&node), sizeof node});
+      change.add_nested(WGPEER_A_ALLOWEDIPS, [&] {
+        for (; next < end; ++next) add_address(change, addresses[next]);
+      });
+    }));
+  } while (next < addresses.size());
+  return {};
+}
+
+Status WireGuard::remove(std::string_view key) {
+  return change_peer(key, WGPEER_F_REMOVE_ME, [](Message&) {});
+}
+
+Result<WireGuardKeys> WireGuard::keys() {
+  ES_TRY(const std::string answer, socket_.list(message(WG_CMD_GET_DEVICE, NLM_F_DUMP)));
+  return wireguard_keys(answer);
+}
+
+}  // namespace es::dataplane

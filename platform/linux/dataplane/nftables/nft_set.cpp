@@ -1,0 +1,137 @@
+#include "platform/linux/dataplane/nftables/nft_set.h"
+
+#include <netinet/in.h>
+
+#include <utility>
+
+#include "platform/linux/dataplane/nftables/nft_message.h"
+
+namespace es::dataplane::nft {
+
+namespace {
+
+constexpr uint32_t kPart = 4;  // each part fills whole registers
+
+// The numbers of types in libnftables (include/datatype.h), which `nft list` needs to print the
+// elements
+uint32_t type_of(Family family, Part part) {
+  switch (part) {
+    case Part::kNone:
+      return 0;
+    case Part::kNumber:
+      return 4;
+    case Part::kAddress:
+      return family == Family::kIpv6 ? 8 : 7;
+    case Part::kLastBits:
+      return 7;
+    case Part::kProtocol:
+      return 12;
+    case Part::kPort:
+      return 13;
+    case Part::kChain:
+      break;
+  }
+  return NFT_DATA_VERDICT;
+}
+
+uint32_t size_of(Family family, Part part) {
+  if (part == Part::kNone || part == Part::kChain) return 0;
+  return part == Part::kAddress && family == Family::kIpv6 ? 4 * kPart : kPart;
+}
+
+// A type of several parts has six bits for each.
+uint32_t type_of(Family family, const Part (&parts)[2]) {
+  const uint32_t first = type_of(family, parts[0]);
+  return parts[1] == Part::kNone ? first : first << 6 | type_of(family, parts[1]);
+}
+
+uint32_t size_of(Family family, const Part (&parts)[2]) {
+  return size_of(family, parts[0]) + size_of(family, parts[1]);
+}
+
+template <class Number>
+std::string padded(Number number) {
+  std::string bytes(reinterpret_cast<const char*>(&number), sizeof number);
+  bytes.resize(kPart);
+  return bytes;
+}
+
+Message new_set(Family family, const std::string& set, const SetKind& kind, uint32_t flags,
+                uint32_t number) {
+  const bool is_map = kind.value[0] != Part::kNone;
+  Message message = new_message(family, NFT_MSG_NEWSET, NFTA_SET_TABLE, NLM_F_CREATE);
+  message.add_text(NFTA_SET_NAME, set);
+  add_u32(message, NFTA_SET_FLAGS, flags | (is_map ? uint32_t{NFT_SET_MAP} : 0));
+  add_u32(message, NFTA_SET_KEY_TYPE, type_of(family, kind.key));
+  add_u32(message, NFTA_SET_KEY_LEN, size_of(family, kind.key));
+  if (is_map) {
+    add_u32(message, NFTA_SET_DATA_TYPE, type_of(family, kind.value));
+    add_u32(message, NFTA_SET_DATA_LEN, size_of(family, kind.value));
+  }
+  add_u32(message, NFTA_SET_ID, number);
+  return message;
+}
+
+}  // namespace
+
+std::string port_bytes(uint16_t port) { return padded(htons(port)); }
+std::string number_bytes(uint32_t number) { return padded(number); }
+std::string protocol_bytes(PortProtocol protocol) {
+  return padded(static_cast<uint8_t>(protocol == PortProtocol::kTcp ? IPPROTO_TCP : IPPROTO_UDP));
+}
+
+Message new_set(Family family, const std::string& set, const SetKind& kind) {
+  return new_set(family, set, kind, 0, 0);
+}
+
+Message new_rule_map(Family family, const SetKind& kind, uint32_t number, size_t size) {
+  Message message = new_set(family, kRuleMap, kind, NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, number);
+  // The kernel then uses a small hash table that cannot grow.
+  message.add_nested(NFTA_SET_DESC,
+                     [&] { add_u32(message, NFTA_SET_DESC_SIZE, static_cast<uint32_t>(size)); });
+  return message;
+}
+
+Elements::Elements(uint16_t type, Family family, const std::string& set, uint32_t number)
+    : message_(new_message(family, type, NFTA_SET_ELEM_LIST_TABLE,
+                           type == NFT_MSG_NEWSETELEM ? NLM_F_CREATE : 0)) {
+  message_.add_text(NFTA_SET_ELEM_LIST_SET, set);
+  if (number != 0) add_u32(message_, NFTA_SET_ELEM_LIST_SET_ID, number);
+  list_ = message_.begin_nested(NFTA_SET_ELEM_LIST_ELEMENTS);
+}
+
+Elements Elements::add_to(Family family, const std::string& set, uint32_t number) {
+  return Elements(NFT_MSG_NEWSETELEM, family, set, number);
+}
+
+Elements Elements::remove_from(Family family, const std::string& set) {
+  return Elements(NFT_MSG_DELSETELEM, family, set, 0);
+}
+
+template <class Fill>
+Elements& Elements::put_with(std::string_view key, Fill fill) {
+  message_.add_nested(NFTA_LIST_ELEM, [&] {
+    add_data(message_, NFTA_SET_ELEM_KEY, key);
+    fill();
+  });
+  return *this;
+}
+
+Elements& Elements::put(std::string_view key, std::string_view value) {
+  return put_with(key, [&] {
+    if (!value.empty()) add_data(message_, NFTA_SET_ELEM_DATA, value);
+  });
+}
+
+Elements& Elements::put_chain(std::string_view key, const std::string& chain) {
+  return put_with(key, [&] {
+    add_verdict(message_, NFTA_SET_ELEM_DATA, static_cast<uint32_t>(NFT_GOTO), chain);
+  });
+}
+
+Message Elements::take() && {
+  message_.end_nested(list_);
+  return std::move(message_);
+}
+
+}  // namespace es::dataplane::nft

@@ -1,0 +1,95 @@
+#include "platform/linux/dataplane/reserved_ports.h"
+
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <string>
+#include <utility>
+
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/process.h"
+
+namespace es::dataplane {
+
+namespace {
+
+constexpr size_t kTableBytesMax = 4 << 20;
+
+bool bind_to(int socket, const auto& address) {
+  return bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
+}
+
+// One for each family of this kernel; none if another program has the port.
+std::vector<os::FileHandle> bound_sockets(const PortKey& port) {
+  std::vector<os::FileHandle> sockets;
+  const int type = port.first == PortProtocol::kTcp ? SOCK_STREAM : SOCK_DGRAM;
+  for (const int family : {AF_INET, AF_INET6}) {
+    os::FileHandle socket(::socket(family, type | SOCK_CLOEXEC, 0));
+    if (!socket && errno == EAFNOSUPPORT) continue;
+    sockaddr_in ipv4{};
+    ipv4.sin_family = AF_INET;
+    ipv4.sin_port = htons(static_cast<uint16_t>(port.second));
+    sockaddr_in6 ipv6{};
+    ipv6.sin6_family = AF_INET6;
+    ipv6.sin6_port = ipv4.sin_port;
+    const int yes = 1;
+    if (family == AF_INET6) setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof yes);
+    if (!(family == AF_INET ? bind_to(socket.get(), ipv4) : bind_to(socket.get(), ipv6))) return {};
+    sockets.push_back(std::move(socket));
+  }
+  return sockets;
+}
+
+// 127.0.0.0/8 and ::1, in the order of bytes that the kernel prints.
+bool is_loopback(std::string_view address) {
+  return (address.size() == 8 && address.ends_with("7F")) ||
+         address == "00000000000000000000000001000000" ||
+         (address.starts_with("0000000000000000FFFF0000") && address.ends_with("7F"));
+}
+
+}  // namespace
+
+Availability availability_in(std::string_view table, const PortKey& port) {
+  Availability found = Availability::kFree;
+  while (!table.empty()) {
+    const std::string_view line = table.substr(0, table.find('\n'));
+    table.remove_prefix(std::min(table.size(), line.size() + 1));
+    // "   0: 3500007F:0035 00000000:0000 0A …": the local address and port, the other ones, the state
+    const size_t start = line.find(": ");
+    const size_t colon = start == line.npos ? line.npos : line.find(':', start + 2);
+    const size_t state = colon == line.npos ? line.npos : line.find(' ', colon + 6);
+    if (state == line.npos) continue;
+    uint32_t number = 0;
+    std::from_chars(line.data() + colon + 1, line.data() + colon + 5, number, 16);
+    const bool listens = port.first == PortProtocol::kUdp || line.substr(state + 1, 2) == "0A";
+    if (number != port.second || !listens) continue;
+    if (!is_loopback(line.substr(start + 2, colon - start - 2))) return Availability::kTaken;
+    found = Availability::kNotAtLocalhost;
+  }
+  return found;
+}
+
+Availability ReservedPorts::reserve(const PortKey& port) {
+  if (sockets_.contains(port)) return Availability::kFree;
+  std::vector<os::FileHandle> sockets = bound_sockets(port);
+  if (!sockets.empty()) {
+    // Half of the descriptors are for other things. More ports are published without a reservation.
+    if (sockets_.size() * sockets.size() < os::descriptor_limit() / 2)
+      sockets_.emplace(port, std::move(sockets));
+    return Availability::kFree;
+  }
+  // Closed connections of a program that has ended can be in the way, too.
+  const std::string table =
+      std::string("/proc/net/") + (port.first == PortProtocol::kTcp ? "tcp" : "udp");
+  Availability found = Availability::kFree;
+  for (const std::string& path : {table, table + "6"}) {
+    const auto text = os::read_small_file(path, kTableBytesMax);
+    if (text.ok()) found = std::max(found, availability_in(*text, port));
+  }
+  return found;
+}
+
+}  // namespace es::dataplane

@@ -1,0 +1,27 @@
+#pragma once
+// Return path: if a published port keeps the source address of its clients (source=keep), a task on
+// another node sees these addresses. Its replies must go back through the node that the client has
+// connected to, because only this one knows the connection. The task's node finds it by the MAC
+// from which packets come, and keeps the end of it in the mark of the connection.
+
+#include <cstdint>
+
+#include "platform/linux/dataplane/ip_address.h"
+#include "platform/linux/dataplane/netlink/netlink.h"
+
+namespace es::dataplane {
+
+// The connection has a return path. The last 16 bits of the mark are those of the node's address.
+// Tailscale uses some of the bits between.
+constexpr uint32_t kReturnMark = 1u << 28;
+
+// Packets with the mark for `node` go there. `node`: its address in the tunnel.
+Message add_return_route(int device, const IpAddress& node);
+Message remove_return_route(const IpAddress& node);
+// kConflict: there is such a rule already.
+Message add_return_rule(const IpAddress& node);
+Message remove_return_rule(const IpAddress& node);
+// Of all nodes. Their routes end with the device.
+void remove_return_rules();
+
+}  // namespace es::dataplane

@@ -1,1 +1,0 @@
-es_module(linux_images DEPS base model ports linux_crypto linux_os LIBS tp_archive tp_zlib tp_zstd Threads::Threads)

@@ -1,0 +1,50 @@
+#include "platform/linux/layers/byte_source.h"
+
+#include <algorithm>
+
+#include "platform/linux/os/file.h"
+
+namespace es::layers {
+
+Result<std::string_view> FilePart::next() {
+  if (rest_ == 0) return std::string_view();
+  ES_TRY(piece_, os::read_rest(file_.get(), "a file", std::min<uint64_t>(rest_, 64 << 10)));
+  rest_ -= piece_.size();
+  return std::string_view(piece_);
+}
+
+Result<std::string_view> HashedSource::next() {
+  ES_TRY(const std::string_view piece, from_->next());
+  hash_.add(piece);
+  bytes_ += piece.size();
+  return piece;
+}
+
+std::string HashedSource::digest() { return "sha256:" + crypto::to_hex(hash_.finish()); }
+
+Result<std::string_view> VerifiedSource::next() {
+  ES_TRY(const std::string_view piece, hashed_.next());
+  if (!piece.empty() || hashed_.digest() == digest_) return piece;
+  return mismatch_;
+}
+
+Result<std::string> read_all(ByteSource& from, size_t bytes_max) {
+  std::string bytes;
+  for (;;) {
+    ES_TRY(const std::string_view piece, from.next());
+    if (piece.empty()) return bytes;
+    if (bytes.size() + piece.size() > bytes_max) {
+      return Error{Errc::kLimit, "more than " + std::to_string(bytes_max) + " bytes"};
+    }
+    bytes += piece;
+  }
+}
+
+Status skip_all(ByteSource& from) {
+  for (;;) {
+    ES_TRY(const std::string_view piece, from.next());
+    if (piece.empty()) return {};
+  }
+}
+
+}  // namespace es::layers

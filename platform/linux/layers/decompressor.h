@@ -1,0 +1,40 @@
+#pragma once
+// Decompressor: detects gzip (RFC 1952, any number of members) and zstd (RFC 8878, any number of
+// frames) by their first bytes; other data passes unchanged. To stop decompression bombs, the
+// output after the first kFreeBytes must not exceed kRatioMax times the input.
+
+#include <cstdint>
+#include <memory>
+
+#include "platform/linux/layers/byte_source.h"
+
+namespace es::layers {
+
+class Decompressor final : public ByteSource {
+ public:
+  static constexpr uint64_t kFreeBytes = 64 << 20;
+  static constexpr uint64_t kRatioMax = 250;
+  // Limit for all zstd decoders of this process together: a board has 512 MB.
+  static constexpr size_t kZstdBytesMax = 192 << 20;
+
+  explicit Decompressor(ByteSource& from);
+  ~Decompressor() override;
+
+  // Errors: kInvalid for damaged or incomplete data and for unsupported compressions; kLimit for a
+  // decompression bomb, and if zstd needs more than kZstdBytesMax; those of the source.
+  Result<std::string_view> next() override;
+
+ private:
+  class Method;
+  class Plain;
+  class Gzip;
+  class Zstd;
+
+  Status choose_method();
+
+  ByteSource* from_;
+  std::string start_;  // read to detect the method
+  std::unique_ptr<Method> method_;
+};
+
+}  // namespace es::layers

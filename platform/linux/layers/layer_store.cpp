@@ -1,0 +1,128 @@
+#include "platform/linux/layers/layer_store.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <functional>
+
+#include "core/base/assert.h"
+#include "core/model/image_reference.h"
+#include "platform/linux/crypto/sha256.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/file_handle.h"
+#include "platform/linux/os/folder.h"
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/remove_tree.h"
+
+namespace es::layers {
+
+namespace {
+
+constexpr std::string_view kAlgorithm = "sha256:";
+constexpr size_t kLayerNameDigits = 20;
+constexpr size_t kMountsBytesMax = 64 << 20;  // enough for the tasks of any board
+
+// After a disk error, assumes that the file exists.
+bool exists(const std::string& path) {
+  struct stat there{};
+  return lstat(path.c_str(), &there) == 0 || errno != ENOENT;
+}
+
+// Removes everything in the folder, except the names for which `keep` returns true.
+Status remove_except(const std::string& folder,
+                     const std::function<bool(const std::string&)>& keep) {
+  os::FolderReader names(folder);
+  if (!names) return os::os_error("cannot read " + folder);
+  while (const dirent* entry = names.next()) {
+    const std::string name = entry->d_name;
+    if (!keep(name)) ES_CHECK(os::remove_tree(names.descriptor(), name));
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string digest_of(std::string_view bytes) {
+  return std::string(kAlgorithm) + crypto::to_hex(crypto::sha256(bytes));
+}
+
+Result<LayerStore> LayerStore::open(std::string dir) {
+  LayerStore store(std::move(dir));
+  for (const char* name : {"/layers", "/recipes", "/temporary", "/blobs/sha256"}) {
+    ES_CHECK(os::make_folders(store.dir_ + name, 0700));
+  }
+  ES_CHECK(remove_except(store.dir_ + "/temporary", [](const std::string&) { return false; }));
+  return store;
+}
+
+Status LayerStore::sync() const {
+  const os::FileHandle folder(::open(dir_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!folder || syncfs(folder.get()) != 0) return os::os_error("cannot sync " + dir_);
+  return {};
+}
+
+std::string LayerStore::layer_name(std::string_view diff_id) {
+  ES_ASSERT(is_digest(diff_id));
+  return std::string(diff_id.substr(kAlgorithm.size(), kLayerNameDigits));
+}
+
+bool LayerStore::has_layer(std::string_view diff_id) const {
+  return exists(layers_dir() + "/" + layer_name(diff_id));
+}
+
+Status LayerStore::adopt_layer(const UnpackedLayer& layer) {
+  if (!has_layer(layer.diff_id))
+    ES_CHECK(os::rename_durably(layer.folder, layers_dir() + "/" + layer_name(layer.diff_id)));
+  if (exists(recipe_path(layer.diff_id))) return {};
+  return os::rename_durably(layer.recipe(), recipe_path(layer.diff_id));
+}
+
+Result<std::unique_ptr<LayerArchive>> LayerStore::layer_archive(std::string_view diff_id) const {
+  return LayerArchive::open(layers_dir() + "/" + layer_name(diff_id), recipe_path(diff_id));
+}
+
+Result<LayerArchive::Sizes> LayerStore::layer_sizes(std::string_view diff_id) const {
+  ES_TRY(const auto archive, layer_archive(diff_id));
+  return archive->skip(UINT64_MAX);
+}
+
+std::string LayerStore::recipe_path(std::string_view diff_id) const {
+  ES_ASSERT(is_digest(diff_id));
+  return dir_ + "/recipes/" + std::string(diff_id.substr(kAlgorithm.size()));
+}
+
+std::string LayerStore::blob_path(std::string_view digest) const {
+  ES_ASSERT(is_digest(digest));
+  return dir_ + "/blobs/sha256/" + std::string(digest.substr(kAlgorithm.size()));
+}
+
+Status LayerStore::put_blob(std::string_view digest, std::string_view bytes) {
+  return os::write_file_atomically(blob_path(digest), bytes, 0600);
+}
+
+Result<std::string> LayerStore::blob(std::string_view digest, size_t bytes_max) const {
+  ES_TRY(std::string bytes, os::read_file(blob_path(digest), bytes_max));
+  if (digest_of(bytes) != digest) return corrupt(blob_path(digest) + " is damaged");
+  return bytes;
+}
+
+Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
+                             const std::set<std::string>& blob_digests) {
+  std::set<std::string> layers;
+  for (const std::string& diff_id : diff_ids) layers.insert(layer_name(diff_id));
+  // Removes the blobs first. If this is interrupted, an image has no configuration and does not
+  // count. With an incomplete layer, it would look complete.
+  ES_CHECK(remove_except(dir_ + "/blobs/sha256", [&](const std::string& name) {
+    return blob_digests.contains(std::string(kAlgorithm) + name);
+  }));
+  ES_CHECK(remove_except(dir_ + "/recipes", [&](const std::string& name) {
+    return diff_ids.contains(std::string(kAlgorithm) + name);
+  }));
+  ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMountsBytesMax));
+  return remove_except(layers_dir(), [&](const std::string& name) {
+    return layers.contains(name) || mounts.find(name) != mounts.npos;
+  });
+}
+
+}  // namespace es::layers

@@ -1,0 +1,66 @@
+#pragma once
+// LayerStore: the directory with a node's images.
+//
+//   layers/<20 hex digits>/   an unpacked layer, named by its diff ID. The names are short, so that
+//                             many layers fit into one mount
+//   blobs/sha256/<64 digits>  configurations, manifests and indexes
+//   recipes/<64 digits>       see layer_recipe.h; named by diff IDs
+//   temporary/                unfinished files; emptied at the start
+//
+// A layer or blob with its final name is always complete, because it is synced before it is
+// renamed. Use it from one thread at a time, unless noted otherwise.
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "core/base/result.h"
+#include "platform/linux/layers/layer_unpacker.h"
+#include "platform/linux/layers/temporary_folder.h"
+
+namespace es::layers {
+
+std::string digest_of(std::string_view bytes);
+
+class LayerStore {
+ public:
+  // Errors: kIo.
+  static Result<LayerStore> open(std::string dir);
+
+  // Creates a folder in temporary/. This and sync() may be called from any thread. Errors: kIo.
+  Result<TemporaryFolder> make_temporary() const {
+    return TemporaryFolder::make(dir_ + "/temporary");
+  }
+  // Makes everything durable that was written until now. Errors: kIo.
+  Status sync() const;
+
+  bool has_layer(std::string_view diff_id) const;
+  // Moves a synced layer to its final name. If that exists, the new one stays where it is. Errors:
+  // kIo.
+  Status adopt_layer(const UnpackedLayer& layer);
+  // This and blob() may be called from any thread. Errors: kNotFound, kIo.
+  Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;
+  Result<LayerArchive::Sizes> layer_sizes(std::string_view diff_id) const;
+  // Writes a blob durably. Errors: kIo.
+  Status put_blob(std::string_view digest, std::string_view bytes);
+  // Errors: kNotFound, kCorrupt if the blob is damaged, kLimit, kIo.
+  Result<std::string> blob(std::string_view digest, size_t bytes_max) const;
+
+  // Removes all other layers and blobs, except mounted layers: tasks use those, even if a damaged
+  // index does not list them. Errors: kIo.
+  Status keep_only(const std::set<std::string>& diff_ids,
+                   const std::set<std::string>& blob_digests);
+
+  // The folder of the layers, and a layer's name in it.
+  std::string layers_dir() const { return dir_ + "/layers"; }
+  static std::string layer_name(std::string_view diff_id);
+
+ private:
+  explicit LayerStore(std::string dir) : dir_(std::move(dir)) {}
+  std::string blob_path(std::string_view digest) const;
+  std::string recipe_path(std::string_view diff_id) const;
+
+  std::string dir_;
+};
+
+}  // namespace es::layers

@@ -1,0 +1,119 @@
+#include "platform/linux/layers/overlay.h"
+
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+#include <set>
+
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/file_handle.h"
+#include "platform/linux/os/folder.h"
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/remove_tree.h"
+
+namespace es::layers {
+
+namespace {
+
+constexpr size_t kOptionBytesMax = 4095;  // mount(2): a page, including the final zero
+constexpr const char* kNoLayer = "none";  // an empty folder, the base of an image without layers
+constexpr size_t kImageIdBytesMax = 256;
+constexpr long kOverlayMagic = 0x794c7630;  // OVERLAYFS_SUPER_MAGIC
+
+bool is_mounted(const std::string& rootfs) {
+  struct statfs facts{};
+  struct stat here{};
+  struct stat above{};
+  if (statfs(rootfs.c_str(), &facts) != 0 || static_cast<long>(facts.f_type) != kOverlayMagic)
+    return false;
+  // The data folder may itself be on an overlay.
+  return stat(rootfs.c_str(), &here) == 0 && stat((rootfs + "/..").c_str(), &above) == 0 &&
+         here.st_dev != above.st_dev;
+}
+
+// Highest first, as mount(2) expects. A repeated layer counts only at its highest position.
+std::string lower_option(const std::vector<std::string>& names) {
+  std::set<std::string> seen;
+  std::string option;
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    if (!seen.insert(*name).second) continue;
+    if (!option.empty()) option += ':';
+    option += *name;
+  }
+  return option.empty() ? kNoLayer : option;
+}
+
+}  // namespace
+
+Result<Overlay> Overlay::open(std::string dir, std::string layers_dir) {
+  ES_CHECK(os::make_folders(dir, 0711));
+  ES_CHECK(os::make_folders(layers_dir + "/../" + kNoLayer, 0755));
+  return Overlay(std::move(dir), std::move(layers_dir));
+}
+
+Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
+                                   const std::vector<std::string>& layer_names) {
+  const std::string home = dir_ + "/" + task.to_string();
+  const std::string rootfs = home + "/rootfs";
+  if (is_mounted(rootfs)) return rootfs;
+  ES_CHECK(os::make_folders(home, 0711));
+  ES_CHECK(os::write_file_atomically(home + "/image", image_id, 0600));
+  // upper/dev hides whatever else the image has under that name, as Docker's init layer does. crun
+  // before 1.28 relies on /dev being a directory (CVE-2026-47766).
+  for (const char* name : {"/upper", "/upper/dev", "/work", "/rootfs"})
+    ES_CHECK(os::make_folders(home + name, 0755));
+
+  std::string lower = lower_option(layer_names);
+  if (lower == kNoLayer) lower = std::string("../") + kNoLayer;
+  // Passes the upper folders by descriptor, because mount(2) would interpret some characters in the
+  // path of the data folder.
+  const os::FileHandle upper(::open((home + "/upper").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  const os::FileHandle work(::open((home + "/work").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (!upper || !work) return os::os_error("cannot open " + home);
+  const std::string options = "lowerdir=" + lower + ",upperdir=/proc/self/fd/" +
+                              std::to_string(upper.get()) + ",workdir=/proc/self/fd/" +
+                              std::to_string(work.get());
+  if (options.size() > kOptionBytesMax) {
+    return Error{Errc::kLimit,
+                 "the image has too many layers to mount: " + std::to_string(layer_names.size())};
+  }
+  // From the first mount on, this thread has its own working directory, separate from the process.
+  if (unshare(CLONE_FS) != 0)
+    return os::os_error("cannot give this thread its own working directory (needs root)");
+  if (chdir(layers_dir_.c_str()) != 0) return os::os_error("cannot enter " + layers_dir_);
+  // MS_NODEV disables device files of the image; a container has its own /dev.
+  if (::mount("overlay", rootfs.c_str(), "overlay", MS_NODEV, options.c_str()) != 0) {
+    return os::os_error("cannot mount the image's root file system (overlayfs)");
+  }
+  return rootfs;
+}
+
+Status Overlay::unmount(TaskId task) {
+  const std::string home = dir_ + "/" + task.to_string();
+  // Detaches the mount. It then exists only until the last process that uses its files ends.
+  if (umount2((home + "/rootfs").c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0 && errno != EINVAL &&
+      errno != ENOENT) {
+    return os::os_error("cannot unmount " + home + "/rootfs");
+  }
+  const os::FileHandle parent(::open(dir_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!parent) return os::os_error("cannot open " + dir_);
+  return os::remove_tree(parent.get(), task.to_string());
+}
+
+std::map<TaskId, std::string> Overlay::tasks() const {
+  std::map<TaskId, std::string> tasks;
+  os::FolderReader names(dir_);
+  while (const dirent* entry = names.next()) {
+    const auto task = TaskId::parse(entry->d_name);
+    if (!task) continue;
+    tasks[*task] =
+        os::read_file(dir_ + "/" + entry->d_name + "/image", kImageIdBytesMax).value_or("");
+  }
+  return tasks;
+}
+
+}  // namespace es::layers

@@ -1,0 +1,42 @@
+#pragma once
+// Overlay: creates the root file systems of tasks, with one overlayfs mount for each: <dir>/<task
+// id>/{upper,work,rootfs,image}. The file `image` contains the ID of the image. All mount options
+// must fit into one page, so layers are passed to the kernel with short, relative names. For this,
+// mount() gives its thread a separate working directory and changes it. Never call it from the
+// event loop.
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "core/base/id.h"
+#include "core/base/result.h"
+
+namespace es::layers {
+
+class Overlay {
+ public:
+  // Creates `dir` if it does not exist. Pre: `layers_dir` exists and is absolute. Errors: kIo.
+  static Result<Overlay> open(std::string dir, std::string layers_dir);
+
+  // `layer_names`: lowest first. If a name is repeated, only its highest position counts. Returns
+  // the absolute path of the root. If the task is already mounted, changes nothing. Errors: kLimit
+  // for too many layers, kIo.
+  Result<std::string> mount(TaskId task, const std::string& image_id,
+                            const std::vector<std::string>& layer_names);
+
+  // Also removes the files that the task wrote. Succeeds if there is nothing. Errors: kIo.
+  Status unmount(TaskId task);
+
+  // All tasks with a folder, mounted or left over: task -> image ID.
+  std::map<TaskId, std::string> tasks() const;
+
+ private:
+  Overlay(std::string dir, std::string layers_dir)
+      : dir_(std::move(dir)), layers_dir_(std::move(layers_dir)) {}
+
+  std::string dir_;
+  std::string layers_dir_;
+};
+
+}  // namespace es::layers

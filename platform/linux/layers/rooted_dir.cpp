@@ -1,0 +1,92 @@
+#include "platform/linux/layers/rooted_dir.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "platform/linux/os/os_error.h"
+
+namespace es::layers {
+
+namespace {
+
+constexpr size_t kNameBytesMax = 255;
+constexpr mode_t kParentMode = 0755;
+
+Error no_way(const std::string& path) {
+  if (errno == ELOOP) return invalid("\"" + path + "\" leads through a symbolic link");
+  if (errno == ENOTDIR) return invalid("\"" + path + "\" leads through a file");
+  if (errno == ENOENT) return invalid("\"" + path + "\" does not exist");
+  return os::os_error("cannot open \"" + path + "\"");
+}
+
+std::string parent_of(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  return slash == path.npos ? std::string() : path.substr(0, slash);
+}
+
+std::string name_of(const std::string& path) {
+  return path.substr(path.rfind('/') + 1);
+}  // npos + 1 is 0
+
+}  // namespace
+
+Result<RootedDir> RootedDir::open(const std::string& path, Resolver wish) {
+  os::FileHandle root(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW));
+  if (!root) return os::os_error("cannot open " + path);
+  return RootedDir(std::move(root), wish);
+}
+
+os::FileHandle RootedDir::open_folder(int root, const std::string& path) const {
+  return os::open_inside(root, path, O_RDONLY | O_DIRECTORY, os::Links::kRefused, resolver_);
+}
+
+Result<std::string> RootedDir::clean(std::string_view path) {
+  if (path.size() > kPathBytesMax)
+    return invalid("a path of " + std::to_string(path.size()) + " bytes is too long");
+  if (path.find('\0') != path.npos) return invalid("a path has a zero byte in it");
+  std::string clean;
+  size_t depth = 0;
+  while (!path.empty()) {
+    const std::string_view name = path.substr(0, path.find('/'));
+    path.remove_prefix(std::min(path.size(), name.size() + 1));
+    if (name.empty() || name == ".") continue;
+    if (name == "..") return invalid("a path with \"..\" in it leads out of the archive");
+    if (name.size() > kNameBytesMax)
+      return invalid("a name of " + std::to_string(name.size()) + " bytes is too long");
+    if (++depth > kDepthMax)
+      return invalid("a path has more than " + std::to_string(kDepthMax) + " parts");
+    if (!clean.empty()) clean += '/';
+    clean += name;
+  }
+  return clean;
+}
+
+Result<os::FileHandle> RootedDir::folder(const std::string& path) const {
+  os::FileHandle folder = open_folder(root_.get(), path);
+  if (!folder) return no_way(path);
+  return folder;
+}
+
+Result<RootedDir::Place> RootedDir::existing(const std::string& path) const {
+  ES_TRY(os::FileHandle parent, folder(parent_of(path)));
+  return Place{std::move(parent), name_of(path)};
+}
+
+Result<RootedDir::Place> RootedDir::place(const std::string& path) const {
+  const std::string parent_path = parent_of(path);
+  os::FileHandle parent = open_folder(root_.get(), parent_path);
+  if (!parent && errno == ENOENT) {
+    // Creates the parent's own parent first; clean() limits the depth.
+    ES_TRY(const Place above, place(parent_path));
+    if (mkdirat(above.parent.get(), above.name.c_str(), kParentMode) != 0 && errno != EEXIST) {
+      return os::os_error("cannot create \"" + parent_path + "\"");
+    }
+    parent = open_folder(above.parent.get(), above.name);
+  }
+  if (!parent) return no_way(path);
+  return Place{std::move(parent), name_of(path)};
+}
+
+}  // namespace es::layers

@@ -1,0 +1,55 @@
+#pragma once
+// RootedDir: a directory with file operations that cannot leave it. They never follow "..",
+// absolute paths, or symbolic links that a hostile archive has created (os::open_inside, with
+// links refused).
+
+#include <sys/types.h>
+
+#include <string>
+#include <string_view>
+
+#include "core/base/result.h"
+#include "platform/linux/os/file_handle.h"
+#include "platform/linux/os/open_inside.h"
+
+namespace es::layers {
+
+class RootedDir {
+ public:
+  static constexpr size_t kPathBytesMax = 4095;
+  static constexpr size_t kDepthMax = os::kDepthMax;
+
+  using Resolver = os::Resolver;
+
+  // Errors: kIo.
+  static Result<RootedDir> open(const std::string& path, Resolver wish = Resolver::kKernel);
+
+  // Converts a path from an archive ("./a//b/", "/a/b") to "a/b"; "" is the root itself. Errors:
+  // kInvalid for "..", a zero byte, and paths that are too long or too deep.
+  static Result<std::string> clean(std::string_view path);
+
+  // The open parent and the last name of a cleaned path that is not empty.
+  struct Place {
+    os::FileHandle parent;
+    std::string name;
+  };
+  // Creates missing parents, with mode 0755. Errors: kInvalid if the path leads through a symbolic
+  // link or a file, kIo.
+  Result<Place> place(const std::string& path) const;
+  // Errors: kInvalid if it does not exist or the path leads through a symbolic link.
+  Result<Place> existing(const std::string& path) const;
+  // Opens the folder itself, or the root. Errors: as existing().
+  Result<os::FileHandle> folder(const std::string& path) const;
+
+  int descriptor() const { return root_.get(); }
+
+ private:
+  RootedDir(os::FileHandle root, Resolver resolver) : root_(std::move(root)), resolver_(resolver) {}
+
+  os::FileHandle open_folder(int root, const std::string& path) const;
+
+  os::FileHandle root_;
+  Resolver resolver_;
+};
+
+}  // namespace es::layers

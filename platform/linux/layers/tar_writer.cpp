@@ -1,0 +1,78 @@
+#include "platform/linux/layers/tar_writer.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "core/base/big_endian.h"
+
+namespace es::layers {
+
+namespace {
+
+constexpr size_t kHeaderBytes = 512;
+constexpr size_t kHeaderNameBytes = 100;
+
+std::string padding_after(uint64_t size) { return std::string(-size % kHeaderBytes, '\0'); }
+
+// Octal, or binary if that does not fit.
+std::string tar_number(uint64_t number, size_t size) {
+  std::string text(size, '\0');
+  if (number >> 3 * (size - 1) == 0) {
+    for (size_t i = size - 1; i-- > 0; number /= 8) text[i] = static_cast<char>('0' + number % 8);
+    return text;
+  }
+  text.resize(size - 7);
+  text[0] = '\x80';
+  append_big_endian(number, 7, text);
+  return text;
+}
+
+std::string header_block(const TarEntry& entry, char type) {
+  std::string block = entry.path;
+  block.resize(kHeaderNameBytes);
+  for (const uint32_t number : {entry.mode, entry.uid, entry.gid}) block += tar_number(number, 8);
+  block += tar_number(entry.size, 12);
+  block += tar_number(static_cast<uint64_t>(std::max<int64_t>(entry.modified.tv_sec, 0)), 12);
+  const size_t checksum_at = block.size();
+  block.append(8, ' ').append(1, type).append(entry.target).resize(257);
+  block.append("ustar  ").resize(kHeaderBytes);
+  const uint64_t sum = std::accumulate(block.begin(), block.end(), uint64_t{0},
+                                       [](uint64_t all, unsigned char byte) { return all + byte; });
+  return block.replace(checksum_at, 7, tar_number(sum, 7));
+}
+
+// An entry of its own holds a name that does not fit into the header.
+std::string long_name(const std::string& name, char type) {
+  if (name.size() < kHeaderNameBytes) return {};
+  TarEntry entry;
+  entry.path = "././@LongLink";
+  entry.size = name.size() + 1;
+  return header_block(entry, type) + name + '\0' + padding_after(entry.size);
+}
+
+std::string header_of(const TarEntry& entry) {
+  constexpr std::string_view kTypes = "05216";  // in the order of TarEntry::Kind
+  ES_ASSERT(entry.kind <= TarEntry::Kind::kFifo);
+  return long_name(entry.path, 'L') + long_name(entry.target, 'K') +
+         header_block(entry, kTypes[static_cast<size_t>(entry.kind)]);
+}
+
+}  // namespace
+
+Result<std::string_view> TarWriter::next() {
+  if (has_ended_) return std::string_view();
+  if (member_ && member_->content) {
+    ES_TRY(const std::string_view piece, member_->content->next());
+    content_bytes_ += piece.size();
+    if (!piece.empty()) return piece;
+    if (content_bytes_ != member_->entry.size)
+      return corrupt(member_->entry.path + " changed while it was read");
+  }
+  between_ = padding_after(std::exchange(content_bytes_, 0));
+  ES_TRY(member_, next_member());
+  has_ended_ = !member_;
+  between_ += member_ ? header_of(member_->entry) : std::string(2 * kHeaderBytes, '\0');
+  return std::string_view(between_);
+}
+
+}  // namespace es::layers

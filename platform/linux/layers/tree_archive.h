@@ -1,0 +1,39 @@
+#pragma once
+// TreeArchive: a tar archive of a file or folder that a hostile container may change at any moment.
+// It never follows a link, and opens only what it knows to be a regular file or a folder. It leaves
+// out devices and sockets.
+
+#include <string>
+#include <vector>
+
+#include "platform/linux/layers/tar_writer.h"
+#include "platform/linux/os/folder.h"
+
+namespace es::layers {
+
+// Of a link that was opened with O_PATH; empty for anything else.
+std::string link_target(int link);
+
+class TreeArchive final : public TarWriter {
+ public:
+  // `top`: opened with O_PATH. `name`: its name in the archive.
+  TreeArchive(os::FileHandle top, std::string name)
+      : next_(std::move(top)), next_path_(std::move(name)) {}
+
+  // Errors: kIo; kLimit below os::kDepthMax folders.
+  Result<std::optional<Member>> next_member() override;
+
+ private:
+  Status find_next();
+  Result<Member> describe(const os::FileHandle& file);
+
+  struct Level {
+    os::FolderReader names;
+    std::string path;  // ends with a slash
+  };
+  std::vector<Level> levels_;
+  os::FileHandle next_;
+  std::string next_path_;
+};
+
+}  // namespace es::layers

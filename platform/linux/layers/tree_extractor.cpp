@@ -1,0 +1,107 @@
+#include "platform/linux/layers/tree_extractor.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "core/base/utf8.h"
+#include "platform/linux/layers/decompressor.h"
+#include "platform/linux/layers/rooted_dir.h"
+#include "platform/linux/layers/tar_reader.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::layers {
+
+namespace {
+
+struct Root {
+  int descriptor;
+  os::Links links;
+
+  os::FileHandle open_folder(const std::string& path) const {
+    return os::open_inside(descriptor, path, O_RDONLY | O_DIRECTORY, links);
+  }
+};
+
+// Creates missing parents. Pre: `path` has a slash.
+RootedDir::Place place_inside(const Root& root, const std::string& path) {
+  const std::string parent = path.substr(0, path.rfind('/'));
+  RootedDir::Place place{root.open_folder(parent), path.substr(parent.size() + 1)};
+  if (place.parent || errno != ENOENT || parent.find('/') == parent.npos) return place;
+  const RootedDir::Place above = place_inside(root, parent);
+  if (mkdirat(above.parent.get(), above.name.c_str(), 0755) == 0)
+    place.parent = root.open_folder(parent);
+  return place;
+}
+
+Status check_call(bool has_succeeded) {
+  if (has_succeeded) return {};
+  return errno == ELOOP ? invalid("a symbolic link is in the way; remove it")
+                        : os::os_error("cannot write");
+}
+
+Status finish_file(const os::FileHandle& file, const TarEntry& entry) {
+  const timespec times[2] = {{0, UTIME_OMIT}, entry.modified};
+  return check_call(file && fchown(file.get(), entry.uid, entry.gid) == 0 &&
+                    fchmod(file.get(), entry.mode) == 0 && futimens(file.get(), times) == 0);
+}
+
+Status extract_file(const RootedDir::Place& place, const TarEntry& entry, TarReader& tar) {
+  const os::FileHandle file(openat(place.parent.get(), place.name.c_str(),
+                                   O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  ES_CHECK(check_call(static_cast<bool>(file)));
+  for (;;) {
+    ES_TRY(const TarReader::Piece piece, tar.content());
+    if (piece.bytes.empty()) break;
+    ES_CHECK(check_call(lseek(file.get(), static_cast<off_t>(piece.offset), SEEK_SET) >= 0 &&
+                        os::write_all(file.get(), piece.bytes)));
+  }
+  ES_CHECK(check_call(ftruncate(file.get(), static_cast<off_t>(entry.size)) ==
+                      0));  // it may end with a hole
+  return finish_file(file, entry);
+}
+
+Status extract_entry(const Root& root, const std::string& folder, const TarEntry& entry,
+                     TarReader& tar) {
+  using enum TarEntry::Kind;
+  ES_TRY(const std::string path, RootedDir::clean(entry.path));
+  if (path.empty()) return {};
+  if (entry.kind > kFifo) return invalid("device nodes are refused");
+  const RootedDir::Place place = place_inside(root, folder + path);
+  const int parent = place.parent.get();
+  const char* const name = place.name.c_str();
+  ES_CHECK(check_call(parent >= 0));
+  if (entry.kind == kDirectory) {
+    ES_CHECK(check_call(mkdirat(parent, name, 0700) == 0 || errno == EEXIST));
+    return finish_file(root.open_folder(folder + path), entry);
+  }
+  ES_CHECK(check_call(unlinkat(parent, name, 0) == 0 || errno == ENOENT));
+  if (entry.kind == kFile) return extract_file(place, entry, tar);
+  if (entry.kind == kHardLink) {
+    ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
+    const RootedDir::Place target = place_inside(root, folder + target_path);
+    return check_call(linkat(target.parent.get(), target.name.c_str(), parent, name, 0) == 0);
+  }
+  const int made = entry.kind == kFifo ? mkfifoat(parent, name, entry.mode)
+                                       : symlinkat(entry.target.c_str(), parent, name);
+  return check_call(made == 0 &&
+                    fchownat(parent, name, entry.uid, entry.gid, AT_SYMLINK_NOFOLLOW) == 0);
+}
+
+}  // namespace
+
+Status extract_tree(ByteSource& archive, int root, const std::string& folder, os::Links links,
+                    const AdaptEntry& adapt) {
+  Decompressor plain(archive);
+  TarReader tar(plain);
+  for (TarEntry entry;;) {
+    ES_TRY(const bool has_more, tar.next(entry));
+    if (!has_more) return skip_all(plain);
+    if (adapt) adapt(entry);
+    if (const Status done = extract_entry({root, links}, "./" + folder + "/", entry, tar);
+        !done.ok())
+      return Error{done.error().code, shortened(entry.path) + ": " + done.error().message};
+  }
+}
+
+}  // namespace es::layers

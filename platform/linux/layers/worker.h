@@ -1,0 +1,35 @@
+#pragma once
+// Worker: a thread that runs jobs in order.
+
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <thread>
+
+namespace es::layers {
+
+class Worker {
+ public:
+  static constexpr size_t kJobsMax = 4096;
+
+  Worker();
+  // Finishes all jobs.
+  ~Worker();
+
+  // Returns false if there are too many jobs, and drops this one.
+  [[nodiscard]] bool post(std::function<void()> job);
+  // The same, but waits until the job is done. Pre: called from another thread.
+  [[nodiscard]] bool post_and_wait(const std::function<void()>& job);
+
+ private:
+  void run();
+
+  std::mutex mutex_;
+  std::condition_variable filled_;
+  std::deque<std::function<void()>> jobs_;  // guarded by mutex_
+  bool stopping_ = false;                   // guarded by mutex_
+  std::thread thread_;
+};
+
+}  // namespace es::layers

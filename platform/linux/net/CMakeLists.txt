@@ -1,1 +1,0 @@
-es_module(linux_net DEPS base model wire linux_crypto linux_loop LIBS tp_uv tp_mbedtls)

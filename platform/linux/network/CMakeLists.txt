@@ -1,1 +1,0 @@
-es_module(linux_network DEPS base model wire linux_crypto linux_dns linux_loop linux_os)

@@ -1,0 +1,16 @@
+#pragma once
+// Finds the addresses of a host with c-ares, which reads /etc/hosts and /etc/resolv.conf. Blocks.
+
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "platform/linux/os/cancellation.h"
+
+namespace es::tls_client {
+
+// Returns one to four addresses, the best first. `host` may be an address. Errors: kUnavailable.
+Result<std::vector<std::string>> look_up(const std::string& host,
+                                         const os::Cancellation& cancellation);
+
+}  // namespace es::tls_client

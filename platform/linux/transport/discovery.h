@@ -1,0 +1,123 @@
+#pragma once
+// Discovery on the LAN. DiscoveryResponder runs on managers, and DiscoveryFinder on a board that
+// wants to join. They use multicast, which switches forward only to listeners, and also broadcast,
+// because some access points drop multicast. Datagrams are sent through each interface explicitly,
+// so no routes are needed. IPv4 only.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/result.h"
+#include "core/model/address.h"
+#include "platform/linux/crypto/sha256.h"
+#include "platform/linux/loop/handle.h"
+#include "platform/linux/loop/loop.h"
+#include "platform/linux/loop/timer.h"
+#include "platform/linux/transport/discovery_message.h"
+#include "platform/linux/transport/interfaces.h"
+
+namespace es::transport {
+
+// A UDP socket that sends through a given interface.
+class LanSocket {
+ public:
+  using OnDatagram = std::function<void(const SocketAddress& from, std::string_view datagram)>;
+
+  LanSocket(loop::Loop& loop, OnDatagram on_datagram)
+      : loop_(loop), on_datagram_(std::move(on_datagram)) {}
+  LanSocket(const LanSocket&) = delete;
+  LanSocket& operator=(const LanSocket&) = delete;
+
+  // Port 0 selects a free port. Several daemons on one machine can share the discovery port.
+  // Errors: kIo.
+  Status open(uint16_t port);
+  void close() { udp_.reset(); }
+  // Does not report errors: they concern one interface (gone, no carrier), and another one may
+  // work.
+  void send(const sockaddr_in& to, unsigned interface_index, std::string_view datagram);
+  void join(const in_addr& group, const Interface& on);
+
+ private:
+  int fd() const;
+
+  loop::Loop& loop_;
+  OnDatagram on_datagram_;
+  loop::Handle<uv_udp_t> udp_;
+};
+
+class DiscoveryResponder {
+ public:
+  struct Counters {
+    uint64_t answered = 0;
+    uint64_t ignored = 0;  // not a query, or a query for another cluster
+    uint64_t limited = 0;  // over the limits below
+  };
+  // The limit for one address keeps a board that asks all the time from silencing others. The limit
+  // for all addresses stops an attacker that changes its address.
+  static constexpr int kAnswersToOnePerSecond = 5;
+  static constexpr int kAnswersPerSecond = 200;
+
+  // `managers` is called for each answer. It returns the addresses where the cluster's managers can
+  // be dialed, the nearest first.
+  DiscoveryResponder(loop::Loop& loop, crypto::Digest authority,
+                     std::function<std::vector<SocketAddress>()> managers);
+
+  // Errors: kIo.
+  Status start();
+  const Counters& counters() const { return counters_; }
+
+ private:
+  void on_datagram(const SocketAddress& from, std::string_view datagram);
+  bool may_answer(const std::string& ip);
+  void join_groups();
+
+  loop::Loop& loop_;
+  crypto::Digest authority_;
+  std::function<std::vector<SocketAddress>()> managers_;
+  Counters counters_;
+  std::set<std::pair<std::string, uint32_t>> joined_;  // interface and address
+  Instant second_began_;
+  int answers_this_second_ = 0;
+  std::map<std::string, int> answers_to_;  // in this second
+  LanSocket socket_;
+  loop::Timer refresh_;
+};
+
+// How long a board searches the LAN each time.
+constexpr Duration kSearchTime = seconds(5);
+
+class DiscoveryFinder {
+ public:
+  // `on_found` gets managers that claim to belong to this cluster, each address once, as they
+  // answer. `on_end` is called after the deadline. Both may destroy the finder.
+  DiscoveryFinder(loop::Loop& loop, crypto::Digest authority,
+                  std::function<void(std::vector<SocketAddress>)> on_found,
+                  std::function<void()> on_end);
+
+  // Asks immediately, and again with growing pauses until `deadline`. Errors: kIo, kUnavailable
+  // (this machine is not on a LAN).
+  Status start(Instant deadline);
+
+ private:
+  void ask();
+  void on_datagram(std::string_view datagram);
+
+  loop::Loop& loop_;
+  crypto::Digest authority_;
+  std::function<void(std::vector<SocketAddress>)> on_found_;
+  std::function<void()> on_end_;
+  DiscoveryQuery query_;
+  Instant deadline_;
+  Duration pause_;
+  std::set<SocketAddress> found_;
+  LanSocket socket_;
+  loop::Timer next_;
+};
+
+}  // namespace es::transport

@@ -1,0 +1,64 @@
+#pragma once
+// Frames on a connection between nodes: length of the payload (4 bytes, big-endian), type (1 byte),
+// payload. Each side sends Hello first.
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/base/fields.h"
+#include "core/base/result.h"
+
+namespace es::transport {
+
+// Bulk data (snapshots, images, logs) has its own connection, so that a heartbeat never waits
+// behind a megabyte.
+enum class Channel : uint8_t { kControl = 0, kBulk = 1 };
+
+enum class FrameKind : uint8_t { kHello = 1, kMessage = 2 };
+
+constexpr uint32_t kProtocolVersion = 1;
+
+struct Hello {
+  uint32_t version = kProtocolVersion;
+  Channel channel = Channel::kControl;  // chosen by the side that dials
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Version", &Hello::version), field(2, "Channel", &Hello::channel));
+  }
+  bool operator==(const Hello&) const = default;
+};
+
+constexpr size_t kFrameHeaderSize = 5;
+constexpr size_t kMemberFrameMax = 4 * 1024 * 1024;
+constexpr size_t kAnonymousFrameMax = 16 * 1024;  // a join request with room to spare
+
+std::array<char, kFrameHeaderSize> frame_header(FrameKind kind, size_t payload_size);
+
+// Splits a stream of bytes into frames. Uses memory only for received bytes, not for the length
+// that a header announces.
+class FrameReader {
+ public:
+  explicit FrameReader(size_t payload_max) : payload_max_(payload_max) {}
+
+  struct Frame {
+    uint8_t kind = 0;
+    std::string_view payload;  // valid until the next call of any method
+  };
+
+  void set_max(size_t payload_max) { payload_max_ = payload_max; }
+  void append(std::string_view bytes);
+  // Returns nothing if it needs more bytes. Errors, final: kCorrupt for a frame over the limit.
+  Result<std::optional<Frame>> next();
+
+ private:
+  void release();
+
+  size_t payload_max_;
+  size_t consumed_ = 0;  // of held_
+  std::string held_;
+};
+
+}  // namespace es::transport

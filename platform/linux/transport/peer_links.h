@@ -1,0 +1,131 @@
+#pragma once
+// PeerLinks: sends messages to nodes, and manages the connections for them. Each node has one link
+// per channel. A link connects when there is something to send and the other node has not connected
+// yet, reports failures quickly, and closes when it is idle. Messages arrive at most once, and in
+// order while a link keeps its connection. When the connection changes, messages can be lost or
+// reordered; raft and the sessions expect that from a network.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "platform/linux/transport/tls_transport.h"
+
+namespace es::transport {
+
+class PeerLinks {
+ public:
+  struct Limits {
+    TlsTransport::Limits transport;
+    size_t links = 2048;
+    Duration backoff_min = milliseconds(50);  // after a failed dial; doubles each time
+    Duration backoff_max = seconds(2);
+    Duration idle = minutes(5);  // closes connections without messages for this long
+    // The same for the spare connection, if two nodes dialed each other at the same moment.
+    Duration spare = seconds(10);
+    // On a local network, messages that were sent this long ago have arrived.
+    Duration quiet = milliseconds(20);
+  };
+
+  // Called on the loop, never from inside a method of this class.
+  struct Callbacks {
+    std::function<void(const PeerIdentity&, Channel, std::string_view payload)> on_message;
+    // The last connection of a link ended, or a dial failed.
+    std::function<void(NodeId, Channel, const Closed&)> on_down;
+    // meet() found a member at this address.
+    std::function<void(const PeerIdentity&, const SocketAddress&)> on_met = {};
+    // From peers without a certificate. They may only ask to join. Answer with reply().
+    std::function<void(ConnectionId, const SocketAddress&, std::string_view payload)> on_stranger;
+  };
+
+  PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log);
+  PeerLinks(const PeerLinks&) = delete;
+  PeerLinks& operator=(const PeerLinks&) = delete;
+
+  // Keeps open connections if only the dates of the certificate changed. If the node, role or
+  // cluster changed, closes them, so that all peers see the new identity. Errors: kIo.
+  Status set_identity(const crypto::NodeIdentity& identity);
+  // As TlsTransport::listen. Pre: set_identity().
+  Result<SocketAddress> listen(const SocketAddress& address) { return transport_.listen(address); }
+  void stop_listening() { transport_.stop_listening(); }
+
+  // Queues the message and never blocks. `hint`: the address to dial if there is no connection;
+  // empty: the last known address. Errors: kUnavailable (not reachable now: no address, or the last
+  // dial failed a moment ago), kLimit (the queue is full or the payload too large).
+  Status send(NodeId node, const SocketAddress& hint, std::string payload,
+              Channel channel = Channel::kControl);
+  // Sends on the control channel, over every open connection, because two boards may show the same
+  // certificate. If no connection is open, the same as send().
+  void send_everywhere(NodeId node, const SocketAddress& hint, const std::string& payload);
+  // Sends the only answer that a stranger gets, then ends its connection. Errors: kUnavailable (the
+  // connection is closed), kLimit.
+  Status reply(ConnectionId stranger, std::string payload) {
+    ES_CHECK(transport_.send(stranger, std::move(payload)));
+    transport_.finish(stranger);
+    return {};
+  }
+  // Closes the connection of a stranger that sent something it may not send.
+  void drop(ConnectionId stranger) { transport_.close(stranger); }
+
+  // Dials an unknown node. If it is a member, calls on_met and uses the connection like any other.
+  // Ignores the call if kMaxMeetings dials are in progress.
+  void meet(const SocketAddress& address);
+  static constexpr size_t kMaxMeetings = 16;
+
+  // Stops listening and closes all connections.
+  void close();
+  // Closes all links to this node.
+  void disconnect(NodeId node) { transport_.disconnect(node); }
+  bool connected(NodeId node, Channel channel = Channel::kControl) const;
+  size_t queued_bytes(NodeId node, Channel channel) const;
+  const TlsTransport::Counters& counters() const { return transport_.counters(); }
+  size_t connection_count() const { return transport_.connection_count(); }
+
+ private:
+  using Key = std::pair<NodeId, Channel>;
+  struct Link {
+    SocketAddress address;
+    std::vector<ConnectionId> open;  // oldest first
+    ConnectionId sending = 0;        // one of `open`, or being dialed; 0: none
+    int failures = 0;                // failed dials in a row
+    Instant next_dial;
+    Instant last_sent;
+  };
+  struct Connection {
+    Key key;
+    PeerIdentity peer;
+    bool dialed = false;
+    Instant last_used;
+    Instant begun;
+  };
+
+  Result<ConnectionId> connection_for(const Key& key, Link& link);
+  ConnectionId preferred(const Link& link) const;
+  void move_to_preferred(Link& link);
+  void on_open(const Opened& opened);
+  void replace_older(Link& link, const Opened& opened);
+  void abandon_dial(Link& link, ConnectionId opened, bool met);
+  void on_message(ConnectionId id, std::string_view payload);
+  void on_closed(ConnectionId id, const Closed& closed);
+  void close_bulk(NodeId node);
+  void after_failure(Link& link, const Closed& closed);
+  void sweep();
+  bool is_forgotten(const Link& link) const;
+
+  loop::Loop& loop_;
+  Limits limits_;
+  Callbacks callbacks_;
+  size_t authority_count_ = 0;
+  std::map<Key, Link> links_;
+  std::map<ConnectionId, Connection> connections_;  // to members
+  std::map<ConnectionId, SocketAddress> strangers_;
+  std::map<ConnectionId, SocketAddress> meetings_;  // being dialed
+  loop::Timer sweeper_;
+  TlsTransport transport_;  // last, because it calls back
+};
+
+}  // namespace es::transport

@@ -1,0 +1,137 @@
+#include "platform/linux/transport/probes.h"
+
+#include <arpa/inet.h>
+#include <net/if.h>
+#include <netinet/if_ether.h>
+#include <netpacket/packet.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <uv.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <cstring>
+
+#include "core/model/ipv4.h"
+#include "platform/linux/transport/interfaces.h"
+#include "platform/linux/transport/native_address.h"
+#include "platform/linux/os/file_handle.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::transport {
+
+namespace {
+
+constexpr int kArpProbes = 3;
+constexpr Duration kArpPause = milliseconds(300);
+
+using Mac = std::array<uint8_t, ETH_ALEN>;
+
+Instant monotonic_now() { return {static_cast<int64_t>(uv_hrtime())}; }
+
+// After the deadline, it still reports what has happened.
+bool is_ready_by(int socket, short events, Instant deadline) {
+  pollfd wanted{socket, events, 0};
+  return poll(&wanted, 1,
+              static_cast<int>(std::max<int64_t>((deadline - monotonic_now()).ms(), 0))) > 0;
+}
+
+Result<os::FileHandle> begin_to_connect(const SocketAddress& address) {
+  ES_TRY(const sockaddr_storage native, to_native(address));
+  os::FileHandle tcp(socket(native.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (connect(tcp.get(), reinterpret_cast<const sockaddr*>(&native), sizeof native) != 0 &&
+      errno != EINPROGRESS)
+    return os::os_error(address.to_string());
+  return tcp;
+}
+
+Status finish_to_connect(const Result<os::FileHandle>& tcp, const SocketAddress& address,
+                         Instant deadline) {
+  if (!tcp.ok()) return tcp.error();
+  if (!is_ready_by(tcp->get(), POLLOUT, deadline))
+    return Error{Errc::kTimeout, address.to_string() + ": no answer"};
+  int code = 0;
+  socklen_t size = sizeof code;
+  getsockopt(tcp->get(), SOL_SOCKET, SO_ERROR, &code, &size);
+  return code == 0 ? Status() : os::os_error(address.to_string(), code);
+}
+
+Mac mac_of_interface(int socket, const std::string& name) {
+  ifreq request{};
+  name.copy(request.ifr_name, sizeof request.ifr_name - 1);
+  Mac mac{};
+  if (ioctl(socket, SIOCGIFHWADDR, &request) == 0)
+    std::memcpy(mac.data(), request.ifr_hwaddr.sa_data, mac.size());
+  return mac;
+}
+
+// The sender's address is 0, so that the probe changes the ARP cache of no other machine.
+void send_arp_probe(int socket, const Interface& interface, const Mac& own) {
+  ether_arp probe{};
+  probe.ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN, 4, htons(ARPOP_REQUEST)};
+  std::memcpy(probe.arp_sha, own.data(), own.size());
+  std::memcpy(probe.arp_tpa, &interface.address, sizeof probe.arp_tpa);
+  const sockaddr_ll everybody{AF_PACKET, htons(ETH_P_ARP), static_cast<int>(interface.index),   0,
+                              0,         ETH_ALEN,         {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
+  sendto(socket, &probe, sizeof probe, 0, reinterpret_cast<const sockaddr*>(&everybody),
+         sizeof everybody);
+}
+
+std::string mac_text(const Mac& mac) {
+  std::array<char, 18> text{};
+  std::snprintf(text.data(), text.size(), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
+                mac[3], mac[4], mac[5]);
+  return text.data();
+}
+
+}  // namespace
+
+Status try_to_bind(const SocketAddress& address, int type) {
+  ES_TRY(const sockaddr_storage native, to_native(address));
+  const os::FileHandle tried(socket(native.ss_family, type | SOCK_CLOEXEC, 0));
+  if (!tried) return os::os_error("cannot create a socket");
+  const int on = 1;  // as libuv does; otherwise, connections that have ended would be in the way
+  if (type == SOCK_STREAM) setsockopt(tried.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  if (bind(tried.get(), reinterpret_cast<const sockaddr*>(&native), sizeof native) == 0) return {};
+  return os::os_error("cannot listen on " + address.to_string());
+}
+
+std::vector<Status> try_to_connect(const std::vector<SocketAddress>& addresses, Duration patience) {
+  std::vector<Result<os::FileHandle>> sockets;
+  for (const SocketAddress& address : addresses) sockets.push_back(begin_to_connect(address));
+  const Instant deadline = monotonic_now() + patience;
+  std::vector<Status> outcomes;
+  for (size_t i = 0; i < sockets.size(); ++i)
+    outcomes.push_back(finish_to_connect(sockets[i], addresses[i], deadline));
+  return outcomes;
+}
+
+Result<std::vector<AddressRival>> find_address_rivals() {
+  const os::FileHandle arp(socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, htons(ETH_P_ARP)));
+  if (!arp) return os::os_error("cannot send ARP probes");
+  const std::vector<Interface> interfaces = lan_interfaces();
+  // A board with a cable and Wi-Fi answers its own probes.
+  std::vector<Mac> own;
+  for (const Interface& one : interfaces) own.push_back(mac_of_interface(arp.get(), one.name));
+  std::vector<AddressRival> rivals;
+  for (int round = 0; round < kArpProbes && rivals.empty(); ++round) {
+    for (size_t i = 0; i < interfaces.size(); ++i) send_arp_probe(arp.get(), interfaces[i], own[i]);
+    const Instant deadline = monotonic_now() + kArpPause;
+    while (monotonic_now() < deadline && is_ready_by(arp.get(), POLLIN, deadline)) {
+      ether_arp heard{};
+      if (recv(arp.get(), &heard, sizeof heard, MSG_DONTWAIT) != sizeof heard) continue;
+      const Mac sender = std::to_array(heard.arp_sha);
+      if (std::ranges::count(own, sender) != 0) continue;
+      for (const Interface& one : interfaces) {
+        const std::string ip = ipv4_text(ntohl(one.address.s_addr));
+        if (std::memcmp(heard.arp_spa, &one.address, sizeof heard.arp_spa) == 0 &&
+            std::ranges::count(rivals, ip, &AddressRival::ip) == 0)
+          rivals.push_back({ip, mac_text(sender)});
+      }
+    }
+  }
+  return rivals;
+}
+
+}  // namespace es::transport

@@ -1,0 +1,145 @@
+#pragma once
+// TlsTransport: the control port of a node and its connections to others, with mutual TLS 1.3 over
+// TCP. A peer is either a member with a verified certificate of this cluster, or an anonymous board
+// that has only a join token. This class opens, limits, counts and closes connections. PeerLinks
+// decides which connection a message uses.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/result.h"
+#include "core/model/address.h"
+#include "core/model/peer_identity.h"
+#include "platform/linux/transport/log.h"
+#include "platform/linux/transport/tls_connection.h"
+
+namespace es::transport {
+
+// A transport never uses an id twice. 0 means no connection.
+using ConnectionId = uint64_t;
+
+struct Opened {
+  ConnectionId id = 0;
+  std::optional<PeerIdentity> peer;  // empty: the peer is anonymous
+  SocketAddress address;             // of the peer
+  Channel channel = Channel::kControl;
+  bool dialed = false;  // by this node
+};
+
+struct DialOptions {
+  Channel channel = Channel::kControl;
+  std::optional<NodeId> node = std::nullopt;  // must answer; empty: any member
+  // Dials as a newcomer: shows no certificate, and trusts only the authority with this digest.
+  std::optional<crypto::Digest> authority = std::nullopt;
+};
+
+class TlsTransport {
+ public:
+  struct Limits {
+    size_t connections = 512;
+    // Limits for peers without a certificate: in total, so that they cannot lock members out, and
+    // per origin (an IPv4 address or an IPv6 network), so that one origin cannot lock the others
+    // out. At either limit, the newest peer replaces another one.
+    size_t anonymous = 64;
+    size_t anonymous_per_origin = 16;
+    size_t handshakes_accepted = 32;
+    // Each handshake holds one of PSA's 32 key slots between its first and second message.
+    size_t handshakes_dialed = 24;
+    // At the limit for accepted handshakes, a new one replaces one that is older than this. It
+    // replaces a younger one only if that one's origin has at least two more handshakes than its
+    // own.
+    Duration handshake_grace = seconds(1);
+    TlsConnection::Limits connection;
+  };
+
+  // Called on the loop, never from inside a method of the transport. They may call any of its
+  // methods.
+  struct Callbacks {
+    std::function<void(const Opened&)> on_open;
+    // Valid during the call.
+    std::function<void(ConnectionId, std::string_view payload)> on_message;
+    // Called once for each connection that was dialed or that opened.
+    std::function<void(ConnectionId, const Closed&)> on_closed;
+  };
+
+  struct Counters {
+    uint64_t accepted = 0, dialed = 0, opened = 0;
+    uint64_t refused = 0;          // one side refused the other's certificate
+    uint64_t turned_away = 0;      // over a limit for connections or handshakes
+    uint64_t protocol_errors = 0;  // garbage, oversized frames, handshakes that do not end
+    uint64_t sends_refused = 0;    // the connection's queue was full
+    uint64_t messages_received = 0, messages_sent = 0;
+  };
+
+  TlsTransport(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log);
+  ~TlsTransport();
+  TlsTransport(const TlsTransport&) = delete;
+  TlsTransport& operator=(const TlsTransport&) = delete;
+
+  // New connections use this identity; open ones keep the old one. Errors: kIo.
+  Status set_identity(const crypto::NodeIdentity& identity);
+  // Empty before set_identity().
+  std::optional<PeerIdentity> self() const;
+
+  // Port 0 selects a free port. Pre: set_identity(). Errors: kInvalid, kIo (the port is in use, or
+  // the address is not ours).
+  Result<SocketAddress> listen(const SocketAddress& address);
+  void stop_listening() { listening_.reset(); }
+
+  // Always followed by on_open or on_closed. Messages may be sent immediately; they wait for the
+  // handshake.
+  ConnectionId dial(const SocketAddress& address, const DialOptions& options);
+
+  // Errors: kLimit (the queue is full, the payload is dropped and counted), kUnavailable (no such
+  // connection).
+  Status send(ConnectionId id, std::string payload);
+  void close(ConnectionId id);
+  // Call this after the answer to a peer without a certificate. The connection closes after the
+  // time `farewell`, if the peer has not closed it.
+  void finish(ConnectionId id);
+  // Closes all connections to this node, because it was removed or must show a new certificate.
+  void disconnect(NodeId node);
+
+  size_t queued_bytes(ConnectionId id) const;
+  size_t connection_count() const { return connections_.size(); }
+  const Counters& counters() const { return counters_; }
+
+ private:
+  class Entry;
+
+  Entry* find(ConnectionId id) const;
+  Result<TlsSession> new_session(TlsSession::Side side, const DialOptions& options);
+  Entry& add(TlsSession session, TlsSession::Side side);
+  void on_connection(int status);
+  bool make_room(const std::string& origin);
+  void make_room_for_stranger(const std::string& origin);
+  void on_open(Entry& entry);
+  void on_message(Entry& entry, std::string_view payload);
+  void on_closed(Entry& entry, const Closed& closed);
+  void report_closed(const Entry& entry, const Closed& closed);
+  void note(ConnectionId id, Closed closed);
+  void reap();
+
+  loop::Loop& loop_;
+  Limits limits_;
+  Callbacks callbacks_;
+  LogLimit log_;
+  std::shared_ptr<const TlsContext> context_;
+  Counters counters_;
+  ConnectionId last_id_ = 0;
+  std::map<ConnectionId, std::unique_ptr<Entry>> connections_;  // oldest first
+  size_t anonymous_ = 0;
+  size_t handshakes_accepted_ = 0;
+  size_t handshakes_dialed_ = 0;
+  std::vector<std::pair<ConnectionId, Closed>> ended_;  // reap() reports them
+  loop::Timer reaper_;
+  loop::Handle<uv_tcp_t> listening_;
+};
+
+}  // namespace es::transport

@@ -1,0 +1,153 @@
+#include "services/api/documents/event_document.h"
+
+#include "services/api/lookup.h"
+#include "services/json/write.h"
+
+namespace es::api {
+
+namespace {
+
+template <class T>
+std::string action_of(const state::Altered<T>& change) {
+  if (change.created()) return "create";
+  return change.removed() ? "remove" : "update";
+}
+
+// Adds both values if they differ. Omits an empty old value.
+void note(Labels& attributes, const std::string& name, const std::string& before,
+          const std::string& after) {
+  if (before == after || after.empty()) return;
+  if (!before.empty()) attributes[name + ".old"] = before;
+  attributes[name + ".new"] = after;
+}
+
+std::string replicas_of(const Service& service) {
+  const auto& mode = service.spec.mode.replicated;
+  return mode ? std::to_string(mode->replicas.value_or(1)) : std::string();
+}
+
+std::string update_state_of(const Service& service) {
+  return service.update_status ? std::string(to_string(service.update_status->state))
+                               : std::string();
+}
+
+std::string name_of(const Node& node) {
+  return node.spec.name.empty() ? node.description.hostname : node.spec.name;
+}
+
+std::optional<DockerEvent> describe(const state::Altered<Service>& change) {
+  const Service& service = change.object();
+  DockerEvent event{"service",
+                    action_of(change),
+                    service.id.to_string(),
+                    {{"name", service.spec.name}},
+                    change.at};
+  if (!change.before || !change.after) return event;
+  const Service& before = *change.before;
+  note(event.attributes, "image", before.spec.task->container.image,
+       service.spec.task->container.image);
+  note(event.attributes, "replicas", replicas_of(before), replicas_of(service));
+  note(event.attributes, "updatestate", update_state_of(before), update_state_of(service));
+  return event;
+}
+
+std::optional<DockerEvent> describe(const state::Altered<Node>& change) {
+  const Node& node = change.object();
+  DockerEvent event{
+      "node", action_of(change), node.id.to_string(), {{"name", name_of(node)}}, change.at};
+  if (!change.before || !change.after) return event;
+  const NodeSpec& before = change.before->spec;
+  note(event.attributes, "availability", std::string(to_string(before.availability)),
+       std::string(to_string(node.spec.availability)));
+  note(event.attributes, "role", std::string(to_string(before.role)),
+       std::string(to_string(node.spec.role)));
+  return event;
+}
+
+std::optional<DockerEvent> describe(const state::Altered<Network>& change) {
+  const Network& network = change.object();
+  return DockerEvent{"network",
+                     action_of(change),
+                     network.id.to_string(),
+                     {{"name", network.spec.name}, {"type", "overlay"}},
+                     change.at};
+}
+
+std::optional<DockerEvent> describe(const state::Altered<StoredFile>& change) {
+  const StoredFile& file = change.object();
+  return DockerEvent{std::string(to_string(file.spec.kind)),
+                     action_of(change),
+                     file.id.to_string(),
+                     {{"name", file.spec.name}},
+                     change.at};
+}
+
+template <class T>
+std::optional<DockerEvent> describe(const state::Altered<T>&) {
+  return std::nullopt;
+}
+
+std::string reachability(const NodeStanding& standing) {
+  if (standing.state == NodeState::kUnknown) return "unknown";
+  return standing.state == NodeState::kReady ? "reachable" : "unreachable";
+}
+
+}  // namespace
+
+std::optional<DockerEvent> change_event(const state::Event& change) {
+  return std::visit([](const auto& one) { return describe(one); }, change);
+}
+
+DockerEvent standing_event(const Node& node, const NodeStanding& before, const NodeStanding& after,
+                           WallTime at) {
+  DockerEvent event{"node", "update", node.id.to_string(), {{"name", name_of(node)}}, at};
+  note(event.attributes, "state", std::string(to_string(before.state)),
+       std::string(to_string(after.state)));
+  if (!node.manager) return event;
+  note(event.attributes, "leader", before.leads ? "true" : "false", after.leads ? "true" : "false");
+  note(event.attributes, "reachability", reachability(before), reachability(after));
+  return event;
+}
+
+DockerEvent container_event(const ContainerNews& news, WallTime at) {
+  DockerEvent event{"container", std::string(to_string(news.step)), news.id.to_string(), {}, at};
+  if (news.task != nullptr) {
+    event.attributes = container_labels(*news.task);
+    event.attributes["image"] = news.task->spec->container.image;
+    event.attributes["name"] = container_name(*news.task);
+  }
+  if (news.step == ContainerStep::kEnded)
+    event.attributes["exitCode"] = std::to_string(news.exit_code);
+  return event;
+}
+
+DockerEvent image_event(std::string action, const ports::Image& image, std::string name,
+                        WallTime at) {
+  DockerEvent event{"image", std::move(action), image.id, image.config.labels, at};
+  event.attributes["name"] = std::move(name);
+  return event;
+}
+
+std::string_view scope_of(const DockerEvent& event) {
+  return event.type == "container" || event.type == "volume" || event.type == "image" ? "local"
+                                                                                      : "swarm";
+}
+
+json::Json event_document(const DockerEvent& event) {
+  json::Json out{
+      {"Type", event.type},
+      {"Action", event.action},
+      {"Actor", json::Json{{"ID", event.id}, {"Attributes", json::write(event.attributes)}}},
+      {"scope", scope_of(event)},
+      {"time", event.at.ns / 1'000'000'000},
+      {"timeNano", event.at.ns}};
+  if (scope_of(event) == "swarm") return out;
+  // Docker sends these values twice, for older clients.
+  out["status"] = event.action;
+  out["id"] = event.id;
+  if (const auto image = event.attributes.find("image"); image != event.attributes.end())
+    out["from"] = image->second;
+  return out;
+}
+
+}  // namespace es::api

@@ -1,0 +1,323 @@
+#include "services/api/routes/containers.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/agent/container.h"
+#include "core/base/utf8.h"
+#include "core/model/ipv6.h"
+#include "services/api/filters.h"
+#include "services/api/lookup.h"
+#include "services/api/routes/routes.h"
+#include "services/api/documents/shapes.h"
+#include "services/json/time_text.h"
+
+namespace es::api {
+
+namespace {
+
+std::string_view container_state(const Task& task) {
+  if (container_runs(task.status)) return "running";
+  return is_terminal(task.status.state) ? "exited" : "created";
+}
+
+std::string health_suffix(const Health* health) {
+  if (health == nullptr) return {};
+  const std::string state(to_string(health->state));
+  return (health->state == HealthState::kStarting ? " (health: " : " (") + state + ")";
+}
+
+// "Up 5 minutes (healthy)", "Exited (0) 3 days ago", "Created"
+std::string status_text(const Task& task, const Health* health, WallTime now) {
+  const std::string age = json::human_duration(now - task.status.timestamp);
+  if (container_runs(task.status)) return "Up " + age + health_suffix(health);
+  if (!is_terminal(task.status.state)) return "Created";
+  return "Exited (" + std::to_string(task.status.container.exit_code) + ") " + age + " ago";
+}
+
+std::string name_of(const ClusterControl& control, NetworkId id) {
+  if (const state::Tables* tables = control.tables()) {
+    if (const auto network = state::find_row<Network>(tables->rows<Network>(), id))
+      return network->spec.name;
+  }
+  const std::vector<Network> known = control.local_networks();
+  const auto network = std::ranges::find(known, id, &Network::id);
+  return network == known.end() ? id.to_string() : network->spec.name;
+}
+
+Json network_settings(const ClusterControl& control, const Task& task) {
+  Json ports = Json::object();
+  for (const PublishedPort& port : task.host_ports) {
+    const std::string key =
+        std::to_string(port.target) + "/" + std::string(to_string(port.protocol));
+    ports[key].push_back({{"HostIp", "0.0.0.0"}, {"HostPort", std::to_string(port.published)}});
+  }
+  Json networks = Json::object();
+  for (const NetworkAddress& one : task.addresses) {
+    Json& network = networks[name_of(control, one.network)];
+    network = {{"NetworkID", one.network.to_string()},
+               {"IPAddress", ipv4_text(one.address)},
+               {"IPPrefixLen", one.prefix_bits}};
+    if (one.ipv6_prefix == 0) continue;
+    network["GlobalIPv6Address"] = ipv6_text(ipv6_bytes(one.ipv6_prefix, one.address));
+    network["GlobalIPv6PrefixLen"] = is_shared(one) ? 64 : 128;
+  }
+  for (const NetworkAttachmentConfig& one : task.spec->networks) {
+    if (!NetworkId::parse(one.target)) networks[one.target] = Json::object();
+  }
+  return {{"Ports", std::move(ports)}, {"Networks", std::move(networks)}};
+}
+
+std::string image_id_of(ClusterControl& control, const Task& task) {
+  const auto image = control.images().find(task.spec->container.image);
+  return image ? image->id : "";
+}
+
+// What the container runs with, also from its image. Without its secrets and configs, which would
+// have to be read.
+ports::ContainerConfig config_of(ClusterControl& control, Task task) {
+  ContainerSpec& container = task.spec.own().container;
+  container.secrets.clear();
+  container.configs.clear();
+  const ports::Image image = control.images().find(container.image).value_or(ports::Image());
+  ports::ContainerConfig known;  // if the image is not here yet
+  known.mounts = container.mounts;
+  known.env = container.env;
+  return agent::compose_container(task, image.config, {}, control.description())
+      .value_or(std::move(known));
+}
+
+Json mount_points(const ports::ContainerConfig& config) {
+  Json list = Json::array();
+  for (const Mount& mount : config.mounts) {
+    Json& point = list.emplace_back();
+    point["Type"] = to_string(mount.type);
+    point[mount.is_volume() ? "Name" : "Source"] = mount.source;
+    point["Destination"] = mount.target;
+    point["RW"] = !mount.read_only;
+  }
+  return list;
+}
+
+// The filters for what a container uses
+bool uses_wanted(ClusterControl& control, const Filters& filters, const Task& task) {
+  const auto any = [&](std::string_view key, const auto& fits) {
+    return !filters.has(key) || std::ranges::any_of(filters.values(key), fits);
+  };
+  const auto is_image = [&](const std::string& name) {
+    const auto image = control.images().find(name);
+    return image && image->id == image_id_of(control, task);
+  };
+  const auto is_volume = [&](const std::string& name) {
+    return std::ranges::any_of(config_of(control, task).mounts, [&](const Mount& mount) {
+      return mount.source == name || mount.target == name;
+    });
+  };
+  const auto is_network = [&](const std::string& name) {
+    return is_in(*task.spec, name) ||
+           std::ranges::any_of(task.addresses, [&](const NetworkAddress& one) {
+             return name_of(control, one.network) == name;
+           });
+  };
+  return any("ancestor", is_image) && any("volume", is_volume) && any("network", is_network);
+}
+
+void list_containers(const CallPtr& call) {
+  ES_REPLY_TRY(const Filters filters, call,
+               Filters::parse(call->query("filters"), {"id", "name", "label", "status", "health",
+                                                       "ancestor", "volume", "network"}));
+  const std::string_view wish = call->query("limit");
+  size_t limit = 0;  // none; Docker's client sends -1 for this
+  std::from_chars(wish.data(), wish.data() + wish.size(), limit);
+  const bool shows_all = call->flag("all") || filters.has("status") || limit != 0;
+  std::vector<Task> tasks = call->control.local_tasks();
+  std::ranges::stable_sort(tasks, std::ranges::greater(),
+                           [](const Task& task) { return task.meta.created_at; });
+  Json list = Json::array();
+  for (const Task& task : tasks) {
+    const Health* health = call->control.health_of(task.id);
+    const bool fits =
+        (shows_all || container_runs(task.status)) &&
+        filters.is_any_prefix("id", task.id.to_string()) &&
+        filters.is_any_part("name", container_name(task)) &&
+        filters.is_any("status", container_state(task)) &&
+        filters.is_any("health", health != nullptr ? to_string(health->state) : "none") &&
+        filters.are_labels("label", container_labels(task)) &&
+        uses_wanted(call->control, filters, task);
+    if (fits && (limit == 0 || list.size() < limit))
+      list.push_back(container_summary(call->control, task));
+  }
+  call->reply(list);
+}
+
+Json state_document(const Task& task, const Health* health) {
+  const TaskStatus& status = task.status;
+  const std::string since = json::rfc3339(status.timestamp);
+  const std::string never = json::rfc3339({});
+  Json state{{"Status", container_state(task)},
+             {"Running", container_runs(status)},
+             {"Paused", false},
+             {"Restarting", false},
+             {"OOMKilled", status.container.oom_killed},
+             {"Dead", false},
+             {"Pid", status.container.pid},
+             {"ExitCode", status.container.exit_code},
+             {"Error", status.err},
+             {"StartedAt", container_runs(status) ? since : never},
+             {"FinishedAt", is_terminal(status.state) ? since : never}};
+  if (health != nullptr) state["Health"] = json::write(*health);
+  return state;
+}
+
+Json config_document(ClusterControl& control, const Task& task,
+                     const ports::ContainerConfig& config) {
+  const ContainerSpec& container = task.spec->container;
+  const auto image = control.images().find(container.image);
+  const std::vector<std::string>& entrypoint =
+      container.command.empty() && image ? image->config.entrypoint : container.command;
+  const bool begins_with_it =
+      std::ranges::mismatch(entrypoint, config.args).in1 == entrypoint.end();
+  Json out;
+  out["Hostname"] = config.hostname;
+  out["User"] = config.user;
+  out["Tty"] = container.tty;
+  out["OpenStdin"] = container.open_stdin;
+  out["Env"] = config.env;
+  out["Healthcheck"] =
+      json::write(container.health_check ? container.health_check : config.health_check);
+  out["Entrypoint"] = entrypoint.empty() ? Json() : Json(entrypoint);
+  out["Cmd"] = std::vector(config.args.begin() + (begins_with_it ? std::ssize(entrypoint) : 0),
+                           config.args.end());
+  out["Image"] = container.image;
+  out["WorkingDir"] = config.dir;
+  out["Labels"] = json::write(container_labels(task));
+  return out;
+}
+
+Json host_document(const TaskSpec& spec) {
+  Json out;
+  out["Memory"] = spec.resources.limits.memory_bytes;
+  out["MemoryReservation"] = spec.resources.reservations.memory_bytes;
+  out["NanoCpus"] = spec.resources.limits.cpu_nano;
+  out["PidsLimit"] = spec.resources.limits.pids;
+  out["ReadonlyRootfs"] = spec.container.read_only;
+  out["CapAdd"] = spec.container.capability_add;
+  out["CapDrop"] = spec.container.capability_drop;
+  out["NetworkMode"] = is_in(spec, kHostNetwork) ? kHostNetwork : "default";
+  const bool has_driver = spec.log_driver && !spec.log_driver->name.empty();
+  out["LogConfig"]["Type"] = has_driver ? spec.log_driver->name : "json-file";
+  return out;
+}
+
+void inspect_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, find_container(*call));
+  ClusterControl& control = call->control;
+  const ports::ContainerConfig config = config_of(control, task);
+  const auto arguments = config.args.begin() + (config.args.empty() ? 0 : 1);
+  Json out;
+  out["Id"] = task.id.to_string();
+  out["Created"] = json::rfc3339(task.meta.created_at);
+  out["Path"] = config.args.empty() ? "" : config.args.front();
+  out["Args"] = std::vector(arguments, config.args.end());
+  out["State"] = state_document(task, control.health_of(task.id));
+  out["Image"] = image_id_of(control, task);
+  out["Name"] = "/" + container_name(task);
+  out["RestartCount"] = 0;
+  out["Driver"] = "overlay2";
+  out["Platform"] = "linux";
+  out["HostConfig"] = host_document(*task.spec);
+  out["Mounts"] = mount_points(config);
+  out["Config"] = config_document(control, task, config);
+  out["NetworkSettings"] = network_settings(control, task);
+  call->reply(out);
+}
+
+// The head of the answer tells the client that the wait has begun.
+void wait_for_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, find_container(*call));
+  const auto answer = [call](int64_t exit_code) {
+    call->responder.write(json::print({{"StatusCode", exit_code}}) + "\n");
+    call->responder.finish();
+  };
+  call->responder.start(200, {{"Content-Type", "application/json"}});
+  if (call->query("condition") == "removed")
+    return await_container(call, task.id, ContainerStep::kRemoved, answer);
+  if (!container_runs(task.status)) return answer(task.status.container.exit_code);
+  await_container(call, task.id, ContainerStep::kEnded, answer);
+}
+
+constexpr std::array kContainerRoutes{
+    Route{"GET", "/containers/json", Access::kAnyone, list_containers},
+    Route{"GET", "/containers/{}/json", Access::kAnyone, inspect_container},
+    Route{"POST", "/containers/{}/wait", Access::kAnyone, wait_for_container},
+};
+
+}  // namespace
+
+Result<Task> find_container(const Call& call) {
+  const std::string& text = call.argument(0);
+  std::vector<Task> tasks = call.control.local_tasks();
+  std::erase_if(tasks, [&](const Task& task) {
+    return !task.id.to_string().starts_with(text) && container_name(task) != text;
+  });
+  if (tasks.size() == 1) return std::move(tasks.front());
+  if (!tasks.empty()) return invalid("multiple IDs found with provided prefix: " + text);
+  return not_found(
+      "No such container: " + shortened(text) +
+      " (edgeswarm runs containers only as tasks; `docker ps` lists those of this node)");
+}
+
+Result<Task> find_running_container(const Call& call) {
+  ES_TRY(Task task, find_container(call));
+  if (container_runs(task.status)) return task;
+  return Error{Errc::kConflict, "container " + task.id.to_string() + " is not running"};
+}
+
+Json container_summary(ClusterControl& control, const Task& task) {
+  const ports::ContainerConfig config = config_of(control, task);
+  std::string command;
+  for (const std::string& word : config.args) command += (command.empty() ? "" : " ") + word;
+  Json ports = Json::array();
+  for (const PublishedPort& port : task.host_ports) {
+    ports.push_back({{"IP", "0.0.0.0"},
+                     {"PrivatePort", port.target},
+                     {"PublicPort", port.published},
+                     {"Type", to_string(port.protocol)}});
+  }
+  return {{"Id", task.id.to_string()},
+          {"Names", {"/" + container_name(task)}},
+          {"Image", task.spec->container.image},
+          {"ImageID", image_id_of(control, task)},
+          {"Command", command},
+          {"Created", task.meta.created_at.ns / seconds(1).ns},
+          {"Ports", std::move(ports)},
+          {"Labels", json::write(container_labels(task))},
+          {"State", container_state(task)},
+          {"Status", status_text(task, control.health_of(task.id), control.now())},
+          {"HostConfig", Json::object()},
+          {"NetworkSettings", {{"Networks", network_settings(control, task)["Networks"]}}},
+          {"Mounts", mount_points(config)}};
+}
+
+void await_container(const CallPtr& call, TaskId task, ContainerStep step,
+                     std::function<void(int64_t)> then) {
+  const auto watch =
+      std::make_shared<std::unique_ptr<Subscription>>();  // owns itself until it is reset
+  *watch = call->control.watch([watch, task, step, then = std::move(then)](const News& news) {
+    const auto* change = std::get_if<ContainerNews>(&news);
+    if (change == nullptr || change->id != task) return;
+    if (change->step != step && change->step != ContainerStep::kRemoved) return;
+    const auto ended = std::move(*watch);
+    then(change->exit_code);
+  });
+  call->responder.on_gone([watch] { watch->reset(); });
+}
+
+std::span<const Route> container_routes() { return kContainerRoutes; }
+
+}  // namespace es::api

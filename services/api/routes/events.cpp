@@ -1,0 +1,97 @@
+// /events: streams events, one JSON object per line
+
+#include <algorithm>
+
+#include "core/model/image_reference.h"
+#include "services/api/filters.h"
+#include "services/api/routes/routes.h"
+
+namespace es::api {
+
+namespace {
+
+// An answer and the sources of its events. The answer's callbacks own it until the answer ends.
+struct Watch {
+  CallPtr call;
+  Filters filters;
+  std::unique_ptr<Subscription> events;
+  std::unique_ptr<Subscription> deadline;
+};
+
+const std::initializer_list<std::string_view> kEventFilters{
+    "config",  "container", "daemon", "network", "node",  "plugin", "secret",
+    "service", "volume",    "event",  "image",   "label", "scope",  "type"};
+// Docker compares the first ones with the ID and the name of any object: "service=web" also matches
+// events of the container "web.1.…".
+constexpr size_t kActorFilters = 9;
+
+const std::string& attribute(const DockerEvent& event, const std::string& name) {
+  static const std::string kNone;
+  const auto found = event.attributes.find(name);
+  return found == event.attributes.end() ? kNone : found->second;
+}
+
+// Matches the ID or the name of an image, with or without its tag. For a container, matches the
+// name of its image.
+bool has_image(const Filters& filters, const DockerEvent& event) {
+  if (!filters.has("image")) return true;
+  const std::string name = attribute(event, event.type == "image" ? "name" : "image");
+  if (filters.is_any("image", event.id) || filters.is_any("image", name)) return true;
+  const auto parts = ImageReference::parse(name);
+  if (!parts || parts->tag.empty()) return false;
+  const auto tag_begins = static_cast<size_t>(parts->tag.data() - name.data());
+  return filters.is_any("image", std::string_view(name).substr(0, tag_begins - 1));
+}
+
+bool fits(const Filters& filters, const DockerEvent& event) {
+  // "health_status" matches "health_status: healthy".
+  const bool has_action = filters.is_any("event", event.action) ||
+                          filters.is_any("event", event.action.substr(0, event.action.find(':')));
+  return filters.is_any("type", event.type) && has_action &&
+         filters.is_any("scope", scope_of(event)) &&
+         filters.are_labels("label", event.attributes) && has_image(filters, event) &&
+         std::all_of(kEventFilters.begin(), kEventFilters.begin() + kActorFilters,
+                     [&](std::string_view key) {
+                       return filters.is_any_prefix(key, event.id) ||
+                              filters.is_any_prefix(key, attribute(event, "name"));
+                     });
+}
+
+void tell(const Watch& watch, const DockerEvent& event) {
+  if (fits(watch.filters, event))
+    watch.call->responder.write(json::print(event_document(event)) + "\n");
+}
+
+void stream_events(const CallPtr& call) {
+  ES_REPLY_TRY(const Filters filters, call, Filters::parse(call->query("filters"), kEventFilters));
+  ES_REPLY_TRY(const auto since, call, call->time("since"));
+  ES_REPLY_TRY(const auto until, call, call->time("until"));
+  const WallTime now = call->control.now();
+  const auto watch = std::make_shared<Watch>(Watch{call, filters, nullptr, nullptr});
+  call->responder.start(200, {{"Content-Type", "application/json"}});
+  for (const DockerEvent& event : call->events.past()) {
+    const bool is_wanted = since && event.at >= *since && (!until || event.at <= *until);
+    if (is_wanted) tell(*watch, event);
+  }
+  if (until && *until <= now) return call->responder.finish();
+  call->responder.on_gone([watch] {
+    watch->events.reset();
+    watch->deadline.reset();
+  });
+  const std::weak_ptr<Watch> weak = watch;
+  watch->events = call->events.watch([weak](const DockerEvent& event) {
+    if (const auto self = weak.lock()) tell(*self, event);
+  });
+  if (!until) return;
+  watch->deadline = call->control.after(*until - now, [weak] {
+    if (const auto self = weak.lock()) self->call->responder.finish();
+  });
+}
+
+constexpr std::array kEventRoutes{Route{"GET", "/events", Access::kAnyone, stream_events}};
+
+}  // namespace
+
+std::span<const Route> event_routes() { return kEventRoutes; }
+
+}  // namespace es::api

@@ -1,0 +1,157 @@
+#include "services/api/routes/files.h"
+
+#include <array>
+#include <optional>
+#include <utility>
+
+#include "core/base/base64.h"
+#include "core/identity/constant_time.h"
+#include "services/api/filters.h"
+#include "services/api/streams/list_answer.h"
+#include "services/api/lookup.h"
+#include "services/api/routes/routes.h"
+#include "services/api/documents/shapes.h"
+
+namespace es::api {
+
+namespace {
+
+constexpr const char* kTemplateDriver = "golang";
+
+struct DriverForm {
+  std::string name;
+  static constexpr auto fields() { return field_list(field(1, "Name", &DriverForm::name)); }
+  bool operator==(const DriverForm&) const = default;
+};
+struct FileForm {
+  std::string name;
+  Labels labels;
+  std::string data;  // in base 64
+  DriverForm driver;
+  DriverForm templating;
+  static constexpr auto fields() {
+    using F = FileForm;
+    return field_list(field(1, "Name", &F::name), field(2, "Labels", &F::labels),
+                      field(3, "Data", &F::data), field(4, "Driver", &F::driver),
+                      field(5, "Templating", &F::templating));
+  }
+  bool operator==(const FileForm&) const = default;
+};
+
+Result<FileSpec> read_file_spec(const Call& call, FileKind kind) {
+  ES_TRY(const Json body, call.body());
+  FileForm form;
+  json::UnknownNames unknown;
+  ES_CHECK(json::read(body, form, json::Path(unknown)));
+  if (!form.driver.name.empty())
+    return Error{Errc::kUnsupported, "secret drivers are plugins, which are not supported"};
+  const bool is_template = !form.templating.name.empty();
+  if (is_template && form.templating.name != kTemplateDriver)
+    return invalid("the template driver must be \"golang\"");
+  std::optional<std::string> data = from_base64(form.data);
+  if (!data) return invalid("Data: must be base64-encoded");
+  return FileSpec{kind, std::move(form.name), std::move(form.labels), std::move(*data),
+                  is_template};
+}
+
+Json file_document(const StoredFile& file) {
+  Json spec{{"Name", file.spec.name}, {"Labels", json::write(file.spec.labels)}};
+  if (file.spec.kind == FileKind::kConfig) spec["Data"] = base64(file.spec.data);
+  if (file.spec.is_template) spec["Templating"] = {{"Name", kTemplateDriver}};
+  Json out{{"ID", file.id.to_string()}};
+  out.update(json::write(file.meta));
+  out["Spec"] = std::move(spec);
+  return out;
+}
+
+void list_files(const CallPtr& call, FileKind kind) {
+  ES_REPLY_TRY(const Filters filters, call,
+               Filters::parse(call->query("filters"), {"id", "name", "names", "label"}));
+  std::vector<state::Ref<StoredFile>> files;
+  for (const auto& [id, file] : call->control.tables()->rows<StoredFile>()) {
+    const FileSpec& spec = file->spec;
+    if (spec.kind == kind && filters.is_any_prefix("id", id.to_string()) &&
+        filters.is_any_prefix("name", spec.name) && filters.is_any("names", spec.name) &&
+        filters.are_labels("label", spec.labels))
+      files.push_back(file);
+  }
+  reply_list(call, files.size(), [files](size_t index) { return file_document(*files[index]); });
+}
+
+void inspect_file(const CallPtr& call, FileKind kind) {
+  ES_REPLY_TRY(const auto file, call, find_file(*call->control.tables(), kind, call->argument(0)));
+  call->reply(file_document(*file));
+}
+
+void create_file(const CallPtr& call, FileKind kind) {
+  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
+  if (const Status valid = orchestrator::validate(spec); !valid.ok())
+    return call->fail(valid.error());
+  call->control.submit(orchestrator::CreateFile{std::move(spec)},
+                       Call::then<orchestrator::CommandAnswer>(call, [call](const auto& answer) {
+                         call->reply({{"ID", answer.id}}, 201);
+                       }));
+}
+
+void update_file(const CallPtr& call, FileKind kind) {
+  ES_REPLY_TRY(const Version version, call, call->version(to_string(kind)));
+  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
+  ES_REPLY_TRY(const auto file, call, find_file(*call->control.tables(), kind, call->argument(0)));
+  const bool keeps_content =
+      spec.data.empty() || (identity::constant_time_equal(spec.data, file->spec.data) &&
+                            spec.is_template == file->spec.is_template);
+  if (spec.name != file->spec.name || !keeps_content)
+    return call->fail(invalid("only updates to Labels are allowed; create a " +
+                              std::string(to_string(kind)) + " with another name"));
+  call->control.submit(
+      orchestrator::LabelFile{file->id, version, std::move(spec.labels)},
+      Call::then<orchestrator::CommandAnswer>(call, [call](const auto&) { call->reply_empty(); }));
+}
+
+void remove_file(const CallPtr& call, FileKind kind) {
+  ES_REPLY_TRY(const auto file, call, find_file(*call->control.tables(), kind, call->argument(0)));
+  call->control.submit(orchestrator::RemoveFile{file->id},
+                       Call::then<orchestrator::CommandAnswer>(
+                           call, [call](const auto&) { call->reply_empty(204); }));
+}
+
+template <void (*kHandle)(const CallPtr&, FileKind)>
+void of_secrets(const CallPtr& call) {
+  kHandle(call, FileKind::kSecret);
+}
+template <void (*kHandle)(const CallPtr&, FileKind)>
+void of_configs(const CallPtr& call) {
+  kHandle(call, FileKind::kConfig);
+}
+
+constexpr std::array kFileRoutes{
+    Route{"GET", "/secrets", Access::kFresh, of_secrets<list_files>},
+    Route{"POST", "/secrets/create", Access::kManager, of_secrets<create_file>},
+    Route{"GET", "/secrets/{}", Access::kFresh, of_secrets<inspect_file>},
+    Route{"POST", "/secrets/{}/update", Access::kFresh, of_secrets<update_file>},
+    Route{"DELETE", "/secrets/{}", Access::kFresh, of_secrets<remove_file>},
+    Route{"GET", "/configs", Access::kFresh, of_configs<list_files>},
+    Route{"POST", "/configs/create", Access::kManager, of_configs<create_file>},
+    Route{"GET", "/configs/{}", Access::kFresh, of_configs<inspect_file>},
+    Route{"POST", "/configs/{}/update", Access::kFresh, of_configs<update_file>},
+    Route{"DELETE", "/configs/{}", Access::kFresh, of_configs<remove_file>},
+};
+
+template <FileKind Kind>
+void resolve_each(const state::Tables& tables, std::vector<FileReference<Kind>>& references) {
+  for (auto& one : references) {
+    if (const auto file = one.id.empty() ? file_named(tables, Kind, one.name) : nullptr)
+      one.id = file->id;
+  }
+}
+
+}  // namespace
+
+void resolve_files(const state::Tables& tables, ServiceSpec& spec) {
+  resolve_each(tables, spec.task.own().container.secrets);
+  resolve_each(tables, spec.task.own().container.configs);
+}
+
+std::span<const Route> file_routes() { return kFileRoutes; }
+
+}  // namespace es::api

@@ -1,0 +1,89 @@
+// The logs of services, tasks and containers
+
+#include <charconv>
+
+#include "services/api/routes/containers.h"
+#include "services/api/streams/log_follow.h"
+#include "services/api/lookup.h"
+#include "services/api/routes/routes.h"
+
+namespace es::api {
+
+namespace {
+
+// As in Docker, "all", "" and any text that is not a number mean all lines.
+int64_t tail_parameter(const CallPtr& call) {
+  const std::string_view text = call->query("tail");
+  int64_t tail = 0;
+  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), tail);
+  return code == std::errc() && end == text.data() + text.size() && !text.empty() ? tail : -1;
+}
+
+Result<wire::LogRequest> read_request(const CallPtr& call) {
+  wire::LogRequest request;
+  request.with_stdout = call->flag("stdout");
+  request.with_stderr = call->flag("stderr");
+  if (!request.with_stdout && !request.with_stderr) {
+    return invalid("Bad parameters: you must choose at least one stream");
+  }
+  request.follow = call->flag("follow");
+  request.tail = tail_parameter(call);
+  ES_TRY(const auto since, call->time("since"));
+  ES_TRY(const auto until, call->time("until"));
+  request.since = since.value_or(WallTime{});
+  request.until = until.value_or(WallTime{});
+  return request;
+}
+
+void stream_logs(const CallPtr& call, const LogFollow::Subject& subject, bool has_terminal) {
+  ES_REPLY_TRY(const wire::LogRequest request, call, read_request(call));
+  logs::DockerFormat format;
+  format.framed = !has_terminal;
+  format.timestamps = call->flag("timestamps");
+  std::make_shared<LogFollow>(call, subject, request, format, call->flag("details"))->start();
+}
+
+Status check_log(const TaskSpec& task) {
+  if (!task.log_driver || task.log_driver->name != kNoLog) return {};
+  return Error{Errc::kUnsupported, "the service keeps no output: its log driver is none"};
+}
+
+void service_logs(const CallPtr& call) {
+  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
+  const Status kept = check_log(*service->spec.task);
+  if (!kept.ok()) return call->fail(kept.error());
+  stream_logs(call, service->id, service->spec.task->container.tty);
+}
+
+void task_logs(const CallPtr& call) {
+  ES_REPLY_TRY(const auto task, call, find_task(*call->control.tables(), call->argument(0)));
+  const Status kept = check_log(*task->spec);
+  if (!kept.ok()) return call->fail(kept.error());
+  stream_logs(call, task->id, task->spec->container.tty);
+}
+
+void container_logs(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, find_container(*call));
+  const Status kept = check_log(*task.spec);
+  if (!kept.ok()) return call->fail(kept.error());
+  stream_logs(call, std::make_shared<const Task>(task), task.spec->container.tty);
+}
+
+constexpr std::array kLogRoutes{
+    Route{"GET", "/services/{}/logs", Access::kFresh, service_logs},
+    Route{"GET", "/tasks/{}/logs", Access::kFresh, task_logs},
+    Route{"GET", "/containers/{}/logs", Access::kAnyone, container_logs},
+};
+
+}  // namespace
+
+void attach_output(const CallPtr& call) {
+  auto& query = call->request.target.query;
+  query.emplace_back("follow", std::string(call->query("stream")));
+  query.emplace_back("tail", call->flag("logs") ? "all" : "0");
+  container_logs(call);
+}
+
+std::span<const Route> log_routes() { return kLogRoutes; }
+
+}  // namespace es::api

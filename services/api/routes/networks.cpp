@@ -1,0 +1,323 @@
+// /networks
+
+#include "services/api/routes/networks.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/base/amount.h"
+#include "core/base/utf8.h"
+#include "core/model/ipv6.h"
+#include "services/api/documents/documents.h"
+#include "services/api/filters.h"
+#include "services/api/lookup.h"
+#include "services/api/documents/network_request.h"
+#include "services/api/routes/routes.h"
+#include "services/api/documents/shapes.h"
+
+namespace es::api {
+
+namespace {
+
+// A predefined network is the same on every node; its name is also its ID.
+struct Predefined {
+  std::string_view name;
+  std::string_view driver;
+};
+constexpr std::array kPredefined{Predefined{kBridgeNetwork, "bridge"},
+                                 Predefined{kHostNetwork, "host"}, Predefined{kNoNetwork, "null"}};
+
+std::optional<std::string> predefined_network(std::string_view name_or_id) {
+  for (const Predefined& network : kPredefined) {
+    if (network.name == name_or_id) return std::string(network.name);
+  }
+  return std::nullopt;
+}
+
+// What a list shows, and what filters compare.
+struct NetworkFacts {
+  std::string id;
+  std::string name;
+  std::string_view driver;
+  std::string_view scope;
+  std::string_view type;
+  Labels labels;
+};
+
+NetworkFacts facts_of(const Predefined& network) {
+  return {
+      std::string(network.name), std::string(network.name), network.driver, "local", "builtin", {}};
+}
+
+// Like Docker, the network that nobody created counts as custom.
+NetworkFacts facts_of(const Network& network) {
+  return {network.id.to_string(), network.spec.name, "overlay", "swarm", "custom",
+          network.spec.labels};
+}
+
+Json common_document(const NetworkFacts& facts) {
+  return Json{
+      {"Name", facts.name},
+      {"Id", facts.id},
+      {"Created", "0001-01-01T00:00:00Z"},
+      {"Scope", facts.scope},
+      {"Driver", facts.driver},
+      {"EnableIPv4", true},
+      {"EnableIPv6", false},
+      {"IPAM", Json{{"Driver", "default"}, {"Options", nullptr}, {"Config", Json::array()}}},
+      {"Internal", false},
+      {"Attachable", false},
+      {"Ingress", false},
+      {"ConfigFrom", Json{{"Network", ""}}},
+      {"ConfigOnly", false},
+      {"Containers", Json::object()},
+      {"Options", Json::object()},
+      {"Labels", json::write(facts.labels)}};
+}
+
+// The tasks of this node that are in the network.
+Json containers_in(const ClusterControl& control, NetworkId network) {
+  Json containers = Json::object();
+  for (const Task& task : control.local_tasks()) {
+    for (const NetworkAddress& one : task.addresses) {
+      if (one.network != network || is_terminal(task.status.state)) continue;
+      const std::vector<std::string> texts = address_texts(one, one.prefix_bits);
+      containers[task.id.to_string()] = {{"Name", container_name(task)},
+                                         {"IPv4Address", texts[0]},
+                                         {"IPv6Address", texts.size() > 1 ? texts[1] : ""}};
+    }
+  }
+  return containers;
+}
+
+// The nodes that the network connects.
+Json peers(const state::Tables& tables) {
+  Json peers = Json::array();
+  for (const auto& [id, node] : tables.rows<Node>())
+    peers.push_back({{"Name", id.to_string()}, {"IP", node->address.ip}});
+  return peers;
+}
+
+Json tasks_in(const state::Tables& tables, NetworkId network, ServiceId service) {
+  Json tasks = Json::array();
+  for (const auto& task : tables.tasks_of_service(service)) {
+    const auto address = std::ranges::find(task->addresses, network, &NetworkAddress::network);
+    if (address == task->addresses.end() || task->status.state != TaskState::kRunning) continue;
+    const auto node = tables.node(task->node_id);
+    tasks.push_back({{"Name", container_name(*task)},
+                     {"EndpointID", task->id.to_string()},
+                     {"EndpointIP", ipv4_text(address->address)},
+                     {"Info", {{"Host IP", node ? node->address.ip : ""}}}});
+  }
+  return tasks;
+}
+
+Json services_in(const state::Tables& tables, NetworkId network) {
+  Json services = Json::object();
+  for (const ServiceId id : tables.services_in(network)) {
+    const auto service = tables.service(id);
+    const auto& virtual_addresses = service->endpoint.virtual_addresses;
+    const auto own = std::ranges::find(virtual_addresses, network, &NetworkAddress::network);
+    Json ports = Json::array();
+    for (const PublishedPort& port : service->endpoint.ports)
+      ports.push_back("Target: " + std::to_string(port.target) +
+                      ", Publish: " + std::to_string(port.published));
+    services[service->spec.name] = {
+        {"VIP", own == virtual_addresses.end() ? "" : ipv4_text(own->address)},
+        {"Ports", std::move(ports)},
+        {"LocalLBIndex", 0},
+        {"Tasks", tasks_in(tables, network, id)}};
+  }
+  return services;
+}
+
+Json network_document(const Network& network) {
+  Json out = common_document(facts_of(network));
+  out["Created"] = json::rfc3339(network.meta.created_at);
+  out["Ingress"] = network.spec.ingress;
+  out["Attachable"] = network.spec.attachable;
+  out["Internal"] = network.spec.internal;
+  Json range{{"Subnet", network.subnet.to_string()}};
+  if (network.spec.ip_range) range["IPRange"] = network.spec.ip_range->to_string();
+  range["Gateway"] =
+      ipv4_text(network.spec.gateway != 0 ? network.spec.gateway : network.subnet.address + 1);
+  out["IPAM"]["Config"] = Json::array({std::move(range)});
+  out["EnableIPv6"] = network.ipv6_prefix != 0;
+  if (network.ipv6_prefix != 0)
+    out["IPAM"]["Config"].push_back({{"Subnet", ipv6_range_text(network.ipv6_prefix)}});
+  if (network.spec.mtu != 0) out["Options"][kMtuOption] = std::to_string(network.spec.mtu);
+  if (network.spec.encrypted) out["Options"][kEncryptedOption] = "";
+  return out;
+}
+
+bool fits(const Filters& filters, const NetworkFacts& facts) {
+  return filters.is_any_part("name", facts.name) && filters.is_any_prefix("id", facts.id) &&
+         filters.is_any("driver", facts.driver) && filters.is_any("scope", facts.scope) &&
+         filters.is_any("type", facts.type) && filters.are_labels("label", facts.labels);
+}
+
+void list_networks(const CallPtr& call) {
+  ES_REPLY_TRY(const Filters filters, call,
+               Filters::parse(call->query("filters"),
+                              {"name", "id", "driver", "scope", "type", "label", "dangling"}));
+  ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
+  Json list = Json::array();
+  for (const Predefined& network : kPredefined) {
+    if (!dangling.value_or(false) && fits(filters, facts_of(network)))
+      list.push_back(common_document(facts_of(network)));
+  }
+  if (const state::Tables* tables = call->control.tables()) {
+    for (const auto& [id, network] : tables->rows<Network>()) {
+      const bool is_dangling = !network->spec.ingress && tables->services_in(id).empty();
+      if (dangling.value_or(is_dangling) == is_dangling && fits(filters, facts_of(*network)))
+        list.push_back(network_document(*network));
+    }
+  } else if (!dangling.value_or(false)) {
+    for (const Network& network : call->control.local_networks()) {
+      if (fits(filters, facts_of(network))) list.push_back(network_document(network));
+    }
+  }
+  call->reply(list);
+}
+
+// On a worker
+void inspect_local_network(const CallPtr& call) {
+  const std::string& wanted = call->argument(0);
+  const std::vector<Network> known = call->control.local_networks();
+  auto found = std::ranges::find(known, wanted, [](const Network& one) { return one.spec.name; });
+  if (found == known.end()) {
+    found = std::ranges::find_if(
+        known, [&](const Network& one) { return one.id.to_string().starts_with(wanted); });
+  }
+  if (found == known.end())
+    return call->fail(not_found("network " + shortened(wanted) + " not found"));
+  Json document = network_document(*found);
+  document["Containers"] = containers_in(call->control, found->id);
+  call->reply(document);
+}
+
+void inspect_network(const CallPtr& call) {
+  for (const Predefined& network : kPredefined) {
+    if (network.name != call->argument(0)) continue;
+    // Docker's client asks for these in scope "swarm", too.
+    Json document = common_document(facts_of(network));
+    if (call->query("scope") == "swarm") document["Scope"] = "swarm";
+    return call->reply(document);
+  }
+  if (!call->query("scope").empty() && call->query("scope") != "swarm")
+    return call->fail(not_found("network " + shortened(call->argument(0)) + " not found"));
+  const state::Tables* tables = call->control.tables();
+  if (tables == nullptr) return inspect_local_network(call);
+  ES_REPLY_TRY(const auto network, call, find_network(*tables, call->argument(0)));
+  Json document = network_document(*network);
+  document["Containers"] = containers_in(call->control, network->id);
+  if (call->flag("verbose")) {
+    document["Peers"] = peers(*tables);
+    document["Services"] = services_in(*tables, network->id);
+  }
+  call->reply(document);
+}
+
+void create_network(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  json::UnknownNames unknown;
+  ES_REPLY_TRY(NetworkSpec spec, call, read_network_spec(body, unknown));
+  const Status valid = orchestrator::validate(spec);
+  if (!valid.ok()) return call->fail(valid.error());
+  std::string warning;
+  for (const std::string& name : unknown)
+    warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
+  call->control.submit(
+      orchestrator::CreateNetwork{std::move(spec)},
+      Call::then<orchestrator::CommandAnswer>(call, [call, warning](const auto& answer) {
+        call->reply({{"Id", answer.id}, {"Warning", warning}}, 201);
+      }));
+}
+
+void remove_network(const CallPtr& call) {
+  if (const auto name = predefined_network(call->argument(0))) {
+    return call->fail(
+        {Errc::kUnauthorized, *name + " is a pre-defined network and cannot be removed"});
+  }
+  ES_REPLY_TRY(const auto network, call, find_network(*call->control.tables(), call->argument(0)));
+  call->control.submit(orchestrator::RemoveNetwork{network->id},
+                       Call::then<orchestrator::CommandAnswer>(
+                           call, [call](const auto&) { call->reply_empty(204); }));
+}
+
+struct Pruning {
+  std::vector<state::Ref<Network>> rest;
+  Json removed = Json::array();
+};
+
+// A service may begin to use a network meanwhile; then it stays.
+void prune_next(const CallPtr& call, const std::shared_ptr<Pruning>& pruning) {
+  if (pruning->rest.empty()) return call->reply({{"NetworksDeleted", pruning->removed}});
+  const state::Ref<Network> network = pruning->rest.back();
+  pruning->rest.pop_back();
+  call->control.submit(orchestrator::RemoveNetwork{network->id},
+                       [call, pruning, network](const auto& answer) {
+                         if (answer.ok()) pruning->removed.push_back(network->spec.name);
+                         prune_next(call, pruning);
+                       });
+}
+
+// The filter "until" is a time, or a duration before now.
+Result<std::optional<WallTime>> created_until(const Filters& filters, WallTime now) {
+  const std::vector<std::string>& values = filters.values("until");
+  if (values.empty()) return std::optional<WallTime>();
+  if (values.size() > 1) return invalid("more than one until filter specified");
+  if (const auto age = parse_duration(values[0]); age.ok())
+    return std::optional(WallTime{now.ns - age->ns});
+  if (const auto time = json::parse_timestamp(values[0]); time.ok()) return std::optional(*time);
+  return invalid("invalid filter 'until=" + shortened(values[0]) +
+                 "': must be a duration such as 24h, or a time such as 2026-12-24T18:00:00Z");
+}
+
+void prune_networks(const CallPtr& call) {
+  ES_REPLY_TRY(const Filters filters, call,
+               Filters::parse(call->query("filters"), {"label", "label!", "until"}));
+  ES_REPLY_TRY(const auto until, call, created_until(filters, call->control.now()));
+  const auto pruning = std::make_shared<Pruning>();
+  const state::Tables& tables = *call->control.tables();
+  for (const auto& [id, network] : tables.rows<Network>()) {
+    const bool is_unused = !network->spec.ingress && tables.services_in(id).empty();
+    const bool is_kept =
+        (until && network->meta.created_at > *until) || filters.excludes(network->spec.labels);
+    if (is_unused && !is_kept && fits(filters, facts_of(*network)))
+      pruning->rest.push_back(network);
+  }
+  prune_next(call, pruning);
+}
+
+constexpr std::array kNetworkRoutes{
+    Route{"GET", "/networks", Access::kAnyone, list_networks},
+    Route{"GET", "/networks/{}", Access::kAnyone, inspect_network},
+    Route{"POST", "/networks/create", Access::kManager, create_network},
+    Route{"POST", "/networks/prune", Access::kFresh, prune_networks},
+    Route{"DELETE", "/networks/{}", Access::kFresh, remove_network},
+};
+
+}  // namespace
+
+Status resolve_networks(const state::Tables& tables, ServiceSpec& spec) {
+  for (NetworkAttachmentConfig& one : spec.task.own().networks) {
+    if (const auto name = predefined_network(one.target)) {
+      one.target = *name;
+      continue;
+    }
+    ES_TRY(const auto network, find_network(tables, one.target));
+    one.target = network->id.to_string();
+  }
+  return {};
+}
+
+std::span<const Route> network_routes() { return kNetworkRoutes; }
+
+}  // namespace es::api

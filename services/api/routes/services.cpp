@@ -1,0 +1,183 @@
+// /services
+
+#include <algorithm>
+#include <iterator>
+
+#include "services/api/documents/documents.h"
+#include "services/api/routes/files.h"
+#include "services/api/filters.h"
+#include "services/api/streams/list_answer.h"
+#include "services/api/lookup.h"
+#include "services/api/routes/networks.h"
+#include "services/api/routes/registries.h"
+#include "services/api/routes/routes.h"
+#include "services/api/documents/service_name.h"
+#include "services/api/documents/service_request.h"
+#include "services/api/views.h"
+#include "services/json/shape.h"
+
+namespace es::api {
+
+namespace {
+
+using orchestrator::CommandAnswer;
+
+std::string_view mode_name(const ServiceMode& mode) {
+  if (mode.global) return "global";
+  if (mode.replicated_job) return "replicated-job";
+  if (mode.global_job) return "global-job";
+  return "replicated";
+}
+
+bool fits(const Filters& filters, const Service& service) {
+  return filters.is_any_prefix("id", service.id.to_string()) &&
+         filters.is_any_prefix("name", service.spec.name) &&
+         filters.are_labels("label", service.spec.labels) &&
+         filters.is_any("mode", mode_name(service.spec.mode)) &&
+         filters.is_any("runtime", "container");
+}
+
+void list_services(const CallPtr& call) {
+  ES_REPLY_TRY(const Filters filters, call,
+               Filters::parse(call->query("filters"), {"id", "name", "label", "mode", "runtime"}));
+  struct ServiceRow {
+    state::Ref<Service> service;
+    Json status;  // null: not requested
+  };
+  std::vector<ServiceRow> rows;
+  for (const auto& [id, service] : call->control.tables()->rows<Service>()) {
+    if (!fits(filters, *service)) continue;
+    rows.push_back(
+        {service, call->flag("status") ? service_status(call->control, *service) : Json()});
+  }
+  const size_t count = rows.size();
+  reply_list(call, count, [rows = std::move(rows)](size_t index) {
+    Json document = service_document(*rows[index].service);
+    if (!rows[index].status.is_null()) document["ServiceStatus"] = rows[index].status;
+    return document;
+  });
+}
+
+void inspect_service(const CallPtr& call) {
+  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
+  call->reply(call->flag("insertDefaults") ? service_document_with_defaults(*service)
+                                           : service_document(*service));
+}
+
+Json warnings_document(std::vector<std::string> warnings, const CommandAnswer& answer) {
+  warnings.insert(warnings.end(), answer.warnings.begin(), answer.warnings.end());
+  return warnings.empty() ? Json() : Json(warnings);
+}
+
+// `previous` is null for a new service.
+std::vector<std::string> warnings_of(const json::UnknownNames& unknown, const ServiceSpec* previous,
+                                     const ServiceSpec& spec) {
+  std::vector<std::string> warnings;
+  for (const std::string& name : unknown)
+    warnings.push_back("the unknown field \"" + name + "\" is ignored");
+  std::ranges::move(setting_warnings(previous, spec), std::back_inserter(warnings));
+  return warnings;
+}
+
+void create_service(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  json::UnknownNames unknown;
+  ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
+  complete_service_spec(call->control.images(), nullptr, spec);
+  ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
+  resolve_files(*call->control.tables(), spec);
+  const Status resolved = resolve_networks(*call->control.tables(), spec);
+  if (!resolved.ok()) return call->fail(resolved.error());
+  if (spec.name.empty()) spec.name = make_service_name(call->control);
+  // The leader validates it, too. This avoids sending an invalid command through the cluster.
+  const Status valid = orchestrator::validate(spec);
+  if (!valid.ok()) return call->fail(valid.error());
+  auto warnings = warnings_of(unknown, nullptr, spec);
+  call->control.submit(
+      orchestrator::CreateService{std::move(spec)},
+      Call::then<CommandAnswer>(call, [call, warnings =
+                                                 std::move(warnings)](const CommandAnswer& answer) {
+        call->reply({{"ID", answer.id}, {"Warnings", warnings_document(warnings, answer)}}, 201);
+      }));
+}
+
+// Docker's clients do not know these settings of ports, and leave them out when they send a changed
+// specification back. A port that was open for some addresses only must not open for all.
+void keep_port_settings(const ServiceSpec& before, const Json& body, ServiceSpec& spec) {
+  const Json* const endpoint = json::find_member(body, "EndpointSpec");
+  const Json* const sent = endpoint != nullptr ? json::find_member(*endpoint, "Ports") : nullptr;
+  if (sent == nullptr || !before.endpoint || !spec.endpoint ||
+      sent->size() != spec.endpoint->ports.size())
+    return;
+  for (size_t i = 0; i < spec.endpoint->ports.size(); ++i) {
+    PublishedPort& port = spec.endpoint->ports[i];
+    const auto known = std::ranges::find_if(before.endpoint->ports, [&](const PublishedPort& one) {
+      return key_of(one) == key_of(port) && (port.published != 0 || one.target == port.target);
+    });
+    if (known == before.endpoint->ports.end()) continue;
+    if (json::find_member((*sent)[i], "Address") == nullptr) port.address = known->address;
+    if (json::find_member((*sent)[i], "KeepSource") == nullptr)
+      port.keeps_source = known->keeps_source;
+  }
+}
+
+// Clients never see the login, so a service keeps its own unless they send another one.
+Result<RegistryLogin> next_login(const Call& call, const Service& service,
+                                 const ServiceSpec& spec) {
+  ES_TRY(RegistryLogin sent, login_of(call, spec.task->container.image));
+  if (!sent.empty()) return sent;
+  const bool takes_previous =
+      call.query("registryAuthFrom") == "previous-spec" && service.previous_spec;
+  return (takes_previous ? *service.previous_spec : service.spec).task->container.login;
+}
+
+void update_service(const CallPtr& call) {
+  ES_REPLY_TRY(const Version version, call, call->version("service"));
+  const std::string_view rollback = call->query("rollback");
+  const bool rolls_back = rollback == "previous";
+  // docker CLI 29 sends "none" where older ones send nothing.
+  if (!rolls_back && !rollback.empty() && rollback != "none") {
+    return call->fail(
+        invalid("unrecognized rollback option " + std::string(rollback.substr(0, 32))));
+  }
+  ES_REPLY_TRY(const Json body, call, call->body());
+  json::UnknownNames unknown;
+  ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
+  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
+  complete_service_spec(call->control.images(), &service->spec, spec);
+  ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
+  keep_port_settings(service->spec, body, spec);
+  resolve_files(*call->control.tables(), spec);
+  const Status resolved = resolve_networks(*call->control.tables(), spec);
+  if (!resolved.ok()) return call->fail(resolved.error());
+  const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
+  if (!valid.ok()) return call->fail(valid.error());
+  auto warnings = warnings_of(unknown, &service->spec, spec);
+  call->control.submit(
+      orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
+      Call::then<CommandAnswer>(
+          call, [call, warnings = std::move(warnings)](const CommandAnswer& answer) {
+            call->reply({{"Warnings", warnings_document(warnings, answer)}});
+          }));
+}
+
+void remove_service(const CallPtr& call) {
+  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
+  call->control.submit(
+      orchestrator::RemoveService{service->id},
+      Call::then<CommandAnswer>(call, [call](const CommandAnswer&) { call->reply_empty(); }));
+}
+
+constexpr std::array kServiceRoutes{
+    Route{"GET", "/services", Access::kFresh, list_services},
+    Route{"POST", "/services/create", Access::kManager, create_service},
+    Route{"GET", "/services/{}", Access::kFresh, inspect_service},
+    Route{"POST", "/services/{}/update", Access::kFresh, update_service},
+    Route{"DELETE", "/services/{}", Access::kFresh, remove_service},
+};
+
+}  // namespace
+
+std::span<const Route> service_routes() { return kServiceRoutes; }
+
+}  // namespace es::api

@@ -1,0 +1,233 @@
+// /swarm
+
+#include "core/allocator/subnet.h"
+#include "core/base/base64.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "core/orchestrator/commands/validate.h"
+#include "services/api/access.h"
+#include "services/api/documents/documents.h"
+#include "services/api/routes/routes.h"
+#include "services/api/documents/shapes.h"
+#include "services/api/views.h"
+
+namespace es::api {
+
+namespace {
+
+constexpr size_t kSecretBytes = 16;
+constexpr std::string_view kUnlockKeyPrefix = "SWMKEY-1-";  // then base 64 without padding
+
+struct InitForm {
+  std::string listen_address;
+  std::string advertise_address;
+  bool force_new_cluster = false;
+  std::string data_path;
+  uint32_t data_port = 0;    // 0: the default
+  uint32_t prefix_bits = 0;  // the same
+  std::vector<std::string> pools;
+  bool auto_lock = false;
+  NodeAvailability availability = NodeAvailability::kActive;
+  static constexpr auto fields() {
+    using I = InitForm;
+    return field_list(
+        field(1, "ListenAddr", &I::listen_address),
+        field(2, "AdvertiseAddr", &I::advertise_address),
+        field(3, "ForceNewCluster", &I::force_new_cluster),
+        field(4, "Availability", &I::availability), field(5, "DataPathAddr", &I::data_path),
+        field(6, "DataPathPort", &I::data_port), field(7, "SubnetSize", &I::prefix_bits),
+        field(8, "DefaultAddrPool", &I::pools), field(9, "AutoLockManagers", &I::auto_lock));
+  }
+  bool operator==(const InitForm&) const = default;
+};
+
+struct JoinForm {
+  std::string listen_address;
+  std::string advertise_address;
+  std::vector<std::string> remote_addresses;
+  std::string token;
+  std::string data_path;
+  NodeAvailability availability = NodeAvailability::kActive;
+  static constexpr auto fields() {
+    using J = JoinForm;
+    return field_list(field(1, "ListenAddr", &J::listen_address),
+                      field(2, "AdvertiseAddr", &J::advertise_address),
+                      field(3, "RemoteAddrs", &J::remote_addresses),
+                      field(4, "JoinToken", &J::token), field(5, "Availability", &J::availability),
+                      field(6, "DataPathAddr", &J::data_path));
+  }
+  bool operator==(const JoinForm&) const = default;
+};
+
+using orchestrator::CommandAnswer;
+
+Error already_in_swarm() {
+  return unavailable(
+      "This node is already part of a swarm. Use \"docker swarm leave\" to leave this swarm and "
+      "join another one.");
+}
+
+Result<InitOptions> read_init(const Json& body) {
+  InitForm form;
+  json::UnknownNames unknown;
+  ES_CHECK(json::read(body, form, json::Path(unknown)));
+  InitOptions options{
+      form.listen_address, form.advertise_address, form.force_new_cluster, {}, form.availability};
+  if (const Json* spec = json::find_member(body, "Spec")) {
+    ES_TRY(options.spec, read_cluster_spec(*spec));
+    ES_CHECK(orchestrator::validate(options.spec));
+  }
+  options.spec.auto_lock = options.spec.auto_lock || form.auto_lock;
+  options.data_path = form.data_path;
+  NetworkPlan& plan = options.network_plan;
+  if (form.data_port != 0) plan.data_port = form.data_port;
+  if (form.prefix_bits != 0) plan.prefix_bits = form.prefix_bits;
+  for (const std::string& text : form.pools) {
+    const auto pool = parse_subnet(text);
+    if (!pool)
+      return invalid("invalid address pool " + shortened(text) +
+                     ": use a range such as 172.20.0.0/16");
+    plan.chosen_pools.push_back(*pool);
+  }
+  ES_CHECK(allocator::check_plan(plan));
+  return options;
+}
+
+void init_swarm(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  ES_REPLY_TRY(InitOptions options, call, read_init(body));
+  if (has_to_leave_first(call->control.status()) && !options.force_new_cluster)
+    return call->fail(already_in_swarm());
+  call->control.init(std::move(options),
+                     Call::then<NodeId>(call, [call](NodeId id) { call->reply(id.to_string()); }));
+}
+
+void join_swarm(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  JoinForm form;
+  json::UnknownNames unknown;
+  const Status read = json::read(body, form, json::Path(unknown));
+  if (!read.ok()) return call->fail(read.error());
+  if (has_to_leave_first(call->control.status())) return call->fail(already_in_swarm());
+  call->control.join({form.listen_address, form.advertise_address, form.remote_addresses,
+                      form.token, form.availability, form.data_path},
+                     Call::then<void>(call, [call] { call->reply_empty(); }));
+}
+
+// Returns Docker's message why a manager should not leave without force.
+Error why_manager_stays(const CallPtr& call) {
+  std::string message =
+      "You are attempting to leave the swarm on a node that is participating as a manager. ";
+  const state::Tables* tables = call->control.tables();
+  size_t managers = 0;
+  size_t reachable = 0;
+  if (tables != nullptr) {
+    for (const auto& [id, node] : tables->rows<Node>()) {
+      if (!node->manager) continue;
+      ++managers;
+      if (call->control.is_reachable(id)) ++reachable;
+    }
+  }
+  if (managers == 1) {
+    return unavailable(
+        message +
+        "Removing the last manager erases all current state of the swarm. Use `--force` to "
+        "ignore this message. ");
+  }
+  // The node stays a Raft member that does not answer, until the other managers have demoted it.
+  if (managers > 1 && reachable - 1 < managers / 2 + 1) {
+    message += "Removing this node leaves " + std::to_string(reachable - 1) + " managers out of " +
+               std::to_string(managers) +
+               ". Without a Raft quorum your swarm will be inaccessible. ";
+  } else if (managers == 0) {
+    message += "Doing so may lose the consensus of your cluster. ";
+  }
+  return unavailable(
+      message +
+      "The only way to restore a swarm that has lost consensus is to reinitialize it with "
+      "`--force-new-cluster`. Use `--force` to suppress this message.");
+}
+
+void leave_swarm(const CallPtr& call) {
+  if (call->control.status().state == SwarmState::kInactive)
+    return call->fail(unavailable("This node is not part of a swarm"));
+  const bool force = call->flag("force");
+  if (call->control.status().is_manager && !force) return call->fail(why_manager_stays(call));
+  call->control.leave(force, Call::then<void>(call, [call] { call->reply_empty(); }));
+}
+
+void inspect_swarm(const CallPtr& call) {
+  const auto cluster = call->control.tables()->cluster();
+  if (!cluster) return call->fail(not_found("no such cluster"));
+  Json out = cluster_document(*cluster, tls_info(call->control));
+  out["JoinTokens"] = Json{{"Worker", call->control.join_token(NodeRole::kWorker)},
+                           {"Manager", call->control.join_token(NodeRole::kManager)}};
+  call->reply(out);
+}
+
+void update_swarm(const CallPtr& call) {
+  ES_REPLY_TRY(const Version version, call, call->version("swarm"));
+  ES_REPLY_TRY(const Json body, call, call->body());
+  ES_REPLY_TRY(ClusterSpec spec, call, read_cluster_spec(body));
+  const auto cluster = call->control.tables()->cluster();
+  const ClusterSpec before = cluster ? cluster->spec : ClusterSpec();
+  if (spec.force_rotate == 0)
+    spec.force_rotate = before.force_rotate;  // docker-py sends only what changes
+  orchestrator::UpdateCluster update{version, spec, {}};
+  const bool rotates_ca = spec.force_rotate != before.force_rotate;
+  if (rotates_ca) {
+    ES_REPLY_TRY(update.fresh_ca, call, call->control.new_authority());
+  }
+  if (rotates_ca || call->flag("rotateWorkerToken"))
+    update.fresh_secrets.worker = call->control.random_bytes(kSecretBytes);
+  if (rotates_ca || call->flag("rotateManagerToken"))
+    update.fresh_secrets.manager = call->control.random_bytes(kSecretBytes);
+  if (spec.auto_lock && (!before.auto_lock || call->flag("rotateManagerUnlockKey")))
+    update.fresh_unlock_key = call->control.random_bytes(kUnlockKeyBytes);
+  call->control.submit(
+      std::move(update),
+      Call::then<CommandAnswer>(call, [call](const CommandAnswer&) { call->reply_empty(); }));
+}
+
+// Catches up first if it can, but works without a quorum: the other managers may be locked.
+void show_unlock_key(const CallPtr& call) {
+  call->control.barrier([call](const Status&) {
+    if (call->responder.gone()) return;  // the daemon may be ending
+    const auto cluster =
+        call->control.tables() == nullptr ? nullptr : call->control.tables()->cluster();
+    if (!cluster)
+      return call->fail(unavailable("this node does not know the unlock key; ask another manager"));
+    std::string text = base64(cluster->unlock_key);
+    std::erase(text, '=');
+    call->reply({{"UnlockKey", text.empty() ? text : std::string(kUnlockKeyPrefix) + text}});
+  });
+}
+
+void unlock_swarm(const CallPtr& call) {
+  const Json body = call->body().value_or(Json::object());
+  const Json* given = json::find_member(body, "UnlockKey");
+  const std::string text(
+      given != nullptr && given->is_string() ? trimmed(given->get_ref<const std::string&>()) : "");
+  const auto key = text.starts_with(kUnlockKeyPrefix)
+                       ? from_base64(text.substr(kUnlockKeyPrefix.size()) + "=")
+                       : std::nullopt;
+  const Status unlocked = call->control.unlock(key.value_or(""));
+  if (!unlocked.ok()) return call->fail(unlocked.error());
+  call->reply_empty();
+}
+
+constexpr std::array kSwarmRoutes{
+    Route{"POST", "/swarm/init", Access::kAnyone, init_swarm},
+    Route{"POST", "/swarm/join", Access::kAnyone, join_swarm},
+    Route{"POST", "/swarm/leave", Access::kAnyone, leave_swarm},
+    Route{"GET", "/swarm", Access::kFresh, inspect_swarm},
+    Route{"POST", "/swarm/update", Access::kManager, update_swarm},
+    Route{"GET", "/swarm/unlockkey", Access::kManager, show_unlock_key},
+    Route{"POST", "/swarm/unlock", Access::kAnyone, unlock_swarm},
+};
+
+}  // namespace
+
+std::span<const Route> swarm_routes() { return kSwarmRoutes; }
+
+}  // namespace es::api

@@ -1,0 +1,95 @@
+// /tasks
+
+#include "core/base/utf8.h"
+#include "core/orchestrator/dirty.h"
+#include "services/api/documents/documents.h"
+#include "services/api/filters.h"
+#include "services/api/streams/list_answer.h"
+#include "services/api/lookup.h"
+#include "services/api/routes/routes.h"
+#include "services/api/views.h"
+
+namespace es::api {
+
+namespace {
+
+constexpr std::string_view kUpToDate = "_up-to-date";  // for the progress display of Docker's CLI
+
+// Like Docker's daemon, replaces names of services and nodes by IDs. Errors: kNotFound, kInvalid.
+Status resolve_names(const ClusterControl& control, Filters& filters) {
+  const state::Tables& tables = *control.tables();
+  std::vector<std::string> services;
+  for (const std::string& text : filters.values("service")) {
+    ES_TRY(const auto service, find_service(tables, text));
+    services.push_back(service->id.to_string());
+  }
+  std::vector<std::string> nodes;
+  for (const std::string& text : filters.values("node")) {
+    if (text == "self") {
+      nodes.push_back(control.status().node.to_string());
+      continue;
+    }
+    ES_TRY(const auto node, find_node(tables, text));
+    nodes.push_back(node->id.to_string());
+  }
+  if (!services.empty()) filters.set("service", std::move(services));
+  if (!nodes.empty()) filters.set("node", std::move(nodes));
+  for (const std::string& text : filters.values("desired-state")) {
+    TaskState state{};
+    if (!from_string(text, state))
+      return invalid("invalid desired-state filter: '" + shortened(text, 64) + "'");
+  }
+  return {};
+}
+
+bool is_up_to_date(const state::Tables& tables, const Service* service, const Task& task) {
+  return service != nullptr &&
+         !orchestrator::is_dirty(*service, task, tables.node(task.node_id).get());
+}
+
+bool fits(const state::Tables& tables, const Filters& filters, const Task& task) {
+  static const Labels kNoLabels;
+  const auto service = tables.service(task.service_id);
+  return filters.is_any_prefix("name", container_name(task)) &&
+         filters.is_any_prefix("id", task.id.to_string()) &&
+         filters.is_any("service", task.service_id.to_string()) &&
+         filters.is_any("node", task.node_id.to_string()) &&
+         filters.is_any("desired-state", to_string(task.desired_state)) &&
+         filters.is_any("runtime", "container") &&
+         filters.are_labels("label", service ? service->spec.labels : kNoLabels) &&
+         (!filters.has(kUpToDate) || is_up_to_date(tables, service.get(), task));
+}
+
+void list_tasks(const CallPtr& call) {
+  ES_REPLY_TRY(Filters filters, call,
+               Filters::parse(call->query("filters"), {"id", "name", "label", "service", "node",
+                                                       "desired-state", "runtime", kUpToDate}));
+  const Status resolved = resolve_names(call->control, filters);
+  if (!resolved.ok()) return call->fail(resolved.error());
+  const state::Tables& tables = *call->control.tables();
+  const NodeId self = call->control.status().node;
+  std::vector<state::Ref<Task>> tasks;
+  for (const auto& [id, task] : tables.rows<Task>()) {
+    if (fits(tables, filters, *task)) tasks.push_back(task);
+  }
+  const size_t count = tasks.size();
+  reply_list(call, count, [&control = call->control, self, tasks = std::move(tasks)](size_t index) {
+    return task_view(control, self, *tasks[index]);
+  });
+}
+
+void inspect_task(const CallPtr& call) {
+  ES_REPLY_TRY(const auto task, call, find_task(*call->control.tables(), call->argument(0)));
+  call->reply(task_view(call->control, call->control.status().node, *task));
+}
+
+constexpr std::array kTaskRoutes{
+    Route{"GET", "/tasks", Access::kFresh, list_tasks},
+    Route{"GET", "/tasks/{}", Access::kFresh, inspect_task},
+};
+
+}  // namespace
+
+std::span<const Route> task_routes() { return kTaskRoutes; }
+
+}  // namespace es::api

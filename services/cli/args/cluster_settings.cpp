@@ -1,0 +1,57 @@
+#include "services/cli/args/cluster_settings.h"
+
+#include "services/cli/client/document.h"
+#include "services/cli/args/values.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+void declare_cluster_settings(Syntax& syntax, Json& changes) {
+  const auto duration = [&changes](const char* group, const char* name) {
+    return [&changes, group, name](const std::string& text) -> Status {
+      ES_TRY(const Duration value, parse_duration(text));
+      changes[group][name] = value.ns;
+      return {};
+    };
+  };
+  syntax.toggle("autolock",
+                "Require a key at each start of a manager; --autolock=false turns this off",
+                [&changes](const std::string& text) -> Status {
+                  ES_TRY(changes["EncryptionConfig"]["AutoLockManagers"], parse_bool(text));
+                  return {};
+                });
+  syntax.value("cert-expiry", "DURATION", "Validity of new node certificates (default 2160h)",
+               duration("CAConfig", "NodeCertExpiry"));
+  syntax.value("dispatcher-heartbeat", "DURATION",
+               "If more than 5s, a silent node keeps its tasks for three times this long",
+               duration("Dispatcher", "HeartbeatPeriod"));
+  syntax.value("task-history-limit", "N", "Tasks to keep for each replica (default 5)",
+               [&changes](const std::string& text) -> Status {
+                 ES_TRY(changes["Orchestration"]["TaskHistoryRetentionLimit"], parse_integer(text));
+                 return {};
+               });
+  syntax.refuse("external-ca", "external certificate authorities are not supported");
+  for (const char* name : {"max-snapshots", "snapshot-interval"})
+    syntax.refuse(name, "edgeswarm decides this itself");
+}
+
+Status change_cluster(Engine& engine, const EditObject& edit, const std::string& rotation) {
+  ES_CHECK(change_object(engine, "/swarm", edit ? edit : [](Json&) { return Status(); },
+                         {{rotation, rotation.empty() ? "" : "true"}}));
+  return {};
+}
+
+Status print_unlock_key(const Console& console, Engine& engine, bool quiet) {
+  ES_TRY(const Json answer, engine.get("/swarm/unlockkey"));
+  const std::string key = text_at(answer, "/UnlockKey");
+  if (key.empty())
+    return Error{Errc::kPrecondition,
+                 "there is no unlock key; to get one, run `edgeswarm swarm update --autolock`"};
+  console.out(
+      quiet ? key + "\n"
+            : "After each start of a manager, run `edgeswarm unlock` and enter this key:\n\n    " +
+                  key + "\n\nKeep it in a safe place. Without it, managers cannot start.\n");
+  return {};
+}
+
+}  // namespace es::cli

@@ -1,0 +1,154 @@
+#include "services/cli/args/port_text.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "core/base/ascii.h"
+#include "core/model/ipv4.h"
+#include "services/cli/client/document.h"
+#include "services/cli/args/values.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr uint64_t kPortMax = 65'535;
+constexpr uint64_t kPortsMax = 1'024;  // core/orchestrator/commands/validate.cpp
+constexpr const char* kForm =
+    "must be [ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], for example 8080:80, or "
+    "published=8080,target=80[,protocol=udp][,mode=host][,source=keep][,address=ADDRESS]";
+
+struct PortRange {
+  uint64_t first = 0;
+  uint64_t last = 0;
+  uint64_t size() const { return last - first + 1; }
+};
+
+std::optional<PortRange> parse_range(std::string_view text) {
+  const size_t dash = text.find('-');
+  const auto first = parse_count(std::string(text.substr(0, dash)));
+  const auto last =
+      dash == std::string_view::npos ? first : parse_count(std::string(text.substr(dash + 1)));
+  if (!first.ok() || !last.ok() || *first == 0 || *first > *last || *last > kPortMax)
+    return std::nullopt;
+  return PortRange{*first, *last};
+}
+
+Json port_of(const std::string& protocol, uint64_t target, uint64_t published) {
+  return Json{{"Protocol", protocol},     {"TargetPort", target}, {"PublishedPort", published},
+              {"PublishMode", "ingress"}, {"Address", ""},        {"KeepSource", false}};
+}
+
+// The range of a single address has only this one. Empty: all addresses.
+Result<std::string> range_of(std::string_view text) {
+  const auto address = parse_ipv4(text);
+  if (address == 0) return std::string();
+  if (address) return Subnet{*address, 32}.to_string();
+  if (parse_subnet(text)) return std::string(text);
+  return invalid("\"" + std::string(text) +
+                 "\" is not an IPv4 address or range, such as 192.168.1.5 or 192.168.1.0/24");
+}
+
+// [ADDRESS:][PUBLISHED:]TARGET[/PROTOCOL]
+Result<std::vector<Json>> parse_short(std::string_view text) {
+  std::string address;
+  if (std::ranges::count(text, ':') == 2) {
+    const size_t colon = text.find(':');
+    ES_TRY(address, range_of(text.substr(0, colon)));
+    text.remove_prefix(colon + 1);
+  }
+  const size_t slash = text.find('/');
+  const std::string protocol =
+      slash == std::string_view::npos ? "tcp" : lowered(text.substr(slash + 1));
+  text = text.substr(0, slash);
+  const size_t colon = text.find(':');
+  const auto target = parse_range(colon == std::string_view::npos ? text : text.substr(colon + 1));
+  const auto published = colon == std::string_view::npos || colon == 0
+                             ? PortRange()
+                             : parse_range(text.substr(0, colon));
+  if (!target || !published) return invalid(kForm);
+  const bool is_chosen = published->first == 0;  // by the cluster
+  if (target->size() > kPortsMax)
+    return invalid("a service can have at most " + std::to_string(kPortsMax) + " ports");
+  if (!is_chosen && published->size() != target->size())
+    return invalid("the two ranges must have the same length");
+  std::vector<Json> ports;
+  for (uint64_t i = 0; i < target->size(); ++i) {
+    ports.push_back(port_of(protocol, target->first + i, is_chosen ? 0 : published->first + i));
+    ports.back()["Address"] = address;
+  }
+  return ports;
+}
+
+Result<std::vector<Json>> parse_long(std::string_view text) {
+  ES_TRY(const auto fields, split_csv(std::string(text)));
+  Json port = port_of("tcp", 0, 0);
+  for (const std::string& field : fields) {
+    const KeyValue pair = split_key_value(field);
+    const auto number = parse_range(pair.value);
+    if ((pair.key == "target" || pair.key == "published") && number && number->size() == 1)
+      port[pair.key == "target" ? "TargetPort" : "PublishedPort"] = number->first;
+    else if (pair.key == "protocol")
+      port["Protocol"] = pair.value;
+    else if (pair.key == "mode")
+      port["PublishMode"] = pair.value;
+    else if (pair.key == "source" && (pair.value == "keep" || pair.value == "node"))
+      port["KeepSource"] = pair.value == "keep";
+    else if (pair.key == "address") {
+      ES_TRY(port["Address"], range_of(pair.value));
+    } else
+      return invalid(kForm);
+  }
+  if (port["TargetPort"] == 0) return invalid("the target port is missing: add target=PORT");
+  return std::vector<Json>{std::move(port)};
+}
+
+}  // namespace
+
+Result<std::vector<Json>> parse_ports(std::string_view text) {
+  return text.find('=') == std::string_view::npos ? parse_short(text) : parse_long(text);
+}
+
+std::string ports_text(const Json& ports) {
+  struct Ports {
+    std::string address;
+    std::string protocol;
+    int64_t published;
+    int64_t target;
+    bool keeps_source;
+    int64_t more;  // ports that follow
+    auto operator<=>(const Ports&) const = default;
+  };
+  std::vector<Ports> all;
+  for (const Json& port : ports)
+    all.push_back({text_at(port, "/Address"), text_at(port, "/Protocol"),
+                   number_at(port, "/PublishedPort"), number_at(port, "/TargetPort"),
+                   flag_at(port, "/KeepSource"), 0});
+  std::ranges::sort(all);
+  std::vector<Ports> ranges;
+  for (const Ports& one : all) {
+    const bool follows = !ranges.empty() && ranges.back().address == one.address &&
+                         ranges.back().protocol == one.protocol &&
+                         ranges.back().keeps_source == one.keeps_source &&
+                         ranges.back().published + ranges.back().more + 1 == one.published &&
+                         ranges.back().target + ranges.back().more + 1 == one.target;
+    if (follows)
+      ++ranges.back().more;
+    else
+      ranges.push_back(one);
+  }
+  const auto range_text = [](int64_t first, int64_t more) {
+    return std::to_string(first) + (more == 0 ? "" : "-" + std::to_string(first + more));
+  };
+  std::string text;
+  for (const Ports& one : ranges) {
+    if (!text.empty()) text += ", ";
+    text += (one.address.empty() ? "*" : one.address) + ":" + range_text(one.published, one.more) +
+            "->" + range_text(one.target, one.more) + "/" + one.protocol +
+            (one.keeps_source ? " (source=keep)" : "");
+  }
+  return text;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,21 @@
+#include "services/cli/client/network_names.h"
+
+#include "services/cli/client/document.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<std::string> network_name(Engine& engine, const std::string& name_or_id) {
+  ES_TRY(const json::Json network, engine.get("/networks/" + path_part(name_or_id)));
+  return text_at(network, "/Name");
+}
+
+Status use_network_names(Engine& engine, json::Json& spec) {
+  if (value_at(spec, "/TaskTemplate/Networks").empty()) return {};
+  for (json::Json& one : spec["TaskTemplate"]["Networks"]) {
+    ES_TRY(one["Target"], network_name(engine, text_at(one, "/Target")));
+  }
+  return {};
+}
+
+}  // namespace es::cli

@@ -1,0 +1,65 @@
+#include "services/cli/format/object_list.h"
+
+#include "services/cli/args/call_options.h"
+#include "services/cli/compose/service_builder.h"
+#include "services/cli/client/document.h"
+#include "services/cli/args/values.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<int> list_objects(Call& call, std::initializer_list<std::string_view> examples,
+                         std::vector<ListingColumn> columns,
+                         const std::function<std::vector<std::string>(const Json& object)>& row_of,
+                         const ListSource& source) {
+  ListOptions options;
+  Syntax syntax(call, examples);
+  options.declare(syntax);
+  bool all = false;
+  std::vector<std::string> stacks;
+  if (source.all != nullptr) syntax.flag(all, "a,all", source.all);
+  std::string last;
+  if (source.has_last) {
+    syntax.value("n,last", "N", "Show only the N newest, in any state",
+                 [&](const std::string& text) -> Status {
+                   ES_CHECK(parse_count(text));
+                   last = text;
+                   return {};
+                 });
+  }
+  if (call.command.group() == "stack") syntax.arguments(stacks, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
+
+  Engine engine(call.socket_path);
+  Listing listing;
+  listing.columns = std::move(columns);
+  const std::string target =
+      (source.path != nullptr ? source.path : "/" + call.command.group() + "s") +
+      query({{"all", all ? "1" : ""},
+             {"limit", last},
+             {"status", source.with_status ? "true" : ""},
+             {"filters", filters_document(options.filters)}});
+  const auto add = [&](const Json& object) -> Status {
+    listing.rows.push_back(row_of(object));
+    return {};
+  };
+  if (source.inside != nullptr) {
+    ES_TRY(const Json answer, engine.get(target));
+    for (const Json& object : value_at(answer, source.inside)) ES_CHECK(add(object));
+  } else {
+    ES_CHECK(engine.for_each(target, add));
+  }
+  if (last.empty()) listing.sort_by(source.order);
+  if (options.quiet)
+    call.console.out(listing.ids());
+  else
+    ES_CHECK(listing.print(call.console, options.format));
+  return kDone;
+}
+
+std::string stack_filter(const std::string& stack) {
+  return std::string("label=") + compose::kStackLabel + "=" + stack;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,36 @@
+#pragma once
+// The `ls` commands that show one row for each object, in order. For the group "stack", they show
+// only the objects of the stack in their argument.
+
+#include <functional>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/cli/command.h"
+#include "services/cli/client/engine.h"
+#include "services/cli/format/listing.h"
+
+namespace es::cli {
+
+// How a list of Docker's API differs from the others.
+struct ListSource {
+  bool with_status = false;      // ask for the counts of tasks
+  const char* inside = nullptr;  // the answer is an object, with the list at this JSON pointer
+  const char* path = nullptr;    // default: the plural of the command's group
+  const char* order = "Name";    // the column
+  const char* all = nullptr;     // the help of --all, if there is such a flag
+  bool has_last = false;         // there is a flag --last
+};
+
+// "secret ls" lists /secrets. Returns the exit code. Errors: those of the daemon and of --format.
+Result<int> list_objects(Call& call, std::initializer_list<std::string_view> examples,
+                         std::vector<ListingColumn> columns,
+                         const std::function<std::vector<std::string>(const Json& object)>& row_of,
+                         const ListSource& source = {});
+
+// For filters_document().
+std::string stack_filter(const std::string& stack);
+
+}  // namespace es::cli

@@ -1,0 +1,128 @@
+#include "services/cli/format/task_listing.h"
+
+#include <algorithm>
+#include <map>
+
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
+#include "services/cli/format/listing.h"
+#include "services/cli/args/port_text.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr size_t kErrorWidth = 28;  // plus two quotes: 30, as in Docker
+
+using Names = std::map<std::string, std::string>;  // by ID
+
+struct TaskRow {
+  std::string name;  // "web.1"
+  WallTime created;
+  std::vector<std::string> cells;
+  std::string note;
+};
+
+Result<Names> names_of(Engine& engine, const std::string& list, const char* name,
+                       const char* other_name) {
+  Names names;
+  ES_CHECK(engine.for_each(list, [&](const Json& object) -> Status {
+    const std::string first = text_at(object, name);
+    names[text_at(object, "/ID")] = first.empty() ? text_at(object, other_name) : first;
+    return {};
+  }));
+  return names;
+}
+
+std::string resolved(const Names& names, const std::string& id) {
+  const auto found = names.find(id);
+  return found == names.end() || found->second.empty() ? id : found->second;
+}
+
+std::string task_name(const Json& task, const Names& services) {
+  const int64_t slot = number_at(task, "/Slot");
+  const std::string place = slot != 0 ? std::to_string(slot) : text_at(task, "/NodeID");
+  return resolved(services, text_at(task, "/ServiceID")) + "." + place;
+}
+
+std::string error_cell(const std::string& error, bool no_trunc) {
+  if (error.empty()) return {};
+  const std::string line = one_line(error);
+  return "\"" + (no_trunc ? line : ellipsis(line, kErrorWidth)) + "\"";
+}
+
+// "busybox:latest@sha256:…" -> "busybox:latest".
+std::string image_cell(const Json& task, bool no_trunc) {
+  const std::string image = text_at(task, "/Spec/ContainerSpec/Image");
+  return no_trunc ? image : image.substr(0, image.find('@'));
+}
+
+std::string state_cell(const Json& task, WallTime now) {
+  std::string since = human_age(time_at(task, "/Status/Timestamp"), now);
+  if (since[0] == 'L' || since[0] == 'A') since[0] = static_cast<char>(since[0] - 'A' + 'a');
+  return capitalized(text_at(task, "/Status/State")) + " " + since;
+}
+
+// Sorts by name, and puts the newest task of a slot first.
+bool stands_before(const TaskRow& a, const TaskRow& b) {
+  return a.name != b.name ? natural_less(a.name, b.name) : a.created > b.created;
+}
+
+Result<std::vector<TaskRow>> read_tasks(const Console& console, Engine& engine,
+                                        const ListOptions& options) {
+  Names services;
+  Names nodes;
+  if (!options.no_resolve) {
+    ES_TRY(services, names_of(engine, "/services", "/Spec/Name", "/ID"));
+    ES_TRY(nodes, names_of(engine, "/nodes", "/Spec/Name", "/Description/Hostname"));
+  }
+  std::vector<TaskRow> rows;
+  const std::string target = "/tasks" + query({{"filters", filters_document(options.filters)}});
+  ES_CHECK(engine.for_each(target, [&](const Json& task) -> Status {
+    const std::string id = text_at(task, "/ID");
+    const std::string name = task_name(task, services);
+    const std::string error = text_at(task, "/Status/Err");
+    rows.push_back(
+        {name,
+         time_at(task, "/CreatedAt"),
+         {options.no_trunc ? id : short_id(id), name, image_cell(task, options.no_trunc),
+          resolved(nodes, text_at(task, "/NodeID")), capitalized(text_at(task, "/DesiredState")),
+          state_cell(task, console.now()), error_cell(error, options.no_trunc),
+          ports_text(value_at(task, "/Status/PortStatus/Ports"))},
+         error.empty() ? "" : "Error: " + error});
+    return {};
+  }));
+  std::ranges::stable_sort(rows, stands_before);
+  return rows;
+}
+
+}  // namespace
+
+Status print_tasks(const Console& console, Engine& engine, const ListOptions& options) {
+  Listing listing;
+  listing.columns = {{"ID", "ID"},
+                     {"Name", "NAME", true, 10},
+                     {"Image", "IMAGE", true, 5, false, true},
+                     {"Node", "NODE", true, 4},
+                     {"DesiredState", "DESIRED STATE", true, 8},
+                     {"CurrentState", "CURRENT STATE"},
+                     {"Error", "ERROR", true, 12, true},
+                     {"Ports", "PORTS"}};
+  ES_TRY(std::vector<TaskRow> rows, read_tasks(console, engine, options));
+  const bool is_table = options.format.empty() || options.format == "table";
+  std::string previous;
+  for (TaskRow& row : rows) {
+    if (is_table && row.name == previous) row.cells[1] = " \\_ " + row.name;
+    previous = std::move(row.name);
+    listing.rows.push_back(std::move(row.cells));
+    listing.notes.push_back(std::move(row.note));
+  }
+  if (options.quiet && options.format.empty()) {
+    console.out(listing.ids());
+    return {};
+  }
+  return listing.print(console, options.format);
+}
+
+}  // namespace es::cli

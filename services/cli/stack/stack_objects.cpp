@@ -1,0 +1,34 @@
+#include "services/cli/stack/stack_objects.h"
+
+#include "services/cli/client/document.h"
+#include "services/cli/format/object_list.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+Result<StackObjects> objects_in_stack(Engine& engine, const std::string& kind,
+                                      const std::string& stack) {
+  StackObjects objects;
+  const bool is_network = kind == "network";
+  ES_CHECK(engine.for_each(
+      "/" + kind + "s" + query({{"filters", filters_document({stack_filter(stack)})}}),
+      [&](const Json& one) {
+        objects[text_at(one, is_network ? "/Name" : "/Spec/Name")] =
+            text_at(one, is_network ? "/Id" : "/ID");
+        return Status();
+      }));
+  return objects;
+}
+
+Status remove_objects(const Console& console, Engine& engine, const std::string& kind,
+                      const StackObjects& objects) {
+  Status first;
+  for (const auto& [name, id] : objects) {
+    console.out("Removing " + kind + " " + name + "\n");
+    const auto removed = engine.remove("/" + kind + "s/" + id);
+    if (!removed.ok() && first.ok()) first = removed.error();
+  }
+  return first;
+}
+
+}  // namespace es::cli

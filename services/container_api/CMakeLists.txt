@@ -1,0 +1,1 @@
+es_module(container_api DEPS api images linux)

@@ -1,0 +1,159 @@
+// `docker cp`
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "core/base/base64.h"
+#include "core/base/utf8.h"
+#include "platform/linux/layers/chunk_pipe.h"
+#include "platform/linux/layers/tree_archive.h"
+#include "platform/linux/layers/tree_extractor.h"
+#include "platform/linux/os/open_inside.h"
+#include "platform/linux/os/os_error.h"
+#include "services/api/routes/containers.h"
+#include "services/json/time_text.h"
+#include "services/container_api/container_api.h"
+
+namespace es::container_api {
+
+namespace {
+
+// A path as the container sees it, with its volumes.
+struct Inside {
+  std::shared_ptr<os::FileHandle> root;
+  std::string path;
+  std::string container;
+
+  static Result<Inside> of(const CallPtr& call) {
+    ES_CHECK(check_room_for_job(local_of(call)));
+    ES_TRY(const Task task, api::find_running_container(*call));
+    if (call->query("path").empty()) return invalid("bad parameter: path cannot be empty");
+    ES_TRY(os::FileHandle root, local_of(call).runtime()->open_of_process(task.id, "root"));
+    return Inside{std::make_shared<os::FileHandle>(std::move(root)),
+                  std::string(call->query("path")), call->argument(0)};
+  }
+
+  Error missing() const {
+    if (errno == ENOENT)
+      return not_found("Could not find the file " + shortened(path) + " in container " + container);
+    return invalid(os::os_error(shortened(path)).message);
+  }
+
+  Result<os::FileHandle> open_folder(const std::string& folder) const {
+    os::FileHandle opened =
+        os::open_inside(root->get(), "./" + folder, O_RDONLY | O_DIRECTORY, os::Links::kFollowed);
+    if (!opened) return missing();
+    return opened;
+  }
+
+  std::string parent() const { return path.substr(0, path.rfind('/') + 1); }
+
+  // Follows a link at the end only if a slash comes after it.
+  Result<os::FileHandle> open() const {
+    const std::string last = path.substr(parent().size());
+    if (last.empty() || last == "." || last == "..") return open_folder(path);
+    ES_TRY(const os::FileHandle folder, open_folder(parent()));
+    os::FileHandle file(openat(folder.get(), last.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    if (!file) return missing();
+    return file;
+  }
+
+  std::string name() const {
+    const std::string bare = path.substr(0, path.find_last_not_of('/') + 1);
+    const std::string last = bare.substr(bare.rfind('/') + 1);
+    return last.empty() || last == ".." ? "." : last;
+  }
+
+  // Where a link leads in the end.
+  std::string resolved(int links_max) const {
+    const std::string target = layers::link_target(open().value_or({}).get());
+    if (target.empty() || links_max == 0) return path.starts_with('/') ? path : "/" + path;
+    return Inside{root, target.starts_with('/') ? target : parent() + target, container}.resolved(
+        links_max - 1);
+  }
+};
+
+http::Header stat_header(const Inside& inside, int file) {
+  struct stat facts{};
+  fstat(file, &facts);
+  const uint32_t type = S_ISDIR(facts.st_mode)   ? 1u << 31
+                        : S_ISLNK(facts.st_mode) ? 1u << 27
+                                                 : 0;  // Go's os.FileMode
+  const int64_t modified_s = std::clamp<int64_t>(facts.st_mtime, 1, INT64_MAX / seconds(1).ns);
+  Json out;
+  out["name"] = inside.name();
+  out["size"] = facts.st_size;
+  out["mode"] = type | (facts.st_mode & 0777);
+  out["mtime"] = json::rfc3339({seconds(modified_s).ns});
+  out["linkTarget"] = S_ISLNK(facts.st_mode) ? inside.resolved(os::kLinksMax) : "";
+  return {"X-Docker-Container-Path-Stat", base64(json::print(out))};
+}
+
+void copy_out(const CallPtr& call) {
+  ES_REPLY_TRY(const Inside inside, call, Inside::of(call));
+  local_of(call).jobs.start(
+      [call, inside](const loop::Job& job) -> Status {
+        ES_TRY(os::FileHandle file, inside.open());
+        const http::Header header = stat_header(inside, file.get());
+        layers::TreeArchive archive(
+            call->request.method == "HEAD" ? os::FileHandle() : std::move(file), inside.name());
+        return send_archive(job, *call, {header}, archive);
+      },
+      [call](const Status& sent) { finish_archive(*call, sent); });
+}
+
+class CopyIn final : public http::BodySink {
+ public:
+  CopyIn(const CallPtr& call, const Inside& inside) : client_(call->responder) {
+    // The pipe calls back on the job's thread, while the job holds the call.
+    const auto reader = std::make_shared<const loop::Job*>();
+    pipe_ = std::make_shared<layers::ChunkPipe>([reader, &client = call->responder] {
+      (*reader)->tell([&client] { client.pause_body(false); });
+    });
+    local_of(call).jobs.start(
+        [inside, reader, pipe = pipe_](const loop::Job& job) {
+          *reader = &job;
+          const auto folder = inside.open_folder(inside.path);
+          Status extracted = folder.ok() ? layers::extract_tree(*pipe, inside.root->get(),
+                                                                inside.path, os::Links::kFollowed)
+                                         : folder.error();
+          pipe->close_reader();
+          return extracted;
+        },
+        api::Call::then<void>(call, [call] { call->reply_empty(); }));
+  }
+  ~CopyIn() override {
+    if (pipe_) pipe_->abort(unavailable("the archive is incomplete"));
+  }
+
+  void on_piece(std::string_view piece) override {
+    if (!pipe_->push(std::string(piece))) client_.pause_body(true);
+  }
+  void on_end() override { std::exchange(pipe_, nullptr)->finish(); }
+
+ private:
+  http::Responder client_;
+  std::shared_ptr<layers::ChunkPipe> pipe_;
+};
+
+std::unique_ptr<http::BodySink> copy_in(const CallPtr& call) {
+  const auto inside = Inside::of(call);
+  if (inside.ok()) return std::make_unique<CopyIn>(call, *inside);
+  call->fail(inside.error());
+  return nullptr;
+}
+
+void refuse_empty_copy(const CallPtr& call) {
+  call->fail(invalid("the request has no body; send a tar archive"));
+}
+
+constexpr std::array kCopyRoutes{
+    api::Route{"GET", "/containers/{}/archive", api::Access::kAnyone, copy_out},
+    api::Route{"PUT", "/containers/{}/archive", api::Access::kAnyone, refuse_empty_copy, copy_in},
+};
+
+}  // namespace
+
+std::span<const api::Route> copy_routes() { return kCopyRoutes; }
+
+}  // namespace es::container_api

@@ -1,0 +1,210 @@
+// `docker exec`
+
+#include <fcntl.h>
+#include <sys/ioctl.h>
+
+#include <algorithm>
+
+#include "core/base/amount.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "platform/linux/crypto/sha256.h"
+#include "platform/linux/os/file.h"
+#include "services/api/routes/containers.h"
+#include "services/container_api/exec_form.h"
+#include "services/container_api/exec_relay.h"
+#include "services/container_api/container_api.h"
+#include "services/logs/docker_stream.h"
+
+namespace es::container_api {
+
+struct Exec {
+  std::string id;
+  Task task;
+  ExecForm form;
+  bool is_started = false;
+  std::optional<int> exit_code = {};
+  os::FileHandle terminal = {};  // to resize it
+
+  bool is_running() const { return is_started && !exit_code; }
+};
+
+namespace {
+
+constexpr size_t kExecsMax =
+    2 * Local::kJobsMax;  // then the oldest one that does not run is forgotten
+
+// Rows and columns
+Result<std::vector<uint32_t>> read_size(const api::Call& call) {
+  const auto rows = read_owner_id(call.query("h"));
+  const auto columns = read_owner_id(call.query("w"));
+  if (!rows || !columns) return invalid("the height and width of a terminal must be numbers");
+  return std::vector{*rows, *columns};
+}
+
+void resize_terminal(const os::FileHandle& terminal, const std::vector<uint32_t>& wanted) {
+  if (!terminal || wanted.empty()) return;
+  const winsize size{static_cast<uint16_t>(wanted[0]), static_cast<uint16_t>(wanted[1]), 0, 0};
+  ioctl(terminal.get(), TIOCSWINSZ, &size);
+}
+
+// As with Docker, only a service with OpenStdin takes input. It stays open when the client goes.
+void attach_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  if (call->flag("stdin") && task.spec->container.open_stdin) {
+    ES_REPLY_TRY(os::FileHandle input, call, local_of(call).runtime()->open_input(task.id));
+    call->responder.pass_input(std::move(input));
+  }
+  api::attach_output(call);
+}
+
+void resize_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_running_container(*call));
+  ES_REPLY_TRY(const auto size, call, read_size(*call));
+  if (task.spec->container.tty) {
+    ES_REPLY_TRY(const os::FileHandle terminal, call,
+                 local_of(call).runtime()->open_input(task.id));
+    resize_terminal(terminal, size);
+  }
+  call->reply_empty();
+}
+
+Result<std::shared_ptr<Exec>> find_exec(const CallPtr& call) {
+  for (const std::shared_ptr<Exec>& exec : local_of(call).execs) {
+    if (exec->id == call->argument(0)) return exec;
+  }
+  return not_found("No such exec instance: " + shortened(call->argument(0)));
+}
+
+void announce_exec(const api::Call& call, const Exec& exec, const std::string& action) {
+  announce(call, exec.task, action + ": " + shortened(joined_with(exec.form.command, " ")),
+           {{"execID", exec.id}});
+}
+
+void create_exec(const CallPtr& call) {
+  ES_REPLY_TRY(Task task, call, api::find_running_container(*call));
+  ES_REPLY_TRY(ExecForm form, call, read_exec_form(call->request.body));
+  if (form.command.empty()) return call->fail(invalid("No exec command specified"));
+  auto& execs = local_of(call).execs;
+  if (execs.size() == kExecsMax) execs.erase(std::ranges::find_if_not(execs, &Exec::is_running));
+  const std::string id = crypto::to_hex(*crypto::digest_from(call->control.random_bytes(32)));
+  execs.push_back(std::make_shared<Exec>(Exec{id, std::move(task), std::move(form)}));
+  announce_exec(*call, *execs.back(), "exec_create");
+  call->reply({{"Id", id}}, 201);
+}
+
+// One start of a command. Its job has it alone; the loop's thread destroys it, and so closes the
+// connection, after it has recorded the exit code.
+struct ExecRun {
+  CallPtr call;
+  std::shared_ptr<Exec> exec;
+  ExecForm form;
+  runtime::ExecPlan plan;
+  bool is_framed;
+  http::Hijacked client = {};
+
+  std::string head() const {
+    return std::string(call->request.wants_upgrade
+                           ? "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp"
+                           : "HTTP/1.1 200 OK") +
+           "\r\nContent-Type: application/vnd.docker." + (is_framed ? "multiplexed" : "raw") +
+           "-stream\r\n\r\n";
+  }
+
+  Result<int> run(const loop::Job& job) {
+    const std::string config = plan.folder.substr(0, plan.folder.rfind('/')) + "/config.json";
+    ES_TRY(const std::string described,
+           process_of(form, config, exec->task.spec->container.groups));
+    runtime::ExecProcess process;
+    ES_CHECK(process.start(plan, described, form.has_terminal));
+    ES_CHECK(job.ask<void>([this](const auto& done) {
+      if (form.is_detached) call->reply_empty();
+      client = call->responder.hijack();
+      done({});
+    }));
+    ExecRelay relay(
+        process, client,
+        {form.has_input, form.has_output, form.has_errors, form.has_terminal, is_framed}, head());
+    return relay.run(job.cancellation(), [&](int terminal) {
+      static_cast<void>(job.ask<void>([&](const auto& done) {
+        exec->terminal = os::FileHandle(fcntl(terminal, F_DUPFD_CLOEXEC, 0));
+        resize_terminal(exec->terminal, exec->form.size);
+        done({});
+      }));
+    });
+  }
+
+  void finish(const Result<int>& exit_code) const {
+    exec->exit_code = exit_code.ok() ? *exit_code : 126;
+    exec->terminal = {};
+    exec->form.env = {};
+    announce(*call, exec->task, "exec_die",
+             {{"execID", exec->id}, {"exitCode", std::to_string(*exec->exit_code)}});
+    if (exit_code.ok()) return;
+    if (form.is_detached) return call->fail(exit_code.error());
+    // Docker's client does not show the message of an error status here.
+    const std::string line = exit_code.error().message + "\r\n";
+    os::write_all(call->responder.hijack().socket.get(),
+                  head() + (is_framed ? logs::framed(line, true) : line));
+  }
+};
+
+void start_exec(const CallPtr& call) {
+  Local& local = local_of(call);
+  ES_REPLY_TRY(const auto exec, call, find_exec(call));
+  ES_REPLY_TRY(const ExecForm start, call, read_exec_form(call->request.body));
+  if (exec->is_started || local.runtime() == nullptr)
+    return call->fail({Errc::kConflict, "exec command " + exec->id + " has already run"});
+  if (const Status room = check_room_for_job(local); !room.ok()) return call->fail(room.error());
+  ES_REPLY_TRY(runtime::ExecPlan plan, call,
+               local.runtime()->plan_exec(exec->task.id, exec->id.substr(0, 12)));
+  exec->is_started = true;
+  exec->form.is_detached = start.is_detached;
+  if (!start.size.empty()) exec->form.size = start.size;
+  announce_exec(*call, *exec, "exec_start");
+  const auto run = std::make_shared<ExecRun>(
+      ExecRun{call, exec, exec->form, std::move(plan), !start.has_terminal});
+  local.jobs.start<int>([run](const loop::Job& job) { return run->run(job); },
+                        [run](const Result<int>& exit_code) { run->finish(exit_code); });
+}
+
+void resize_exec(const CallPtr& call) {
+  ES_REPLY_TRY(const auto exec, call, find_exec(call));
+  ES_REPLY_TRY(exec->form.size, call, read_size(*call));
+  resize_terminal(exec->terminal, exec->form.size);
+  call->reply_empty();
+}
+
+void inspect_exec(const CallPtr& call) {
+  ES_REPLY_TRY(const auto exec, call, find_exec(call));
+  const ExecForm& form = exec->form;
+  Json out;
+  out["ID"] = exec->id;
+  out["ContainerID"] = exec->task.id.to_string();
+  out["Running"] = exec->is_running();
+  out["ExitCode"] = exec->exit_code ? Json(*exec->exit_code) : Json();
+  out["OpenStdin"] = form.has_input;
+  out["OpenStdout"] = form.has_output;
+  out["OpenStderr"] = form.has_errors;
+  Json& process = out["ProcessConfig"];
+  process["entrypoint"] = form.command.front();
+  process["arguments"] = std::vector(form.command.begin() + 1, form.command.end());
+  process["tty"] = form.has_terminal;
+  process["user"] = form.user;
+  call->reply(out);
+}
+
+constexpr std::array kExecRoutes{
+    api::Route{"POST", "/containers/{}/exec", api::Access::kAnyone, create_exec},
+    api::Route{"POST", "/exec/{}/start", api::Access::kAnyone, start_exec},
+    api::Route{"POST", "/exec/{}/resize", api::Access::kAnyone, resize_exec},
+    api::Route{"POST", "/containers/{}/attach", api::Access::kAnyone, attach_container},
+    api::Route{"POST", "/containers/{}/resize", api::Access::kAnyone, resize_container},
+    api::Route{"GET", "/exec/{}/json", api::Access::kAnyone, inspect_exec},
+};
+
+}  // namespace
+
+std::span<const api::Route> exec_routes() { return kExecRoutes; }
+
+}  // namespace es::container_api

@@ -1,0 +1,71 @@
+#include "services/container_api/exec_form.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/runtime/user_database.h"
+#include "services/images/lenient_json.h"
+#include "services/json/read.h"
+
+namespace es::container_api {
+
+namespace {
+
+constexpr size_t kExecFormBytesMax = 256 << 10;
+
+// A name without a value removes the variable.
+void set_variable(std::vector<std::string>& env, const std::string& text) {
+  std::erase_if(env, [&](const std::string& one) {
+    return cut_at(one, '=').first == cut_at(text, '=').first;
+  });
+  if (text.find('=') != text.npos) env.push_back(text);
+}
+
+}  // namespace
+
+Result<ExecForm> read_exec_form(std::string_view body) {
+  if (body.size() > kExecFormBytesMax)
+    return Error{Errc::kLimit, "the command and its environment are larger than 256 KiB"};
+  ES_TRY(const json::Json document, json::parse(body.empty() ? "{}" : body));
+  ExecForm form;
+  json::UnknownNames unknown;
+  ES_CHECK(json::read(document, form, json::Path(unknown)));
+  if (form.is_privileged)
+    return Error{
+        Errc::kUnsupported,
+        "privileged commands are not supported; give the service the capabilities with --cap-add"};
+  if (!form.dir.empty() && form.dir[0] != '/')
+    return invalid("the working directory must be an absolute path");
+  if (form.size.size() != 2) form.size.clear();
+  return form;
+}
+
+Result<std::string> process_of(const ExecForm& form, const std::string& config_path,
+                               const std::vector<std::string>& groups) {
+  ES_TRY(const std::string text, os::read_file(config_path, json::kMaxTextBytes));
+  ES_TRY(const json::Json config, json::parse(text));
+  json::Json process = images::member(config, "process");
+  if (!process.is_object()) return corrupt(config_path + " is damaged");
+  ES_TRY(std::vector<std::string> env, images::texts_member(process, "env"));
+  if (!form.user.empty()) {
+    ES_TRY(const std::string rootfs, images::text_member(images::member(config, "root"), "path"));
+    ES_TRY(const runtime::ContainerUser user, runtime::resolve_user_in(rootfs, form.user, groups));
+    process["user"] = {
+        {"uid", user.uid}, {"gid", user.gid}, {"additionalGids", user.additional_gids}};
+    set_variable(env, "HOME=" + user.home);
+  }
+  const auto names_terminal = [](const std::string& one) { return one.starts_with("TERM="); };
+  if (form.has_terminal && std::ranges::none_of(env, names_terminal))
+    env.emplace_back("TERM=xterm");
+  for (const std::string& one : form.env) set_variable(env, one);
+  process["env"] = env;
+  process["args"] = form.command;
+  process["terminal"] = form.has_terminal;
+  if (!form.dir.empty()) process["cwd"] = form.dir;
+  if (form.has_terminal && !form.size.empty())
+    process["consoleSize"] = {{"height", form.size[0]}, {"width", form.size[1]}};
+  return json::print(process);
+}
+
+}  // namespace es::container_api

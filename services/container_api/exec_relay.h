@@ -1,0 +1,48 @@
+#pragma once
+// ExecRelay: passes bytes between a client and a command, in both directions at once. Each side
+// waits for a slow other one.
+
+#include <functional>
+#include <string>
+
+#include "platform/linux/os/cancellation.h"
+#include "platform/linux/runtime/exec_process.h"
+#include "services/http/responder.h"
+
+namespace es::container_api {
+
+class ExecRelay {
+ public:
+  struct Streams {
+    bool has_input = false;
+    bool has_output = false;
+    bool has_errors = false;
+    bool has_terminal = false;
+    bool is_framed = true;
+  };
+
+  // A client without a socket gets nothing. It gets `head` first.
+  ExecRelay(runtime::ExecProcess& process, const http::Hijacked& client, Streams streams,
+            std::string head);
+
+  // Blocks until the command has ended, and the client has its output. `on_terminal` gets the
+  // descriptor of the terminal when it arrives, and -1 when it must be closed. Returns the exit
+  // code. Errors: a cancellation.
+  Result<int> run(const os::Cancellation& cancellation,
+                  const std::function<void(int)>& on_terminal);
+
+ private:
+  void exchange(const std::function<void(int)>& on_terminal);
+  void read_client();
+  void read_command(os::FileHandle& from, bool is_ready);
+
+  runtime::ExecProcess& process_;
+  int client_;  // -1: it is gone
+  Streams streams_;
+  std::string to_client_;
+  std::string to_command_;
+  bool has_ended_ = false;
+  size_t late_bytes_ = 0;  // read after the end
+};
+
+}  // namespace es::container_api

@@ -1,0 +1,103 @@
+// `docker stats`
+
+#include <cstdlib>
+
+#include "core/base/text.h"
+#include "platform/linux/os/file.h"
+#include "services/api/routes/containers.h"
+#include "services/api/lookup.h"
+#include "services/json/time_text.h"
+#include "services/container_api/container_api.h"
+
+namespace es::container_api {
+
+namespace {
+
+// See proc_pid_net(5).
+Json network_counters(int file) {
+  constexpr const char* kNames[] = {"_bytes", "_packets", "_errors", "_dropped"};
+  const std::string text = os::read_rest(file, "net/dev", os::kSmallFileBytes).value_or("");
+  Json devices;
+  for (const std::string_view line : parts_of(text, '\n')) {
+    const std::string name(trimmed(cut_at(line, ':').first));
+    const auto numbers = parts_of(cut_at(line, ':').second, ' ');
+    for (size_t i = 0; i < std::size(kNames) && numbers.size() == 16 && name != "lo"; ++i) {
+      devices[name][std::string("rx") + kNames[i]] = std::atoll(numbers[i].data());
+      devices[name][std::string("tx") + kNames[i]] = std::atoll(numbers[8 + i].data());
+    }
+  }
+  return devices;
+}
+
+Result<Json> sample(const CallPtr& call, const Task& task) {
+  const runtime::ContainerRuntime* const containers = local_of(call).runtime();
+  if (containers == nullptr) return unavailable("this node cannot run containers");
+  ES_TRY(const os::FileHandle devices, containers->open_of_process(task.id, "net/dev"));
+  const cgroup::Usage used = containers->cgroups().usage(task.id.to_string());
+  const ports::BoardFacts board = call->control.board();
+  const int64_t limit = task.spec->resources.limits.memory_bytes;
+  Json out;
+  out["pids_stats"]["current"] = used.pids;
+  Json& cpu = out["cpu_stats"];
+  cpu["cpu_usage"]["total_usage"] = used.cpu_ns;
+  cpu["system_cpu_usage"] = static_cast<uint64_t>(os::steady_now().ns) *
+                            static_cast<uint64_t>(board.cpu_count);  // with idle time
+  cpu["online_cpus"] = board.cpu_count;
+  Json& memory = out["memory_stats"];
+  memory["usage"] = used.memory_bytes;
+  memory["limit"] = limit > 0 ? limit : board.memory_bytes;
+  memory["stats"]["inactive_file"] = used.inactive_file_bytes;
+  for (const auto& [operation, bytes] :
+       {std::pair("read", used.read_bytes), std::pair("write", used.written_bytes)})
+    out["blkio_stats"]["io_service_bytes_recursive"].push_back(
+        {{"op", operation}, {"value", bytes}});
+  if (has_own_network(*task.spec)) out["networks"] = network_counters(devices.get());
+  return out;
+}
+
+// A sample each second. Without a stream, the client gets the second one, which tells the load.
+class StatsStream {
+ public:
+  StatsStream(CallPtr call, Task task) : call_(std::move(call)), task_(std::move(task)) {}
+
+  // May destroy this object.
+  void step() {
+    const CallPtr call = call_;
+    const bool is_stream = !call->request.target.has("stream") || call->flag("stream");
+    Json now = sample(call, task_).value_or({});
+    const bool is_last = now.is_null() || (!is_stream && (timer_ || call->flag("one-shot")));
+    now["id"] = task_.id.to_string();
+    now["name"] = "/" + api::container_name(task_);
+    now["read"] = json::rfc3339(call->control.now());
+    now["preread"] = json::rfc3339(std::exchange(read_at_, call->control.now()));
+    const Json cpu = now["cpu_stats"];
+    now["precpu_stats"] = std::exchange(cpu_, cpu);
+    timer_ = call->control.after(seconds(1), [this] { step(); });
+    if (is_stream || is_last) call->responder.write(json::print(now) + "\n");
+    if (is_last) call->responder.finish();
+  }
+
+ private:
+  CallPtr call_;
+  Task task_;
+  WallTime read_at_;
+  Json cpu_ = Json::object();
+  std::unique_ptr<api::Subscription> timer_;
+};
+
+void stream_stats(const CallPtr& call) {
+  ES_REPLY_TRY(Task task, call, api::find_container(*call));
+  const auto stream = std::make_shared<StatsStream>(call, std::move(task));
+  call->responder.on_gone([stream] {});  // owns it until the answer ends
+  call->responder.start(200, {{"Content-Type", "application/json"}});
+  stream->step();
+}
+
+constexpr std::array kStatsRoutes{
+    api::Route{"GET", "/containers/{}/stats", api::Access::kAnyone, stream_stats}};
+
+}  // namespace
+
+std::span<const api::Route> stats_routes() { return kStatsRoutes; }
+
+}  // namespace es::container_api

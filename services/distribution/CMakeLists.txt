@@ -1,0 +1,1 @@
+es_module(distribution DEPS driver images registry linux_loop)

@@ -1,0 +1,24 @@
+#pragma once
+// ClusterLink: what the exchange of images needs of this node's membership.
+
+#include <optional>
+
+#include "core/driver/envelope.h"
+#include "core/state/tables.h"
+
+namespace es::distribution {
+
+class ClusterLink {
+ public:
+  virtual ~ClusterLink() = default;
+
+  virtual std::optional<NodeId> leader() const = 0;
+  virtual const state::Tables* tables() const = 0;  // null on a worker
+  virtual bool is_down(NodeId node) const = 0;
+  // `to` may be this node; the message arrives in a later turn. `address`: empty for the leader,
+  // and for an answer. Errors: those of Transport::send.
+  virtual Status send(NodeId to, const driver::Envelope& envelope,
+                      const SocketAddress& address) = 0;
+};
+
+}  // namespace es::distribution

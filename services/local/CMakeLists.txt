@@ -1,1 +1,0 @@
-es_module(local DEPS api images linux)

@@ -1,1 +1,0 @@
-es_module(supply DEPS driver images registry linux_loop)

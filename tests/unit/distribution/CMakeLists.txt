@@ -1,0 +1,1 @@
+es_unit_test(distribution LIBS es_distribution)

@@ -1,0 +1,1 @@
+es_unit_test(linux_dataplane LIBS es_linux_dataplane)

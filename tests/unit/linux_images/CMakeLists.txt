@@ -1,1 +1,0 @@
-es_unit_test(linux_images LIBS es_linux_images tp_zstd_compress)

@@ -1,0 +1,1 @@
+es_unit_test(linux_layers LIBS es_linux_layers tp_zstd_compress)

@@ -1,1 +1,0 @@
-es_unit_test(linux_network LIBS es_linux_network)

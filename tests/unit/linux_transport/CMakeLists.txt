@@ -1,0 +1,1 @@
+es_unit_test(linux_transport LIBS es_linux_transport)

@@ -1,1 +1,0 @@
-es_unit_test(supply LIBS es_supply)
