@@ -2,12 +2,12 @@ cmake_minimum_required(VERSION 3.25)
 project(edgeswarm C CXX ASM)
 
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_BINARY_DIR)
-  message(FATAL_ERROR "build into a folder of its own: ./dev build [preset]")
+  message(FATAL_ERROR "build into a directory of its own: ./dev build [preset]")
 endif()
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
-set(CMAKE_CXX_EXTENSIONS OFF) # -std=gnu++20 defines the macro `linux`, which is also a folder and a namespace here
+set(CMAKE_CXX_EXTENSIONS OFF) # -std=gnu++20 defines the macro `linux`, which is also a directory and a namespace here
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)

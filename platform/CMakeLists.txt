@@ -1,6 +1,6 @@
 es_layer(platform)
 add_subdirectory(linux)
-# The Board for the target machine; both folders define es_board.
+# The Board for the target machine; both directories define es_board.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(arm|aarch64)")
   add_subdirectory(linux-arm)
 else()

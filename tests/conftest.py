@@ -71,12 +71,12 @@ def lab():
         pytest.skip(reason)
     with Lab() as lab, pytest.MonkeyPatch.context() as patch:
         for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS"):
-            patch.setenv(variable, f"log_path={lab.folder}/sanitizer", prepend=":")
+            patch.setenv(variable, f"log_path={lab.directory}/sanitizer", prepend=":")
         yield lab
-        folder = pathlib.Path(lab.folder)
-        reports = [path.read_text(errors="replace") for path in folder.glob("sanitizer.*")]
+        directory = pathlib.Path(lab.directory)
+        reports = [path.read_text(errors="replace") for path in directory.glob("sanitizer.*")]
         # Beside ASan, GCC's UBSan ignores log_path.
-        reports += [line for path in folder.glob("*/daemon.log") for line in path.read_text(errors="replace").splitlines()
+        reports += [line for path in directory.glob("*/daemon.log") for line in path.read_text(errors="replace").splitlines()
                     if ": runtime error: " in line]
     assert not reports, "\n".join(reports)
 

@@ -101,7 +101,7 @@ std::optional<UpdateNetwork> FactBook::forget_all() {
 Instant FactBook::save(Instant now, std::vector<Effect>& effects) {
   if (unsaved_.empty()) return kNever;
   if (save_at_ == kNever) save_at_ = now + kFactSaveDelay;
-  if (now < save_at_ && unsaved_records_.size() < kUnsavedFactBytesMax) return save_at_;
+  if (now < save_at_ && unsaved_records_.size() < kMaxUnsavedFactBytes) return save_at_;
   save_all(effects);
   return kNever;
 }

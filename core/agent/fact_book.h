@@ -20,7 +20,7 @@ namespace es::agent {
 // time.
 constexpr Duration kFactSaveDelay = seconds(60);
 // Or when they take this much memory: some 10,000 changes.
-constexpr size_t kUnsavedFactBytesMax = 1 << 20;
+constexpr size_t kMaxUnsavedFactBytes = 1 << 20;
 
 // On disk under the name "network/<id>".
 struct FactRecord {

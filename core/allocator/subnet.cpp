@@ -12,10 +12,10 @@ namespace es::allocator {
 
 namespace {
 
-constexpr size_t kPoolsMax = 16;
+constexpr size_t kMaxPools = 16;
 // A network has room for a gateway and two tasks.
-constexpr uint32_t kPrefixBitsMin = 8;
-constexpr uint32_t kPrefixBitsMax = 29;
+constexpr uint32_t kMinPrefixBits = 8;
+constexpr uint32_t kMaxPrefixBits = 29;
 constexpr uint32_t kLanPrefixBits = 16;  // usual ones are not larger
 
 bool overlap(const Subnet& a, const Subnet& b) {
@@ -37,7 +37,7 @@ std::optional<ConnectedRange> connected_range(const state::Draft& draft, const S
   for (const state::Ref<Node>& node : draft.nodes()) {
     for (const std::string& text : node->description.connected_ranges) {
       const auto range = parse_subnet(text);
-      if (range && range->prefix_bits > kPrefixBitsMin && overlap(*range, subnet))
+      if (range && range->prefix_bits > kMinPrefixBits && overlap(*range, subnet))
         return ConnectedRange{*range, node->description.hostname};
     }
   }
@@ -116,13 +116,13 @@ Status check_plan(const NetworkPlan& plan) {
     return invalid(
         "the data path port must be between 1024 and 49151, and not 4790, which encrypted networks "
         "use");
-  if (plan.chosen_pools.size() > kPoolsMax)
+  if (plan.chosen_pools.size() > kMaxPools)
     return invalid("a cluster can have at most 16 address pools");
   for (const Subnet& pool : plan.pools()) {
-    if (pool.prefix_bits < kPrefixBitsMin || pool.prefix_bits > 24)
+    if (pool.prefix_bits < kMinPrefixBits || pool.prefix_bits > 24)
       return invalid("address pool " + pool.to_string() +
                      ": the prefix must be between /8 and /24");
-    if (plan.prefix_bits <= pool.prefix_bits || plan.prefix_bits > kPrefixBitsMax)
+    if (plan.prefix_bits <= pool.prefix_bits || plan.prefix_bits > kMaxPrefixBits)
       return invalid("the subnet size must be between " + std::to_string(pool.prefix_bits + 1) +
                      " and 29 for address pool " + pool.to_string());
     ES_CHECK(check_unreserved(pool));
@@ -148,9 +148,9 @@ Subnet choose_ingress(const state::Draft& draft) {
 
 Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& wished) {
   if (wished) {
-    if (wished->prefix_bits < kPrefixBitsMin || wished->prefix_bits > kPrefixBitsMax) {
+    if (wished->prefix_bits < kMinPrefixBits || wished->prefix_bits > kMaxPrefixBits) {
       return invalid("subnet " + wished->to_string() + ": the prefix must be between /" +
-                     std::to_string(kPrefixBitsMin) + " and /" + std::to_string(kPrefixBitsMax));
+                     std::to_string(kMinPrefixBits) + " and /" + std::to_string(kMaxPrefixBits));
     }
     ES_CHECK(check_unreserved(*wished));
     const std::string taken = obstacle(draft, *wished);

@@ -64,15 +64,15 @@ std::optional<std::string> AnswerCache::find(Instant now, const std::string& key
 }
 
 void AnswerCache::keep(Instant now, std::string key, std::string_view response) {
-  if (response.size() > kCachedBytesMax) return;
+  if (response.size() > kMaxCachedBytes) return;
   const auto lifetimes = lifetimes_in(response);
   // Without any record, nobody says how long.
   if (!lifetimes || lifetimes->empty() || !can_be_kept(response)) return;
-  Duration time = kCachedTimeMax;
+  Duration time = kMaxCachedTime;
   for (const size_t at : *lifetimes)
     time = std::min(time, seconds(1) * int64_t{long_at(response, at)});
   if (time <= Duration()) return;
-  if (entries_.size() >= kCachedMax) {
+  if (entries_.size() >= kMaxCached) {
     entries_.erase(
         std::ranges::min_element(entries_, {}, [](const auto& entry) { return entry.second.end; }));
   }

@@ -13,9 +13,9 @@
 
 namespace es::dns {
 
-constexpr size_t kCachedMax = 128;
-constexpr size_t kCachedBytesMax = 1'232;  // of a response; larger ones are rare
-constexpr Duration kCachedTimeMax = seconds(60);
+constexpr size_t kMaxCached = 128;
+constexpr size_t kMaxCachedBytes = 1'232;  // of a response; larger ones are rare
+constexpr Duration kMaxCachedTime = seconds(60);
 
 // Where the lifetimes of the records are in a response. Nothing if it is not whole.
 std::optional<std::vector<size_t>> lifetimes_in(std::string_view response);

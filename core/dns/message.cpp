@@ -12,13 +12,13 @@ namespace es::dns {
 
 namespace {
 
-constexpr size_t kNameMax = 255;
-constexpr size_t kLabelMax = 63;
+constexpr size_t kMaxName = 255;
+constexpr size_t kMaxLabel = 63;
 constexpr uint16_t kInternetClass = 1;
 constexpr uint16_t kAnyClass = 255;
 constexpr uint16_t kFirstQueryOnlyType = 251;  // zone transfers, and "all mail records"
 // RFC 6891 §6.2.5. The kernel never splits datagrams between processes of one machine.
-constexpr size_t kOurDatagramMax = 4'096;
+constexpr size_t kMaxOurDatagram = 4'096;
 
 // The third and fourth byte of a message
 constexpr uint8_t kIsResponse = 0x80;
@@ -45,7 +45,7 @@ std::optional<std::string> read_name(std::string_view message, size_t& at) {
   while (at < message.size()) {
     const size_t size = byte_at(message, at++);
     if (size == 0) return lowered(name);
-    if (size > kLabelMax || size >= message.size() - at || at + size - start >= kNameMax)
+    if (size > kMaxLabel || size >= message.size() - at || at + size - start >= kMaxName)
       return std::nullopt;
     if (!name.empty()) name += '.';
     for (const char c : message.substr(at, size)) {
@@ -67,8 +67,8 @@ bool read_extension(std::string_view message, Query& query) {
     if (number_at(message, at) == kExtensionType) {
       if (std::exchange(query.is_extended, true)) return false;  // only one: RFC 6891 §6.1.1
       query.extension_version = byte_at(message, at + 5);
-      query.datagram_max =
-          std::clamp<size_t>(number_at(message, at + 2), kDatagramMax, kOurDatagramMax);
+      query.max_datagram =
+          std::clamp<size_t>(number_at(message, at + 2), kMaxDatagram, kMaxOurDatagram);
     }
     const size_t size = number_at(message, at + 8);
     at += kFixedPart;
@@ -117,7 +117,7 @@ std::vector<std::string> data_of(const Answer& answer) {
   std::string& name = data.emplace_back();
   for (std::string_view rest = answer.pointer; !rest.empty();) {
     const std::string_view label = rest.substr(0, rest.find('.'));
-    ES_ASSERT(!label.empty() && label.size() <= kLabelMax);
+    ES_ASSERT(!label.empty() && label.size() <= kMaxLabel);
     name += static_cast<char>(label.size());
     name += label;
     rest.remove_prefix(std::min(rest.size(), label.size() + 1));
@@ -150,7 +150,7 @@ bool skip_name(std::string_view message, size_t& at) {
   while (at < message.size()) {
     const size_t size = byte_at(message, at++);
     if (size == 0) return true;
-    if (size > kLabelMax) return ++at <= message.size();  // a pointer ends a name
+    if (size > kMaxLabel) return ++at <= message.size();  // a pointer ends a name
     at += size;
   }
   return false;
@@ -173,7 +173,7 @@ std::variant<Query, Code> read_query(std::string_view message) {
 }
 
 std::string respond(std::string_view message, const Query& query, const Answer& answer,
-                    size_t size_max) {
+                    size_t max_size) {
   std::string response = header_for(message, answer.code);
   if (answer.code == Code::kOk || answer.code == Code::kNoSuchName)
     response[2] = static_cast<char>(response[2] | kAuthoritative);
@@ -181,7 +181,7 @@ std::string respond(std::string_view message, const Query& query, const Answer& 
   set_count(response, 4, 1);
 
   constexpr size_t kExtensionSize = 11;
-  const size_t room = size_max - (query.is_extended ? kExtensionSize : 0);
+  const size_t room = max_size - (query.is_extended ? kExtensionSize : 0);
   const uint16_t address_type = answer.ipv6_prefix != 0 ? kIpv6AddressType : kAddressType;
   const uint16_t type = answer.pointer.empty() ? address_type : kPointerType;
   size_t count = 0;
@@ -200,7 +200,7 @@ std::string respond(std::string_view message, const Query& query, const Answer& 
   if (query.is_extended) {
     response += '\0';  // the root
     add_number(response, kExtensionType);
-    add_number(response, kOurDatagramMax);
+    add_number(response, kMaxOurDatagram);
     add_long(response, static_cast<uint32_t>(answer.code) >> 4 << 24);  // RFC 6891 §6.1.3
     add_number(response, 0);
     set_count(response, 10, 1);
@@ -212,7 +212,7 @@ std::string refuse(std::string_view message, Code code) {
   ES_ASSERT(is_query(message));
   const auto query = read_question(message);
   if (!query) return header_for(message, code);
-  return respond(message, *query, Answer{code, {}, {}}, kDatagramMax);
+  return respond(message, *query, Answer{code, {}, {}}, kMaxDatagram);
 }
 
 bool has_code(std::string_view response, Code code) {

@@ -12,8 +12,8 @@
 
 namespace es::dns {
 
-constexpr size_t kDatagramMax = 512;  // without the extension of RFC 6891
-constexpr size_t kStreamMessageMax = 65'535;
+constexpr size_t kMaxDatagram = 512;  // without the extension of RFC 6891
+constexpr size_t kMaxStreamMessage = 65'535;
 constexpr size_t kHeaderSize = 12;
 
 enum class Code : uint8_t {
@@ -42,7 +42,7 @@ struct Query {
   uint16_t type = 0;
   uint16_t record_class = 0;
   size_t question_end = 0;             // in the message
-  size_t datagram_max = kDatagramMax;  // that the asker can receive
+  size_t max_datagram = kMaxDatagram;  // that the asker can receive
   bool is_extended = false;            // it knows RFC 6891
   uint8_t extension_version = 0;
 };
@@ -61,10 +61,10 @@ struct Answer {
   uint64_t ipv6_prefix = 0;  // of all these addresses; 0: they are those of IPv4
 };
 
-// `size_max`: at least kDatagramMax. If not everything fits, the response says so, and the asker
+// `max_size`: at least kMaxDatagram. If not everything fits, the response says so, and the asker
 // tries again over TCP.
 std::string respond(std::string_view message, const Query& query, const Answer& answer,
-                    size_t size_max);
+                    size_t max_size);
 // A response without records. It repeats the question if that can be read: the resolver of Go
 // ignores other responses, and waits until it times out. Pre: is_query.
 std::string refuse(std::string_view message, Code code);

@@ -201,14 +201,14 @@ ServiceId NameTable::service_of(wire::FactId fact) const {
 }
 
 std::optional<std::string> NameTable::respond(TaskId asker, std::string_view message,
-                                              size_t size_max) {
+                                              size_t max_size) {
   if (!is_query(message)) return std::string();
   const auto read = read_query(message);
   if (const Code* code = std::get_if<Code>(&read)) return refuse(message, *code);
   const Query& query = std::get<Query>(read);
   const auto found = answer(asker, query);
   if (!found) return std::nullopt;
-  return dns::respond(message, query, *found, std::max(size_max, query.datagram_max));
+  return dns::respond(message, query, *found, std::max(max_size, query.max_datagram));
 }
 
 std::optional<Answer> NameTable::answer(TaskId asker, const Query& query) {

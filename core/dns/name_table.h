@@ -56,8 +56,8 @@ class NameTable {
   ServiceId service_of(wire::FactId fact) const;
 
   // Returns the response to a message from the task; empty: there is none. Nothing: the name is not
-  // one of the cluster. `size_max`: for a message over TCP, kStreamMessageMax; otherwise 0.
-  std::optional<std::string> respond(TaskId asker, std::string_view message, size_t size_max);
+  // one of the cluster. `max_size`: for a message over TCP, kMaxStreamMessage; otherwise 0.
+  std::optional<std::string> respond(TaskId asker, std::string_view message, size_t max_size);
 
  private:
   // There may be thousands of tasks on a board with little memory, so nothing here is stored twice.

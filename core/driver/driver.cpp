@@ -8,13 +8,13 @@
 namespace es::driver {
 
 Result<std::unique_ptr<Driver>> Driver::start(
-    Ports ports, node::FirmwareOptions options, const ports::Loaded& loaded,
+    Ports ports, node::LocalNodeOptions options, const ports::Loaded& loaded,
     const std::vector<ports::AdoptedContainer>& containers) {
   Prng seeds(options.seed);
   options.seed = seeds.next();
   options.certificate_role = ports.signer.role();
   auto driver = std::unique_ptr<Driver>(new Driver(ports, seeds.next()));
-  ES_TRY(driver->node_, node::Firmware::start(std::move(options), ports.clock.now(),
+  ES_TRY(driver->node_, node::LocalNode::start(std::move(options), ports.clock.now(),
                                               ports.clock.wall(), loaded, containers));
   return driver;
 }
@@ -93,7 +93,7 @@ void Driver::arm_renewal(WallTime now) {
   const WallTime renew_at = identity::draw_renewal({span.not_before, span.not_after}, prng_);
   clock_is_behind_ = now < span.not_before;
   const Duration wait = clock_is_behind_ ? kClockLook : renew_at - now;
-  renewal_at_ = ports_.clock.now() + (wait < kRenewalPauseMin ? kRenewalPauseMin : wait);
+  renewal_at_ = ports_.clock.now() + (wait < kMinRenewalPause ? kMinRenewalPause : wait);
 }
 
 // Only managers answer boards that search the LAN for their cluster.

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/driver/host.h"
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/ports/clock.h"
 #include "core/ports/image_supply.h"
 #include "core/ports/images.h"
@@ -29,7 +29,7 @@ namespace es::driver {
 constexpr Duration kGoodbyeTime = milliseconds(100);
 
 // A certificate is not renewed sooner than this after it was installed, whatever the clock says.
-constexpr Duration kRenewalPauseMin = minutes(1);
+constexpr Duration kMinRenewalPause = minutes(1);
 constexpr Duration kClockLook = hours(1);
 
 // All of them must outlive the driver.
@@ -51,7 +51,7 @@ class Driver final : public ports::Transport::Listener {
   // Creates the node from the content of its disk. It does nothing before begin(). Errors:
   // kCorrupt; kInvalid if the disk contains no membership.
   static Result<std::unique_ptr<Driver>> start(
-      Ports ports, node::FirmwareOptions options, const ports::Loaded& loaded,
+      Ports ports, node::LocalNodeOptions options, const ports::Loaded& loaded,
       const std::vector<ports::AdoptedContainer>& containers);
   // Answers all waiting requests with "unavailable".
   ~Driver() override;
@@ -85,7 +85,7 @@ class Driver final : public ports::Transport::Listener {
   // next.
   void handle(node::EventBody body);
 
-  const node::Firmware& node() const { return *node_; }
+  const node::LocalNode& node() const { return *node_; }
 
  private:
   void say_senseless(NodeId from, const Error& error);
@@ -134,7 +134,7 @@ class Driver final : public ports::Transport::Listener {
   Prng prng_;
   // Callbacks that may run after this driver is gone hold this, and then do nothing.
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::unique_ptr<node::Firmware> node_;
+  std::unique_ptr<node::LocalNode> node_;
   // At most the events that come back at once from the effects of one step, and those that
   // receivers of answers cause.
   std::deque<node::EventBody> inbox_;

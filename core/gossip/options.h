@@ -30,8 +30,8 @@ struct Timing {
   Duration relay_timeout = milliseconds(150);
   // From suspicion to death: max when one node suspects, min when several do (Lifeguard §IV-B). A
   // node that stalls for at most min + both probe timeouts is never declared dead.
-  Duration suspicion_min = milliseconds(1'200);
-  Duration suspicion_max = milliseconds(2'400);
+  Duration min_suspicion = milliseconds(1'200);
+  Duration max_suspicion = milliseconds(2'400);
   // A node sends a new rumour at once, and then every interval until it was sent often enough.
   // Without rumours, it sends nothing.
   Duration spread_interval = milliseconds(100);

@@ -68,7 +68,7 @@ bool Gossip::is_expected_death(Instant now, const Member& member,
                                const MemberRecord& record) const {
   if (!member.suspicion || record.incarnation != member.record.incarnation) return false;
   return member.suspicion->reported_by(self_.node) ||
-         now - member.since >= options_.timing.suspicion_min / 2;
+         now - member.since >= options_.timing.min_suspicion / 2;
 }
 
 // SWIM §4.2: only the member itself raises its incarnation, to show that it is alive. It also does

@@ -38,8 +38,8 @@ Duration scaled(Duration base, size_t live_members) {
 
 Suspicion::Suspicion(const Timing& timing, Instant now, size_t live_members, NodeId reporter)
     : start_(now),
-      min_(scaled(timing.suspicion_min, live_members)),
-      max_(scaled(timing.suspicion_max, live_members)),
+      min_(scaled(timing.min_suspicion, live_members)),
+      max_(scaled(timing.max_suspicion, live_members)),
       confirmations_wanted_(confirmations_wanted(live_members)),
       reporters_(reporter.empty() ? 0 : 1, reporter) {}
 

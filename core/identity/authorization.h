@@ -1,6 +1,6 @@
 #pragma once
 // Authorization: which node may send which message to which node. One table contains all rules.
-// core/node checks it in one place (Firmware::may_say) for every message from another node, after
+// core/node checks it in one place (LocalNode::may_say) for every message from another node, after
 // the first bytes and before the rest is decoded.
 //
 // A certificate proves a node's cluster, and its role at the time the certificate was issued. Its

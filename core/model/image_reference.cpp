@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::string_view kAlgorithm = "sha256:";
 constexpr size_t kHexDigits = 64;
-constexpr size_t kNameBytesMax = 255;
-constexpr size_t kTagBytesMax = 128;
+constexpr size_t kMaxNameBytes = 255;
+constexpr size_t kMaxTagBytes = 128;
 
 bool is_lower_or_digit(char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'); }
 bool is_word(char c) { return is_lower_or_digit(c) || (c >= 'A' && c <= 'Z') || c == '_'; }
@@ -56,7 +56,7 @@ bool is_domain(std::string_view text) {
 }
 
 bool is_tag(std::string_view text) {
-  if (text.empty() || text.size() > kTagBytesMax || !is_word(text.front())) return false;
+  if (text.empty() || text.size() > kMaxTagBytes || !is_word(text.front())) return false;
   return std::all_of(text.begin(), text.end(),
                      [](char c) { return is_word(c) || c == '.' || c == '-'; });
 }
@@ -104,7 +104,7 @@ std::optional<ImageReference> ImageReference::parse(std::string_view text) {
     parts.domain = rest.substr(0, slash);
     parts.path = rest.substr(slash + 1);
   }
-  const bool sound = rest.size() <= kNameBytesMax && is_path(parts.path) &&
+  const bool sound = rest.size() <= kMaxNameBytes && is_path(parts.path) &&
                      (parts.domain.empty() || is_domain(parts.domain));
   return sound ? std::optional(parts) : std::nullopt;
 }

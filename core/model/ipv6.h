@@ -12,7 +12,7 @@ namespace es {
 
 // In bytes. RFC 8200 §5: every link carries packets of this size. Linux gives a device with less no
 // IPv6.
-constexpr uint32_t kIpv6MtuMin = 1'280;
+constexpr uint32_t kMinIpv6Mtu = 1'280;
 
 // 16 bytes, as in a packet. `prefix`: the first 64 bits.
 std::string ipv6_bytes(uint64_t prefix, uint32_t address);

@@ -44,7 +44,7 @@ Result<int64_t> wanted_log_bytes(const LogDriver& driver) {
                      (driver.name.empty() ? std::string(kJsonFile) : driver.name) + " log driver");
     }
   }
-  if (!size_bytes) return kLogBytesMax;
+  if (!size_bytes) return kMaxLogBytes;
   int64_t bytes = 0;
   return __builtin_mul_overflow(*size_bytes, files, &bytes) ? std::numeric_limits<int64_t>::max()
                                                             : bytes;

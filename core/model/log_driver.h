@@ -19,7 +19,7 @@ inline constexpr std::array kLogDrivers{kJsonFile, kMemoryLog, kNoLog};
 
 // How much of the newest output of each task is kept at most. It is in memory
 // (docs/formats/shim.md), and smaller boards keep less.
-constexpr int64_t kLogBytesMax = 2 << 20;
+constexpr int64_t kMaxLogBytes = 2 << 20;
 
 struct LogDriver {
   std::string name;  // empty: the default
@@ -31,7 +31,7 @@ struct LogDriver {
   bool operator==(const LogDriver&) const = default;
 };
 
-// How many bytes of a task's output the service wants to keep; 0: none. Default: kLogBytesMax.
+// How many bytes of a task's output the service wants to keep; 0: none. Default: kMaxLogBytes.
 // Errors: kInvalid.
 Result<int64_t> wanted_log_bytes(const LogDriver& driver);
 

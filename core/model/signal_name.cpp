@@ -24,14 +24,14 @@ constexpr Name kNames[] = {{"ABRT", 6},  {"ALRM", 14}, {"BUS", 7},   {"CHLD", 17
                            {"XCPU", 24}, {"XFSZ", 25}};
 
 constexpr int kTerm = 15;
-constexpr int kSignalMax = 64;
-constexpr int kRealTimeMin = 34;  // as programs see it: the C library reserves the first two
+constexpr int kMaxSignal = 64;
+constexpr int kMinRealTime = 34;  // as programs see it: the C library reserves the first two
 
 std::optional<int> parse_number(std::string_view text, int base) {
   int number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
-  if (number > kSignalMax - base || number + base < 1) return std::nullopt;
+  if (number > kMaxSignal - base || number + base < 1) return std::nullopt;
   return number + base;
 }
 
@@ -47,8 +47,8 @@ std::optional<int> signal_number(std::string_view name) {
   constexpr std::string_view kRealTime = "RTMIN";
   if (!equal_in_any_case(name.substr(0, kRealTime.size()), kRealTime)) return std::nullopt;
   name.remove_prefix(kRealTime.size());
-  if (name.empty()) return kRealTimeMin;
-  if (name.starts_with('+')) return parse_number(name.substr(1), kRealTimeMin);
+  if (name.empty()) return kMinRealTime;
+  if (name.starts_with('+')) return parse_number(name.substr(1), kMinRealTime);
   return std::nullopt;
 }
 

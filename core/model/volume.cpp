@@ -11,7 +11,7 @@ namespace es {
 
 namespace {
 
-constexpr size_t kMaxVolumeNameBytes = 255;  // it is the name of a folder
+constexpr size_t kMaxVolumeNameBytes = 255;  // it is the name of a directory
 constexpr size_t kMaxVolumeSettingBytes = 8 << 10;
 
 Status check_bind(const Volume& volume) {

@@ -1,5 +1,5 @@
 #pragma once
-// Volume: a folder with a name, on one node, that outlives the tasks that mount it. The cluster's
+// Volume: a directory with a name, on one node, that outlives the tasks that mount it. The cluster's
 // log knows nothing of it (docs/decisions/0016).
 
 #include <cstddef>
@@ -20,7 +20,7 @@ constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
 struct Volume {
   std::string name;
   Labels labels;
-  Labels options;  // "type", "device" and "o", as for mount(8); empty: a folder on the data disk
+  Labels options;  // "type", "device" and "o", as for mount(8); empty: a directory on the data disk
   WallTime created_at = {};
 
   static constexpr auto fields() {

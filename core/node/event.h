@@ -25,7 +25,7 @@ struct PeerMessage {
   SocketAddress address;  // the sender's address
   Message message;
 };
-// A member sent a message that it may not send (Firmware::may_say). The message was not read.
+// A member sent a message that it may not send (LocalNode::may_say). The message was not read.
 struct PeerRefused {
   PeerIdentity from;
 };

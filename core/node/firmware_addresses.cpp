@@ -10,12 +10,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
 // What a living member says by gossip about itself is never older than the tables.
-SocketAddress Firmware::present_address(const wire::ManagerAddress& manager) const {
+SocketAddress LocalNode::present_address(const wire::ManagerAddress& manager) const {
   if (manager.node == membership_.node) return options_.address;
   const auto member = gossip_.members().find(manager.node);
   if (member == gossip_.members().end() ||
@@ -24,7 +24,7 @@ SocketAddress Firmware::present_address(const wire::ManagerAddress& manager) con
   return {member->second.record.address.ip, manager.address.port};
 }
 
-void Firmware::set_managers(Step& step, std::vector<wire::ManagerAddress> managers) {
+void LocalNode::set_managers(Step& step, std::vector<wire::ManagerAddress> managers) {
   if (managers.empty()) return;
   for (wire::ManagerAddress& manager : managers) manager.address = present_address(manager);
   note_former_managers(managers);
@@ -32,7 +32,7 @@ void Firmware::set_managers(Step& step, std::vector<wire::ManagerAddress> manage
   use_managers(step, std::move(managers));
 }
 
-void Firmware::use_managers(Step& step, std::vector<wire::ManagerAddress> managers) {
+void LocalNode::use_managers(Step& step, std::vector<wire::ManagerAddress> managers) {
   if (managers == membership_.managers) return;
   link_.set_managers(managers);
   if (replica_) {
@@ -43,7 +43,7 @@ void Firmware::use_managers(Step& step, std::vector<wire::ManagerAddress> manage
   gossip_.set_seeds(step.now, gossip_seeds());
 }
 
-void Firmware::manager_is_at(Step& step, NodeId node, const SocketAddress& address) {
+void LocalNode::manager_is_at(Step& step, NodeId node, const SocketAddress& address) {
   if (address.empty() || node == membership_.node) return;
   std::vector<wire::ManagerAddress> managers = membership_.managers;
   for (wire::ManagerAddress& manager : managers) {
@@ -52,7 +52,7 @@ void Firmware::manager_is_at(Step& step, NodeId node, const SocketAddress& addre
   use_managers(step, std::move(managers));
 }
 
-void Firmware::gossip_speaks_of(Step& step, const gossip::MemberRecord& record) {
+void LocalNode::gossip_speaks_of(Step& step, const gossip::MemberRecord& record) {
   if (record.state != gossip::MemberState::kAlive) return;
   for (const wire::ManagerAddress& manager : membership_.managers) {
     if (manager.node != record.node || manager.address.ip == record.address.ip) continue;
@@ -61,7 +61,7 @@ void Firmware::gossip_speaks_of(Step& step, const gossip::MemberRecord& record) 
 }
 
 // Post: other nodes learn the address from the next Register and by gossip.
-void Firmware::move_to(SocketAddress address) {
+void LocalNode::move_to(SocketAddress address) {
   options_.address = std::move(address);
   membership_.address = options_.address;
   for (wire::ManagerAddress& manager : membership_.managers) {
@@ -73,7 +73,7 @@ void Firmware::move_to(SocketAddress address) {
   membership_dirty_ = true;
 }
 
-void Firmware::on(Step& step, const AddressChanged& event) {
+void LocalNode::on(Step& step, const AddressChanged& event) {
   if (event.address == options_.address || kept_out_) return;
   step.log("the address of this node changed from " + options_.address.to_string() + " to " +
            event.address.to_string());
@@ -84,7 +84,7 @@ void Firmware::on(Step& step, const AddressChanged& event) {
 }
 
 // Asks these managers at once. One that leads, or knows the leader, makes a new session possible.
-void Firmware::on(Step& step, const ManagersFound& event) {
+void LocalNode::on(Step& step, const ManagersFound& event) {
   if (kept_out_) return;
   std::vector<SocketAddress> seeds = gossip_seeds();
   for (const wire::ManagerAddress& found : event.managers) {
@@ -96,23 +96,23 @@ void Firmware::on(Step& step, const ManagersFound& event) {
   gossip_.join(step.now, std::move(seeds));
 }
 
-void Firmware::on(Step& step, const SecretDrawn& event) {
+void LocalNode::on(Step& step, const SecretDrawn& event) {
   if (leader_) leader_->secret_drawn(step.now, event.secret);
 }
 
 // Every member has a session with the leader, even the leader itself. If this node has none for a
 // while, there is no leader, or its address is unknown. In both cases, it helps to find other
 // managers.
-void Firmware::seek_managers(Step& step) {
+void LocalNode::seek_managers(Step& step) {
   if (link_.session() != 0) {
     seek_at_ = kNever;
-    seek_pause_ = kSeekPauseMin;
+    seek_pause_ = kMinSeekPause;
     return;
   }
   if (seek_at_ == kNever) seek_at_ = step.now + kSeekAfter;
   if (step.now < seek_at_) return;
   seek_at_ = step.now + seek_pause_;
-  seek_pause_ = std::min(seek_pause_ * 2, kSeekPauseMax);
+  seek_pause_ = std::min(seek_pause_ * 2, kMaxSeekPause);
   step.out.add(SeekManagers{});
   ask_unheard(step);
 }

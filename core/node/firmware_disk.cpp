@@ -8,12 +8,12 @@
 
 #include <algorithm>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/node/versions.h"
 
 namespace es::node {
 
-void Firmware::on(Step& step, const Persisted& event) {
+void LocalNode::on(Step& step, const Persisted& event) {
   const bool is_late = writes_.unanswered(step.now) >= kDiskPatience;
   for (const WriteQueue::Done& done : writes_.done(step.now, event.id, event.status)) {
     for (const uint64_t raft_batch : done.raft_batches) {
@@ -33,7 +33,7 @@ void Firmware::on(Step& step, const Persisted& event) {
   step.log("the data disk is responding again");
 }
 
-void Firmware::disk_failed(Step& step, const Error& error) {
+void LocalNode::disk_failed(Step& step, const Error& error) {
   disk_trouble_ = error.message;
   disk_hangs_ = false;
   step.log(
@@ -52,12 +52,12 @@ void Firmware::disk_failed(Step& step, const Error& error) {
   reopen_at_ = step.now + reopen_pause_;
 }
 
-std::optional<std::string> Firmware::disk_trouble() const {
+std::optional<std::string> LocalNode::disk_trouble() const {
   if (disk_trouble_ || !disk_hangs_) return disk_trouble_;
   return "the data disk is not responding";
 }
 
-std::optional<Error> Firmware::trouble() const {
+std::optional<Error> LocalNode::trouble() const {
   if (outdated_) return Error{Errc::kPrecondition, kOutdated};
   const auto disk = disk_trouble();
   return disk ? std::optional(Error{Errc::kIo, *disk}) : std::nullopt;
@@ -65,7 +65,7 @@ std::optional<Error> Firmware::trouble() const {
 
 // The other managers continue, and so do the tasks of this node. Nothing is written after the last
 // entry that this version understands, so an updated daemon continues from there.
-void Firmware::stand_back(Step& step) {
+void LocalNode::stand_back(Step& step) {
   outdated_ = true;
   step.log(kOutdated);
   leader_.reset();
@@ -75,20 +75,20 @@ void Firmware::stand_back(Step& step) {
 
 // New commands are refused at once, waiting ones when their time is over. Reads continue, because
 // they may need no write.
-void Firmware::watch_writes(Step& step) {
+void LocalNode::watch_writes(Step& step) {
   if (disk_hangs_ || writes_.unanswered(step.now) < kDiskPatience) return;
   disk_hangs_ = true;
   step.log("the data disk has not finished a write for " +
            std::to_string(kDiskPatience.ms() / 1'000) + " s");
 }
 
-void Firmware::look_at_disk(Step& step) {
+void LocalNode::look_at_disk(Step& step) {
   if (step.now < reopen_at_) return;
   reopen_at_ = kNever;  // until the answer
   step.out.add(ReopenStore{});
 }
 
-void Firmware::on(Step& step, const StoreReopened& event) {
+void LocalNode::on(Step& step, const StoreReopened& event) {
   if (!disk_trouble_) return;
   Status works = event.loaded.ok() ? Status() : Status(event.loaded.error());
   if (works.ok() && replica_) works = restart_replica(*event.loaded);
@@ -103,11 +103,11 @@ void Firmware::on(Step& step, const StoreReopened& event) {
     step.log("the disk still does not work: " + works.error().message);
   }
   disk_trouble_ = works.error().message;
-  reopen_pause_ = std::min(reopen_pause_ * 2, kReopenPauseMax);
+  reopen_pause_ = std::min(reopen_pause_ * 2, kMaxReopenPause);
   reopen_at_ = step.now + reopen_pause_;
 }
 
-Status Firmware::restart_replica(const ports::Loaded& loaded) {
+Status LocalNode::restart_replica(const ports::Loaded& loaded) {
   ES_TRY(auto replica,
          Replica::start(membership_.raft_id, prng_.next(),
                         writes_.owes_reset() ? writes_.owed_log() : loaded, options_.bounds));

@@ -1,12 +1,12 @@
 // How a node handles each event.
 
 #include "core/identity/node_words.h"
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/node/versions.h"
 
 namespace es::node {
 
-void Firmware::on(Step& step, const PeerMessage& event) {
+void LocalNode::on(Step& step, const PeerMessage& event) {
   if (kept_out_) return;
   const identity::Sender sender = sender_of(event.from, step.now);
   if (!may_say(event.from, kind_of(event.message.body), step.now))
@@ -34,7 +34,7 @@ void Firmware::on(Step& step, const PeerMessage& event) {
 }
 
 // Checks what a node says about itself. Refusals are logged now and then.
-bool Firmware::is_sound(Step& step, NodeId node, const wire::Register& registration) {
+bool LocalNode::is_sound(Step& step, NodeId node, const wire::Register& registration) {
   Status sound = identity::check_description(registration.description);
   if (sound.ok() && !registration.address.ip.empty())
     sound = identity::check_address(registration.address);
@@ -47,19 +47,19 @@ bool Firmware::is_sound(Step& step, NodeId node, const wire::Register& registrat
   return false;
 }
 
-wire::StatusReport Firmware::tidied(wire::StatusReport report) {
+wire::StatusReport LocalNode::tidied(wire::StatusReport report) {
   std::erase_if(report.observations, [](wire::TaskObservation& seen) {
     return !identity::tidy_observation(seen.status);
   });
   return report;
 }
 
-void Firmware::on(Step& step, const PeerRefused& event) {
+void LocalNode::on(Step& step, const PeerRefused& event) {
   if (kept_out_) return;
   turn_away(step, sender_of(event.from, step.now), event.from.node);
 }
 
-void Firmware::on(Step& step, const StrangerMessage& event) {
+void LocalNode::on(Step& step, const StrangerMessage& event) {
   const auto* request = std::get_if<wire::JoinRequest>(&event.message.body);
   if (request == nullptr) {
     ++refused_messages_;
@@ -81,14 +81,14 @@ void Firmware::on(Step& step, const StrangerMessage& event) {
   desk_.join(step, event.connection, std::move(forwarded));
 }
 
-void Firmware::on(Step& step, const PeerLost& event) {
+void LocalNode::on(Step& step, const PeerLost& event) {
   if (kept_out_) return;
   door_.lost(event.node);
   if (replica_) replica_->peer_lost(event.node);
   if (link_.lost(step.now, event.node)) agent_.session_closed();
 }
 
-void Firmware::on(Step& step, const BulkLost& event) {
+void LocalNode::on(Step& step, const BulkLost& event) {
   if (kept_out_) return;
   if (replica_) replica_->bulk_lost(event.node);
   if (leader_) leader_->bulk_lost(step, event.node);
@@ -97,35 +97,35 @@ void Firmware::on(Step& step, const BulkLost& event) {
     link_.check_now(step.now);
 }
 
-void Firmware::on(Step&, const AssignmentsUnsent& event) {
+void LocalNode::on(Step&, const AssignmentsUnsent& event) {
   if (leader_) leader_->assignments_unsent(event.node);
 }
 
-void Firmware::on(Step& step, const CommandUnsent& event) {
+void LocalNode::on(Step& step, const CommandUnsent& event) {
   desk_.command_unsent(step.now, event.request);
 }
 
-void Firmware::on(Step& step, const GossipDatagram& event) {
+void LocalNode::on(Step& step, const GossipDatagram& event) {
   if (!kept_out_) gossip_.receive(step.now, event.from, event.bytes);
 }
 
-void Firmware::on(Step& step, const GossipSync& event) {
+void LocalNode::on(Step& step, const GossipSync& event) {
   if (!kept_out_) gossip_.receive_sync(step.now, event.bytes);
 }
 
-void Firmware::on(Step& step, const TaskPrepared& event) {
+void LocalNode::on(Step& step, const TaskPrepared& event) {
   agent_.prepared(step.wall, event.task, event.outcome);
 }
 
-void Firmware::on(Step& step, const ContainerProbed& event) {
+void LocalNode::on(Step& step, const ContainerProbed& event) {
   agent_.probed(step.now, step.wall, event.task, event.probe);
 }
 
-void Firmware::on(Step& step, const ContainerChanged& event) {
+void LocalNode::on(Step& step, const ContainerChanged& event) {
   agent_.container_event(step.wall, event.task, event.event);
 }
 
-void Firmware::on(Step& step, const ClientCommand& event) {
+void LocalNode::on(Step& step, const ClientCommand& event) {
   const auto refuse = [&](const Error& error) {
     step.out.add(AnswerCommand{event.request, error});
   };
@@ -138,7 +138,7 @@ void Firmware::on(Step& step, const ClientCommand& event) {
   desk_.command(step, event.request, event.command);
 }
 
-void Firmware::on(Step& step, const ClientRead& event) {
+void LocalNode::on(Step& step, const ClientRead& event) {
   if (kept_out_)
     step.out.add(AnswerRead{event.request, Error{Errc::kUnavailable, *kept_out_}});
   else if (outdated_ || disk_trouble_)
@@ -149,26 +149,26 @@ void Firmware::on(Step& step, const ClientRead& event) {
     step.out.add(AnswerRead{event.request, unavailable("this node is not a manager")});
 }
 
-void Firmware::on(Step& step, const CertificateSigned& event) {
+void LocalNode::on(Step& step, const CertificateSigned& event) {
   if (leader_) leader_->certificate_signed(step, event);
 }
 
-void Firmware::on(Step& step, const SigningRequestMade& event) {
+void LocalNode::on(Step& step, const SigningRequestMade& event) {
   if (!link_.leader()) return;
   certificate_asked_ = true;
   step.send(*link_.leader(), wire::CertificateRequest{event.signing_request});
 }
 
-void Firmware::on(Step& step, const CertificateInstalled& event) {
+void LocalNode::on(Step& step, const CertificateInstalled& event) {
   certificate_installed(step, event.status);
 }
 
-void Firmware::on(Step& step, const CertificateRenewalDue&) {
+void LocalNode::on(Step& step, const CertificateRenewalDue&) {
   if (kept_out_) return;
   certificate_retry_ = step.now;
 }
 
-void Firmware::on(Step& step, const DescriptionChanged& event) {
+void LocalNode::on(Step& step, const DescriptionChanged& event) {
   if (options_.description == event.description) return;
   options_.description = event.description;
   agent_.describe(event.description);
@@ -176,14 +176,14 @@ void Firmware::on(Step& step, const DescriptionChanged& event) {
   link_.reopen(step.now);
 }
 
-void Firmware::on(Step& step, const LeaveRequested&) {
+void LocalNode::on(Step& step, const LeaveRequested&) {
   // A node that is kept out has no leader
   if (link_.leader()) step.send(*link_.leader(), Leaving{});
   end_membership(step, "it left the cluster");
 }
 
 // settle() does everything else that depends on time.
-void Firmware::on(Step& step, const Tick&) {
+void LocalNode::on(Step& step, const Tick&) {
   if (step.now < certificate_retry_) return;
   certificate_retry_ = step.now + kCertificateRetry;
   step.out.add(MakeSigningRequest{});

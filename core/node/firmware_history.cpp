@@ -4,13 +4,13 @@
 // whole log, it does not lead, and votes only for managers that have at least as much as it had.
 
 #include "core/base/planted_bug.h"
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
 // Accepts the note only from the board that this manager follows. Another board with the same
 // identity may lead elsewhere.
-void Firmware::receive_history_note(NodeId from, const HistoryNote& message, uint64_t incarnation) {
+void LocalNode::receive_history_note(NodeId from, const HistoryNote& message, uint64_t incarnation) {
   if (!replica_ || replica_->is_halted() || replica_->leads()) return;
   const LeadersStart& leader = leaders_start_;
   const bool is_the_leaders =
@@ -19,7 +19,7 @@ void Firmware::receive_history_note(NodeId from, const HistoryNote& message, uin
 }
 
 // Returns the index at which the tables are known to differ from the leader's; 0: none.
-raft::Index Firmware::compare_histories() {
+raft::Index LocalNode::compare_histories() {
   if (replica_->leads() || leaders_history_->term != replica_->raft().term()) {
     leaders_history_.reset();
     return 0;
@@ -32,7 +32,7 @@ raft::Index Firmware::compare_histories() {
   return finding == History::Finding::kDiffers && !ES_PLANTED(histories_not_compared) ? index : 0;
 }
 
-void Firmware::begin_anew(Step& step, uint64_t index) {
+void LocalNode::begin_anew(Step& step, uint64_t index) {
   step.log(
       "this manager's state differs from the leader's, although both applied the log up to entry " +
       std::to_string(index) +

@@ -7,7 +7,7 @@
 
 #include <utility>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
@@ -23,7 +23,7 @@ constexpr uint64_t kMaxStartsMissed = 1'000'000;
 
 }  // namespace
 
-bool Firmware::judges(NodeId node) const {
+bool LocalNode::judges(NodeId node) const {
   if (!replica_ || replica_->is_halted() || node == membership_.node) return false;
   if (leader_) return true;
   const auto leader = replica_->leader();
@@ -32,11 +32,11 @@ bool Firmware::judges(NodeId node) const {
 
 // Decisions from an older term belong to another leader. A board that was kept out then stays out
 // by itself.
-void Firmware::enter_door_term() {
+void LocalNode::enter_door_term() {
   if (std::exchange(door_term_, replica_->raft().term()) != replica_->raft().term()) door_ = {};
 }
 
-bool Firmware::let_in(Step& step, NodeId from, const wire::Register& registration) {
+bool LocalNode::let_in(Step& step, NodeId from, const wire::Register& registration) {
   if (!judges(from)) return true;
   const auto row = replica_->tables().node(from);
   if (!row) return true;
@@ -68,7 +68,7 @@ bool Firmware::let_in(Step& step, NodeId from, const wire::Register& registratio
 // Messages from a board that is kept out are ignored. A leader of raft also ignores a board that is
 // not let in yet while another one speaks for the node. Above all, it must not count an
 // acknowledgement of an entry that the other board may not have.
-bool Firmware::is_another_board(NodeId from, const Message& message) {
+bool LocalNode::is_another_board(NodeId from, const Message& message) {
   if (!replica_ || std::holds_alternative<wire::Register>(message.body) ||
       std::holds_alternative<IdentityAnswer>(message.body)) {
     return false;
@@ -91,7 +91,7 @@ bool Firmware::is_another_board(NodeId from, const Message& message) {
 //
 // A board that keeps leading in an older term has its own majority of copies. It never hears of the
 // newer term, because the answers go to the other board.
-bool Firmware::is_another_leader(Step& step, NodeId from, const raft::Message& message,
+bool LocalNode::is_another_leader(Step& step, NodeId from, const raft::Message& message,
                                  uint64_t incarnation) {
   if (incarnation == 0 || !raft::is_from_leader(message.body)) return false;
   if (message.term < replica_->raft().term()) {
@@ -110,13 +110,13 @@ bool Firmware::is_another_leader(Step& step, NodeId from, const raft::Message& m
 }
 
 // The board has not received the verdict, or had no connection when it was sent.
-void Firmware::repeat_verdict(Step& step, NodeId from, uint64_t incarnation) {
+void LocalNode::repeat_verdict(Step& step, NodeId from, uint64_t incarnation) {
   if (!door_.is_kept_out(from, incarnation) || step.now < next_verdict_) return;
   next_verdict_ = step.now + kQuestionPause;
   step.send_everywhere(from, {}, Duplicate{incarnation, 0});
 }
 
-void Firmware::keep_door(Step& step) {
+void LocalNode::keep_door(Step& step) {
   if (!replica_ || replica_->is_halted()) return;
   enter_door_term();
   for (const Doorkeeper::LetIn& in : door_.take_let_in(step.now)) {
@@ -129,11 +129,11 @@ void Firmware::keep_door(Step& step) {
   }
 }
 
-void Firmware::receive_identity_question(Step& step, NodeId from, const IdentityQuestion& message) {
+void LocalNode::receive_identity_question(Step& step, NodeId from, const IdentityQuestion& message) {
   step.send_everywhere(from, {}, IdentityAnswer{message.question, incarnation_, {}, 0});
 }
 
-void Firmware::receive_identity_answer(Step& step, NodeId from, const IdentityAnswer& message) {
+void LocalNode::receive_identity_answer(Step& step, NodeId from, const IdentityAnswer& message) {
   if (!judges(from)) return;
   const auto out = door_.answered(step.now, from, message.question, message.incarnation);
   if (!out) return;
@@ -142,7 +142,7 @@ void Firmware::receive_identity_answer(Step& step, NodeId from, const IdentityAn
 }
 
 // Tells both boards, if both are connected. The copy is also told when it registers again.
-void Firmware::tell_kept_out(Step& step, const Doorkeeper::KeptOut& out) {
+void LocalNode::tell_kept_out(Step& step, const Doorkeeper::KeptOut& out) {
   const auto row = replica_->tables().node(out.node);
   const std::string name =
       row ? row->description.hostname + " (" + out.node.to_string() + ")" : out.node.to_string();
@@ -156,7 +156,7 @@ void Firmware::tell_kept_out(Step& step, const Doorkeeper::KeptOut& out) {
                        Duplicate{out.registration.incarnation, out.registration.starts});
 }
 
-void Firmware::receive_duplicate(Step& step, NodeId, const Duplicate& message) {
+void LocalNode::receive_duplicate(Step& step, NodeId, const Duplicate& message) {
   if (message.incarnation == incarnation_) return stay_out(step);
   // The copy may have sent gossip with a later start count, which makes this node's gossip look
   // old.
@@ -168,7 +168,7 @@ void Firmware::receive_duplicate(Step& step, NodeId, const Duplicate& message) {
   copy_is_kept_out(step, message.incarnation);
 }
 
-void Firmware::copy_is_kept_out(Step& step, uint64_t incarnation) {
+void LocalNode::copy_is_kept_out(Step& step, uint64_t incarnation) {
   if (std::exchange(duplicate_told_, incarnation) == incarnation) return;
   step.log(
       "another board uses a copy of this node's identity (a copied SD card?) and is kept out of "
@@ -177,7 +177,7 @@ void Firmware::copy_is_kept_out(Step& step, uint64_t incarnation) {
 
 // The membership stays as it is until the operator acts, because it is as valid as the other
 // board's.
-void Firmware::stay_out(Step& step) {
+void LocalNode::stay_out(Step& step) {
   if (kept_out_) return;
   kept_out_ = kStaysOut;
   step.log(*kept_out_);

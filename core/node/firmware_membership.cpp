@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/model/removed_nodes.h"
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -21,7 +21,7 @@ bool lists(const std::vector<wire::ManagerAddress>& managers, NodeId node) {
 // Gossip ignores removed nodes, but remembers them only in memory. A worker has no tables, so it
 // uses the leader's list. A removed node may be a member again if the managers were restored from
 // older copies of their disks.
-void Firmware::forget_removed() {
+void LocalNode::forget_removed() {
   if (replica_) {
     for (const auto& [id, node] : replica_->tables().rows<es::Node>()) gossip_.remember(id);
   }
@@ -31,7 +31,7 @@ void Firmware::forget_removed() {
   }
 }
 
-void Firmware::note_former_managers(const std::vector<wire::ManagerAddress>& managers) {
+void LocalNode::note_former_managers(const std::vector<wire::ManagerAddress>& managers) {
   std::vector<NodeId>& former = membership_.former_managers;
   for (const wire::ManagerAddress& before : membership_.managers) {
     if (!lists(managers, before.node) && before.node != membership_.node)
@@ -40,7 +40,7 @@ void Firmware::note_former_managers(const std::vector<wire::ManagerAddress>& man
   std::erase_if(former, [&](NodeId node) { return lists(managers, node); });
 }
 
-void Firmware::set_removed(std::vector<NodeId> removed) {
+void LocalNode::set_removed(std::vector<NodeId> removed) {
   if (removed.size() > kMaxRemovedNodes) return;  // no leader sends more
   std::erase(removed, membership_.node);          // only a Removed message says that
   if (removed == membership_.removed_nodes) return;
@@ -49,7 +49,7 @@ void Firmware::set_removed(std::vector<NodeId> removed) {
   forget_removed();
 }
 
-std::vector<SocketAddress> Firmware::gossip_seeds() const {
+std::vector<SocketAddress> LocalNode::gossip_seeds() const {
   std::vector<SocketAddress> seeds;
   for (const wire::ManagerAddress& manager : membership_.managers) {
     if (manager.node != membership_.node)
@@ -59,7 +59,7 @@ std::vector<SocketAddress> Firmware::gossip_seeds() const {
 }
 
 // In both directions, the certificate comes first, because it decides what a node may do.
-void Firmware::take_role(Step& step, NodeRole role, uint64_t raft_id) {
+void LocalNode::take_role(Step& step, NodeRole role, uint64_t raft_id) {
   if (role == membership_.role) {
     wanted_raft_id_ = 0;
     // This node was demoted and promoted while it was away. Raft has dropped its old id and waits
@@ -78,7 +78,7 @@ void Firmware::take_role(Step& step, NodeRole role, uint64_t raft_id) {
   ask_for_certificate(step);
 }
 
-void Firmware::ask_for_certificate(Step& step) {
+void LocalNode::ask_for_certificate(Step& step) {
   if (certificate_retry_ != kNever) return;
   certificate_retry_ = step.now + kCertificateRetry;
   step.out.add(MakeSigningRequest{});
@@ -86,7 +86,7 @@ void Firmware::ask_for_certificate(Step& step) {
 
 // Accepts a certificate only if this node requested it. The role changes when the certificate is in
 // use. One that cannot be read changes nothing, and is requested again.
-void Firmware::receive_certificate_reply(Step& step, NodeId from,
+void LocalNode::receive_certificate_reply(Step& step, NodeId from,
                                          const wire::CertificateReply& message) {
   if (!follows(from) || !certificate_asked_ || installing_ || message.role > NodeRole::kManager)
     return;
@@ -95,7 +95,7 @@ void Firmware::receive_certificate_reply(Step& step, NodeId from,
   step.out.add(InstallCertificate{message.role, message.certificate, message.authorities});
 }
 
-void Firmware::certificate_installed(Step& step, const Status& status) {
+void LocalNode::certificate_installed(Step& step, const Status& status) {
   if (!installing_) return;
   const NodeRole role = *std::exchange(installing_, std::nullopt);
   if (!status.ok()) {
@@ -114,14 +114,14 @@ void Firmware::certificate_installed(Step& step, const Status& status) {
     become_worker(step);
 }
 
-void Firmware::become_manager(Step& step) {
+void LocalNode::become_manager(Step& step) {
   if (wanted_raft_id_ == 0) return;  // the leader changed its mind, and will say so
   start_replica(std::exchange(wanted_raft_id_, 0));
   step.log("this node is now a manager");
 }
 
 // A new member of raft starts with an empty log.
-void Firmware::start_replica(uint64_t raft_id) {
+void LocalNode::start_replica(uint64_t raft_id) {
   membership_.role = NodeRole::kManager;
   membership_.raft_id = raft_id;
   leader_.reset();
@@ -134,7 +134,7 @@ void Firmware::start_replica(uint64_t raft_id) {
   for (const wire::ManagerAddress& manager : membership_.managers) replica_->add_address(manager);
 }
 
-void Firmware::become_worker(Step& step) {
+void LocalNode::become_worker(Step& step) {
   membership_.role = NodeRole::kWorker;
   membership_.raft_id = 0;
   leader_.reset();
@@ -149,7 +149,7 @@ void Firmware::become_worker(Step& step) {
 // Deletes the log in the same transaction that changes the role. A power failure between the two
 // could leave a manager with its old raft id but without its vote. It could then vote twice in a
 // term.
-void Firmware::write_fresh_membership() {
+void LocalNode::write_fresh_membership() {
   writes_.forget_raft();
   ports::Batch batch;
   batch.reset_log = true;
@@ -158,7 +158,7 @@ void Firmware::write_fresh_membership() {
   writes_.add(std::move(batch));
 }
 
-void Firmware::save_membership(Instant now) {
+void LocalNode::save_membership(Instant now) {
   membership_dirty_ = false;
   next_membership_ = now + kMembershipPause;
   ports::Batch batch;
@@ -166,7 +166,7 @@ void Firmware::save_membership(Instant now) {
   writes_.add(std::move(batch));
 }
 
-void Firmware::end_membership(Step& step, std::string reason) {
+void LocalNode::end_membership(Step& step, std::string reason) {
   if (left_) return;
   agent_.stop_all(step.wall);
   pump_agent(step);
@@ -180,7 +180,7 @@ void Firmware::end_membership(Step& step, std::string reason) {
 
 // Sends a few rounds of gossip, a tenth of a second apart, so that the other nodes need not wait
 // for their timeouts. Returns when the next round is due.
-Instant Firmware::say_goodbye(Step& step) {
+Instant LocalNode::say_goodbye(Step& step) {
   if (gossip_.self().state != gossip::MemberState::kLeft) return kNever;
   gossip_.tick(step.now);
   pump_gossip(step);

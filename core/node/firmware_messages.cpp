@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/overloaded.h"
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -19,7 +19,7 @@ bool same_nodes(const std::vector<wire::ManagerAddress>& a,
 
 }  // namespace
 
-void Firmware::receive(Step& step, const PeerIdentity& from, const SocketAddress& address,
+void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddress& address,
                        const Message& whole) {
   const NodeId sender = from.node;
   std::visit(
@@ -85,7 +85,7 @@ void Firmware::receive(Step& step, const PeerIdentity& from, const SocketAddress
 // While too much waits for the disk, drops messages that cause more writes, as a network might. The
 // leader sends them again. Votes and heartbeats are accepted, because a slow disk is no reason for
 // an election.
-void Firmware::receive_raft(Step& step, NodeId from, const SocketAddress& address,
+void LocalNode::receive_raft(Step& step, NodeId from, const SocketAddress& address,
                             const raft::Message& message, uint64_t incarnation) {
   if (!replica_) return;
   if (replica_->is_halted()) return refuse_rest(step, from, address, message);
@@ -97,13 +97,13 @@ void Firmware::receive_raft(Step& step, NodeId from, const SocketAddress& addres
 }
 
 // Returns false if this node does not lead, or if too many requests wait already.
-bool Firmware::keep_early(NodeId from, Body body) {
+bool LocalNode::keep_early(NodeId from, Body body) {
   if (!replica_ || !replica_->leads() || early_requests_.size() == kMaxEarlyRequests) return false;
   early_requests_.emplace_back(from, Message{std::move(body)});
   return true;
 }
 
-void Firmware::ask_leader(Step& step, NodeId from, const CommandRequest& message) {
+void LocalNode::ask_leader(Step& step, NodeId from, const CommandRequest& message) {
   if (leader_) return leader_->command(step, from, message);
   if (keep_early(from, message)) return;
   if (replica_ && replica_->leads())
@@ -114,7 +114,7 @@ void Firmware::ask_leader(Step& step, NodeId from, const CommandRequest& message
   step.send(from, {}, std::move(reply));
 }
 
-void Firmware::ask_leader(Step& step, NodeId from, const wire::JoinRequest& message) {
+void LocalNode::ask_leader(Step& step, NodeId from, const wire::JoinRequest& message) {
   if (leader_) return leader_->join(step, from, message);
   if (keep_early(from, message)) return;
   wire::JoinReply reply;
@@ -126,7 +126,7 @@ void Firmware::ask_leader(Step& step, NodeId from, const wire::JoinRequest& mess
 
 // A manager that this node trusts has named the leader. So that node is a manager, too, even if it
 // was promoted while this node was away.
-void Firmware::leader_named(Step& step, uint64_t term, const wire::ManagerAddress& leader) {
+void LocalNode::leader_named(Step& step, uint64_t term, const wire::ManagerAddress& leader) {
   if (leader.node.empty()) return;
   vouched_for_ = leader.node;
   wire::ManagerAddress present = leader;
@@ -135,12 +135,12 @@ void Firmware::leader_named(Step& step, uint64_t term, const wire::ManagerAddres
   if (const auto manager = link_.next_to_ask(step.now)) send_register(step, *manager);
 }
 
-void Firmware::send_register(Step& step, const wire::ManagerAddress& to) {
+void LocalNode::send_register(Step& step, const wire::ManagerAddress& to) {
   step.send(to, wire::Register{options_.description, options_.address, incarnation_, starts_.count,
                                options_.bounds.feature_level});
 }
 
-void Firmware::receive_register(Step& step, NodeId from, const wire::Register& message) {
+void LocalNode::receive_register(Step& step, NodeId from, const wire::Register& message) {
   const bool in = let_in(step, from, message);
   if (leader_) {
     if (in) leader_->register_node(step, from, message);
@@ -155,7 +155,7 @@ void Firmware::receive_register(Step& step, NodeId from, const wire::Register& m
   step.send(from, message.address, std::move(answer));
 }
 
-void Firmware::receive_session_info(Step& step, NodeId from, const wire::SessionInfo& message,
+void LocalNode::receive_session_info(Step& step, NodeId from, const wire::SessionInfo& message,
                                     uint64_t incarnation) {
   if (message.role > NodeRole::kManager) return;
   // For another board with this identity
@@ -205,7 +205,7 @@ void Firmware::receive_session_info(Step& step, NodeId from, const wire::Session
   if (lacks_trust()) ask_for_certificate(step);
 }
 
-void Firmware::receive_assignments(Step& step, NodeId from, const wire::Assignments& message) {
+void LocalNode::receive_assignments(Step& step, NodeId from, const wire::Assignments& message) {
   if (!follows(from)) return;
   if (!agent_.assign(step.wall, message)) {
     agent_.session_closed();
@@ -218,7 +218,7 @@ void Firmware::receive_assignments(Step& step, NodeId from, const wire::Assignme
   if (!owes_ack_) acknowledged_assignments_ = message.sequence;
 }
 
-void Firmware::receive_session_check(Step& step, const PeerIdentity& from,
+void LocalNode::receive_session_check(Step& step, const PeerIdentity& from,
                                      const wire::SessionCheck& message) {
   if (leader_) {
     if (leader_->session_check(step, from.node, from.role, message))
@@ -228,7 +228,7 @@ void Firmware::receive_session_check(Step& step, const PeerIdentity& from,
   step.send(from.node, {}, wire::SessionState{});
 }
 
-void Firmware::receive_session_state(Step& step, NodeId from, const wire::SessionState& message) {
+void LocalNode::receive_session_state(Step& step, NodeId from, const wire::SessionState& message) {
   if (!follows(from) || link_.session() == 0) return;  // it is already being opened again
   link_.answered();
   // After a broken connection, the leader sends nothing until it has an acknowledgement.

@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "core/identity/node_words.h"
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
@@ -23,7 +23,7 @@ constexpr Duration kForEver = kNever - Instant{};
 
 }  // namespace
 
-bool Firmware::is_only_manager() const {
+bool LocalNode::is_only_manager() const {
   if (!replica_) return false;
   const raft::Configuration& config = replica_->raft().config();
   return config.voters.size() == 1 && config.voters.front() == replica_->raft().id();
@@ -32,7 +32,7 @@ bool Firmware::is_only_manager() const {
 // Returns false for messages from another board with the identity of this worker's leader. It is
 // not a restart of the leader: that breaks the connection, and the session with it. A leader that
 // lost its power does not answer the next session check.
-bool Firmware::keeps_to_the_leader(Step& step, NodeId from, const Message& message) {
+bool LocalNode::keeps_to_the_leader(Step& step, NodeId from, const Message& message) {
   if (replica_ || link_.session() == 0 || !follows(from) || message.incarnation == 0 ||
       session_incarnation_ == 0)
     return true;
@@ -57,18 +57,18 @@ bool Firmware::keeps_to_the_leader(Step& step, NodeId from, const Message& messa
 // A member of a group is judged by its group, not by a copy of its card from the time when it was
 // alone. A node without a session may have lost its group for a moment or for good, so it neither
 // judges nor is judged.
-std::optional<Duration> Firmware::seniority(Instant now) const {
+std::optional<Duration> LocalNode::seniority(Instant now) const {
   if (is_only_manager()) return now - started_;
   if (link_.session() == 0) return std::nullopt;
   return kForEver;
 }
 
-void Firmware::receive_another_start(Step& step, const AnotherStart& message) {
+void LocalNode::receive_another_start(Step& step, const AnotherStart& message) {
   if (message.address != options_.address && identity::check_address(message.address).ok())
     greet_namesake(step, message.address);
 }
 
-void Firmware::greet_namesake(Step& step, const SocketAddress& address) {
+void LocalNode::greet_namesake(Step& step, const SocketAddress& address) {
   const auto age = seniority(step.now);
   if (!age || step.now < next_namesake_) return;
   next_namesake_ = step.now + kNamesakePause;
@@ -77,7 +77,7 @@ void Firmware::greet_namesake(Step& step, const SocketAddress& address) {
 }
 
 // The sender has this node's key.
-void Firmware::hear_namesake(Step& step, const Message& message) {
+void LocalNode::hear_namesake(Step& step, const Message& message) {
   // From this node itself
   if (message.incarnation == 0 || message.incarnation == incarnation_) return;
   if (const auto* greeting = std::get_if<IdentityAnswer>(&message.body)) {
@@ -89,7 +89,7 @@ void Firmware::hear_namesake(Step& step, const Message& message) {
   }
 }
 
-void Firmware::compare_with(Step& step, uint64_t incarnation, const IdentityAnswer& greeting) {
+void LocalNode::compare_with(Step& step, uint64_t incarnation, const IdentityAnswer& greeting) {
   const auto age = seniority(step.now);
   if (!age || (*age == kForEver && greeting.age == kForEver)) return;
   const bool decides = incarnation_ > incarnation;

@@ -4,14 +4,14 @@
 
 #include <algorithm>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
 // Leader::answers() needs a step within this time. At rest, gossip causes it.
 static_assert(gossip::Timing{}.contact_interval * 3 / 2 < kAnswering);
 
-void Firmware::allow_rest_if_calm() {
+void LocalNode::allow_rest_if_calm() {
   raft::Raft& raft = replica_->raft();
   const bool is_calm = desk_.is_empty() && !disk_hangs_ && gossip_.health_score() == 0;
   if (replica_->leads()) return raft.allow_rest(is_calm && hears_all_managers());
@@ -22,7 +22,7 @@ void Firmware::allow_rest_if_calm() {
 
 // A halted replica is silent, and the leader would take that for consent. This reply acknowledges
 // nothing.
-void Firmware::refuse_rest(Step& step, NodeId from, const SocketAddress& address,
+void LocalNode::refuse_rest(Step& step, NodeId from, const SocketAddress& address,
                            const raft::Message& message) {
   const auto* heartbeat = std::get_if<raft::Heartbeat>(&message.body);
   if (heartbeat == nullptr || !heartbeat->rest) return;
@@ -31,12 +31,12 @@ void Firmware::refuse_rest(Step& step, NodeId from, const SocketAddress& address
 }
 
 // The node with which this follower has a session in its current term; empty: none.
-NodeId Firmware::followed_leader() const {
+NodeId LocalNode::followed_leader() const {
   if (!replica_ || replica_->is_halted() || replica_->leads() || link_.session() == 0) return {};
   return link_.term() == replica_->raft().term() ? link_.leader()->node : NodeId{};
 }
 
-bool Firmware::hears_all_managers() const {
+bool LocalNode::hears_all_managers() const {
   const auto hears = [&](const wire::ManagerAddress& manager) {
     return manager.node == membership_.node ||
            (gossip_.is_steady(manager.node) &&

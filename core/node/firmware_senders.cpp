@@ -11,7 +11,7 @@
 
 #include "core/identity/certificate_policy.h"
 #include "core/model/removed_nodes.h"
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
@@ -34,7 +34,7 @@ bool counts_a_nameless_member(const Replica& replica) {
 
 }  // namespace
 
-bool Firmware::may_say(const PeerIdentity& from, identity::MessageKind kind, Instant now) const {
+bool LocalNode::may_say(const PeerIdentity& from, identity::MessageKind kind, Instant now) const {
   if (kept_out_ || !identity::may_say(sender_of(from, now), kind, receiver())) return false;
   // A board takes no orders from a sender with its own identity. Like any manager, that sender may
   // read its logs.
@@ -44,23 +44,23 @@ bool Firmware::may_say(const PeerIdentity& from, identity::MessageKind kind, Ins
          kind == Kind::kDuplicate;
 }
 
-identity::Receiver Firmware::receiver() const {
+identity::Receiver LocalNode::receiver() const {
   if (!replica_) return identity::Receiver::kWorker;
   return leader_ ? identity::Receiver::kLeader : identity::Receiver::kManager;
 }
 
-Sender Firmware::sender_of(const PeerIdentity& from, Instant now) const {
+Sender LocalNode::sender_of(const PeerIdentity& from, Instant now) const {
   return identity::sender_of(from, membership_.cluster, standing(from, now));
 }
 
 // Returns true if the certificate is newer than the cluster's time when this node last heard from
 // the leader.
-bool Firmware::is_news(const PeerIdentity& from) const {
+bool LocalNode::is_news(const PeerIdentity& from) const {
   return from.valid_from != WallTime{} &&
          from.valid_from + identity::kBackdating > membership_.time_floor;
 }
 
-Standing Firmware::standing(const PeerIdentity& from, Instant now) const {
+Standing LocalNode::standing(const PeerIdentity& from, Instant now) const {
   const NodeId node = from.node;
   if (is_removed(node)) return Standing::kRemoved;
   const auto& managers = membership_.managers;
@@ -79,21 +79,21 @@ Standing Firmware::standing(const PeerIdentity& from, Instant now) const {
   return known || was_one ? Standing::kNoManager : Standing::kUnknown;
 }
 
-bool Firmware::is_removed(NodeId node) const {
+bool LocalNode::is_removed(NodeId node) const {
   if (es::is_removed(membership_.removed_nodes, node)) return true;
   const auto cluster = replica_ ? replica_->tables().cluster() : nullptr;
   return cluster && es::is_removed(cluster->removed_nodes, node);
 }
 
 // The leader that has the session, or had it until something was missing in it.
-bool Firmware::follows(NodeId node) const { return link_.leader() && link_.leader()->node == node; }
+bool LocalNode::follows(NodeId node) const { return link_.leader() && link_.leader()->node == node; }
 
-bool Firmware::is_forsaken(Instant now, Duration patience) const {
+bool LocalNode::is_forsaken(Instant now, Duration patience) const {
   return link_.session() == 0 && now - manager_heard_ >= patience;
 }
 
 // A node that was removed while it was away learns this from any manager that it talks to.
-void Firmware::turn_away(Step& step, Sender sender, NodeId node) {
+void LocalNode::turn_away(Step& step, Sender sender, NodeId node) {
   ++refused_messages_;
   if (sender != Sender::kRemoved) return;
   if (replica_) step.send(node, {}, Removed{});

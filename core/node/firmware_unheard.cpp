@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
@@ -20,7 +20,7 @@ constexpr Duration kUnheardPatience = kUnknownGrace + seconds(10);
 
 }  // namespace
 
-void Firmware::note_unheard(Step& step, const agent::UpdateNetwork& update) {
+void LocalNode::note_unheard(Step& step, const agent::UpdateNetwork& update) {
   if (update.scope == wire::FactScope::kComplete) unheard_until_ = step.now + kUnheardPatience;
   if (update.scope != wire::FactScope::kRecalled) return;
   for (const wire::NetworkFact& fact : update.facts) {
@@ -35,7 +35,7 @@ void Firmware::note_unheard(Step& step, const agent::UpdateNetwork& update) {
 }
 
 // A few at a time, because each one answers with all members that it knows.
-void Firmware::ask_unheard(Step& step) {
+void LocalNode::ask_unheard(Step& step) {
   for (size_t i = 0; i < std::min(unheard_.size(), gossip::kMaxSeeds); ++i) {
     gossip_.introduce(step.now, unheard_.front().address);
     std::rotate(unheard_.begin(), unheard_.begin() + 1, unheard_.end());
@@ -44,7 +44,7 @@ void Firmware::ask_unheard(Step& step) {
 }
 
 // Call this now and then during a session.
-void Firmware::meet_leader(Step& step) {
+void LocalNode::meet_leader(Step& step) {
   if (step.now >= unheard_until_) {
     for (const Unheard& one : std::exchange(unheard_, {}))
       step.out.add(agent::MarkNode{one.node, false});

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -40,7 +40,7 @@ state::Change only_manager(const state::Tables& tables, NodeId self, const Socke
 
 }  // namespace
 
-Result<ports::Batch> Firmware::forced_new_cluster(const ports::Loaded& loaded,
+Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
                                                   const SocketAddress& address, WallTime wall) {
   ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
   if (!membership || membership->role != NodeRole::kManager) {

@@ -101,7 +101,7 @@ void Leader::judge_nodes(Step& step) {
   liveness_.set_heartbeat(replica_.tables().cluster()->spec.heartbeat);
   if (liveness_.refresh(step.now)) {
     dirty_ = true;
-    hello_pause_ = kHelloPauseMin;
+    hello_pause_ = kMinHelloPause;
     next_hello_ = earlier(next_hello_, step.now + hello_pause_);
   }
   if (liveness_.take_news_of_beliefs()) {

@@ -39,8 +39,8 @@
 namespace es::node {
 
 // Pause between two hellos to a node without a session.
-constexpr Duration kHelloPauseMin = seconds(2);
-constexpr Duration kHelloPauseMax = seconds(60);
+constexpr Duration kMinHelloPause = seconds(2);
+constexpr Duration kMaxHelloPause = seconds(60);
 
 // Pause between two notes of the tables' history to the other managers.
 constexpr Duration kHistoryPause = seconds(1);
@@ -259,7 +259,7 @@ class Leader {
   GossipKeys gossip_keys_;
   bool greeted_ = false;  // this node has sent a hello to itself
   Instant next_hello_{0};
-  Duration hello_pause_ = kHelloPauseMin;
+  Duration hello_pause_ = kMinHelloPause;
   uint64_t history_said_at_ = 0;  // index of the tables
   Instant next_history_{0};
 

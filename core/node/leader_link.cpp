@@ -74,7 +74,7 @@ void LeaderLink::reopen(Instant now) {
 std::optional<wire::ManagerAddress> LeaderLink::next_to_ask(Instant now) {
   if ((session_ != 0 && !hint_) || now < next_ask_) return std::nullopt;
   next_ask_ = now + retry_;
-  retry_ = std::min(retry_ * 2, kRegisterRetryMax);
+  retry_ = std::min(retry_ * 2, kMaxRegisterRetry);
   if (hint_) {
     const wire::ManagerAddress asked = *hint_;
     hint_asked_ = now;

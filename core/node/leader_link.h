@@ -14,7 +14,7 @@ namespace es::node {
 // Without a session, the agent asks the next manager after this time.
 constexpr Duration kRegisterRetry = milliseconds(500);
 // Longest pause if no manager answers. Asking more often does not help a cluster without a quorum.
-constexpr Duration kRegisterRetryMax = seconds(4);
+constexpr Duration kMaxRegisterRetry = seconds(4);
 
 // How often an agent checks that its session is intact, and how long the leader may take to answer.
 constexpr Duration kSessionCheck = seconds(5);

@@ -33,7 +33,7 @@ void Leader::say_hello(Step& step) {
     if (id != step.self) next_hello_ = step.now + hello_pause_;
   }
   greeted_ = true;
-  hello_pause_ = std::min(hello_pause_ * 2, kHelloPauseMax);
+  hello_pause_ = std::min(hello_pause_ * 2, kMaxHelloPause);
 }
 
 // At most once a second, and only if there is something new to compare.
@@ -195,7 +195,7 @@ void Leader::request_signature(Step& step, const std::string& signing_request,
   sign.subject = subject;
   // If the leader's own clock starts in 1970, it uses the latest time that the cluster has seen
   // (docs/principles.md). A certificate for a new role is newer than that, so that a node that was
-  // away can tell it from the old certificate (Firmware::is_news).
+  // away can tell it from the old certificate (LocalNode::is_news).
   const auto known = replica_.tables().node(subject.node);
   const bool is_new_role = known && known->certificate_role != subject.role;
   const WallTime issued =

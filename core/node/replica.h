@@ -129,7 +129,7 @@ class Replica {
   // those in the tables.
   std::optional<wire::ManagerAddress> address_of(uint64_t raft_id) const;
   std::optional<uint64_t> raft_id_of(NodeId node) const;
-  // See Firmware::set_managers.
+  // See LocalNode::set_managers.
   void add_address(const wire::ManagerAddress& manager) { addresses_[manager.raft_id] = manager; }
   // All managers in the tables, including this one.
   std::vector<wire::ManagerAddress> managers() const;

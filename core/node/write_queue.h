@@ -30,8 +30,8 @@ constexpr size_t kWriteBytesUnderWay = 8u << 20;
 constexpr size_t kJoinedWriteBytes = 1u << 20;
 // The queue is full above either limit. It still accepts writes that the node has already promised
 // (its votes, one batch of its leader, one message of a leader, the records of its tasks).
-constexpr size_t kWritesWaitingMax = 256;
-constexpr size_t kWriteBytesWaitingMax = 4u << 20;
+constexpr size_t kMaxWaitingWrites = 256;
+constexpr size_t kMaxWaitingWriteBytes = 4u << 20;
 constexpr Duration kWriteRetry = milliseconds(50);
 
 // After this time without an answer from its disk, a leader hands over. Otherwise, it would keep
@@ -84,7 +84,7 @@ class WriteQueue {
     return under_way_.empty() ? kNever : under_way_.front().handed_over + patience;
   }
   bool is_full() const {
-    return waiting_.size() >= kWritesWaitingMax || waiting_bytes_ >= kWriteBytesWaitingMax;
+    return waiting_.size() >= kMaxWaitingWrites || waiting_bytes_ >= kMaxWaitingWriteBytes;
   }
   void held_back() { ++counters_.held_back; }
   size_t waiting() const { return waiting_.size(); }

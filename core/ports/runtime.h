@@ -64,7 +64,7 @@ struct ContainerConfig {
   ResourceRequirements resources;
   NetworkMode network = NetworkMode::kNone;
   std::vector<NetworkAddress> addresses;  // not empty for kOwn
-  int64_t log_bytes = kLogBytesMax;       // how much of its newest output to keep; 0: none
+  int64_t log_bytes = kMaxLogBytes;       // how much of its newest output to keep; 0: none
   Labels labels;
   std::optional<HealthCheck> health_check;  // its test begins with "CMD"
 };

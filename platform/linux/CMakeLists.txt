@@ -1,8 +1,8 @@
-# Code for every Linux. Each folder is a module, linux_<folder>; es_linux links all of them.
+# Code for every Linux. Each directory is a module, linux_<directory>; es_linux links all of them.
 add_library(es_linux INTERFACE)
 file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
 foreach(module ${modules})
-  get_filename_component(folder ${module} DIRECTORY)
-  add_subdirectory(${folder})
-  target_link_libraries(es_linux INTERFACE es_linux_${folder})
+  get_filename_component(directory ${module} DIRECTORY)
+  add_subdirectory(${directory})
+  target_link_libraries(es_linux INTERFACE es_linux_${directory})
 endforeach()

@@ -101,7 +101,7 @@ struct DaemonFacts {
   std::string git_commit;
   std::string build_time;
   std::string program;  // the path of its file
-  std::string data_folder;
+  std::string data_directory;
   std::vector<std::pair<const char*, uint64_t>> store;  // its alignment and wear, by name
   std::string storage_driver = "overlay2";
   std::string cgroup_version = "2";

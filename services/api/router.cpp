@@ -23,9 +23,9 @@ Result<std::string_view> without_version(std::string_view path) {
     return not_found("page not found");
   }
   const std::string asked = "client version " + std::string(first.substr(2));
-  if (major < 1 || (major == 1 && minor < kApiMinorMin)) {
+  if (major < 1 || (major == 1 && minor < kMinApiMinor)) {
     return invalid(asked + " is too old. Minimum supported API version is " +
-                   std::string(kApiVersionMin) + ", please upgrade your client to a newer version");
+                   std::string(kMinApiVersion) + ", please upgrade your client to a newer version");
   }
   if (major > 1 || minor > kApiMinor) {
     return invalid(asked + " is too new. Maximum supported API version is " +

@@ -17,9 +17,9 @@ namespace es::api {
 // The newest and the oldest supported version of Docker's API.
 constexpr int kApiMajor = 1;
 constexpr int kApiMinor = 47;
-constexpr int kApiMinorMin = 40;
+constexpr int kMinApiMinor = 40;
 constexpr std::string_view kApiVersion = "1.47";
-constexpr std::string_view kApiVersionMin = "1.40";
+constexpr std::string_view kMinApiVersion = "1.40";
 
 // The condition for calling a handler.
 enum class Access {

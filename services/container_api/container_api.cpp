@@ -11,7 +11,7 @@ std::vector<api::Route> routes() {
 }
 
 Status check_room_for_job(const Local& local) {
-  if (local.jobs.count() < Local::kJobsMax) return {};
+  if (local.jobs.count() < Local::kMaxJobs) return {};
   return Error{Errc::kLimit,
                "this node is already running 64 commands and copies for clients; try again when "
                "one has ended"};

@@ -20,11 +20,11 @@ using json::Json;
 struct Exec;
 
 struct Local {
-  static constexpr size_t kJobsMax = 64;  // more are refused
+  static constexpr size_t kMaxJobs = 64;  // more are refused
 
   Local(loop::Post post, const layers::LayerStore& layers,
         std::function<runtime::ContainerRuntime*()> containers)
-      : store(layers), runtime(std::move(containers)), jobs(std::move(post), kJobsMax) {}
+      : store(layers), runtime(std::move(containers)), jobs(std::move(post), kMaxJobs) {}
 
   const layers::LayerStore& store;
   std::function<runtime::ContainerRuntime*()>

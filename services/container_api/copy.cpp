@@ -39,9 +39,9 @@ struct Inside {
     return invalid(os::os_error(shortened(path)).message);
   }
 
-  Result<os::FileHandle> open_folder(const std::string& folder) const {
+  Result<os::FileHandle> open_directory(const std::string& directory) const {
     os::FileHandle opened =
-        os::open_inside(root->get(), "./" + folder, O_RDONLY | O_DIRECTORY, os::Links::kFollowed);
+        os::open_inside(root->get(), "./" + directory, O_RDONLY | O_DIRECTORY, os::Links::kFollowed);
     if (!opened) return missing();
     return opened;
   }
@@ -51,9 +51,9 @@ struct Inside {
   // Follows a link at the end only if a slash comes after it.
   Result<os::FileHandle> open() const {
     const std::string last = path.substr(parent().size());
-    if (last.empty() || last == "." || last == "..") return open_folder(path);
-    ES_TRY(const os::FileHandle folder, open_folder(parent()));
-    os::FileHandle file(openat(folder.get(), last.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    if (last.empty() || last == "." || last == "..") return open_directory(path);
+    ES_TRY(const os::FileHandle directory, open_directory(parent()));
+    os::FileHandle file(openat(directory.get(), last.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
     if (!file) return missing();
     return file;
   }
@@ -65,11 +65,11 @@ struct Inside {
   }
 
   // Where a link leads in the end.
-  std::string resolved(int links_max) const {
+  std::string resolved(int max_links) const {
     const std::string target = layers::link_target(open().value_or({}).get());
-    if (target.empty() || links_max == 0) return path.starts_with('/') ? path : "/" + path;
+    if (target.empty() || max_links == 0) return path.starts_with('/') ? path : "/" + path;
     return Inside{root, target.starts_with('/') ? target : parent() + target, container}.resolved(
-        links_max - 1);
+        max_links - 1);
   }
 };
 
@@ -85,7 +85,7 @@ http::Header stat_header(const Inside& inside, int file) {
   out["size"] = facts.st_size;
   out["mode"] = type | (facts.st_mode & 0777);
   out["mtime"] = json::rfc3339({seconds(modified_s).ns});
-  out["linkTarget"] = S_ISLNK(facts.st_mode) ? inside.resolved(os::kLinksMax) : "";
+  out["linkTarget"] = S_ISLNK(facts.st_mode) ? inside.resolved(os::kMaxLinks) : "";
   return {"X-Docker-Container-Path-Stat", base64(json::print(out))};
 }
 
@@ -113,10 +113,10 @@ class CopyIn final : public http::BodySink {
     local_of(call).jobs.start(
         [inside, reader, pipe = pipe_](const loop::Job& job) {
           *reader = &job;
-          const auto folder = inside.open_folder(inside.path);
-          Status extracted = folder.ok() ? layers::extract_tree(*pipe, inside.root->get(),
+          const auto directory = inside.open_directory(inside.path);
+          Status extracted = directory.ok() ? layers::extract_tree(*pipe, inside.root->get(),
                                                                 inside.path, os::Links::kFollowed)
-                                         : folder.error();
+                                         : directory.error();
           pipe->close_reader();
           return extracted;
         },

@@ -57,7 +57,7 @@ uint64_t layer_bytes(const layers::LayerStore& store, const std::string& diff_id
 
 // The newest step first.
 Result<Json> history_of(const layers::LayerStore& store, const ports::Image& image) {
-  ES_TRY(const std::string text, store.blob(image.id, images::kConfigBytesMax));
+  ES_TRY(const std::string text, store.blob(image.id, images::kMaxConfigBytes));
   ES_TRY(const Json config, json::parse(text));
   ES_TRY(const auto steps, images::objects_member(config, "history"));
   Json::array_t list;

@@ -31,8 +31,8 @@ struct Exec {
 
 namespace {
 
-constexpr size_t kExecsMax =
-    2 * Local::kJobsMax;  // then the oldest one that does not run is forgotten
+constexpr size_t kMaxExecs =
+    2 * Local::kMaxJobs;  // then the oldest one that does not run is forgotten
 
 // Rows and columns
 Result<std::vector<uint32_t>> read_size(const api::Call& call) {
@@ -86,7 +86,7 @@ void create_exec(const CallPtr& call) {
   ES_REPLY_TRY(ExecForm form, call, read_exec_form(call->request.body));
   if (form.command.empty()) return call->fail(invalid("No exec command specified"));
   auto& execs = local_of(call).execs;
-  if (execs.size() == kExecsMax) execs.erase(std::ranges::find_if_not(execs, &Exec::is_running));
+  if (execs.size() == kMaxExecs) execs.erase(std::ranges::find_if_not(execs, &Exec::is_running));
   const std::string id = crypto::to_hex(*crypto::digest_from(call->control.random_bytes(32)));
   execs.push_back(std::make_shared<Exec>(Exec{id, std::move(task), std::move(form)}));
   announce_exec(*call, *execs.back(), "exec_create");
@@ -112,7 +112,7 @@ struct ExecRun {
   }
 
   Result<int> run(const loop::Job& job) {
-    const std::string config = plan.folder.substr(0, plan.folder.rfind('/')) + "/config.json";
+    const std::string config = plan.directory.substr(0, plan.directory.rfind('/')) + "/config.json";
     ES_TRY(const std::string described,
            process_of(form, config, exec->task.spec->container.groups));
     runtime::ExecProcess process;

@@ -12,7 +12,7 @@ namespace es::container_api {
 
 namespace {
 
-constexpr size_t kExecFormBytesMax = 256 << 10;
+constexpr size_t kMaxExecFormBytes = 256 << 10;
 
 // A name without a value removes the variable.
 void set_variable(std::vector<std::string>& env, const std::string& text) {
@@ -25,7 +25,7 @@ void set_variable(std::vector<std::string>& env, const std::string& text) {
 }  // namespace
 
 Result<ExecForm> read_exec_form(std::string_view body) {
-  if (body.size() > kExecFormBytesMax)
+  if (body.size() > kMaxExecFormBytes)
     return Error{Errc::kLimit, "the command and its environment are larger than 256 KiB"};
   ES_TRY(const json::Json document, json::parse(body.empty() ? "{}" : body));
   ExecForm form;

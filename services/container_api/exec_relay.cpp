@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kRelayBytes = 32 << 10;
 // Of a pipe. More comes from a process that the command has left behind.
-constexpr size_t kLateBytesMax = 2 << 20;
+constexpr size_t kMaxLateBytes = 2 << 20;
 
 // Returns false if the reader is gone.
 bool write_some(int to, std::string& bytes) {
@@ -110,7 +110,7 @@ void ExecRelay::read_command(os::FileHandle& from, bool is_ready) {
   if (!is_ready && !has_ended_) return;
   const auto bytes = read_some(from.get());
   if (bytes && has_ended_) late_bytes_ += bytes->size();
-  if (!bytes || (has_ended_ && bytes->empty()) || late_bytes_ > kLateBytesMax) from = {};
+  if (!bytes || (has_ended_ && bytes->empty()) || late_bytes_ > kMaxLateBytes) from = {};
   const bool is_errors = &from == &process_.errors;
   if (!bytes || bytes->empty() || !(is_errors ? streams_.has_errors : streams_.has_output)) return;
   to_client_ += streams_.is_framed ? logs::framed(*bytes, is_errors) : *bytes;

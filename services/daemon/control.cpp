@@ -111,7 +111,7 @@ api::DaemonFacts Control::facts() const {
   facts.git_commit = kGitCommit;
   facts.build_time = kCommitTime;
   facts.program = os::program_path();
-  facts.data_folder = daemon_.options().data_dir;
+  facts.data_directory = daemon_.options().data_dir;
   facts.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
   facts.runtime = daemon_.runtime_name();
   facts.warnings = daemon_.warnings();

@@ -18,7 +18,7 @@
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/systemd.h"
 #include "services/cli/command.h"
@@ -37,30 +37,30 @@ constexpr Duration kDiskRetry = seconds(5);
 
 // Allocatable = board total - system reserve - edgeswarm's own memory.
 constexpr int64_t kOwnMemoryBytes = 16 << 20;
-constexpr int64_t kSystemReserveMin = 32 << 20;
-constexpr int64_t kSystemReserveMax = 256 << 20;
+constexpr int64_t kMinSystemReserve = 32 << 20;
+constexpr int64_t kMaxSystemReserve = 256 << 20;
 
 int64_t allocatable_memory(int64_t total_bytes) {
-  const int64_t reserve = std::clamp(total_bytes / 8, kSystemReserveMin, kSystemReserveMax);
+  const int64_t reserve = std::clamp(total_bytes / 8, kMinSystemReserve, kMaxSystemReserve);
   return std::max<int64_t>(0, total_bytes - reserve - kOwnMemoryBytes);
 }
 
-// Does not touch a folder that already has this mode, because its disk may be read-only.
-Status make_folder(const std::string& path, mode_t mode) {
-  ES_CHECK(os::make_folders(path, mode));
+// Does not touch a directory that already has this mode, because its disk may be read-only.
+Status make_directory(const std::string& path, mode_t mode) {
+  ES_CHECK(os::make_directories(path, mode));
   struct stat found = {};
   if (stat(path.c_str(), &found) == 0 && (found.st_mode & 07777) == mode) return {};
   return chmod(path.c_str(), mode) == 0 ? Status() : os::os_error("cannot set the mode of " + path);
 }
 
-// Returns the open lock file. Errors: kConflict if another daemon uses the folder, kIo.
-Result<os::FileHandle> lock_folder(const std::string& folder) {
-  const std::string path = folder + "/daemon.lock";
+// Returns the open lock file. Errors: kConflict if another daemon uses the directory, kIo.
+Result<os::FileHandle> lock_directory(const std::string& directory) {
+  const std::string path = directory + "/daemon.lock";
   os::FileHandle lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!lock && errno == EROFS) lock = os::FileHandle(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!lock) return os::os_error("cannot open " + path);
   if (flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
-  return Error{Errc::kConflict, "another edgeswarm daemon is using " + folder +
+  return Error{Errc::kConflict, "another edgeswarm daemon is using " + directory +
                                     "; give this one its own --data-dir and --run-dir"};
 }
 
@@ -100,7 +100,7 @@ Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, cli::Settings op
 
 Status Daemon::open() {
   mailbox_ = std::make_unique<loop::Mailbox>(loop_, kMailboxCapacity);
-  ES_CHECK(make_folders());
+  ES_CHECK(make_directories());
   if (os::exists(options_.left_mark())) ES_CHECK(erase_membership());
   describe();
   ES_CHECK(identity::check_description(description_));
@@ -163,7 +163,7 @@ Status Daemon::resume(const ports::Loaded& loaded) {
   images_->keep_tasks(kept);
 
   auto identity = vault_.load_identity();
-  ES_TRY(const auto membership, node::Firmware::membership_on(loaded));
+  ES_TRY(const auto membership, node::LocalNode::membership_on(loaded));
   if (identity.ok() && membership) {
     ES_CHECK(begin_membership(std::move(identity).value(), loaded, containers));
   } else if (membership) {
@@ -178,12 +178,12 @@ Status Daemon::resume(const ports::Loaded& loaded) {
   return {};
 }
 
-Status Daemon::make_folders() {
-  ES_CHECK(make_folder(options_.data_dir, 0700));
-  ES_CHECK(make_folder(options_.run_dir, 0755));
-  // Lock both folders first: the containers in the run folder may belong to another daemon.
-  for (const std::string& folder : std::set<std::string>{options_.data_dir, options_.run_dir}) {
-    ES_TRY(os::FileHandle lock, lock_folder(folder));
+Status Daemon::make_directories() {
+  ES_CHECK(make_directory(options_.data_dir, 0700));
+  ES_CHECK(make_directory(options_.run_dir, 0755));
+  // Lock both directories first: the containers in the run directory may belong to another daemon.
+  for (const std::string& directory : std::set<std::string>{options_.data_dir, options_.run_dir}) {
+    ES_TRY(os::FileHandle lock, lock_directory(directory));
     locks_.push_back(std::move(lock));
   }
   return {};

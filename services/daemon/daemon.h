@@ -104,7 +104,7 @@ class Daemon final : private distribution::ClusterLink {
   void follow_lock();
   std::optional<std::string> wanted_lock() const;
   Status resume(const ports::Loaded& loaded);
-  Status make_folders();
+  Status make_directories();
   Result<ports::Loaded> load_store();
   Status open_store();
   Status open_runtime();
@@ -163,7 +163,7 @@ class Daemon final : private distribution::ClusterLink {
   std::string trouble_;  // why the last membership ended, unless the operator ended it
   std::string waiting_;
   Passage passage_ = Passage::kSettled;
-  std::vector<os::FileHandle> locks_;  // of the data folder and the run folder
+  std::vector<os::FileHandle> locks_;  // of the data directory and the run directory
 
   std::unique_ptr<loop::Mailbox> mailbox_;
   crypto::Vault vault_{options_.data_dir};

@@ -12,8 +12,8 @@ namespace es::daemon {
 namespace {
 
 // The pause between two attempts doubles from the first value to the second.
-constexpr Duration kEnrollPauseMin = seconds(1);
-constexpr Duration kEnrollPauseMax = seconds(15);
+constexpr Duration kMinEnrollPause = seconds(1);
+constexpr Duration kMaxEnrollPause = seconds(15);
 // After any other error than a missing network or manager. A board that is admitted and then cannot
 // start takes a place in the cluster's limited list of removed nodes each time.
 constexpr Duration kEnrollPauseAfterError = hours(24);
@@ -21,7 +21,7 @@ constexpr Duration kEnrollPauseAfterError = hours(24);
 }  // namespace
 
 Enrollment::Enrollment(Daemon& daemon)
-    : daemon_(daemon), pause_(kEnrollPauseMin), timer_(daemon.loop(), [this] { attempt(); }) {
+    : daemon_(daemon), pause_(kMinEnrollPause), timer_(daemon.loop(), [this] { attempt(); }) {
   const cli::Settings& settings = daemon.options();
   if (settings.is_first_board || !settings.join_token.empty()) timer_.after({});
 }
@@ -29,7 +29,7 @@ Enrollment::Enrollment(Daemon& daemon)
 void Enrollment::attempt() {
   const cli::Settings& settings = daemon_.options();
   if (daemon_.member() != nullptr) return finish();
-  if (daemon_.is_locked() || daemon_.is_joining()) return timer_.after(kEnrollPauseMax);
+  if (daemon_.is_locked() || daemon_.is_joining()) return timer_.after(kMaxEnrollPause);
   if (!settings.is_first_board) {
     return daemon_.join({{}, settings.advertise_address, {}, settings.join_token},
                         [this](const Status& joined) { attempted(joined); });
@@ -53,7 +53,7 @@ void Enrollment::attempted(const Status& outcome) {
   const Errc code = outcome.error().code;
   const bool is_absent =
       code == Errc::kTimeout || code == Errc::kUnavailable || code == Errc::kInvalid;
-  pause_ = std::min(pause_ * 2, is_absent ? kEnrollPauseMax : kEnrollPauseAfterError);
+  pause_ = std::min(pause_ * 2, is_absent ? kMaxEnrollPause : kEnrollPauseAfterError);
 }
 
 // Also runs at a later start, if the power failed before the line was removed.

@@ -72,7 +72,7 @@ void Daemon::force_new_cluster(const api::InitOptions& options, api::Done<NodeId
       opened.ok() ? store_->load() : Result<ports::Loaded>(opened.error());
   // The disk has the cluster's state, perhaps its last copy, so do not replace it.
   if (!loaded.ok()) return done(strand(loaded.error()));
-  auto batch = node::Firmware::forced_new_cluster(*loaded, address, os::wall_now());
+  auto batch = node::LocalNode::forced_new_cluster(*loaded, address, os::wall_now());
   if (!batch.ok()) {
     if (const Status resumed = resume(*loaded); !resumed.ok())
       strand(resumed.error());

@@ -10,7 +10,7 @@ namespace {
 
 // The shim splits longer lines (docs/formats/shim.md).
 constexpr size_t kLongestRecordBytes = 4096;
-constexpr uint64_t kPieceBytesMax = 64 << 10;
+constexpr uint64_t kMaxPieceBytes = 64 << 10;
 
 bool is_sound(const wire::LogBatch& batch) {
   return std::all_of(batch.records.begin(), batch.records.end(), [](const wire::LogRecord& record) {
@@ -105,7 +105,7 @@ Result<uint64_t> LogRelay::first_offset(const wire::LogRequest& request,
   }
   if (request.tail >= 0) {
     ES_TRY(const uint64_t tail, reader.tail(std::min<uint64_t>(static_cast<uint64_t>(request.tail),
-                                                               runtime::LogReader::kTailMax)));
+                                                               runtime::LogReader::kMaxTail)));
     offset = std::max(offset, tail);
   }
   return offset;
@@ -181,7 +181,7 @@ void LogRelay::pulse() {
         try_deliver(key.first, driver::Envelope{wire::LogPiece{key.second, {}}}).ok());
   }
   for (auto& [stream, sink] : sinks_) {
-    if (++sink.missed_pulses > kMissedPulsesMax) silent_.insert(sink.from);
+    if (++sink.missed_pulses > kMaxMissedPulses) silent_.insert(sink.from);
   }
   lose([this](const Sink& sink) { return silent_.contains(sink.from); });
   silent_.clear();
@@ -230,9 +230,9 @@ bool LogRelay::feed(const SourceKey& key, Source& source) {
 Result<wire::LogBatch> LogRelay::next_batch(Source& source) const {
   wire::LogBatch batch;
   const uint64_t wished =
-      source.request.piece_bytes == 0 ? kPieceBytesMax : source.request.piece_bytes;
+      source.request.piece_bytes == 0 ? kMaxPieceBytes : source.request.piece_bytes;
   const auto piece_bytes = static_cast<size_t>(
-      std::clamp<uint64_t>(wished, runtime::LogReader::kReadBytesMin, kPieceBytesMax));
+      std::clamp<uint64_t>(wished, runtime::LogReader::kMinReadBytes, kMaxPieceBytes));
   while (batch.records.empty() && !batch.end) {
     ES_TRY(runtime::LogReader::Batch read, source.reader.read(source.offset, piece_bytes));
     if (read.lines.empty()) break;

@@ -23,7 +23,7 @@ constexpr size_t kMaxLogStreams = 64;
 // How often to check the files of a followed task for new output.
 constexpr Duration kFollowInterval = milliseconds(200);
 // If more pulses than this are missed, the source is lost.
-constexpr int kMissedPulsesMax = 3;
+constexpr int kMaxMissedPulses = 3;
 
 class LogRelay {
  public:

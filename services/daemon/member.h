@@ -41,7 +41,7 @@ struct MemberPorts {
 
 struct MemberOptions {
   SocketAddress listen;        // of the control port; gossip listens on the same address
-  node::FirmwareOptions node;  // Member sets the seed
+  node::LocalNodeOptions node;  // Member sets the seed
 };
 
 class Member final : private driver::Host {
@@ -60,7 +60,7 @@ class Member final : private driver::Host {
 
   driver::Driver& driver() { return *driver_; }
   const driver::Driver& driver() const { return *driver_; }
-  const node::Firmware& node() const { return driver_->node(); }
+  const node::LocalNode& node() const { return driver_->node(); }
   const crypto::NodeIdentity& identity() const { return signer_.identity(); }
   LogRelay& logs() { return logs_; }
   const transport::PeerLinks& links() const { return transport_.links(); }

@@ -123,7 +123,7 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
       crypto::NodeIdentity::make(std::move(*certificate), std::move(key), std::move(authorities));
   if (!identity.ok()) return done(identity.error());
   enter(std::move(*identity),
-        node::Firmware::first_manager(cluster, self, os::wall_now(), options.advertise_address,
+        node::LocalNode::first_manager(cluster, self, os::wall_now(), options.advertise_address,
                                       *wish, options.data_path),
         cluster.unlock_key, [this, done = std::move(done), id = self.id](const Status& status) {
           if (status.ok())
@@ -197,7 +197,7 @@ void Daemon::join(const api::JoinOptions& options, api::Done<void> done) {
 // then the operator.
 void Daemon::enter_joined(Joined joined, uint64_t incarnation, api::Done<void> done) {
   const auto kept = std::make_shared<Joined>(Joined{joined.membership, joined.identity.copy()});
-  enter(std::move(joined.identity), node::Firmware::joined(joined.membership, incarnation),
+  enter(std::move(joined.identity), node::LocalNode::joined(joined.membership, incarnation),
         joined.unlock_key,
         [this, kept, incarnation, done = std::move(done)](const Status& entered) {
           if (entered.ok()) return done({});
@@ -254,7 +254,7 @@ void Daemon::enter(crypto::NodeIdentity identity, ports::Batch first_facts,
 
 Status Daemon::begin_membership(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                                 const std::vector<ports::AdoptedContainer>& containers) {
-  ES_TRY(const auto membership, node::Firmware::membership_on(loaded));
+  ES_TRY(const auto membership, node::LocalNode::membership_on(loaded));
   listen_ = listen_address(membership->listen);
   MemberOptions member_options;
   member_options.listen = listen_;
@@ -428,7 +428,7 @@ void Daemon::settle_outside() {
   });
 }
 
-// Removes the mark last. Its removal, and that of the store's folder next to it, become durable
+// Removes the mark last. Its removal, and that of the store's directory next to it, become durable
 // together.
 Status Daemon::erase_membership() {
   ES_CHECK(vault_.erase());

@@ -41,7 +41,7 @@ void Watchdog::look() {
 RaftProgress Watchdog::progress() const {
   const Member* const member = daemon_.member();
   if (member == nullptr) return {};
-  const node::Firmware& node = member->node();
+  const node::LocalNode& node = member->node();
   const node::Replica* const replica = node.replica();
   if (replica == nullptr || node.trouble() || node.kept_out() || node.has_left()) return {};
   return {replica->next_deadline(), replica->raft().commit_index(), replica->applied_index()};

@@ -21,7 +21,7 @@ void BlobServer::receive(NodeId from, const wire::BlobRequest& request, bool is_
   if (is_coming)
     return static_cast<void>(
         link_.send(from, {wire::BlobPiece{request.request, {}, true, true}}, {}));
-  if (waiting_.size() >= kWaitingMax || !is_digest(request.digest)) return;
+  if (waiting_.size() >= kMaxWaiting || !is_digest(request.digest)) return;
   waiting_.emplace_back(from, request);
   if (waiting_.size() == 1) serve_next();
 }
@@ -52,12 +52,12 @@ Result<std::string> BlobServer::read(const wire::BlobRequest& request) {
     return one.diff_id == request.digest && one.offset == request.offset;
   });
   if (layer == open_.end()) {
-    if (const auto document = store_.blob(request.digest, images::kDocumentBytesMax); document.ok())
+    if (const auto document = store_.blob(request.digest, images::kMaxDocumentBytes); document.ok())
       return document->substr(std::min<uint64_t>(request.offset, document->size()),
                               wire::kBlobPieceBytes);
     ES_TRY(auto archive, store_.layer_archive(request.digest));
     ES_CHECK(archive->skip(request.offset));
-    if (open_.size() >= kOpenMax) open_.pop_front();
+    if (open_.size() >= kMaxOpen) open_.pop_front();
     layer = open_.insert(open_.end(), {request.digest, request.offset, std::move(archive)});
   }
   OpenLayer taken = std::move(*layer);

@@ -16,9 +16,9 @@ namespace es::distribution {
 
 class BlobServer {
  public:
-  static constexpr size_t kWaitingMax =
+  static constexpr size_t kMaxWaiting =
       256;  // requests; more are dropped, and repeated by their senders
-  static constexpr size_t kOpenMax = 16;  // layers that are remembered with a position
+  static constexpr size_t kMaxOpen = 16;  // layers that are remembered with a position
 
   // `bytes_per_second`: for all nodes together; more than 0.
   BlobServer(loop::Loop& loop, loop::Post post, ClusterLink& link, const layers::LayerStore& store,

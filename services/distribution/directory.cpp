@@ -22,7 +22,7 @@ bool Directory::may_ask(NodeId node, const std::string& key) const {
 
 void Directory::receive(NodeId from, const wire::ImageSearch& search) {
   if (!may_ask(from, search.key)) return answer(from, {search.request, {}});
-  if (searches_[from] >= kSearchesMax) return answer(from, {search.request, {}, true});
+  if (searches_[from] >= kMaxSearches) return answer(from, {search.request, {}, true});
   ++searches_[from];
   auto poll = std::ranges::find_if(polls_, [&](const auto& one) {
     return one.second.search.key == search.key && one.second.search.platform == search.platform;
@@ -93,7 +93,7 @@ void Directory::finish(Poll& poll) {
   std::ranges::sort(poll.offers, std::ranges::greater(), [](const wire::ImageOffer& one) {
     return std::tuple(one.is_manager, one.is_original, !one.image_id.empty());
   });
-  if (poll.offers.size() > kOffersMax) poll.offers.resize(kOffersMax);
+  if (poll.offers.size() > kMaxOffers) poll.offers.resize(kMaxOffers);
   for (const NodeId node : poll.silent) give_up(poll, node);
   for (const auto& [node, request] : poll.askers) {
     if (--searches_[node] == 0) searches_.erase(node);

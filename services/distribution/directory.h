@@ -19,8 +19,8 @@ class Directory {
  public:
   // Searches of one node at a time; twice as many as it has threads for. No node can keep others
   // from searching.
-  static constexpr size_t kSearchesMax = 64;
-  static constexpr size_t kOffersMax = 32;  // in an answer
+  static constexpr size_t kMaxSearches = 64;
+  static constexpr size_t kMaxOffers = 32;  // in an answer
 
   Directory(loop::Loop& loop, ClusterLink& link)
       : loop_(loop), link_(link), timer_(loop, [this] { finish_due(); }) {}

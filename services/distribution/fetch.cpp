@@ -10,7 +10,7 @@ namespace es::distribution {
 
 namespace {
 
-constexpr int kAttemptsMax = 3;
+constexpr int kMaxAttempts = 3;
 
 images::RemoteName name_or_id(const std::string& reference) {
   if (is_digest(reference)) return {{}, {}, {}, {}, reference};
@@ -74,7 +74,7 @@ Status Fetch::by_tag(const std::optional<ports::Image>& copy) {
   const std::string name = name_.repository + ":" + name_.tag;
   auto found = search(name);
   // Waits for an election or a slow manager: a stranger may have the same name on Docker Hub.
-  for (int attempt = 1; attempt < kAttemptsMax && !copy && (!found.ok() || found->lacks_manager);
+  for (int attempt = 1; attempt < kMaxAttempts && !copy && (!found.ok() || found->lacks_manager);
        ++attempt) {
     ES_CHECK(job_.cancellation().sleep(seconds(attempt)));
     found = search(name);
@@ -102,7 +102,7 @@ Status Fetch::by_digest(const std::string& digest) {
   Exchange::Found found;
   Status copied = not_found("no other node has it");
   // If the node that pulls for all fails, the leader chooses the next one.
-  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
     found = search(digest).value_or({});
     if (found.offers.empty()) break;
     copied = from_nodes(found.offers, digest);
@@ -124,7 +124,7 @@ Status Fetch::from_nodes(Offers nodes, const std::string& digest) {
     const bool has_culprit = std::erase_if(nodes, [&](const wire::ImageOffer& one) {
                                return one.node == source.last_sender();
                              }) > 0;
-    if (installed.ok() || !has_culprit || nodes.empty() || attempt == kAttemptsMax)
+    if (installed.ok() || !has_culprit || nodes.empty() || attempt == kMaxAttempts)
       return installed;
   }
 }

@@ -14,8 +14,8 @@ ImageSupply::ImageSupply(loop::Loop& loop, const loop::Post& post, ClusterLink& 
       log_(std::move(log)),
       exchange_(loop, post, link, images, options_.share_bytes_per_second),
       installer_(images, log_),
-      for_tasks_(post, kThreadsMax),
-      for_clients_(post, kThreadsMax) {}
+      for_tasks_(post, kMaxThreads),
+      for_clients_(post, kMaxThreads) {}
 
 void ImageSupply::obtain(TaskId task, ports::ImageWish wish, Done<void> done) {
   std::optional<ports::Image> here = images_.find(wish.reference);

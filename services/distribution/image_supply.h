@@ -17,7 +17,7 @@ struct SupplyOptions {
 
 class ImageSupply final : public ports::ImageSupply {
  public:
-  static constexpr size_t kThreadsMax = 16;  // for tasks, and as many for clients; other jobs wait
+  static constexpr size_t kMaxThreads = 16;  // for tasks, and as many for clients; other jobs wait
 
   ImageSupply(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
               images::LocalImages& images, SupplyOptions options,

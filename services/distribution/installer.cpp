@@ -15,7 +15,7 @@ class WatchedSource final : public layers::ByteSource {
         progress_{blob.digest, Step::kDownloads, 0, blob.size_bytes} {}
 
   Result<std::string_view> next() override {
-    if (std::max(progress_.done_bytes, progress_.total_bytes) > layers::LayerLimits().bytes_max)
+    if (std::max(progress_.done_bytes, progress_.total_bytes) > layers::LayerLimits().max_bytes)
       return Error{Errc::kLimit, "it is larger than 8 GiB"};
     ES_TRY(const std::string_view piece, from_->next());
     progress_.done_bytes += piece.size();
@@ -80,7 +80,7 @@ Status Installer::install_held(const Order& order, images::RemoteImage& remote) 
 Status Installer::fetch_in_turn(const Order& order, const images::LayerBlob& blob) {
   const auto takes_turn = [&] {
     const std::lock_guard lock(mutex_);
-    return fetching_.size() < kLayersAtOnceMax && fetching_.insert(blob.diff_id).second;
+    return fetching_.size() < kMaxLayersAtOnce && fetching_.insert(blob.diff_id).second;
   };
   while (!takes_turn()) ES_CHECK(order.job.cancellation().sleep(milliseconds(50)));
   Status fetched = images_.store().layer_archive(blob.diff_id).ok() ? Status() : fetch(order, blob);
@@ -94,10 +94,10 @@ Status Installer::fetch(const Order& order, const images::LayerBlob& blob) {
   limits.make_room = [&] {
     return order.job.ask<void>([this](const auto& done) { evict_oldest(done); }).ok();
   };
-  ES_TRY(layers::TemporaryFolder temporary, images_.store().make_temporary());
-  ES_TRY(const std::string folder, temporary.add_folder());
+  ES_TRY(layers::TemporaryDirectory temporary, images_.store().make_temporary());
+  ES_TRY(const std::string directory, temporary.add_directory());
   WatchedSource source(order, blob);
-  ES_TRY(const layers::UnpackedLayer layer, layers::unpack_blob(source, folder, limits));
+  ES_TRY(const layers::UnpackedLayer layer, layers::unpack_blob(source, directory, limits));
   // Other nodes send a layer without its compression.
   const bool is_blob = layer.blob_digest == blob.digest || layer.blob_digest == blob.diff_id;
   if (!is_blob || layer.diff_id != blob.diff_id)

@@ -15,7 +15,7 @@ namespace es::distribution {
 class Installer {
  public:
   // More would share the same link and card, and each needs a megabyte of memory.
-  static constexpr size_t kLayersAtOnceMax = 3;
+  static constexpr size_t kMaxLayersAtOnce = 3;
 
   Installer(images::LocalImages& images, std::function<void(const std::string&)> log)
       : images_(images), log_(std::move(log)) {}

@@ -6,7 +6,7 @@ namespace es::distribution {
 
 namespace {
 
-constexpr Duration kOutageMax = minutes(1);  // of all nodes, in the middle of an image
+constexpr Duration kMaxOutage = minutes(1);  // of all nodes, in the middle of an image
 constexpr Duration kAskAgain = milliseconds(200);
 
 }  // namespace
@@ -42,7 +42,7 @@ Result<std::string> PeerSource::piece(const std::string& digest, uint64_t offset
     }
     if (!piece.ok()) why = piece.error();
     const Instant now = os::steady_now();
-    const bool may_recover = last_sender_ ? !piece.ok() && now - begun < kOutageMax
+    const bool may_recover = last_sender_ ? !piece.ok() && now - begun < kMaxOutage
                                           : piece.ok() && piece->is_coming && now < wait_until_;
     std::rotate(nodes_.begin(), nodes_.begin() + 1, nodes_.end());
     if (may_recover)
@@ -55,7 +55,7 @@ Result<std::string> PeerSource::piece(const std::string& digest, uint64_t offset
 
 Result<std::string> PeerSource::manifest(const std::string& digest) {
   Blob blob(*this, digest);
-  return layers::read_all(blob, images::kDocumentBytesMax);
+  return layers::read_all(blob, images::kMaxDocumentBytes);
 }
 
 std::unique_ptr<layers::ByteSource> PeerSource::layer(const images::LayerBlob& blob) {

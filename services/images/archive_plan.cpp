@@ -15,14 +15,14 @@ namespace es::images {
 
 namespace {
 
-constexpr int kIndexDepthMax = 4;
-constexpr size_t kCandidatesMax = 256;
-constexpr size_t kImagesMax = 64;
-constexpr int kLinksMax = 8;
-constexpr size_t kArchiveTagsMax = 256;  // of one image
+constexpr int kMaxIndexDepth = 4;
+constexpr size_t kMaxCandidates = 256;
+constexpr size_t kMaxImages = 64;
+constexpr int kMaxLinks = 8;
+constexpr size_t kMaxArchiveTags = 256;  // of one image
 // Indexes can refer to the same manifest or index several times. Each visit counts.
-constexpr size_t kDescriptorsMax = 4096;
-constexpr size_t kVisitedBytesMax = 64 << 20;
+constexpr size_t kMaxDescriptors = 4096;
+constexpr size_t kMaxVisitedBytes = 64 << 20;
 
 // The manifests with the same name, each for a different platform.
 struct Offer {
@@ -58,7 +58,7 @@ class Planner {
 };
 
 Error too_many_images() {
-  return {Errc::kLimit, "more than " + std::to_string(kImagesMax) + " images in one archive"};
+  return {Errc::kLimit, "more than " + std::to_string(kMaxImages) + " images in one archive"};
 }
 
 bool is_index(const std::string& media_type) {
@@ -80,7 +80,7 @@ Status add_tag(PlannedImage& planned, const std::string& name) {
 
 Result<std::string> Planner::follow_links(const std::string& path) const {
   ES_TRY(std::string at, layers::RootedDir::clean(path));
-  for (int links = 0; links < kLinksMax; ++links) {
+  for (int links = 0; links < kMaxLinks; ++links) {
     const auto link = contents_->links.find(at);
     if (link == contents_->links.end()) return at;
     at = link->second;
@@ -128,9 +128,9 @@ Result<PlannedImage> Planner::docker_image(const json::Json& entry) const {
   const std::string named = "sha256:" + name.substr(0, name.find('.'));
   if (is_digest(named) && named != planned.image.id)
     return invalid("configuration \"" + config + "\" does not match the digest in its file name");
-  if (names.size() > kArchiveTagsMax) {
+  if (names.size() > kMaxArchiveTags) {
     return Error{Errc::kLimit,
-                 "the image has more than " + std::to_string(kArchiveTagsMax) + " names"};
+                 "the image has more than " + std::to_string(kMaxArchiveTags) + " names"};
   }
   for (const std::string& one : names) ES_CHECK(add_tag(planned, one));
   ES_CHECK(attach_layers(planned, layers, {}));
@@ -141,7 +141,7 @@ Result<std::vector<PlannedImage>> Planner::from_docker_manifest(const std::strin
   ES_TRY(const json::Json manifest, json::parse(text));
   if (!manifest.is_array() || manifest.empty())
     return invalid("manifest.json is not a list of images");
-  if (manifest.size() > kImagesMax) return too_many_images();
+  if (manifest.size() > kMaxImages) return too_many_images();
   std::vector<PlannedImage> images;
   for (const json::Json& entry : manifest) {
     ES_TRY(PlannedImage planned, docker_image(entry));
@@ -156,7 +156,7 @@ Result<std::string> Planner::document(const std::string& digest) {
   if (found == contents_->documents.end())
     return invalid(digest + " is listed in the archive, but not part of it");
   document_bytes_ += found->second.size();
-  if (document_bytes_ > kVisitedBytesMax)
+  if (document_bytes_ > kMaxVisitedBytes)
     return Error{Errc::kLimit, "the archive's indexes refer to the same documents too often"};
   if (layers::digest_of(found->second) != digest)
     return invalid("the content of " + digest + " does not match this digest");
@@ -184,10 +184,10 @@ Result<Platform> Planner::configured_platform(const std::string& manifest_digest
 // only sign or describe other manifests.
 Status Planner::collect(const json::Json& descriptor, int depth,
                         std::vector<Candidate>& candidates) {
-  if (++descriptors_ > kDescriptorsMax)
+  if (++descriptors_ > kMaxDescriptors)
     return Error{Errc::kLimit, "the archive's indexes list too many manifests"};
-  if (depth > kIndexDepthMax) return Error{Errc::kLimit, "the image indexes are nested too deeply"};
-  if (candidates.size() >= kCandidatesMax)
+  if (depth > kMaxIndexDepth) return Error{Errc::kLimit, "the image indexes are nested too deeply"};
+  if (candidates.size() >= kMaxCandidates)
     return Error{Errc::kLimit, "the image has too many manifests"};
   ES_TRY(const std::string digest, text_member(descriptor, "digest"));
   ES_TRY(const std::string type, text_member(descriptor, "mediaType"));
@@ -258,7 +258,7 @@ Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& tex
     auto offer = std::find_if(offers.begin(), offers.end(),
                               [&](const Offer& one) { return !name.empty() && one.name == name; });
     if (offer == offers.end()) offer = offers.insert(offer, Offer{name, {}});
-    if (offers.size() > kImagesMax) return too_many_images();
+    if (offers.size() > kMaxImages) return too_many_images();
     ES_CHECK(collect(*descriptor, 0, offer->candidates));
   }
   std::erase_if(offers, [](const Offer& offer) { return offer.candidates.empty(); });

@@ -42,9 +42,9 @@ Result<ports::ImageConfig> read_run_config(const json::Json& config) {
   for (const size_t count :
        {out.env.size(), out.entrypoint.size(), out.command.size(), out.exposed_ports.size(),
         out.volumes.size(), out.labels.size(), out.health_check.test.size(), out.shell.size()}) {
-    if (count > kConfigMembersMax) {
+    if (count > kMaxConfigMembers) {
       return Error{Errc::kLimit,
-                   "more than " + std::to_string(kConfigMembersMax) +
+                   "more than " + std::to_string(kMaxConfigMembers) +
                        " labels, environment variables, ports, volumes or command arguments"};
     }
   }
@@ -65,8 +65,8 @@ Result<ports::Image> read(const json::Json& document) {
   if (auto time = json::parse_rfc3339(created); time.ok()) image.created_at = *time;
 
   ES_TRY(image.layers, texts_member(member(document, "rootfs"), "diff_ids"));
-  if (image.layers.size() > kLayersMax) {
-    return Error{Errc::kLimit, "it has more than " + std::to_string(kLayersMax) + " layers"};
+  if (image.layers.size() > kMaxLayers) {
+    return Error{Errc::kLimit, "it has more than " + std::to_string(kMaxLayers) + " layers"};
   }
   for (const std::string& diff_id : image.layers) {
     if (!is_digest(diff_id))
@@ -87,7 +87,7 @@ Result<json::Json> parse_as_docker(std::string_view text) {
 }  // namespace
 
 Result<ports::Image> read_image_config(std::string_view json_text) {
-  if (json_text.size() > kConfigBytesMax)
+  if (json_text.size() > kMaxConfigBytes)
     return Error{Errc::kLimit, "the image's configuration is larger than 1 MiB"};
   auto document = parse_as_docker(json_text);
   auto image = document.ok() ? read(*document) : Result<ports::Image>(std::move(document).error());

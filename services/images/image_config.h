@@ -9,9 +9,9 @@
 
 namespace es::images {
 
-constexpr size_t kLayersMax = 128;
-constexpr size_t kConfigBytesMax = 1 << 20;
-constexpr size_t kConfigMembersMax = 4096;  // for environment, labels and so on, each
+constexpr size_t kMaxLayers = 128;
+constexpr size_t kMaxConfigBytes = 1 << 20;
+constexpr size_t kMaxConfigMembers = 4096;  // for environment, labels and so on, each
 
 // Returns all data but tags and size. The id is the digest of the text. Errors: kInvalid, kLimit.
 Result<ports::Image> read_image_config(std::string_view json_text);

@@ -9,13 +9,13 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kIndexBytesMax = 16 << 20;
+constexpr size_t kMaxIndexBytes = 16 << 20;
 
 }  // namespace
 
 // The file contains the digest of the encoded index, a line feed, and the encoded index.
 Result<Index> read_index(const std::string& path) {
-  auto file = os::read_file(path, kIndexBytesMax);
+  auto file = os::read_file(path, kMaxIndexBytes);
   if (!file.ok() && file.error().code == Errc::kNotFound) return Index{};
   if (!file.ok()) return std::move(file).error();
   const std::string_view bytes = *file;

@@ -11,7 +11,7 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kTagsMax = 1024;  // of one image
+constexpr size_t kMaxTags = 1024;  // of one image
 
 IndexEntry entry_of(const PlannedImage& planned) {
   const ports::Image& image = planned.image;
@@ -22,7 +22,7 @@ IndexEntry entry_of(const PlannedImage& planned) {
 }
 
 Error too_many_names() {
-  return {Errc::kLimit, "the image would have more than " + std::to_string(kTagsMax) + " names"};
+  return {Errc::kLimit, "the image would have more than " + std::to_string(kMaxTags) + " names"};
 }
 
 void take_tags(Index& index, const std::set<std::string>& tags) {
@@ -56,12 +56,12 @@ Status insert(Index& index, IndexEntry entry) {
   take_tags(index, {entry.tags.begin(), entry.tags.end()});
   for (IndexEntry& old : index.images) {
     if (old.id != entry.id) continue;
-    if (old.tags.size() + entry.tags.size() > kTagsMax) return too_many_names();
+    if (old.tags.size() + entry.tags.size() > kMaxTags) return too_many_names();
     old.tags.insert(old.tags.end(), entry.tags.begin(), entry.tags.end());
     add_missing(entry.copied_tags, old.copied_tags);
     add_missing(entry.digests, old.digests);
     add_missing(entry.blobs, old.blobs);
-    if (old.digests.size() > kTagsMax) return too_many_names();
+    if (old.digests.size() > kMaxTags) return too_many_names();
     if (!entry.is_copy) old.platforms = std::move(entry.platforms);
     old.is_copy = old.is_copy && entry.is_copy;
     return {};
@@ -100,7 +100,7 @@ Status ImageLibrary::read_images() {
   Index kept;
   for (IndexEntry& entry : index_.images) {
     const auto text =
-        is_digest(entry.id) ? store_.blob(entry.id, kConfigBytesMax) : corrupt("not a digest");
+        is_digest(entry.id) ? store_.blob(entry.id, kMaxConfigBytes) : corrupt("not a digest");
     if (!text.ok() && text.error().code == Errc::kIo) {
       warnings_.push_back("image " + entry.id + " cannot be used: " + text.error().message +
                           "; if the problem persists, load it again");
@@ -160,7 +160,7 @@ Status ImageLibrary::tag(const std::string& id, const std::string& tag) {
   const auto entry = std::find_if(index.images.begin(), index.images.end(),
                                   [&](const IndexEntry& one) { return one.id == id; });
   if (entry == index.images.end()) return not_found("No such image: " + id);
-  if (entry->tags.size() >= kTagsMax) return too_many_names();
+  if (entry->tags.size() >= kMaxTags) return too_many_names();
   entry->tags.push_back(tag);
   entry->is_copy = false;  // no registry has it under this name
   return commit(std::move(index));

@@ -10,7 +10,7 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kManifestsInChainMax = 4;
+constexpr size_t kMaxManifestsInChain = 4;
 
 Result<std::string> verified(ImageSource& source,
                              Result<std::string> (ImageSource::*fetch)(const std::string&),
@@ -62,7 +62,7 @@ Status take_manifest(ImageSource& source, const json::Json& manifest, RemoteImag
 // Tells documents apart by their content, because other nodes do not keep media types.
 Status follow(ImageSource& source, const std::string& digest, const Platform& node,
               RemoteImage& remote) {
-  if (remote.planned.manifests.size() == kManifestsInChainMax)
+  if (remote.planned.manifests.size() == kMaxManifestsInChain)
     return Error{Errc::kLimit, "the image indexes are nested too deeply"};
   ES_TRY(std::string text, verified(source, &ImageSource::manifest, digest));
   const json::Json document = json::parse(text).value_or({});

@@ -12,7 +12,7 @@
 
 namespace es::images {
 
-constexpr size_t kDocumentBytesMax = 4 << 20;
+constexpr size_t kMaxDocumentBytes = 4 << 20;
 
 struct LayerBlob {
   std::string diff_id;

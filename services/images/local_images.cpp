@@ -246,8 +246,8 @@ std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
 
 Status LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
                                const std::shared_ptr<ImageUpload::Listener>& listener) {
-  if (loads_.size() >= kLoadsMax) {
-    return Error{Errc::kLimit, "this node is already loading " + std::to_string(kLoadsMax) +
+  if (loads_.size() >= kMaxLoads) {
+    return Error{Errc::kLimit, "this node is already loading " + std::to_string(kMaxLoads) +
                                    " archives; try again when one of them has finished"};
   }
   const auto run = [this, number = ++last_load_, pipe, listener] {

@@ -84,8 +84,8 @@ class LocalImages final : public ports::Images {
   // thread that mounts has too many jobs.
   void after_unmounts(std::function<void()> done);
 
-  // At most kLoadsMax archives can be loaded at a time; another one fails with kLimit.
-  static constexpr size_t kLoadsMax = 4;
+  // At most kMaxLoads archives can be loaded at a time; another one fails with kLimit.
+  static constexpr size_t kMaxLoads = 4;
   std::unique_ptr<ImageUpload> load(ImageUpload::Events events);
 
   // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit;

@@ -38,12 +38,12 @@ Result<Candidate> best_candidate(const std::vector<Candidate>& candidates, const
 }
 
 std::vector<Platform> platforms_of(const std::vector<Candidate>& candidates) {
-  constexpr size_t kPlatformsMax = 64;
+  constexpr size_t kMaxPlatforms = 64;
   std::vector<Platform> platforms;
   for (const Candidate& one : candidates) {
     if (std::ranges::count(platforms, one.platform) == 0 && !one.platform.architecture.empty())
       platforms.push_back(one.platform);
-    if (platforms.size() > kPlatformsMax) return {};
+    if (platforms.size() > kMaxPlatforms) return {};
   }
   return platforms;
 }

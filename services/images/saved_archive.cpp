@@ -73,7 +73,7 @@ class SavedArchive final : public layers::TarWriter {
 
   // These return a descriptor.
   Result<Json> add_manifest(const ports::Image& image) {
-    ES_TRY(const std::string config, store_.blob(image.id, kConfigBytesMax));
+    ES_TRY(const std::string config, store_.blob(image.id, kMaxConfigBytes));
     Json manifest{{"schemaVersion", 2},
                   {"config", add_document("config.v1+json", config)},
                   {"layers", Json::array()}};

@@ -13,8 +13,8 @@
 namespace es::images {
 
 struct UnpackedArchive {
-  layers::TemporaryFolder folder;
-  layers::ArchiveContents contents;          // in that folder
+  layers::TemporaryDirectory directory;
+  layers::ArchiveContents contents;          // in that directory
   std::vector<PlannedImage> images;  // their layers point into `contents`
 };
 

@@ -10,7 +10,7 @@ namespace es::registry {
 
 namespace {
 
-constexpr size_t kTokenAnswerBytesMax = 256 << 10;
+constexpr size_t kMaxTokenAnswerBytes = 256 << 10;
 
 // Reads up to the next comma outside quotes.
 std::string take_value(std::string_view& text) {
@@ -30,7 +30,7 @@ std::string take_value(std::string_view& text) {
 Result<std::string> fetch_token(WebClient& client, WebRequest request) {
   ES_TRY(const auto download, client.send(std::move(request)));
   if (!download->is_ok()) return refusal_in(download->answer());
-  ES_TRY(const std::string text, layers::read_all(*download, kTokenAnswerBytesMax));
+  ES_TRY(const std::string text, layers::read_all(*download, kMaxTokenAnswerBytes));
   const json::Json answer = json::parse(text).value_or({});
   for (const char* name : {"token", "access_token"}) {
     const std::string token = images::text_member(answer, name).value_or("");

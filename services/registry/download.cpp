@@ -24,13 +24,13 @@ Result<std::unique_ptr<Download>> Download::start(std::unique_ptr<tls_client::Co
 }
 
 Status Download::receive() {
-  constexpr size_t kOtherBytesMax = 256 << 10;
+  constexpr size_t kMaxOtherBytes = 256 << 10;
   std::array<char, 32 << 10> bytes;
   ES_TRY(const size_t size, connection_->read(bytes));
   if (size == 0)
     return parser_.feed_end().ok() ? Status() : unavailable("the server closed the connection");
   other_bytes_ += size;
-  if (other_bytes_ > kOtherBytesMax) return Error{Errc::kLimit, "the server's answer is too long"};
+  if (other_bytes_ > kMaxOtherBytes) return Error{Errc::kLimit, "the server's answer is too long"};
   if (!parser_.feed({bytes.data(), size}).ok())
     return corrupt("the server's answer is not valid HTTP");
   if (parser_.is_complete() && (is_tunnel_ || parser_.keep_alive())) keep_(std::move(connection_));

@@ -14,8 +14,8 @@ constexpr const char* kAccepted =
     "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
     "application/vnd.docker.distribution.manifest.list.v2+json, "
     "application/vnd.docker.distribution.manifest.v2+json, */*";
-constexpr int kRetriesMax = 9;       // in a row; the pauses add up to 128 s
-constexpr int kFirstRetriesMax = 3;  // a user may be waiting
+constexpr int kMaxRetries = 9;       // in a row; the pauses add up to 128 s
+constexpr int kMaxFirstRetries = 3;  // a user may be waiting
 
 bool is_passing(const Error& error) {
   return error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
@@ -28,13 +28,13 @@ Duration backoff(int failures) { return milliseconds(250 << failures); }
 // Continues a broken download where it ended (RFC 9110 §14.2).
 class Repository::Resuming final : public layers::ByteSource {
  public:
-  Resuming(Repository& repository, std::string path, uint64_t bytes_max)
-      : repository_(repository), path_(std::move(path)), bytes_max_(bytes_max) {}
+  Resuming(Repository& repository, std::string path, uint64_t max_bytes)
+      : repository_(repository), path_(std::move(path)), max_bytes_(max_bytes) {}
 
   Result<std::string_view> next() override {
     for (int failures = 0;; ++failures) {
       auto piece = try_next();
-      if (piece.ok() || !is_passing(piece.error()) || failures == kRetriesMax) return piece;
+      if (piece.ok() || !is_passing(piece.error()) || failures == kMaxRetries) return piece;
       download_.reset();
       ES_CHECK(repository_.cancellation_.sleep(backoff(failures)));
     }
@@ -44,7 +44,7 @@ class Repository::Resuming final : public layers::ByteSource {
   Result<std::string_view> try_next() {
     uint64_t repeated_bytes = 0;  // by a server that ignores Range
     if (!download_) {
-      if (offset_ == bytes_max_) return std::string_view();
+      if (offset_ == max_bytes_) return std::string_view();
       ES_TRY(download_, repository_.get(path_, offset_));
       if (download_->answer().status != 206) repeated_bytes = offset_;
     }
@@ -58,14 +58,14 @@ class Repository::Resuming final : public layers::ByteSource {
 
   Result<std::string_view> count(std::string_view piece) {
     offset_ += piece.size();
-    if (offset_ <= bytes_max_) return piece;
+    if (offset_ <= max_bytes_) return piece;
     return Error{Errc::kLimit, "the registry sends more than the expected " +
-                                   std::to_string(bytes_max_) + " bytes"};
+                                   std::to_string(max_bytes_) + " bytes"};
   }
 
   Repository& repository_;
   std::string path_;
-  uint64_t bytes_max_;
+  uint64_t max_bytes_;
   uint64_t offset_ = 0;
   std::unique_ptr<Download> download_;
 };
@@ -104,7 +104,7 @@ Result<std::unique_ptr<Download>> Repository::get_from(const Url& server, const 
     has_answered_ = false;
     auto download = get(path, 0);
     if (download.ok() || !has_answered_ || !is_passing(download.error()) ||
-        failures == kFirstRetriesMax)
+        failures == kMaxFirstRetries)
       return download;
     ES_CHECK(cancellation_.sleep(backoff(failures)));
   }
@@ -145,7 +145,7 @@ Result<ports::RegistryEntry> Repository::find() {
                        " not found: " + error.message);
     return error;
   }
-  auto text = layers::read_all(**download, images::kDocumentBytesMax);
+  auto text = layers::read_all(**download, images::kMaxDocumentBytes);
   if (!text.ok())
     return Error{text.error().code, "cannot read the manifest: " + text.error().message};
   found_ = std::move(*text);
@@ -159,8 +159,8 @@ Result<ports::RegistryEntry> Repository::find() {
 }
 
 Result<std::string> Repository::document(const std::string& path) {
-  Resuming source(*this, name_.path + path, images::kDocumentBytesMax);
-  return layers::read_all(source, images::kDocumentBytesMax);
+  Resuming source(*this, name_.path + path, images::kMaxDocumentBytes);
+  return layers::read_all(source, images::kMaxDocumentBytes);
 }
 
 Result<std::string> Repository::manifest(const std::string& digest) {

@@ -10,7 +10,7 @@
 namespace es::registry {
 
 struct Settings {
-  std::string certificates_dir = "/etc/edgeswarm/certs.d";  // has a folder for each "host:port"
+  std::string certificates_dir = "/etc/edgeswarm/certs.d";  // has a directory for each "host:port"
   std::vector<std::string> insecure;                        // patterns of is_host_in()
   std::vector<Url> mirrors;                                 // of docker.io
   Proxies proxies;

@@ -9,7 +9,7 @@ namespace es::registry {
 
 namespace {
 
-constexpr int kRedirectsMax = 10;
+constexpr int kMaxRedirects = 10;
 
 std::string proxy_header(const Url& proxy) {
   return proxy.user_info.empty() ? ""
@@ -37,7 +37,7 @@ Result<std::unique_ptr<Download>> WebClient::send(WebRequest request) {
   if (std::ranges::any_of(request.authorization, [](unsigned char c) { return c < ' '; }))
     return invalid("the registry's token contains a control character");
   const std::string origin = request.url.origin();
-  for (int redirects = 0; redirects <= kRedirectsMax; ++redirects) {
+  for (int redirects = 0; redirects <= kMaxRedirects; ++redirects) {
     ES_TRY(auto download, send_once(request));
     const int status = download->answer().status;
     // Its challenge could name any server to receive the password.

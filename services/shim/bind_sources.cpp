@@ -6,7 +6,7 @@ namespace es::shim {
 
 namespace {
 
-constexpr size_t kMountOptionsMax = 64;
+constexpr size_t kMaxMountOptions = 64;
 
 // `options`: the rest of a JSON array of strings, and what follows it.
 void remove_option(char* options, size_t size, const char* quoted_name) {
@@ -20,7 +20,7 @@ void remove_option(char* options, size_t size, const char* quoted_name) {
 bool adjust_options(int config, const BindSource& source) {
   const long flags = mount_flags(source.path);
   if (flags < 0 || seek(config, source.options_offset) < 0) return false;
-  char options[kMountOptionsMax];
+  char options[kMaxMountOptions];
   const long n = read(config, options, sizeof options);
   if (n <= 0) return false;
   const size_t size = static_cast<size_t>(n);

@@ -10,9 +10,9 @@ namespace {
 
 constexpr const char* kInitPath = "/sbin/docker-init";
 constexpr const char* kPathVariable = "PATH=";
-constexpr const char* kDefaultFolders =
+constexpr const char* kDefaultDirectories =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-constexpr size_t kPathMax = 4096;
+constexpr size_t kMaxPath = 4096;
 
 constexpr uint64_t mask_of(int signal) { return uint64_t{1} << (signal - 1); }
 
@@ -21,12 +21,12 @@ constexpr uint64_t kForwarded =
     ~(mask_of(SIGILL) | mask_of(SIGTRAP) | mask_of(SIGABRT) | mask_of(SIGBUS) | mask_of(SIGFPE) |
       mask_of(SIGSEGV) | mask_of(SIGSYS));
 
-Bytes folders_of(char** envp) {
+Bytes directories_of(char** envp) {
   for (; *envp != nullptr; ++envp) {
-    if (const Bytes folders = after_prefix(bytes_of(*envp), bytes_of(kPathVariable)); folders.data)
-      return folders;
+    if (const Bytes directories = after_prefix(bytes_of(*envp), bytes_of(kPathVariable)); directories.data)
+      return directories;
   }
-  return bytes_of(kDefaultFolders);
+  return bytes_of(kDefaultDirectories);
 }
 
 // Like execvp(3): searches PATH for a name without a slash. Returns only if nothing can be
@@ -39,11 +39,11 @@ void execute_by_name(char** command, char** envp) {
       return;
     }
   }
-  const Bytes folders = folders_of(envp);
-  for (size_t begin = 0, end = 0; begin <= folders.size; begin = end + 1) {
-    for (end = begin; end < folders.size && folders.data[end] != ':';) ++end;
-    Text<kPathMax> path;
-    path.add({folders.data + begin, end - begin});
+  const Bytes directories = directories_of(envp);
+  for (size_t begin = 0, end = 0; begin <= directories.size; begin = end + 1) {
+    for (end = begin; end < directories.size && directories.data[end] != ':';) ++end;
+    Text<kMaxPath> path;
+    path.add({directories.data + begin, end - begin});
     if (end > begin) path.add('/');
     path.add(name);
     execute(path.c_string(), command, envp);

@@ -6,7 +6,7 @@ namespace es::shim {
 
 namespace {
 
-constexpr size_t kOffsetMax = 1 << 30;
+constexpr size_t kMaxOffset = 1 << 30;
 
 bool parse_bounded(Bytes text, size_t min, size_t max, size_t& out) {
   const int64_t value = parse_number(text);
@@ -17,17 +17,17 @@ bool parse_bounded(Bytes text, size_t min, size_t max, size_t& out) {
 
 bool parse_option(Bytes text, Options& out) {
   if (const Bytes value = after_prefix(text, bytes_of("--probe-ms=")); value.data) {
-    return parse_bounded(value, 1, kProbeMsMax, out.probe_ms);
+    return parse_bounded(value, 1, kMaxProbeMs, out.probe_ms);
   }
   if (const Bytes value = after_prefix(text, bytes_of("--probe-pid-file=")); value.data) {
     out.probe_pid_file = value.data;
     return true;
   }
   if (const Bytes value = after_prefix(text, bytes_of("--segment-bytes=")); value.data) {
-    return parse_bounded(value, kSegmentBytesMin, kSegmentBytesMax, out.segment_bytes);
+    return parse_bounded(value, kMinSegmentBytes, kMaxSegmentBytes, out.segment_bytes);
   }
   if (const Bytes value = after_prefix(text, bytes_of("--segments=")); value.data) {
-    return parse_bounded(value, 0, kSegmentsMax, out.segments);
+    return parse_bounded(value, 0, kMaxSegments, out.segments);
   }
   if (const Bytes value = after_prefix(text, bytes_of("--oom-events=")); value.data) {
     out.oom_events = value.data;
@@ -73,7 +73,7 @@ bool parse_source(const char* word, BindSource& out) {
   for (size_t i = 0; i < value.size; ++i) {
     if (value.data[i] != ':') continue;
     out.path = value.data + i + 1;
-    return parse_bounded(value, 0, kOffsetMax, out.options_offset);
+    return parse_bounded(value, 0, kMaxOffset, out.options_offset);
   }
   return false;
 }

@@ -16,18 +16,18 @@ constexpr int kNameSocket =
 // The shim opens this one, for `docker attach`: what is written there is the container's input.
 constexpr int kInput = 32;
 
-constexpr size_t kSegmentBytesMin = 16 << 10;
-constexpr size_t kSegmentBytesMax = 1 << 30;
-constexpr size_t kSegmentsMax = 16;
+constexpr size_t kMinSegmentBytes = 16 << 10;
+constexpr size_t kMaxSegmentBytes = 1 << 30;
+constexpr size_t kMaxSegments = 16;
 
-constexpr size_t kProbeMsMax = 1 << 30;
+constexpr size_t kMaxProbeMs = 1 << 30;
 
 struct Options {
   bool is_exec = false;  // run a command for a client
-  size_t probe_ms = 0;   // 1..kProbeMsMax: run a probe with this timeout; 0: monitor a container
+  size_t probe_ms = 0;   // 1..kMaxProbeMs: run a probe with this timeout; 0: monitor a container
   const char* probe_pid_file = "";   // in the task's directory; the engine writes it
-  size_t segment_bytes = 1 << 20;    // kSegmentBytesMin..kSegmentBytesMax
-  size_t segments = 2;               // 0..kSegmentsMax; 0: no output is kept
+  size_t segment_bytes = 1 << 20;    // kMinSegmentBytes..kMaxSegmentBytes
+  size_t segments = 2;               // 0..kMaxSegments; 0: no output is kept
   const char* oom_events = nullptr;  // cgroup file with a line "oom_kill N"
   bool has_terminal = false;         // the container's output comes from a terminal
   // The container's standard input stays open, without data

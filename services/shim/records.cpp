@@ -6,8 +6,8 @@ namespace es::shim {
 
 namespace {
 
-constexpr size_t kRecordMax = kReasonMax + 256;
-using Record = Text<kRecordMax>;
+constexpr size_t kMaxRecord = kMaxReason + 256;
+using Record = Text<kMaxRecord>;
 
 void add_line(Record& record, const char* key, uint64_t value) {
   record.add(key);

@@ -8,8 +8,8 @@
 
 namespace es::shim {
 
-constexpr size_t kReasonMax = 1024;
-using Reason = Text<kReasonMax>;
+constexpr size_t kMaxReason = 1024;
+using Reason = Text<kMaxReason>;
 
 // Reserves disk space for the exit record, so that the exit code is not lost on a full disk.
 void reserve_exit_record(int directory);

@@ -29,7 +29,7 @@ void describe_failure(const Options& options, int wait_status, int errors, Reaso
     reason.add(options.runtime[0]);
     return;
   }
-  char buffer[kReasonMax];
+  char buffer[kMaxReason];
   make_nonblocking(errors);
   const long n = read(errors, buffer, sizeof buffer);
   if (n > 0) {

@@ -34,7 +34,7 @@ class SegmentedLog {
   size_t size_ = 0;      // of the newest segment
   uint64_t offset_ = 0;  // of the next byte, since the task began
   uint64_t lost_bytes_ = 0;
-  uint64_t starts_[kSegmentsMax] = {};  // of the segments that exist, oldest first
+  uint64_t starts_[kMaxSegments] = {};  // of the segments that exist, oldest first
   size_t start_count_ = 0;
   Text<8192> pending_;  // complete frames
 };

@@ -48,35 +48,35 @@ class Peer:
 
     def __init__(self, lab):
         self.machine = Machine("peer")
-        self.folder = os.path.join(lab.folder, "peer")
-        os.makedirs(os.path.join(self.folder, "rootfs/bin"))
-        subprocess.run(["cp", "-L", "/bin/busybox", os.path.join(self.folder, "rootfs/bin/sleep")],
+        self.directory = os.path.join(lab.directory, "peer")
+        os.makedirs(os.path.join(self.directory, "rootfs/bin"))
+        subprocess.run(["cp", "-L", "/bin/busybox", os.path.join(self.directory, "rootfs/bin/sleep")],
                        check=True)
         # crun refuses to run if it sees a v2 tree that owns a controller.
         self.machine.run("umount", "/sys/fs/cgroup/unified", check=False)
-        self.machine.run("sh", "-c", f"cd {self.folder} && crun spec")
-        with open(os.path.join(self.folder, "config.json")) as file:
+        self.machine.run("sh", "-c", f"cd {self.directory} && crun spec")
+        with open(os.path.join(self.directory, "config.json")) as file:
             self.config = json.load(file)
 
     def bundle(self, number):
-        folder = os.path.join(self.folder, f"b{number}")
-        os.makedirs(folder, exist_ok=True)
+        directory = os.path.join(self.directory, f"b{number}")
+        os.makedirs(directory, exist_ok=True)
         config = {**self.config,
-                  "root": {"path": os.path.join(self.folder, "rootfs"), "readonly": True}}
+                  "root": {"path": os.path.join(self.directory, "rootfs"), "readonly": True}}
         config["process"] = {**config["process"], "terminal": False, "args": PROGRAM}
         config["linux"] = {**config["linux"], "cgroupsPath": f"/edgeswarm-bench/{number}"}
-        with open(os.path.join(folder, "config.json"), "w") as file:
+        with open(os.path.join(directory, "config.json"), "w") as file:
             json.dump(config, file)
-        return folder
+        return directory
 
     def run(self, count):
         """Milliseconds to call `crun run --detach` `count` times, on all processors in parallel."""
         for number in range(count):
             self.bundle(number)
-        root = f"crun --root {self.folder}/state"
+        root = f"crun --root {self.directory}/state"
         numbers = f"seq 0 {count - 1}"
         # A detached container keeps its outputs open, so a pipe would never end.
-        one = f"{root} run --detach --bundle {self.folder}/bN N >/dev/null 2>&1 </dev/null"
+        one = f"{root} run --detach --bundle {self.directory}/bN N >/dev/null 2>&1 </dev/null"
         command = f"{numbers} | xargs -P {os.cpu_count()} -I N sh -c '{one}'"
         started = time.monotonic()
         self.machine.run("sh", "-c", command)

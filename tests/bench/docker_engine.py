@@ -12,12 +12,12 @@ class DockerEngines:
     """`root`: an unpacked docker.io with what it needs (toolchains/dev/packages.bash)."""
 
     def __init__(self, lab, root):
-        self.folder = os.path.join(lab.folder, "docker")
-        os.makedirs(os.path.join(self.folder, "bin"))
+        self.directory = os.path.join(lab.directory, "docker")
+        os.makedirs(os.path.join(self.directory, "bin"))
         for name in ("iptables", "ip6tables"):
-            os.symlink(f"{root}/usr/sbin/xtables-nft-multi", f"{self.folder}/bin/{name}")
+            os.symlink(f"{root}/usr/sbin/xtables-nft-multi", f"{self.directory}/bin/{name}")
         self.environment = [
-            "env", f"PATH={self.folder}/bin:{root}/usr/sbin:{root}/usr/bin:{os.environ['PATH']}",
+            "env", f"PATH={self.directory}/bin:{root}/usr/sbin:{root}/usr/bin:{os.environ['PATH']}",
             f"LD_LIBRARY_PATH={root}/usr/lib/{os.uname().machine}-linux-gnu",
             f"XTABLES_LIBDIR={root}/usr/lib/{os.uname().machine}-linux-gnu/xtables"]
         self.machines = {}
@@ -29,7 +29,7 @@ class DockerEngines:
 
     def __enter__(self):
         for number, machine in self.machines.items():
-            home = f"{self.folder}/{number}"
+            home = f"{self.directory}/{number}"
             os.mkdir(home)
             with open(f"{home}/log", "w", encoding="utf-8") as log:
                 self.processes.append(machine.start(
@@ -45,7 +45,7 @@ class DockerEngines:
             machine.power_off()
 
     def docker(self, number, *words, **options):
-        socket = f"unix://{self.folder}/{number}/socket"
+        socket = f"unix://{self.directory}/{number}/socket"
         return self.machines[number].run(*self.environment, "docker", "-H", socket, *words, **options).stdout.strip()
 
     def manager_pid(self):
@@ -62,7 +62,7 @@ class DockerEngines:
         self.form_swarm()
         first = next(iter(self.machines))
         self.docker(first, "network", "create", "-d", "overlay", "--attachable", NETWORK)
-        image = f"{self.folder}/busybox.tar"
+        image = f"{self.directory}/busybox.tar"
         subprocess.run(["tar", "-C", "/usr/bin", "-cf", image, "busybox"], check=True)
         processes = {}
         for number in self.machines:

@@ -23,7 +23,7 @@ def etcd_leader(stack, lab, nodes):
     members = machines(stack, lab, "etcd", range(211, 211 + nodes))
     peers = ",".join(f"{machine.name}=http://{ip}:2380" for ip, machine in members.items())
     processes = {ip: machine.start(
-        os.environ["ES_ETCD"], "--name", machine.name, "--data-dir", f"{lab.folder}/{machine.name}",
+        os.environ["ES_ETCD"], "--name", machine.name, "--data-dir", f"{lab.directory}/{machine.name}",
         "--initial-cluster", peers, "--listen-peer-urls", f"http://{ip}:2380",
         "--initial-advertise-peer-urls", f"http://{ip}:2380", "--listen-client-urls", f"http://{ip}:2379",
         "--advertise-client-urls", f"http://{ip}:2379", output=subprocess.DEVNULL) for ip, machine in members.items()}

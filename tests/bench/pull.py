@@ -11,7 +11,7 @@ from lib.archives import archive_of_layers, digest, zipped_layer
 from lib.lab import Lab
 from lib.registry import Registry
 
-FOLDERS = ("usr/include/c++", "usr/lib/gcc")  # small and large files
+DIRECTORIES = ("usr/include/c++", "usr/lib/gcc")  # small and large files
 
 
 def measure(board, work):
@@ -29,13 +29,13 @@ def measure(board, work):
 def main():
     count = runs(5)
     begin(f"pull ({count} runs, medians)")
-    tar = subprocess.run(["tar", "-c", "-C", "/", *FOLDERS], capture_output=True, check=True).stdout
+    tar = subprocess.run(["tar", "-c", "-C", "/", *DIRECTORIES], capture_output=True, check=True).stdout
     layer = zipped_layer(tar)
     with Lab() as lab:
         registry = Registry(lab, is_private=False)
         image = registry.push(lab.write("image.tar", archive_of_layers([layer])), "bench:1")
         board = lab.board("m1", *registry.daemon_flags)
-        out = f"{lab.folder}/copy"
+        out = f"{lab.directory}/copy"
         copy = f"skopeo --insecure-policy copy --src-tls-verify=false docker://{image} dir:{out}"
         ways = {"edgeswarm pull": lambda: board.es("pull", image),
                 "peer: skopeo copy": lambda: board.machine.run(*copy.split()),

@@ -67,7 +67,7 @@ def main():
     for nodes in (1, 3):
         with contextlib.ExitStack() as stack:
             lab = stack.enter_context(Lab())
-            program = os.path.join(lab.folder, "commits")
+            program = os.path.join(lab.directory, "commits")
             subprocess.run(["gcc", "-O2", "-o", program, os.path.join(ROOT, "tests/tools/commits.c")], check=True)
             servers = [edgeswarm(lab, "this", nodes)]
             if os.environ.get("ES_OTHER"):

@@ -100,7 +100,7 @@ def test_allocations(lab):
         board.power_off()
     with Lab() as lab:
         lab.binary = os.path.join(ROOT, "build", PRESET, "edgeswarm")
-        library = os.path.join(lab.folder, "count_allocations.so")
+        library = os.path.join(lab.directory, "count_allocations.so")
         subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library,
                         os.path.join(ROOT, "tests/tools/count_allocations.c")], check=True)
         for name in MANAGERS:

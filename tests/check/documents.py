@@ -10,9 +10,9 @@ NAMED_PATH = re.compile(r"`((?:core|platform|services|tests|toolchains|docs)/[\w
 def documents(root):
     yield from (name for name in sorted(os.listdir(root)) if name.endswith(".md"))
     for top in ("docs", "toolchains"):
-        for folder, folders, names in os.walk(os.path.join(root, top)):
-            folders.sort()
-            yield from (os.path.relpath(os.path.join(folder, name), root) for name in sorted(names) if name.endswith(".md"))
+        for directory, directories, names in os.walk(os.path.join(root, top)):
+            directories.sort()
+            yield from (os.path.relpath(os.path.join(directory, name), root) for name in sorted(names) if name.endswith(".md"))
 
 
 def breaches_of_document(root, path):

@@ -17,7 +17,7 @@ import sys
 
 from documents import breaches_of_document, documents
 
-# Which folders of core each folder of core may include, besides itself. All code that makes
+# Which directories of core each directory of core may include, besides itself. All code that makes
 # decisions reads `state`.
 CORE = {"base": set(), "model": {"base"}, "wire": {"base", "model"}}
 for _room in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
@@ -57,22 +57,22 @@ FILE_LINES_MAX = 800
 FILE_LINES_NOTED = 400
 FUNCTION_LINES_MAX = 70
 COLUMNS_NOTED = 100
-SOURCE_FOLDERS = ("core", "platform", "services", "tests")
+SOURCE_DIRECTORIES = ("core", "platform", "services", "tests")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 UNFINISHED = re.compile(r"\b(TO" + r"DO|FIX" + r"ME|XX" + r"X)\b")
 
 
 def source_files(root):
-    for top in SOURCE_FOLDERS:
-        for folder, folders, names in os.walk(os.path.join(root, top)):
-            folders.sort()
+    for top in SOURCE_DIRECTORIES:
+        for directory, directories, names in os.walk(os.path.join(root, top)):
+            directories.sort()
             for name in sorted(names):
                 if name.endswith((".h", ".cpp")):
-                    yield os.path.relpath(os.path.join(folder, name), root)
+                    yield os.path.relpath(os.path.join(directory, name), root)
 
 
 def core_room_of_test(parts):
-    """The folder of core that tests/unit/<folder> tests, or None."""
+    """The directory of core that tests/unit/<directory> tests, or None."""
     return parts[2] if parts[:2] == ["tests", "unit"] and len(parts) > 3 and parts[2] in CORE else None
 
 
@@ -89,7 +89,7 @@ def breach_of_core(path, room, target):
 def breach_of_include(path, kind, target, exists):
     """Why `path` may not include `target`, or None. kind is '<' or '"'."""
     parts = path.split("/")
-    ours = target.split("/")[0] in SOURCE_FOLDERS
+    ours = target.split("/")[0] in SOURCE_DIRECTORIES
     if kind == "<" and not ours:
         if parts[0] == "core" and target not in PURE_HEADERS:
             return f"core includes the pure part of the standard library only, not <{target}>"
@@ -168,16 +168,16 @@ def breaches_of_file(root, path):
         if include:
             target = include.group(2)
             exists = os.path.isfile(os.path.join(root, target))
-            if not exists and target.split("/")[0] not in SOURCE_FOLDERS:
-                # Foreign, unless it is a file in the same folder that is named without the folder.
+            if not exists and target.split("/")[0] not in SOURCE_DIRECTORIES:
+                # Foreign, unless it is a file in the same directory that is named without the directory.
                 exists = False if os.path.isfile(os.path.join(root, os.path.dirname(path), target)) else None
             why = breach_of_include(path, include.group(1), target, exists)
             if why:
                 yield number, why
         if UNFINISHED.search(line):
             yield number, "unfinished work is an issue, not a comment"
-    for pattern, folders, instead in BANNED:
-        if not any(path.startswith(folder + "/") for folder in folders):
+    for pattern, directories, instead in BANNED:
+        if not any(path.startswith(directory + "/") for directory in directories):
             continue
         for match in re.finditer(pattern, code):
             yield code.count("\n", 0, match.start()) + 1, f"'{match.group(0).strip()}' is banned here: {instead}"
@@ -187,11 +187,11 @@ def breaches_of_file(root, path):
 
 
 def build_files(root):
-    for top in SOURCE_FOLDERS:
-        for folder, folders, names in os.walk(os.path.join(root, top)):
-            folders.sort()
+    for top in SOURCE_DIRECTORIES:
+        for directory, directories, names in os.walk(os.path.join(root, top)):
+            directories.sort()
             if "CMakeLists.txt" in names:
-                yield os.path.relpath(os.path.join(folder, "CMakeLists.txt"), root)
+                yield os.path.relpath(os.path.join(directory, "CMakeLists.txt"), root)
 
 
 def linked_libraries(text):
@@ -199,7 +199,7 @@ def linked_libraries(text):
     text = re.sub(r"#[^\n]*", "", text)
     for call in re.finditer(r"\b(es_module|es_unit_test|es_program|target_link_libraries)\s*\(([^)]*)\)", text):
         function, words = call.group(1), list(re.finditer(r"\S+", call.group(2)))
-        named = 2 if function == "es_program" else 1  # es_program(NAME FOLDER LIBS...)
+        named = 2 if function == "es_program" else 1  # es_program(NAME DIRECTORY LIBS...)
         kind = None if function in ("es_module", "es_unit_test") else "LIBS"
         for word in words[named:]:
             name = word.group(0)

@@ -23,7 +23,7 @@ from rules import source_files, without_comments_and_strings
 # Functions that only tests call, and the reason.
 KEPT = {
     "core/base/prng.h: chance": "to throw dice",
-    "core/node/firmware.h: refused_messages": "to see that a message was refused",
+    "core/node/local_node.h: refused_messages": "to see that a message was refused",
     "core/raft/raft.cpp: set_election_timeout": "for the command `timeout` of scenarios",
     "core/raft/raft.h: ignored_messages": "to see that a message was ignored",
     "platform/linux/transport/peer_links.cpp: connected": "to see which links are open",

@@ -15,8 +15,8 @@ from lib.leftovers import identity, owner_of, remove_lab  # noqa: E402
 from lib.waiting import wait_for  # noqa: E402
 from screen import Step, bold, dim, rule, say  # noqa: E402
 
-FOLDER = "/tmp/edgeswarm-demo"
-STATE = os.path.join(FOLDER, "demo.json")
+DIRECTORY = "/tmp/edgeswarm-demo"
+STATE = os.path.join(DIRECTORY, "demo.json")
 MANAGERS = ["pi-1", "pi-2", "pi-3"]
 WORKERS = ["pi-4", "pi-5"]
 NODE_TABLE = r"table {{.Hostname}}\t{{.Status}}\t{{.Availability}}\t{{.ManagerStatus}}"
@@ -190,7 +190,7 @@ def keep(lab):
     say(f"    {lab.binary} --run-dir {leader.run_dir} node ls")
     say(f"    export EDGESWARM_HOST=unix://{leader.socket_path}")
     say(f"    export DOCKER_HOST=unix://{leader.socket_path}     # docker service ls")
-    say(f"Each board has its folder in {FOLDER}: run/docker.sock, daemon.log.")
+    say(f"Each board has its directory in {DIRECTORY}: run/docker.sock, daemon.log.")
     say("Stop it with:  ./dev demo --stop")
 
 
@@ -205,7 +205,7 @@ def stop_kept():
             os.kill(machine[0], signal.SIGKILL)
             wait_for(f"process {machine[0]} to end",
                      lambda machine=machine: identity(machine[0]) != machine, 10)
-    remove_lab(FOLDER)
+    remove_lab(DIRECTORY)
     say("demo: stopped the cluster; no process, namespace, mount or file is left")
 
 
@@ -233,11 +233,11 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     # If a shell starts this with `&`, Ctrl-C is ignored. Restore the default.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    owner = owner_of(FOLDER)
+    owner = owner_of(DIRECTORY)
     if owner and identity(owner[0]) == owner:
         sys.exit(f"demo: another demo is running (process {owner[0]})")
-    remove_lab(FOLDER)  # left over from a demo that was killed
-    lab = Lab(FOLDER, outlives=kept)
+    remove_lab(DIRECTORY)  # left over from a demo that was killed
+    lab = Lab(DIRECTORY, outlives=kept)
     done = False
     try:
         size = os.path.getsize(lab.binary) / 1e6

@@ -1,5 +1,5 @@
 // Image archives: for any bytes, loading ends with images or an error message, leaves no files
-// outside its folder, and creates no device files that the host knows.
+// outside its directory, and creates no device files that the host knows.
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -40,8 +40,8 @@ class Pieces final : public layers::ByteSource {
   size_t piece_;
 };
 
-void check_devices(const std::string& folder) {
-  for (const auto& entry : fs::recursive_directory_iterator(folder)) {
+void check_devices(const std::string& directory) {
+  for (const auto& entry : fs::recursive_directory_iterator(directory)) {
     struct stat there{};
     ES_ASSERT(lstat(entry.path().c_str(), &there) == 0);
     ES_ASSERT(!S_ISBLK(there.st_mode));
@@ -59,13 +59,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fs::create_directory(inside);
   layers::ArchiveLimits limits;
   limits.layer = {1 << 20, 200, 0};
-  limits.files_max = 64;
-  int folders = 0;
+  limits.max_files = 64;
+  int directories = 0;
   Pieces source(bytes, piece);
   const auto contents = layers::read_archive(source, limits, [&]() -> Result<std::string> {
-    const std::string folder = inside + "/" + std::to_string(folders++);
-    fs::create_directory(folder);
-    return folder;
+    const std::string directory = inside + "/" + std::to_string(directories++);
+    fs::create_directory(directory);
+    return directory;
   });
   if (contents.ok()) {
     const auto planned = images::plan_images(*contents, Platform{"arm64", "linux", "v8"});

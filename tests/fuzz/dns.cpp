@@ -23,13 +23,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return made;
   }();
   fuzz::Input input(data, size);
-  const size_t size_max = input.below(2) == 0 ? 0 : dns::kStreamMessageMax;
+  const size_t max_size = input.below(2) == 0 ? 0 : dns::kMaxStreamMessage;
   const std::string message = input.rest();
   for (const size_t at : dns::lifetimes_in(message).value_or(std::vector<size_t>()))
     ES_ASSERT(at + 4 <= message.size());
-  const auto response = names.respond(kAsker, message, size_max);
+  const auto response = names.respond(kAsker, message, max_size);
   if (!response || response->empty()) return 0;
-  ES_ASSERT(response->size() >= 12 && response->size() <= std::max<size_t>(size_max, 4'096));
+  ES_ASSERT(response->size() >= 12 && response->size() <= std::max<size_t>(max_size, 4'096));
   ES_ASSERT(response->substr(0, 2) == message.substr(0, 2));
   ES_ASSERT(!dns::is_query(*response));
   return 0;

@@ -30,14 +30,14 @@ void read_all(FrameReader& reader, Seen& seen) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   es::fuzz::Input input(data, size);
   const size_t piece = 1 + input.below(64);
-  const size_t payload_max = 1 + input.below(4'096);
+  const size_t max_payload = 1 + input.below(4'096);
   const std::string bytes = input.rest();
   Seen whole;
-  FrameReader at_once(payload_max);
+  FrameReader at_once(max_payload);
   at_once.append(bytes);
   read_all(at_once, whole);
   Seen pieces;
-  FrameReader reader(payload_max);
+  FrameReader reader(max_payload);
   for (size_t i = 0; i < bytes.size() && !pieces.failed; i += piece) {
     reader.append(std::string_view(bytes).substr(i, piece));
     read_all(reader, pieces);

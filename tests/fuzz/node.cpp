@@ -6,7 +6,7 @@
 #include <deque>
 #include <set>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/wire/codec.h"
 #include "tests/fuzz/input.h"
 
@@ -79,17 +79,17 @@ class World {
     self.description.platform = {"arm64", "linux", "v8"};
     self.description.resources.memory_bytes = 1 << 30;
     self.description.resources.cpu_nano = 1'000'000'000;
-    const ports::Batch first = node::Firmware::first_manager(cluster, self, wall());
+    const ports::Batch first = node::LocalNode::first_manager(cluster, self, wall());
     ports::Loaded loaded;
     loaded.snapshot = first.snapshot;
     loaded.hard_state = *first.hard_state;
     loaded.entries = first.entries;
     for (const auto& [name, value] : first.facts) loaded.facts[name] = *value;
-    node::FirmwareOptions options;
+    node::LocalNodeOptions options;
     options.description = self.description;
     options.address = self.address;
     options.seed = 1;
-    node_ = node::Firmware::start(options, now_, wall(), loaded, {}).value();
+    node_ = node::LocalNode::start(options, now_, wall(), loaded, {}).value();
     cluster_ = cluster.id;
     step(node::Tick{});
   }
@@ -105,7 +105,7 @@ class World {
   orchestrator::Command command();
 
   Input& in_;
-  std::unique_ptr<node::Firmware> node_;
+  std::unique_ptr<node::LocalNode> node_;
   ClusterId cluster_;
   Instant now_{1'000'000'000};
   std::deque<uint64_t> writes_;

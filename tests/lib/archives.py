@@ -108,7 +108,7 @@ def bad_archives(good, outside):
     layout = member("oci-layout", data=b'{"imageLayoutVersion":"1.0.0"}')
     up = "../" * 40
     zipped = gzip.compress(os.urandom(100_000))
-    folder, name = os.path.split(outside)
+    directory, name = os.path.split(outside)
     return {
         "nothing at all": b"",
         "random bytes": os.urandom(4096),
@@ -121,7 +121,7 @@ def bad_archives(good, outside):
             archive_of(tar_of([member("a", data=b"x")]), diff_id=digest(b"other")),
         "a layer that climbs out with ..": with_layer(member(up + path, data=b"owned")),
         "a layer that writes through a link":
-            with_layer(member("way", tarfile.SYMTYPE, target=folder),
+            with_layer(member("way", tarfile.SYMTYPE, target=directory),
                        member("way/" + name, data=b"owned")),
         "a layer with a hard link to the host":
             with_layer(member("host", tarfile.LNKTYPE, target=up + "etc/passwd")),

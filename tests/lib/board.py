@@ -36,20 +36,20 @@ class Board:
         self.ip = f"{PREFIX}.{number}"
         self.daemon_flags = list(daemon_flags)
         self.environment = {}  # additional variables of the daemon
-        self.folder = os.path.join(lab.folder, name)
-        self.data_dir = os.path.join(self.folder, "data")
-        self.run_dir = os.path.join(self.folder, "run")
+        self.directory = os.path.join(lab.directory, name)
+        self.data_dir = os.path.join(self.directory, "data")
+        self.run_dir = os.path.join(self.directory, "run")
         self.socket_path = os.path.join(self.run_dir, "docker.sock")
-        self.log_path = os.path.join(self.folder, "daemon.log")
+        self.log_path = os.path.join(self.directory, "daemon.log")
         self.host = host
         self.machine = None
         self.port = None
         self._process = None
         self.pid = None
-        os.makedirs(self.folder, exist_ok=True)
+        os.makedirs(self.directory, exist_ok=True)
         self.binary = lab.binary
         if lab.own_binaries:
-            self.binary = shutil.copy2(lab.binary, os.path.join(self.folder, "edgeswarm"))
+            self.binary = shutil.copy2(lab.binary, os.path.join(self.directory, "edgeswarm"))
 
     # --- power and daemon
 
@@ -144,13 +144,13 @@ class Board:
             return []
 
     def mounts(self):
-        """Mounts below its folders, in its daemon's mount namespace."""
+        """Mounts below its directories, in its daemon's mount namespace."""
         with open(f"/proc/{(self.host or self.machine).pid}/mounts") as file:
             return [line.split()[1] for line in file
-                    if line.split()[1].startswith(self.folder + "/")]
+                    if line.split()[1].startswith(self.directory + "/")]
 
     def files_with(self, text):
-        """The files of its data folder that contain the text."""
+        """The files of its data directory that contain the text."""
         return subprocess.run(["grep", "-rlF", "-D", "skip", "-e", text, self.data_dir],
                               capture_output=True, text=True, check=False).stdout.split()
 
@@ -201,7 +201,7 @@ class Board:
 
     def call(self, *words, timeout=60, **options):
         """Like es(), but returns the exit code and both outputs."""
-        environment = {**os.environ, "COLUMNS": "80", "DOCKER_CONFIG": self.folder}
+        environment = {**os.environ, "COLUMNS": "80", "DOCKER_CONFIG": self.directory}
         environment.pop("EDGESWARM_HOST", None)
         options.setdefault("stdin", subprocess.DEVNULL)
         if "input" in options:
@@ -222,7 +222,7 @@ class Board:
 
     def docker(self, *words, check=True, timeout=60, **options):
         environment = {**os.environ, "DOCKER_HOST": f"unix://{self.socket_path}",
-                       "DOCKER_CONFIG": self.folder}
+                       "DOCKER_CONFIG": self.directory}
         options.setdefault("stdin", subprocess.DEVNULL)
         if "input" in options:
             options.pop("stdin")
@@ -339,13 +339,13 @@ def processes():
 
 
 def task_of(shim):
-    """The task id from the folder in a monitor's command line. None: the monitor has ended."""
+    """The task id from the directory in a monitor's command line. None: the monitor has ended."""
     try:
         with open(f"/proc/{shim}/cmdline") as file:
-            folders = re.findall("/tasks/([0-9a-z]+)", file.read())
+            directories = re.findall("/tasks/([0-9a-z]+)", file.read())
     except OSError:
         return None
-    return folders[0] if folders else None
+    return directories[0] if directories else None
 
 
 def namespace_of(pid):

@@ -17,9 +17,9 @@ def copy_card(lab, original, name):
     # reader would see after a sync.
     store, taken = os.path.join(original.data_dir, "store"), os.path.join(board.data_dir, "store")
 
-    def files(folder):
-        return {file: open(os.path.join(folder, file), "rb").read() for file in os.listdir(folder)
-                if os.path.isfile(os.path.join(folder, file))}
+    def files(directory):
+        return {file: open(os.path.join(directory, file), "rb").read() for file in os.listdir(directory)
+                if os.path.isfile(os.path.join(directory, file))}
 
     def is_copied():
         shutil.rmtree(board.data_dir, ignore_errors=True)

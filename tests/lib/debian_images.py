@@ -21,7 +21,7 @@ exec postgres -h '*' -k /tmp -c jit=off
 """
 NOBODY = 65534
 
-# Name: the files, the folders that belong to the user nobody, and the settings.
+# Name: the files, the directories that belong to the user nobody, and the settings.
 IMAGES = {
     "library/busybox:latest": ([], [], {}),
     "library/nginx:alpine": (["/usr/sbin/nginx"], ["/var/lib/nginx", "/var/log/nginx", "/run"],
@@ -59,13 +59,13 @@ def with_libraries(paths):
 
 def make_image(lab, name):
     """Returns the path of an archive."""
-    paths, folders, settings = IMAGES[name]
+    paths, directories, settings = IMAGES[name]
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w") as tar:
         for path, source in with_libraries(paths).items():
             tar.add(os.path.realpath(source), path)
-        for folder in folders:
-            info, _ = member(folder[1:], tarfile.DIRTYPE, mode=0o700)
+        for directory in directories:
+            info, _ = member(directory[1:], tarfile.DIRTYPE, mode=0o700)
             info.uid = info.gid = NOBODY
             tar.addfile(info)
     layers = [busybox_layer(lab), zipped_layer(out.getvalue())]

@@ -1,7 +1,7 @@
 /* A disk that fails on command, for a dynamically linked daemon (LD_PRELOAD).
  *
- * FAULTY_DISK names a folder and FAULTY_DISK_ORDER a file. The file contains an order for all calls on files below the
- * folder; empty: no fault.
+ * FAULTY_DISK names a directory and FAULTY_DISK_ORDER a file. The file contains an order for all calls on files below the
+ * directory; empty: no fault.
  *
  *     write N   writes fail with error number N
  *     sync N    syncs fail with error number N, and the written data may or may not be there
@@ -19,14 +19,14 @@
 #include <unistd.h>
 
 static int is_below(int fd) {
-  const char* folder = getenv("FAULTY_DISK");
+  const char* directory = getenv("FAULTY_DISK");
   char link[64], path[4096];
-  if (folder == NULL) return 0;
+  if (directory == NULL) return 0;
   snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
   ssize_t length = readlink(link, path, sizeof path - 1);
   if (length <= 0) return 0;
   path[length] = 0;
-  return strncmp(path, folder, strlen(folder)) == 0;
+  return strncmp(path, directory, strlen(directory)) == 0;
 }
 
 /* The number in the order if it is for `word`, else 0. */

@@ -5,20 +5,20 @@ import subprocess
 WRAPPER = """#!/bin/sh
 [ "$1" = daemon ] || exec {binary} "$@"
 for word in "$@"; do
-  [ "$last" = --data-dir ] && folder=$word
+  [ "$last" = --data-dir ] && directory=$word
   last=$word
 done
-export FAULTY_DISK="$folder/store" FAULTY_DISK_ORDER="$folder/../disk-order" LD_PRELOAD={library}
+export FAULTY_DISK="$directory/store" FAULTY_DISK_ORDER="$directory/../disk-order" LD_PRELOAD={library}
 exec {binary} "$@"
 """
 
 
 def use_faulty_disks(lab):
     """From now on every daemon runs with a C library whose writes and syncs follow order()."""
-    library = os.path.join(lab.folder, "faulty_disk.so")
+    library = os.path.join(lab.directory, "faulty_disk.so")
     source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "faulty_disk.c")
     subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library, source, "-ldl"], check=True)
-    wrapper = os.path.join(lab.folder, "edgeswarm-on-a-faulty-disk")
+    wrapper = os.path.join(lab.directory, "edgeswarm-on-a-faulty-disk")
     with open(wrapper, "w") as file:
         file.write(WRAPPER.format(binary=lab.binary, library=library))
     os.chmod(wrapper, 0o755)
@@ -26,7 +26,7 @@ def use_faulty_disks(lab):
 
 
 def order(board, text):
-    path = os.path.join(board.folder, "disk-order")
+    path = os.path.join(board.directory, "disk-order")
     if not text:
         return os.remove(path)
     with open(path + ".new", "w") as file:

@@ -1,4 +1,4 @@
-"""A Lab: a LAN of boards in one folder, made for one test and removed after it."""
+"""A Lab: a LAN of boards in one directory, made for one test and removed after it."""
 import os
 import shutil
 import subprocess
@@ -43,17 +43,17 @@ def missing():
 class Lab:
     unclosed = []  # the labs of this process, the newest last
 
-    def __init__(self, folder=None, outlives=False, own_binaries=False):
+    def __init__(self, directory=None, outlives=False, own_binaries=False):
         self.outlives = outlives
         self.own_binaries = own_binaries
         pattern = os.path.join(tempfile.gettempdir(), "edgeswarm-lab.")
         remove_dead_labs(pattern + "*")
-        self.folder = folder or tempfile.mkdtemp(prefix=os.path.basename(pattern))
-        os.makedirs(self.folder, exist_ok=True)
-        with open(os.path.join(self.folder, "owner"), "w") as file:
+        self.directory = directory or tempfile.mkdtemp(prefix=os.path.basename(pattern))
+        os.makedirs(self.directory, exist_ok=True)
+        with open(os.path.join(self.directory, "owner"), "w") as file:
             print(*identity(os.getpid()), file=file)
         self.boards = {}
-        self.binary = os.path.join(self.folder, "edgeswarm")
+        self.binary = os.path.join(self.directory, "edgeswarm")
         self._images = {}
         self.lan = None
         Lab.unclosed.append(self)
@@ -67,7 +67,7 @@ class Lab:
     def _keep_binary(self, source):
         """Keeps the binary, so that a build during a test does not change it, and the crun of a product."""
         if os.path.isfile(crun := os.path.join(os.path.dirname(source), "crun")):
-            shutil.copy2(crun, self.folder)
+            shutil.copy2(crun, self.directory)
         try:
             os.link(source, self.binary)
         except OSError:
@@ -86,7 +86,7 @@ class Lab:
             board.power_off()
         if self.lan is not None:
             self.lan.stop()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     def __getitem__(self, name):
         return self.boards[name]
@@ -102,7 +102,7 @@ class Lab:
         arch = arch or {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
         key = (name, arch, *sorted(options.items()))
         if key not in self._images:
-            path = os.path.join(self.folder, f"image-{len(self._images)}.tar")
+            path = os.path.join(self.directory, f"image-{len(self._images)}.tar")
             flags = [word for option, value in options.items() for word in (f"--{option}", value)]
             subprocess.run([sys.executable, os.path.join(ROOT, "tests/tools/make_busybox_image.py"),
                             path, "--name", name, "--arch", arch,
@@ -111,8 +111,8 @@ class Lab:
         return self._images[key]
 
     def write(self, name, content):
-        """Writes text or bytes to a file in the lab's folder, and returns its path."""
-        path = os.path.join(self.folder, name)
+        """Writes text or bytes to a file in the lab's directory, and returns its path."""
+        path = os.path.join(self.directory, name)
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "w" if isinstance(content, str) else "wb") as file:
             file.write(content)

@@ -1,4 +1,4 @@
-"""What remains of a lab that was killed with SIGKILL: no processes, but its folder and cgroups."""
+"""What remains of a lab that was killed with SIGKILL: no processes, but its directory and cgroups."""
 import glob
 import os
 import shutil
@@ -40,23 +40,23 @@ def is_removed(path):
     return True
 
 
-def remove_lab(folder):
-    """Removes the folder of a dead lab, and the cgroups of the tasks in it."""
-    remove_cgroups([os.path.basename(path) for path in glob.glob(f"{folder}/*/run/tasks/*")])
-    shutil.rmtree(folder, ignore_errors=True)
+def remove_lab(directory):
+    """Removes the directory of a dead lab, and the cgroups of the tasks in it."""
+    remove_cgroups([os.path.basename(path) for path in glob.glob(f"{directory}/*/run/tasks/*")])
+    shutil.rmtree(directory, ignore_errors=True)
 
 
 def remove_dead_labs(pattern):
-    for folder in glob.glob(pattern):
-        owner = owner_of(folder)
+    for directory in glob.glob(pattern):
+        owner = owner_of(directory)
         if owner and identity(owner[0]) != owner:
-            remove_lab(folder)
+            remove_lab(directory)
 
 
-def owner_of(folder):
+def owner_of(directory):
     """The process that made this lab. None: not a lab, or not complete yet."""
     try:
-        with open(os.path.join(folder, "owner")) as file:
+        with open(os.path.join(directory, "owner")) as file:
             pid, begun = (int(word) for word in file.read().split())
             return [pid, begun]
     except (OSError, ValueError):

@@ -14,21 +14,21 @@ PASSWORD_HASH = "$2b$04$4.NR7Z3IFsQYDVJnLKOTEean//pCFIzWPq.EuLgY/Ttxhuahqd5ga"  
 class Registry:
     def __init__(self, lab, is_private=True, port=5000, key=("rsa:2048",), certified=SWITCH_ADDRESS):
         self.address = f"{SWITCH_ADDRESS}:{port}"
-        self.daemon_flags = ("--certs-dir", f"{lab.folder}/certs.d")
+        self.daemon_flags = ("--certs-dir", f"{lab.directory}/certs.d")
         self.certificate = lab.write(f"certs.d/{self.address}/ca.crt", "")
         self._machine = lab.lan.machine
         self._log_path = lab.write(f"registry-{port}/log", "")
-        folder = os.path.dirname(self._log_path)
+        directory = os.path.dirname(self._log_path)
         subprocess.run(["openssl", "req", "-x509", "-nodes", "-newkey", *key, "-subj", "/CN=registry",
-                        "-addext", f"subjectAltName=IP:{certified}", "-keyout", f"{folder}/key",
+                        "-addext", f"subjectAltName=IP:{certified}", "-keyout", f"{directory}/key",
                         "-out", self.certificate], check=True, capture_output=True)
-        settings = {"version": "0.1", "storage": {"filesystem": {"rootdirectory": folder}},
-                    "http": {"addr": self.address, "tls": {"certificate": self.certificate, "key": f"{folder}/key"}}}
+        settings = {"version": "0.1", "storage": {"filesystem": {"rootdirectory": directory}},
+                    "http": {"addr": self.address, "tls": {"certificate": self.certificate, "key": f"{directory}/key"}}}
         if is_private:
-            users = lab.write(f"{folder}/users", f"{USER}:{PASSWORD_HASH}\n")
+            users = lab.write(f"{directory}/users", f"{USER}:{PASSWORD_HASH}\n")
             settings["auth"] = {"htpasswd": {"realm": "lab", "path": users}}
         with open(self._log_path, "ab") as log:
-            self._machine.start("docker-registry", "serve", lab.write(f"{folder}/settings", json.dumps(settings)),
+            self._machine.start("docker-registry", "serve", lab.write(f"{directory}/settings", json.dumps(settings)),
                                 output=log)
         wait_for("the registry", lambda: "listening on" in self._log())
 

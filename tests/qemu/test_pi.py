@@ -19,8 +19,8 @@ DHCP = """interface br0
 start {prefix}.100
 end {prefix}.199
 option subnet 255.255.255.0
-lease_file {folder}/leases
-pidfile {folder}/udhcpd.pid
+lease_file {directory}/leases
+pidfile {directory}/udhcpd.pid
 """
 LATER = int(time.time()) + 86_400
 
@@ -33,12 +33,12 @@ def lab(lab):
     manager.es("swarm", "update", "--dispatcher-heartbeat", "120s")
     lab.token = manager.es("join-token", "-q", "worker")
     lab.outside = Outside(lab)
-    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{lab.folder}/key"], check=True)
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{lab.directory}/key"], check=True)
     pi = RaspberryPi(lab, "pi")
-    with open(f"{lab.folder}/key.pub") as key:  # as an editor on Windows writes it
+    with open(f"{lab.directory}/key.pub") as key:  # as an editor on Windows writes it
         settings = f"hostname = pi\r\njoin-token = {lab.token}\r\nssh-key = {key.read().strip()}\r\n"
     pi.write_boot_file("edgeswarm.conf", pi.read_boot_file("edgeswarm.conf") + settings.encode())
-    dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, folder=lab.folder))
+    dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, directory=lab.directory))
     lab.lan.machine.start("busybox", "udhcpd", "-f", dhcp, output=subprocess.DEVNULL)
     lab.lan.unplug(pi.port)
     pi.power_on()
@@ -52,8 +52,8 @@ def address_of(pi):
 def ssh(lab, command):
     """The first call remembers the host's key; later ones fail if it has changed."""
     done = lab.lan.machine.run(
-        "ssh", "-F", "none", "-i", f"{lab.folder}/key", "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new",
-        "-o", f"UserKnownHostsFile={lab.folder}/known_hosts", "-o", "HostKeyAlias=pi", f"root@{address_of(lab['pi'])}",
+        "ssh", "-F", "none", "-i", f"{lab.directory}/key", "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new",
+        "-o", f"UserKnownHostsFile={lab.directory}/known_hosts", "-o", "HostKeyAlias=pi", f"root@{address_of(lab['pi'])}",
         command, check=False, timeout=600)
     assert done.returncode == 0, done.stderr
     return done.stdout.strip()

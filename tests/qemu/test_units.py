@@ -15,8 +15,8 @@ with open(os.path.join(ROOT, "tests/qemu/units.list")) as file:
 def board(lab, preset):
     files = {}
     for program, *_ in COMMANDS:
-        folder = f"tests/unit/{program.removeprefix('unit_')}"  # it may have files that the test reads
-        files |= {program: f"{ROOT}/build/{preset}/tests/{program}", folder: f"{ROOT}/{folder}"}
+        directory = f"tests/unit/{program.removeprefix('unit_')}"  # it may have files that the test reads
+        files |= {program: f"{ROOT}/build/{preset}/tests/{program}", directory: f"{ROOT}/{directory}"}
     board = VirtGuest(lab, preset, preset, {name: path for name, path in files.items() if os.path.exists(path)})
     yield board.power_on()
     board.power_off()

@@ -315,7 +315,7 @@ Status ClusterStory::expect_answers(Line& line) {
 namespace {
 
 // From this board's own tables, sorted by name.
-std::vector<std::string> service_names(const node::Firmware* node) {
+std::vector<std::string> service_names(const node::LocalNode* node) {
   std::vector<std::string> names;
   if (node == nullptr || node->tables() == nullptr) return names;
   for (const auto& [id, service] : node->tables()->rows<Service>())
@@ -329,7 +329,7 @@ std::vector<std::string> service_names(const node::Firmware* node) {
 Status ClusterStory::expect_board(Line& line) {
   ES_TRY(const std::string name, line.word("a board"));
   ES_TRY(const sim::Board* board, world_.board(name));
-  const node::Firmware* node = board->node();
+  const node::LocalNode* node = board->node();
   const auto yes = [](bool is_so) { return is_so ? "yes" : "no"; };
   const std::string trouble =
       node == nullptr ? "" : node->kept_out().value_or(node->disk_trouble().value_or(""));

@@ -154,7 +154,7 @@ Status ClusterStory::disk(Line& line) {
   ES_TRY(const auto queue, line.option("queue"));
   if (queue) {
     ES_TRY(const uint64_t writes, parse_number(*queue));
-    disk.set_queue_max(writes);
+    disk.max_set_queue(writes);
   }
   return line.finish();
 }

@@ -24,7 +24,7 @@ Board::Board(World& world, size_t index, std::string name, NodeDescription descr
       address_(std::move(address)),
       seeds_(seed),
       peers_(std::move(peers)),
-      disk_(world.schedule, world.sync_time, world.store_queue_max),
+      disk_(world.schedule, world.sync_time, world.max_store_queue),
       signer_(world.schedule, index),
       runtime_(world.schedule, world.script),
       images_(runtime_) {
@@ -45,7 +45,7 @@ void Board::init(const es::Cluster& cluster, NodeAvailability availability) {
   self.description = description_;
   self.address = address_;
   self.manager = ManagerInfo{1};
-  disk_.write_now(node::Firmware::first_manager(cluster, self, world_.wall()));
+  disk_.write_now(node::LocalNode::first_manager(cluster, self, world_.wall()));
   const identity::CertificateDates dates =
       identity::issue_dates(world_.wall(), identity::kDefaultValidity);
   signer_.set_identity({cluster.id, self.id, NodeRole::kManager},
@@ -100,7 +100,7 @@ void Board::joined(std::string_view answer) {
   if (!reply->ask_another) join_refusal_ = reply->error;
   if (!reply->error.empty()) return;
   joining_.reset();
-  disk_.write_now(node::Firmware::joined(reply->membership));
+  disk_.write_now(node::LocalNode::joined(reply->membership));
   if (!signer_.take(reply->certificate, reply->membership.role).ok())
     violation_ = name_ + " got a certificate that it cannot use";
   start();
@@ -111,7 +111,7 @@ void Board::start() {
   world_.network.power_on(index_);
   if (driver_ || membership_lost_) return;
   const ports::Loaded loaded = disk_.load().value();
-  const auto membership = node::Firmware::membership_on(loaded);
+  const auto membership = node::LocalNode::membership_on(loaded);
   ES_ASSERT(membership.ok());
   if (!*membership) return;  // the board never joined a cluster
   ++life_;
@@ -121,7 +121,7 @@ void Board::start() {
   std::erase(same, index_);
   same.push_back(index_);
   gossip_keys_ = (*membership)->gossip_keys;
-  node::FirmwareOptions options;
+  node::LocalNodeOptions options;
   options.description = description_;
   options.address = address_;
   options.seed = seeds_.next();
@@ -144,7 +144,7 @@ void Board::start() {
 
 void Board::force_new_cluster() {
   ES_ASSERT(!is_up());
-  const auto batch = node::Firmware::forced_new_cluster(disk_.content(), {}, world_.wall());
+  const auto batch = node::LocalNode::forced_new_cluster(disk_.content(), {}, world_.wall());
   ES_ASSERT(batch.ok());
   disk_.write_now(*batch);
 }

@@ -33,7 +33,7 @@ struct World {
   std::map<NodeId, std::vector<size_t>> boards_by_node;
   Duration sync_time = milliseconds(1);
   node::ReplicaBounds bounds;
-  size_t store_queue_max = Disk::kQueueMax;
+  size_t max_store_queue = Disk::kMaxQueue;
   WallTime wall_zero{1'700'000'000'000'000'000};
 
   World(uint64_t seed, NetworkOptions options) : network(schedule, seed, options) {}
@@ -72,7 +72,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   void copy_card(const Board& other);
   bool is_up() const { return driver_ != nullptr; }
   bool is_member() const {
-    return !membership_lost_ && node::Firmware::membership_on(disk_.content()).value().has_value();
+    return !membership_lost_ && node::LocalNode::membership_on(disk_.content()).value().has_value();
   }
 
   void command(orchestrator::Command command, Answer answer);
@@ -82,7 +82,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   size_t index() const { return index_; }
   NodeId id() const { return id_; }
   // Null while the daemon does not run.
-  const node::Firmware* node() const { return driver_ ? &driver_->node() : nullptr; }
+  const node::LocalNode* node() const { return driver_ ? &driver_->node() : nullptr; }
   ScriptedRuntime& runtime() { return runtime_; }
   const ScriptedRuntime& runtime() const { return runtime_; }
   const SocketAddress& address() const { return address_; }

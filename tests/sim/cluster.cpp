@@ -24,7 +24,7 @@ Cluster::Cluster(const ClusterOptions& options)
       world_(std::make_unique<World>(prng_.next(), options.network)) {
   world_->sync_time = options.sync_time;
   world_->bounds = options.bounds;
-  world_->store_queue_max = options.store_queue_max;
+  world_->max_store_queue = options.max_store_queue;
   secrets_ = {random_bytes(prng_, 16), random_bytes(prng_, 16)};
   world_->network.on_break([this](size_t at, size_t peer, ports::Channel channel) {
     boards_[at]->peer_broke(peer, channel);

@@ -19,7 +19,7 @@ struct ClusterOptions {
   Duration sync_time = milliseconds(1);
   // Small bounds make rare paths common.
   node::ReplicaBounds bounds = {};
-  size_t store_queue_max = Disk::kQueueMax;
+  size_t max_store_queue = Disk::kMaxQueue;
   NetworkPlan network_plan = {};
 };
 

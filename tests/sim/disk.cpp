@@ -6,13 +6,13 @@ namespace es::sim {
 
 namespace {
 
-// The same as in the product's store (platform/linux/store/folder_disk.cpp).
+// The same as in the product's store (platform/linux/store/directory_disk.cpp).
 const Error kFull{Errc::kIo, "the data disk is full"};
 
 }  // namespace
 
 void Disk::write(ports::Batch batch, std::function<void(Status)> done) {
-  queue({std::move(batch), std::move(done), nullptr, waiting_.size() >= queue_max_});
+  queue({std::move(batch), std::move(done), nullptr, waiting_.size() >= max_queue_});
 }
 
 void Disk::reopen(std::function<void(Result<ports::Loaded>)> done) {

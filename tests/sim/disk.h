@@ -16,10 +16,10 @@ namespace es::sim {
 class Disk final : public ports::Store {
  public:
   // The same as in the product's store (platform/linux/store/sqlite_store.h).
-  static constexpr size_t kQueueMax = 4096;
+  static constexpr size_t kMaxQueue = 4096;
 
-  Disk(Schedule& schedule, Duration sync_time, size_t queue_max = kQueueMax)
-      : schedule_(schedule), sync_time_(sync_time), queue_max_(queue_max) {}
+  Disk(Schedule& schedule, Duration sync_time, size_t max_queue = kMaxQueue)
+      : schedule_(schedule), sync_time_(sync_time), max_queue_(max_queue) {}
 
   Result<ports::Loaded> load() override { return content_; }
   void write(ports::Batch batch, std::function<void(Status)> done) override;
@@ -41,7 +41,7 @@ class Disk final : public ports::Store {
   // How long each write takes from now on.
   void set_sync_time(Duration time) { sync_time_ = time; }
   // How many writes the store's queue holds from now on.
-  void set_queue_max(size_t writes) { queue_max_ = writes; }
+  void max_set_queue(size_t writes) { max_queue_ = writes; }
   // The disk does nothing for `time`.
   void stall(Duration time);
   // If true, every write fails from now on, as with EIO or a full disk. After one failed write all
@@ -80,7 +80,7 @@ class Disk final : public ports::Store {
   std::deque<Write> waiting_;
   Instant busy_until_{0};
   Instant stalled_until_{0};
-  size_t queue_max_;
+  size_t max_queue_;
   bool refusing_ = false;
   bool failed_ = false;   // a write failed, and the store was not reopened since
   uint64_t life_ = 0;     // increases with each crash

@@ -290,16 +290,16 @@ void Invariants::check_slot(const Board& board, const Task& task) {
 // one snapshot, which is as large as the tables.
 void Invariants::check_queues(const Board& board) {
   if (!board.is_up()) return;
-  const node::Firmware& node = *board.node();
+  const node::LocalNode& node = *board.node();
   const auto within = [&](const char* what, size_t size, size_t bound) {
     if (size > bound)
       broken(board.name() + " holds " + std::to_string(size) + " " + what + ", more than " +
              std::to_string(bound));
   };
-  within("writes that wait", node.writes().waiting(), node::kWritesWaitingMax + kPromisedWrites);
+  within("writes that wait", node.writes().waiting(), node::kMaxWaitingWrites + kPromisedWrites);
   const size_t snapshot_bytes = node.writes().holds_snapshot() ? node::kMaxSnapshotBytes : 0;
   within("bytes that wait to be written", node.writes().waiting_bytes(),
-         node::kWriteBytesWaitingMax + node::kWriteBytesUnderWay + snapshot_bytes);
+         node::kMaxWaitingWriteBytes + node::kWriteBytesUnderWay + snapshot_bytes);
   within("writes under way", board.disk().waiting(), node::kWritesUnderWay + kPromisedWrites);
   within("members in gossip", node.gossip().members().size(), gossip::kMaxMembers);
   if (node.replica() != nullptr)

@@ -77,9 +77,9 @@ void Load::start() {
 }
 
 void Load::wait(size_t client) {
-  const uint64_t range = static_cast<uint64_t>((options_.pause_max - options_.pause_min).ns);
+  const uint64_t range = static_cast<uint64_t>((options_.max_pause - options_.min_pause).ns);
   const Duration pause =
-      options_.pause_min + Duration{static_cast<int64_t>(prng_.below(range + 1))};
+      options_.min_pause + Duration{static_cast<int64_t>(prng_.below(range + 1))};
   cluster_.world().schedule.after(pause, [this, client] {
     if (running_) act(client);
   });

@@ -22,12 +22,12 @@ namespace es::sim {
 
 struct LoadOptions {
   size_t clients = 6;
-  Duration pause_min = milliseconds(20);  // between two operations of one client
-  Duration pause_max = milliseconds(700);
+  Duration min_pause = milliseconds(20);  // between two operations of one client
+  Duration max_pause = milliseconds(700);
   size_t max_services = 5;
   bool changes_roles = false;
   bool removes_nodes = false;
-  size_t big_bytes_max = 2'000;  // some specifications grow by up to this size
+  size_t max_big_bytes = 2'000;  // some specifications grow by up to this size
   // If not 0, so many clients each create a service of up to 480 kB at the same moment, once, while
   // one writes a label of 3 MB. This is more than one log entry or one message can hold.
   size_t burst_clients = 0;

@@ -100,7 +100,7 @@ std::string Load::number(Labels& labels) {
 
 void Load::write(size_t client, Board& manager, Done done) {
   const uint64_t what = prng_.below(100);
-  const size_t big = prng_.chance(1, 8) ? prng_.below(options_.big_bytes_max) : 0;
+  const size_t big = prng_.chance(1, 8) ? prng_.below(options_.max_big_bytes) : 0;
   if (what < 30) return create_service(client, manager, big, std::move(done));
   if (what < 75) return change_service(client, manager, std::move(done));
   if (what < 90) return change_node(client, manager, std::move(done));
@@ -169,7 +169,7 @@ void Load::use_secrets(Board& manager, ServiceSpec& spec) {
 void Load::create_service(size_t client, Board& manager, size_t big_bytes, Done done) {
   const std::string name = "s" + std::to_string(prng_.below(2 * options_.max_services));
   // Big services test storage only, so they have no tasks.
-  const bool burst = big_bytes > options_.big_bytes_max;
+  const bool burst = big_bytes > options_.max_big_bytes;
   ServiceSpec spec = draw_spec(burst ? "big" + std::to_string(client) : name, big_bytes);
   join_network(manager, spec);
   use_secrets(manager, spec);
@@ -210,7 +210,7 @@ void Load::change_service(size_t client, Board& manager, Done done) {
       ++spec.task.own().force_update;
     else
       spec.task.own().container.env = {"CHANGED=" +
-                                       std::string(prng_.below(options_.big_bytes_max), 'c')};
+                                       std::string(prng_.below(options_.max_big_bytes), 'c')};
     const std::string write = number(spec.labels);
     operation.value = history_.token(write);
     digests_[write] = digest_of(spec);

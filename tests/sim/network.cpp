@@ -9,7 +9,7 @@ namespace es::sim {
 namespace {
 
 // The pause after a failed dial; it doubles as in the product.
-constexpr Duration kBackoffMin = milliseconds(50);
+constexpr Duration kMinBackoff = milliseconds(50);
 constexpr int kMaxDoublings = 5;
 // How much a slow wire's bottleneck buffers. Connections fill this buffer, and the rest of their
 // data waits in the senders' queues. Datagrams wait only behind the buffer.
@@ -33,8 +33,8 @@ Network::Host& Network::at(Board board) {
 }
 
 Duration Network::draw_delay() {
-  const auto spread = static_cast<uint64_t>((options_.delay_max - options_.delay_min).ns) + 1;
-  return options_.delay_min + nanoseconds(static_cast<int64_t>(prng_.below(spread)));
+  const auto spread = static_cast<uint64_t>((options_.max_delay - options_.min_delay).ns) + 1;
+  return options_.min_delay + nanoseconds(static_cast<int64_t>(prng_.below(spread)));
 }
 
 Status Network::dial(Board from, Board to, Channel channel) {
@@ -140,7 +140,7 @@ void Network::send_datagram(Board from, Board to, std::function<void()> deliver)
     Duration delay = draw_delay() + way.delay;
     if (options_.datagram_late_per_mille > 0 &&
         prng_.below(1'000) < options_.datagram_late_per_mille) {
-      const auto range = static_cast<uint64_t>(options_.late_max.ns);
+      const auto range = static_cast<uint64_t>(options_.max_late.ns);
       delay = delay + nanoseconds(static_cast<int64_t>(prng_.below(range + 1)));
     }
     const Instant busy = std::max(way.flows[0].busy_until, way.flows[1].busy_until);
@@ -196,7 +196,7 @@ void Network::lose(Board a, Board b, Channel channel) {
 }
 
 void Network::tell(Board at, Board peer, Channel channel) {
-  schedule_.after(options_.delay_min, [this, at, peer, channel] {
+  schedule_.after(options_.min_delay, [this, at, peer, channel] {
     if (broken_) broken_(at, peer, channel);
   });
 }
@@ -216,7 +216,7 @@ void Network::refuse(Board from, Board to, Channel channel) {
 
 void Network::failed_dial(Board from, Board to, Channel channel) {
   Backoff& backoff = wire(from, to).backoffs[number(channel)];
-  backoff.until = schedule_.now() + kBackoffMin * (int64_t{1} << backoff.failures);
+  backoff.until = schedule_.now() + kMinBackoff * (int64_t{1} << backoff.failures);
   backoff.failures = std::min(backoff.failures + 1, kMaxDoublings);
 }
 

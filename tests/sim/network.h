@@ -22,14 +22,14 @@ constexpr Duration kSilenceTimeout = seconds(3);  // until TCP gives up on a sil
 constexpr size_t kSendQueueBytes = 8 << 20;
 
 struct NetworkOptions {
-  Duration delay_min = microseconds(200);
-  Duration delay_max = milliseconds(2);
+  Duration min_delay = microseconds(200);
+  Duration max_delay = milliseconds(2);
   uint64_t datagram_loss_per_mille = 0;
   uint64_t connection_break_per_mille = 0;  // per message
   uint64_t datagram_double_per_mille = 0;
-  // arrives up to late_max later, after datagrams sent behind it
+  // arrives up to max_late later, after datagrams sent behind it
   uint64_t datagram_late_per_mille = 0;
-  Duration late_max = seconds(5);
+  Duration max_late = seconds(5);
 };
 
 class Network {

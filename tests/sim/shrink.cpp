@@ -100,8 +100,8 @@ bool same_kind(const std::string& a, const std::string& b) {
   return !a.empty() && kind_of(a) == kind_of(b);
 }
 
-StormPlan shrink(StormPlan plan, const StormResult& failed, int runs_max) {
-  return Shrinker(std::move(plan), failed, runs_max).run();
+StormPlan shrink(StormPlan plan, const StormResult& failed, int max_runs) {
+  return Shrinker(std::move(plan), failed, max_runs).run();
 }
 
 }  // namespace es::sim

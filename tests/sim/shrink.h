@@ -9,7 +9,7 @@ namespace es::sim {
 // Whether two violations have the same words, apart from numbers and names.
 bool same_kind(const std::string& a, const std::string& b);
 
-// Pre: the plan failed with `failed`. Plays at most `runs_max` storms.
-StormPlan shrink(StormPlan plan, const StormResult& failed, int runs_max);
+// Pre: the plan failed with `failed`. Plays at most `max_runs` storms.
+StormPlan shrink(StormPlan plan, const StormResult& failed, int max_runs);
 
 }  // namespace es::sim

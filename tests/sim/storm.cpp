@@ -73,7 +73,7 @@ ClusterOptions Storm::options_of(uint64_t seed) {
     };
     options.bounds = {size(5, 60), size(4'000, 200'000), size(0, 20)};
   }
-  if (prng.chance(1, 4)) options.store_queue_max = 1 + prng.below(6);
+  if (prng.chance(1, 4)) options.max_store_queue = 1 + prng.below(6);
   if (is_quiet(seed)) options.network = {};
   options.sync_time = microseconds(static_cast<int64_t>(200 + prng.below(8'000)));
   return options;
@@ -82,13 +82,13 @@ ClusterOptions Storm::options_of(uint64_t seed) {
 LoadOptions Storm::load_options_of(uint64_t seed) {
   Prng prng(seed ^ 0xb19);
   LoadOptions options;
-  if (prng.chance(1, 15)) options.big_bytes_max = 150'000;
+  if (prng.chance(1, 15)) options.max_big_bytes = 150'000;
   if (prng.chance(1, 20)) options.burst_clients = 12;
   options.changes_roles = prng.chance(1, 3);
   options.removes_nodes = prng.chance(1, 3);
   if (is_quiet(seed)) {
     options.clients = 2;
-    options.pause_max = seconds(25);
+    options.max_pause = seconds(25);
   }
   return options;
 }

@@ -14,9 +14,9 @@ namespace es::sim {
 
 namespace {
 
-constexpr size_t kTextMax = 24;
-constexpr size_t kIdMax = 6;
-constexpr int kDepthMax = 3;
+constexpr size_t kMaxText = 24;
+constexpr size_t kMaxId = 6;
+constexpr int kMaxDepth = 3;
 
 // Returns the name of a type without its namespaces.
 template <class T>
@@ -46,7 +46,7 @@ struct IsId<Id<T>> : std::true_type {};
 std::string text_of(std::string_view text) {
   const bool printable =
       std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
-  if (printable && text.size() <= kTextMax) return "'" + std::string(text) + "'";
+  if (printable && text.size() <= kMaxText) return "'" + std::string(text) + "'";
   return std::to_string(text.size()) + " B";
 }
 
@@ -69,7 +69,7 @@ std::string brief(const T& value, int depth) {
   if constexpr (std::is_same_v<T, std::string>)
     return text_of(value);
   else if constexpr (IsId<T>::value)
-    return value.to_string().substr(0, kIdMax);
+    return value.to_string().substr(0, kMaxId);
   else if constexpr (std::is_same_v<T, bool>)
     return value ? "yes" : "no";
   else if constexpr (NamedEnum<T>)
@@ -95,7 +95,7 @@ std::string brief(const T& value, int depth) {
         },
         value);
   } else if constexpr (HasFields<T>) {
-    return depth >= kDepthMax ? "{…}" : "{" + brief_fields(value, depth) + " }";
+    return depth >= kMaxDepth ? "{…}" : "{" + brief_fields(value, depth) + " }";
   } else if constexpr (requires { value.size(); }) {
     return "[" + std::to_string(value.size()) + "]";
   } else {

@@ -26,16 +26,16 @@ exec {apt_get} "$@"
 class Debian:
     """At first, stable and sid have exactly the versions in use. `sources` has the stanzas of each suite."""
 
-    def __init__(self, folder):
-        self.mirror = folder / "mirror"
+    def __init__(self, directory):
+        self.mirror = directory / "mirror"
         # A cache of our own, because other tests download card images.
         for name in ("cache", "bin"):
-            (folder / name).mkdir()
+            (directory / name).mkdir()
         for entry in CACHE.iterdir():
             if entry.name != "debian":
-                (folder / "cache" / entry.name).symlink_to(entry)
-        self.env = {**os.environ, "ES_ROOT": str(ROOT), "EDGESWARM_CACHE": str(folder / "cache")}
-        system = Path(self.shell("debian_system_folder $board_suite armhf $(words_of config/image/packages.list armhf)").strip())
+                (directory / "cache" / entry.name).symlink_to(entry)
+        self.env = {**os.environ, "ES_ROOT": str(ROOT), "EDGESWARM_CACHE": str(directory / "cache")}
+        system = Path(self.shell("debian_system_directory $board_suite armhf $(words_of config/image/packages.list armhf)").strip())
         system.mkdir(parents=True)
         (system / "versions").write_text("libssl3\t3.5.1-1+b1\topenssl\t3.5.1-1\n")
         lines = self.shell("for a in amd64 arm64 armhf; do product_components $a; done; image_components armhf").splitlines()
@@ -45,7 +45,7 @@ class Debian:
             if source not in oldest or subprocess.run(["dpkg", "--compare-versions", version, "lt", oldest[source]]).returncode == 0:
                 oldest[source] = version
         self.sources = {"stable": list(oldest.items()), "stable-security": [], "sid": list(oldest.items())}
-        shim = folder / "bin/apt-get"
+        shim = directory / "bin/apt-get"
         shim.write_text(APT_GET.format(release=platform.freedesktop_os_release()["VERSION_CODENAME"], mirror=self.mirror,
                                        apt_get=shutil.which("apt-get")))
         shim.chmod(0o755)

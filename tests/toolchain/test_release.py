@@ -20,25 +20,25 @@ def run(*command, cwd=None):
     return subprocess.check_output(command, cwd=cwd, env=ENV, text=True)
 
 
-def git(folder, *arguments):
+def git(directory, *arguments):
     run("git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgSign=false", "-c", "tag.gpgSign=false",
-        *arguments, cwd=folder)
+        *arguments, cwd=directory)
 
 
-def copy_repository(folder):
+def copy_repository(directory):
     for name in run("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", cwd=ROOT).split("\0"):
         if (ROOT / name).is_file():
-            (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(ROOT / name, folder / name, follow_symlinks=False)
-    git(folder, "init", "-q")
-    git(folder, "add", ".")
-    git(folder, "commit", "-qm", "copy")
+            (directory / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, directory / name, follow_symlinks=False)
+    git(directory, "init", "-q")
+    git(directory, "add", ".")
+    git(directory, "commit", "-qm", "copy")
 
 
-def refusal(folder):
-    result = subprocess.run([folder / "dev", "release"], capture_output=True, text=True)
+def refusal(directory):
+    result = subprocess.run([directory / "dev", "release"], capture_output=True, text=True)
     assert result.returncode == 1
-    assert not (folder / "build/release").exists()
+    assert not (directory / "build/release").exists()
     return result.stderr.splitlines()
 
 
@@ -51,18 +51,18 @@ def repository(tmp_path):
 @pytest.fixture
 def scratch():
     """On a disk, and removed at once, because images are large."""
-    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
-        yield Path(folder)
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as directory:
+        yield Path(directory)
 
 
 @pytest.fixture(scope="module")
 def release():
     with tempfile.TemporaryDirectory(dir="/var/tmp") as name:
-        folder = Path(name)
-        copy_repository(folder)
-        git(folder, "tag", "-am", "release", f"v{VERSION}")
-        run(folder / "dev", "release")
-        yield folder / "build/release"
+        directory = Path(name)
+        copy_repository(directory)
+        git(directory, "tag", "-am", "release", f"v{VERSION}")
+        run(directory / "dev", "release")
+        yield directory / "build/release"
 
 
 def components(release, architecture):
@@ -101,15 +101,15 @@ def test_programs_run_and_match_their_symbols_and_package(release, scratch, arch
     for archive in (f"{name}.tar.gz", f"{name}-debug.tar.gz"):
         with tarfile.open(release / archive) as file:
             file.extractall(scratch)
-    folder = scratch / name
-    assert run(*EMULATORS[architecture], folder / "edgeswarm", "--version") == f"edgeswarm {VERSION}\n"
-    assert "Build ID" in run("readelf", "--notes", folder / "edgeswarm")
-    build_ids = {run("readelf", "--notes", folder / file).split("Build ID:")[1].split()[0] for file in ("edgeswarm", "edgeswarm.debug")}
+    directory = scratch / name
+    assert run(*EMULATORS[architecture], directory / "edgeswarm", "--version") == f"edgeswarm {VERSION}\n"
+    assert "Build ID" in run("readelf", "--notes", directory / "edgeswarm")
+    build_ids = {run("readelf", "--notes", directory / file).split("Build ID:")[1].split()[0] for file in ("edgeswarm", "edgeswarm.debug")}
     assert len(build_ids) == 1
-    assert ".symtab" in run("readelf", "--sections", folder / "edgeswarm.debug")
+    assert ".symtab" in run("readelf", "--sections", directory / "edgeswarm.debug")
     run("dpkg-deb", "--extract", release / f"edgeswarm_{VERSION}_{architecture}.deb", scratch / "package")
-    run("cmp", folder / "edgeswarm", scratch / "package/usr/bin/edgeswarm")
-    run("cmp", folder / "crun", scratch / "package/usr/lib/edgeswarm/crun")
+    run("cmp", directory / "edgeswarm", scratch / "package/usr/bin/edgeswarm")
+    run("cmp", directory / "crun", scratch / "package/usr/lib/edgeswarm/crun")
 
 
 @pytest.mark.parametrize("architecture", EMULATORS)

@@ -43,11 +43,11 @@ def assert_refuses_missing_pin(result):
     assert MISSING_PIN in error and "update toolchains/third_party.list" in error
 
 
-def folder_for_cmake(checkout):
+def directory_for_cmake(checkout):
     cmake = (TOOLCHAINS / "cmake/third_party.cmake").read_text()
-    function = re.search(r"^function\(tp_folder .*?^endfunction\(\)", cmake, re.M | re.S)[0]
-    script = checkout.root / "folder.cmake"
-    script.write_text(f"{function}\ntp_folder(yaml yaml)\nmessage(${{yaml}})\n")
+    function = re.search(r"^function\(tp_directory .*?^endfunction\(\)", cmake, re.M | re.S)[0]
+    script = checkout.root / "directory.cmake"
+    script.write_text(f"{function}\ntp_directory(yaml yaml)\nmessage(${{yaml}})\n")
     result = checkout.run(f'cmake -DES_THIRD_PARTY="$third_party_root" -P {script.name}')
     assert result.returncode == 0, result.stderr
     return Path(result.stderr.strip())
@@ -62,8 +62,8 @@ def test_a_missing_pin_is_replaced_by_the_current_version_unless_pins_are_requir
     name, source, version, suite, use = checkout.run(NO_NETWORK + "third_party_components").stdout.split()
     assert (name, source, suite, use) == ("yaml", "libyaml", "trixie", "linked")
     assert f"{MISSING_PIN} is not on the mirror; using {version} from trixie" in first.stderr
-    folder = folder_for_cmake(checkout)
-    assert folder.name == f"yaml-{version}" and (folder / "include/yaml.h").is_file()
+    directory = directory_for_cmake(checkout)
+    assert directory.name == f"yaml-{version}" and (directory / "include/yaml.h").is_file()
 
     second = checkout.run(NO_NETWORK + "fetch_third_party")
     assert (second.returncode, second.stdout, second.stderr) == (0, "", "")

@@ -9,8 +9,8 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def git(folder, *arguments, date="2027-01-02T03:04:05+01:00"):
-    subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", *arguments], cwd=folder, check=True,
+def git(directory, *arguments, date="2027-01-02T03:04:05+01:00"):
+    subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", *arguments], cwd=directory, check=True,
                    env={**os.environ, "GIT_COMMITTER_DATE": date, "GIT_CONFIG_GLOBAL": os.devnull})
 
 

@@ -18,7 +18,7 @@ import sys
 import tarfile
 
 CREATED = "2026-01-01T00:00:00Z"
-FOLDERS = ["bin", "etc", "home", "root", "tmp", "usr", "usr/bin", "var", "var/run", "dev", "proc", "sys"]
+DIRECTORIES = ["bin", "etc", "home", "root", "tmp", "usr", "usr/bin", "var", "var/run", "dev", "proc", "sys"]
 FILES = {
     "etc/passwd": "root:x:0:0:root:/root:/bin/sh\ndaemon:x:1:1:daemon:/:/bin/false\nnobody:x:65534:65534:nobody:/:/bin/false\n",
     "etc/group": "root:x:0:\ndaemon:x:1:\nnogroup:x:65534:\n",
@@ -45,8 +45,8 @@ def layer_tar(path):
     applets = subprocess.run([busybox_path(), "--list"], capture_output=True, text=True, check=True).stdout.split()
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w", format=tarfile.USTAR_FORMAT) as tar:
-        for folder in FOLDERS:
-            tar.addfile(entry(folder, tarfile.DIRTYPE, 0o1777 if folder == "tmp" else 0o755))
+        for directory in DIRECTORIES:
+            tar.addfile(entry(directory, tarfile.DIRTYPE, 0o1777 if directory == "tmp" else 0o755))
         tar.addfile(entry("bin/busybox", tarfile.REGTYPE, 0o755, len(program)), io.BytesIO(program))
         for applet in sorted(set(applets) - {"busybox"}):
             tar.addfile(entry("bin/" + applet, tarfile.SYMTYPE, 0o777, target="busybox"))

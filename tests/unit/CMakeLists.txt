@@ -8,9 +8,9 @@ target_link_libraries(es_doctest_main PUBLIC tp_doctest)
 # An exception in an assertion then ends its test case, which saves a `try` for each assertion.
 target_compile_definitions(es_doctest_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
-# One folder for each module: raft/ tests core/raft, linux_store/ tests platform/linux/store.
-file(GLOB folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
-foreach(folder ${folders})
-  get_filename_component(folder ${folder} DIRECTORY)
-  add_subdirectory(${folder})
+# One directory for each module: raft/ tests core/raft, linux_store/ tests platform/linux/store.
+file(GLOB directories CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
+foreach(directory ${directories})
+  get_filename_component(directory ${directory} DIRECTORY)
+  add_subdirectory(${directory})
 endforeach()

@@ -1,4 +1,4 @@
-# cmake -DSOURCE=FOLDER -DOUT=FILE -P commit.cmake: writes the version and the commit of the sources to a C++ file.
+# cmake -DSOURCE=DIRECTORY -DOUT=FILE -P commit.cmake: writes the version and the commit of the sources to a C++ file.
 # The file is not touched if it contains them already. Without git or a repository, the version is 0.0.0, and the other
 # texts are empty.
 

@@ -1,7 +1,7 @@
 # es_embed_file(TARGET SYMBOL FILE): embeds the bytes of FILE in TARGET, between the symbols
 # es_embedded_<SYMBOL>_begin and es_embedded_<SYMBOL>_end. Declare them as
 #   extern "C" const unsigned char es_embedded_shim_begin[], es_embedded_shim_end[];
-# TARGET must be defined in the same folder. It is built again when FILE changes.
+# TARGET must be defined in the same directory. It is built again when FILE changes.
 function(es_embed_file target symbol file)
   set(assembler ${CMAKE_CURRENT_BINARY_DIR}/embed_${symbol}.S)
   # '%' opens a section's type on every processor; '@' is a comment on ARM.
@@ -22,7 +22,7 @@ endfunction()
 
 # es_embed_program(TARGET SYMBOL PROGRAM): the same for an executable from es_program.
 function(es_embed_program target symbol program)
-  get_target_property(folder ${program} RUNTIME_OUTPUT_DIRECTORY) # $<TARGET_FILE:> is not known yet
-  es_embed_file(${target} ${symbol} ${folder}/${program})
+  get_target_property(directory ${program} RUNTIME_OUTPUT_DIRECTORY) # $<TARGET_FILE:> is not known yet
+  es_embed_file(${target} ${symbol} ${directory}/${program})
   add_dependencies(${target} ${program})
 endfunction()

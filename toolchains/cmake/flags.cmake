@@ -19,7 +19,7 @@ add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  # Checkouts and presets have different folders but compile the same code, so they share the cache.
+  # Checkouts and presets have different directories but compile the same code, so they share the cache.
   # Do not set CCACHE_DEPEND: a file that includes several of ours contains their absolute paths, so
   # other checkouts could not use the cache.
   set(launcher env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})

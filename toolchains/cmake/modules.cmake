@@ -1,7 +1,7 @@
-# Functions that turn our folders into targets.
+# Functions that turn our directories into targets.
 #
 # The compiler spends most of its time on templates that many files have in common. So several files
-# are compiled as one: eight of a folder, or with ES_WHOLE, all files of a layer. The latter takes half
+# are compiled as one: eight of a directory, or with ES_WHOLE, all files of a layer. The latter takes half
 # the time for everything, but a minute or two after each change. In both cases, no two files of a
 # namespace can define the same name.
 
@@ -14,7 +14,7 @@ function(es_own_target target)
   endif()
 endfunction()
 
-# es_layer(core): with ES_WHOLE, the modules in and below this folder are only names for the library
+# es_layer(core): with ES_WHOLE, the modules in and below this directory are only names for the library
 # whole_core. The fuzz targets need too little of the other layers for this to pay.
 function(es_layer name)
   # `./dev test` builds these presets after each change, and must not wait minutes for all of the core.
@@ -33,7 +33,7 @@ function(es_layer name)
   endif()
 endfunction()
 
-# es_module(raft DEPS base model wire LIBS tp_x): the static library es_raft from the folder's *.cpp.
+# es_module(raft DEPS base model wire LIBS tp_x): the static library es_raft from the directory's *.cpp.
 # DEPS: our modules. LIBS: any targets. ONLY, EXCEPT: patterns that select files.
 function(es_module name)
   cmake_parse_arguments(arg "" "" "DEPS;LIBS;ONLY;EXCEPT" ${ARGN})
@@ -61,7 +61,7 @@ function(es_module name)
   endif()
 endfunction()
 
-# es_program(NAME OUTPUT_DIR LIBS...): an executable from the folder's main.cpp, in
+# es_program(NAME OUTPUT_DIR LIBS...): an executable from the directory's main.cpp, in
 # build/<preset>/OUTPUT_DIR.
 function(es_program name output_dir)
   es_executable(${name} ${output_dir} main.cpp)
@@ -75,7 +75,7 @@ function(es_executable name output_dir)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/${output_dir})
 endfunction()
 
-# es_unit_test(raft LIBS es_raft): build/<preset>/tests/unit_raft from the folder's *.cpp, the files
+# es_unit_test(raft LIBS es_raft): build/<preset>/tests/unit_raft from the directory's *.cpp, the files
 # after SOURCES, and doctest's main. With ES_WHOLE, this is a link to a program with all tests of the
 # layer, unless they must be ALONE. Products need only a few of them.
 function(es_unit_test name)

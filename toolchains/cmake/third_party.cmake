@@ -10,10 +10,10 @@ set(ES_THIRD_PARTY ${cache}/third_party CACHE PATH "where ./dev setup unpacked t
 set(ES_THIRD_PARTY_CONFIG ${CMAKE_SOURCE_DIR}/toolchains/third_party)
 add_compile_options(-ffile-prefix-map=${ES_THIRD_PARTY}/=third_party/)
 
-# tp_folder(VAR NAME): the folder of a package in third_party.list, and in VAR_version its upstream version. Setup may
+# tp_directory(VAR NAME): the directory of a package in third_party.list, and in VAR_version its upstream version. Setup may
 # have taken another version than the pinned one; see resolution_file in toolchains/dev/third_party.bash.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/toolchains/third_party.list)
-function(tp_folder variable name)
+function(tp_directory variable name)
   file(STRINGS ${CMAKE_SOURCE_DIR}/toolchains/third_party.list line REGEX "^${name} ")
   string(REGEX REPLACE "^[^=]*=([0-9]+:)?([^ ]+) .*$" "\\2" pinned "${line}")
   set(resolution ${ES_THIRD_PARTY}/${name}-${pinned}.resolved)
@@ -29,7 +29,7 @@ function(tp_folder variable name)
 endfunction()
 
 # tp_library(NAME SOURCES... INCLUDE... PRIVATE_INCLUDE... DEFINES... PUBLIC_DEFINES... LIBS...)
-# INCLUDE: folders that users of the library get, as system headers.
+# INCLUDE: directories that users of the library get, as system headers.
 function(tp_library name)
   cmake_parse_arguments(arg "" "" "SOURCES;INCLUDE;PRIVATE_INCLUDE;DEFINES;PUBLIC_DEFINES;LIBS" ${ARGN})
   if(arg_SOURCES)
@@ -61,24 +61,24 @@ if(ES_PRODUCT)
 endif()
 
 foreach(name json doctest)
-  tp_folder(${name} ${name})
+  tp_directory(${name} ${name})
 endforeach()
 tp_library(json INCLUDE ${json}/single_include)
 tp_library(doctest INCLUDE ${doctest} ${doctest}/doctest)
 
 # Building llhttp from source requires npm, so this uses the library that Debian has compiled.
-tp_folder(llhttp llhttp-${debian_architecture})
+tp_directory(llhttp llhttp-${debian_architecture})
 file(GLOB llhttp_archive ${llhttp}/usr/lib/*/libllhttp.a)
 tp_library(llhttp INCLUDE ${llhttp}/usr/include LIBS ${llhttp_archive})
 
 # The mirror has no sources of this version of c-ares.
-tp_folder(cares cares-${debian_architecture})
+tp_directory(cares cares-${debian_architecture})
 file(GLOB cares_archive ${cares}/usr/lib/*/libcares.a)
 file(GLOB cares_include ${cares}/usr/include ${cares}/usr/include/*-linux-*)
 tp_library(trixie_libc SOURCES ${ES_THIRD_PARTY_CONFIG}/trixie_libc.c)
 tp_library(cares INCLUDE ${cares_include} LIBS ${cares_archive} tp_trixie_libc)
 
-tp_folder(yaml yaml)
+tp_directory(yaml yaml)
 string(REGEX MATCH "^([0-9]+)\\.([0-9]+)\\.([0-9]+)" yaml_version ${yaml_version})
 tp_library(yaml
   SOURCES ${yaml}/src/api.c ${yaml}/src/parser.c ${yaml}/src/reader.c ${yaml}/src/scanner.c INCLUDE ${yaml}/include

@@ -25,16 +25,16 @@ show_progress() { # preset
 }
 
 build_one() { # preset target...
-  local preset=$1 folder=build/$1
+  local preset=$1 directory=build/$1
   shift
-  mkdir -p "$folder"
-  exec 8>"$folder/.lock"
+  mkdir -p "$directory"
+  exec 8>"$directory/.lock"
   flock -n 8 || { warn "waiting for another build of $preset"; flock 8; }
-  if [[ ! -f $folder/build.ninja ]]; then
-    cmake --preset "$preset" >"$folder/configure.log" 2>&1 || { cat "$folder/configure.log" >&2; exit 1; }
+  if [[ ! -f $directory/build.ninja ]]; then
+    cmake --preset "$preset" >"$directory/configure.log" 2>&1 || { cat "$directory/configure.log" >&2; exit 1; }
   fi
   # Compilers must not inherit the lock: a background process could keep it.
-  NINJA_STATUS='[%f/%t] ' ninja -C "$folder" -j "$ES_JOBS" -k 20 "$@" 8>&- | show_progress "$preset"
+  NINJA_STATUS='[%f/%t] ' ninja -C "$directory" -j "$ES_JOBS" -k 20 "$@" 8>&- | show_progress "$preset"
   exec 8>&-
 }
 

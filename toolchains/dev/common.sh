@@ -2,7 +2,7 @@
 set -euo pipefail
 : "${ES_ROOT:?run this through ./dev}"
 cd "$ES_ROOT"
-# With an empty value, the folders would be in the root directory.
+# With an empty value, the directories would be in the root directory.
 export EDGESWARM_CACHE=${EDGESWARM_CACHE:-${HOME:?}/.cache/edgeswarm}
 # Tools that were only unpacked (packages.bash) come last, so that installed tools win.
 export PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:$EDGESWARM_CACHE/bin

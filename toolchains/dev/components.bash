@@ -28,6 +28,6 @@ product_components() {
 image_components() {
   local system
   # shellcheck disable=SC2046 # a list of words
-  system=$(debian_system_folder "$board_suite" "$1" $(words_of "$ES_ROOT/config/image/packages.list" "$1"))
+  system=$(debian_system_directory "$board_suite" "$1" $(words_of "$ES_ROOT/config/image/packages.list" "$1"))
   [[ ! -d $system ]] || awk -v suite="$board_suite" '{ print $1, $3, $4, suite, "image" }' "$system/versions"
 }

@@ -24,7 +24,7 @@ words_of() { # file, architecture
   sed -e 's/#.*//' -e "s/^@${2:-} //" -e '/^@/d' "$1" | xargs -n1
 }
 
-# Downloads packages and their dependencies to the current folder. Arguments: suite, architecture, package...
+# Downloads packages and their dependencies to the current directory. Arguments: suite, architecture, package...
 download_with_dependencies() {
   local suite=$1 architecture=$2 private_apt=$PWD/apt main security
   shift 2
@@ -39,22 +39,22 @@ SOURCES
 }
 
 # Prints where debian_system keeps a system, whether it exists or not. The arguments are the same.
-debian_system_folder() { say "$debian_cache/$1-$2-$(b2sum --length=32 <<<"$* $versions_format" | cut -c1-8)"; }
+debian_system_directory() { say "$debian_cache/$1-$2-$(b2sum --length=32 <<<"$* $versions_format" | cut -c1-8)"; }
 
-# Prints the path of a folder in the cache with these packages and their dependencies in root/, and their versions in
+# Prints the path of a directory in the cache with these packages and their dependencies in root/, and their versions in
 # `versions`. Arguments: suite, architecture, package...
 debian_system() (
   set -e # bash clears this in $(...)
-  folder=$(debian_system_folder "$@")
+  directory=$(debian_system_directory "$@")
   mkdir -p "$debian_cache"
   exec 9>"$debian_cache/$1-$2.lock"
   flock 9
-  if [[ ! -d $folder ]]; then
+  if [[ ! -d $directory ]]; then
     warn "downloading and unpacking Debian $1 for $2"
     umask 022
-    rm -rf "$folder.new"
-    mkdir -p "$folder.new/root"
-    cd "$folder.new"
+    rm -rf "$directory.new"
+    mkdir -p "$directory.new/root"
+    cd "$directory.new"
     download_with_dependencies "$@" >&2
     for package in *.deb; do
       dpkg-deb --fsys-tarfile "$package" | tar -x --preserve-permissions --no-same-owner --keep-directory-symlink -C root
@@ -62,9 +62,9 @@ debian_system() (
     done
     rm -rf apt ./*.deb
     depmod -b root "$(kernel_release root)"
-    mv "$folder.new" "$folder"
+    mv "$directory.new" "$directory"
   fi
-  say "$folder"
+  say "$directory"
 )
 
 # The system of the card image. Its kernel is also that of the guests in tests/qemu.
@@ -73,30 +73,30 @@ board_system() { # architecture
   debian_system "$board_suite" "$1" $(words_of "$ES_ROOT/config/image/packages.list" "$1")
 }
 
-kernel_release() { basename "$1"/lib/modules/*; } # root folder
+kernel_release() { basename "$1"/lib/modules/*; } # root directory
 
 # Writes an initramfs with busybox, the script INIT, and modules with their dependencies. /modules/order lists them in the
-# order in which to load them. Arguments: file, root folder of a system, INIT, module...
+# order in which to load them. Arguments: file, root directory of a system, INIT, module...
 make_initramfs() {
-  local output=$1 root=$2 init=$3 folder module name
+  local output=$1 root=$2 init=$3 directory module name
   shift 3
-  folder=$(mktemp -d)
-  mkdir "$folder"/{dev,modules,proc,root}
-  cp "$root/bin/busybox" "$folder/"
-  install "$init" "$folder/init"
+  directory=$(mktemp -d)
+  mkdir "$directory"/{dev,modules,proc,root}
+  cp "$root/bin/busybox" "$directory/"
+  install "$init" "$directory/init"
   modprobe --config /dev/null -d "$root" -S "$(kernel_release "$root")" --show-depends --all "$@" |
     awk '$1 == "insmod" && !seen[$2]++ { print $2 }' | while read -r module; do
     name=$(basename "$module" .xz)
-    xz --decompress --force --stdout "$module" >"$folder/modules/$name" # boards are slow at this
-    say "$name" >>"$folder/modules/order"
+    xz --decompress --force --stdout "$module" >"$directory/modules/$name" # boards are slow at this
+    say "$name" >>"$directory/modules/order"
   done
-  chmod -R u=rwX,go=rX "$folder"
-  find "$folder" -exec touch --date="@$SOURCE_DATE_EPOCH" {} +
-  (cd "$folder" && find . | sort | cpio --quiet --create --format=newc --owner=0:0 --reproducible) >"$output"
-  rm -rf "$folder"
+  chmod -R u=rwX,go=rX "$directory"
+  find "$directory" -exec touch --date="@$SOURCE_DATE_EPOCH" {} +
+  (cd "$directory" && find . | sort | cpio --quiet --create --format=newc --owner=0:0 --reproducible) >"$output"
+  rm -rf "$directory"
 }
 
 # Writes a read-only file system in which root owns every file. LZ4 is the quickest to make and to read.
-make_squashfs() { # file, folder
+make_squashfs() { # file, directory
   mksquashfs "$2" "$1" -noappend -all-root -no-xattrs -comp lz4 -quiet -no-progress
 }

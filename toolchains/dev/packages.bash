@@ -1,7 +1,7 @@
 # Sourced by tools.sh and bench.sh: takes single programs out of Debian packages. To install these packages would start services,
 # or take hundreds of megabytes.
 
-# Puts PATH of the Debian package into FOLDER. Arguments: package, path in it, folder. 1 if it cannot be fetched.
+# Puts PATH of the Debian package into DIRECTORY. Arguments: package, path in it, directory. 1 if it cannot be fetched.
 fetch_from_package() {
   local scratch status=0
   scratch=$(mktemp -d "$EDGESWARM_CACHE/package.XXXXXX")
@@ -17,7 +17,7 @@ fetch_from_package() {
   return "$status"
 }
 
-# Unpacks whole packages, unless the folder exists. Arguments: folder, package...
+# Unpacks whole packages, unless the directory exists. Arguments: directory, package...
 fetch_packages() {
   [[ ! -d $1 ]] || return 0
   local scratch package status=0
@@ -52,13 +52,13 @@ fetch_etcd() {
 
 # The programs of config/examples, and the libraries for them that this machine lacks.
 fetch_example_programs() {
-  local libraries postgresql programs folder
+  local libraries postgresql programs directory
   postgresql=$(apt-cache depends postgresql | awk '/Depends: postgresql-[0-9]/ { print $2 }')
   programs=(haproxy mosquitto mosquitto-clients nginx "$postgresql" "${postgresql/-/-client-}" prometheus-node-exporter redis-tools)
   mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
     awk '/^Inst lib/ && !/llvm|z3|perl/ { print $2 }')
-  folder=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
-  fetch_packages "$folder" "${programs[@]}" "${libraries[@]}" && ln -sfn "$folder" "$EDGESWARM_CACHE/examples"
+  directory=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
+  fetch_packages "$directory" "${programs[@]}" "${libraries[@]}" && ln -sfn "$directory" "$EDGESWARM_CACHE/examples"
 }
 
 # A registry, and the tools to fill it.
@@ -68,7 +68,7 @@ fetch_registry() {
     fetch_from_package docker-registry usr/bin/docker-registry "$EDGESWARM_CACHE/bin"
 }
 
-# Puts PROGRAM of the newest version of a package of conda-forge into FOLDER. Arguments: package, program, folder. 1 if it
+# Puts PROGRAM of the newest version of a package of conda-forge into DIRECTORY. Arguments: package, program, directory. 1 if it
 # cannot be fetched, or if this machine has no micromamba.
 fetch_from_conda() {
   [[ ! -x $3/$2 ]] || return 0
@@ -77,7 +77,7 @@ fetch_from_conda() {
 }
 
 # Unpacks only the client from a package of a Debian suite, so that no Docker daemon starts here. Arguments: suite, package,
-# folder. 1 if it cannot be fetched, or does not run on this machine. Needs third_party.bash.
+# directory. 1 if it cannot be fetched, or does not run on this machine. Needs third_party.bash.
 fetch_docker_from_suite() (
   [[ ! -x $3/docker ]] || exit 0
   private_apt=$(mktemp -d "$EDGESWARM_CACHE/apt.XXXXXX")

@@ -18,13 +18,13 @@ case ${1:-} in
 esac
 
 pack() { # archive in the release, file...
-  local archive=$1 folder=$work/edgeswarm-$version-$architecture
+  local archive=$1 directory=$work/edgeswarm-$version-$architecture
   shift
-  mkdir "$folder"
-  cp "$@" "$folder/"
+  mkdir "$directory"
+  cp "$@" "$directory/"
   tar --create --gzip --file="$out/$archive" --directory="$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" \
-    --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX "${folder##*/}"
-  rm -r "$folder"
+    --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX "${directory##*/}"
+  rm -r "$directory"
 }
 
 add_architecture() {

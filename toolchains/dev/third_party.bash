@@ -16,11 +16,11 @@ debian_keyring=signed-by=/usr/share/keyrings/debian-archive-keyring.gpg
 third_party_entries() { grep -v -e '^#' -e '^$' "$ES_ROOT/toolchains/third_party.list"; }
 
 # zlib, 1:1.3-1 -> zlib-1.3-1. CMake computes the same name.
-third_party_folder() { printf '%s/%s-%s' "$third_party_root" "$1" "${2#*:}"; } # name, version
+third_party_directory() { printf '%s/%s-%s' "$third_party_root" "$1" "${2#*:}"; } # name, version
 
 # The file that says what a pin has resolved to: "version source-package source-version suite". It is written last, so
 # the entry is complete if it exists. CMake reads it, too.
-resolution_file() { printf '%s.resolved' "$(third_party_folder "$1" "${2#*=}")"; } # name, package=version
+resolution_file() { printf '%s.resolved' "$(third_party_directory "$1" "${2#*=}")"; } # name, package=version
 
 # Prints "name source-package source-version suite use" for each entry, with the version that is in use.
 third_party_components() {
@@ -135,7 +135,7 @@ available_versions() { # kind suite package=version
   printf '%s\n' "${found[@]}"
 }
 
-# Downloads to the current folder, which it empties first. Returns 1 if the mirror no longer has a file. Other errors
+# Downloads to the current directory, which it empties first. Returns 1 if the mirror no longer has a file. Other errors
 # may be temporary, and are no reason to take another version.
 download_package() { # kind package=version
   local log command
@@ -150,7 +150,7 @@ download_package() { # kind package=version
   return 1
 }
 
-# Checks that toolchains/third_party.sha256 contains each file of the current folder, with its hash.
+# Checks that toolchains/third_party.sha256 contains each file of the current directory, with its hash.
 verify_downloads() {
   local file expected actual unknown=
   for file in *; do
@@ -163,7 +163,7 @@ verify_downloads() {
   [[ -z $unknown ]] || die "add these lines to toolchains/third_party.sha256 if you have changed the pin:$unknown"
 }
 
-# Downloads the pinned version to the current folder, or else the newest that the mirror has. Prints "version suite".
+# Downloads the pinned version to the current directory, or else the newest that the mirror has. Prints "version suite".
 download_pin_or_current() { # kind suite package=version
   local kind=$1 pin=$3 package=${3%%=*} pinned=${3#*=} versions version suite
   versions=$(available_versions "$@")
@@ -191,7 +191,7 @@ make_sqlite_amalgamation() {
     die "cannot create the SQLite amalgamation:"$'\n'"$(tail -n 20 "$1/amalgamation.log")"
 }
 
-unpack_package() { # kind folder; the downloads are in the current folder
+unpack_package() { # kind directory; the downloads are in the current directory
   case $1 in
     dsc) dpkg-source -q --no-check --no-copy -x ./*.dsc "$2" >/dev/null ;;
     orig) mkdir "$2" && tar -xf ./*.orig.tar.* -C "$2" --strip-components=1 ;;
@@ -210,14 +210,14 @@ fetch_one() ( # entry
   source="${pin%%=*} $version"
   # shellcheck disable=SC2016 # dpkg-deb expands these
   [[ $kind != deb ]] || source=$(dpkg-deb --show --showformat '${source:Package} ${source:Version}' ./*.deb)
-  folder=$(third_party_folder "$name" "$version")
-  if [[ ! -d $folder ]]; then # another pin may have resolved to this version
+  directory=$(third_party_directory "$name" "$version")
+  if [[ ! -d $directory ]]; then # another pin may have resolved to this version
     unpack_package "$kind" "$scratch/all"
     [[ $name != sqlite ]] || make_sqlite_amalgamation "$scratch/all"
     cd "$scratch/all" || exit
     # shellcheck disable=SC2086 # a list of patterns
     mv $kept "$scratch/kept/"
-    mv "$scratch/kept" "$folder"
+    mv "$scratch/kept" "$directory"
   fi
   say "$version $source $suite" >"$scratch/resolved"
   mv "$scratch/resolved" "$(resolution_file "$name" "$pin")"
@@ -226,7 +226,7 @@ fetch_one() ( # entry
 is_fetched() { # name package=version
   local file version
   file=$(resolution_file "$1" "$2")
-  [[ -f $file ]] && read -r version _ <"$file" && [[ -d $(third_party_folder "$1" "$version") ]] &&
+  [[ -f $file ]] && read -r version _ <"$file" && [[ -d $(third_party_directory "$1" "$version") ]] &&
     [[ ${ES_REQUIRE_PINS:-} != 1 || $version == "${2#*=}" ]]
 }
 
@@ -254,6 +254,6 @@ link_third_party() {
   while read -r name _ _ _ pin _; do
     [[ $flags == *"third_party/$name"* ]] || continue
     read -r version _ <"$(resolution_file "$name" "$pin")"
-    ln -sfn "$(third_party_folder "$name" "$version")" "$ES_ROOT/build/third_party/$name"
+    ln -sfn "$(third_party_directory "$name" "$version")" "$ES_ROOT/build/third_party/$name"
   done < <(third_party_entries)
 }

@@ -282,8 +282,8 @@ Status check_size(const char* what, size_t bytes) {
 }
 
 // RFC 791 §3.2: every host accepts packets of this size.
-constexpr uint32_t kMtuMin = 576;
-constexpr uint32_t kMtuMax = 65'535;
+constexpr uint32_t kMinMtu = 576;
+constexpr uint32_t kMaxMtu = 65'535;
 
 Status validate_range(const NetworkSpec& spec) {
   const std::string subnet = spec.subnet ? "subnet " + spec.subnet->to_string() : "a chosen subnet";
@@ -295,11 +295,11 @@ Status validate_range(const NetworkSpec& spec) {
     return invalid("gateway " + ipv4_text(spec.gateway) + " must be an address of " + subnet);
   if (spec.ipv6_prefix != 0 && !spec.ipv6)
     return invalid("subnet " + ipv6_range_text(spec.ipv6_prefix) + " needs a network with IPv6");
-  const uint32_t smallest = spec.ipv6 ? kIpv6MtuMin : kMtuMin;
-  if (spec.mtu == 0 || (spec.mtu >= smallest && spec.mtu <= kMtuMax)) return {};
+  const uint32_t smallest = spec.ipv6 ? kMinIpv6Mtu : kMinMtu;
+  if (spec.mtu == 0 || (spec.mtu >= smallest && spec.mtu <= kMaxMtu)) return {};
   return invalid(std::string("the MTU of a network") + (spec.ipv6 ? " with IPv6" : "") +
                  " must be between " + std::to_string(smallest) + " and " +
-                 std::to_string(kMtuMax));
+                 std::to_string(kMaxMtu));
 }
 
 }  // namespace

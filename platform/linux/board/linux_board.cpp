@@ -13,7 +13,7 @@ namespace es::board {
 namespace {
 
 constexpr int64_t kSectorBytes = 512;  // the unit of /sys/block, whatever the device uses
-constexpr const char* kFrequencyFolder = "/sys/devices/system/cpu/cpu0/cpufreq/";
+constexpr const char* kFrequencyDirectory = "/sys/devices/system/cpu/cpu0/cpufreq/";
 
 // Returns 0 for a missing or impossible count.
 int64_t times(std::optional<int64_t> count, int64_t unit) {
@@ -36,29 +36,29 @@ std::string distribution_name(std::string_view os_release) {
 
 // An eMMC estimates the wear of its two kinds of cells in steps of 10 % (JESD84-B51,
 // DEVICE_LIFE_TIME_EST_TYP_A and _B): "0x01 0x03". The standard for SD cards has no such register.
-Card read_card(const Machine& machine, const std::string& folder) {
+Card read_card(const Machine& machine, const std::string& directory) {
   constexpr int64_t kLifeExceeded = 0x0b;
   Card card;
-  card.kind = machine.text(folder + "device/type") == "MMC" ? "eMMC" : "SD";
-  card.name = plain_word(machine.text(folder + "device/name"));
-  card.made = plain_word(machine.text(folder + "device/date"));
-  card.size_bytes = times(machine.number(folder + "size"), kSectorBytes);
-  const std::string estimates = machine.text(folder + "device/life_time");
+  card.kind = machine.text(directory + "device/type") == "MMC" ? "eMMC" : "SD";
+  card.name = plain_word(machine.text(directory + "device/name"));
+  card.made = plain_word(machine.text(directory + "device/date"));
+  card.size_bytes = times(machine.number(directory + "size"), kSectorBytes);
+  const std::string estimates = machine.text(directory + "device/life_time");
   for (const std::string_view estimate : parts_of(estimates, ' ')) {
     const int64_t step = first_number(estimate, 16).value_or(0);
     if (step > 0 && step <= kLifeExceeded)
       card.wear_percent = std::max(card.wear_percent, static_cast<uint32_t>(step * 10));
   }
-  const int64_t spare = machine.number(folder + "device/pre_eol_info", 16).value_or(0);
+  const int64_t spare = machine.number(directory + "device/pre_eol_info", 16).value_or(0);
   if (spare > 0 && spare <= static_cast<int64_t>(SpareBlocks::kUrgent))
     card.spare_blocks = static_cast<SpareBlocks>(spare);
   return card;
 }
 
 WatchdogState watchdog_state(const Machine& machine) {
-  const std::string folder = "/sys/class/watchdog/watchdog0";
-  if (machine.text(folder + "/state") == "active") return WatchdogState::kActive;
-  return machine.has(folder) ? WatchdogState::kPresent : WatchdogState::kNone;
+  const std::string directory = "/sys/class/watchdog/watchdog0";
+  if (machine.text(directory + "/state") == "active") return WatchdogState::kActive;
+  return machine.has(directory) ? WatchdogState::kPresent : WatchdogState::kNone;
 }
 
 }  // namespace
@@ -69,10 +69,10 @@ LinuxBoard::LinuxBoard(Machine machine) : machine_(std::move(machine)) {
   description_.page_bytes = times(first_number(value_of(first_mapping, "KernelPageSize")), 1'024);
   description_.watchdog = watchdog_state(machine_);
   for (const char* type : {"MMC", "SD"}) {
-    if (card_folder_.empty())
-      card_folder_ = machine_.find("/sys/block/mmcblk", "device/type", type);
+    if (card_directory_.empty())
+      card_directory_ = machine_.find("/sys/block/mmcblk", "device/type", type);
   }
-  if (!card_folder_.empty()) description_.card = read_card(machine_, card_folder_);
+  if (!card_directory_.empty()) description_.card = read_card(machine_, card_directory_);
 }
 
 ports::BoardFacts LinuxBoard::facts() const {
@@ -93,15 +93,15 @@ ports::BoardFacts LinuxBoard::facts() const {
 BoardReadings LinuxBoard::read() {
   constexpr size_t kWrittenSectors = 6;  // the kernel's Documentation/block/stat.rst
   const auto hertz = [this](const char* name) {
-    return times(machine_.number(std::string(kFrequencyFolder) + name), 1'000);
+    return times(machine_.number(std::string(kFrequencyDirectory) + name), 1'000);
   };
   BoardReadings readings;
   if (!temperature_file_.empty())
     readings.temperature_millicelsius = machine_.number(temperature_file_);
   readings.cpu_hz = hertz("scaling_cur_freq");
   if (readings.cpu_hz != 0) readings.cpu_max_hz = hertz("cpuinfo_max_freq");
-  if (card_folder_.empty()) return readings;
-  const std::string statistics = machine_.text(card_folder_ + "stat");
+  if (card_directory_.empty()) return readings;
+  const std::string statistics = machine_.text(card_directory_ + "stat");
   if (const auto columns = parts_of(statistics, ' '); columns.size() > kWrittenSectors)
     readings.card_written_bytes = times(first_number(columns[kWrittenSectors]), kSectorBytes);
   return readings;

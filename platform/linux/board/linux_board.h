@@ -26,7 +26,7 @@ class LinuxBoard : public ports::Board {
   std::string temperature_file_;  // in millidegrees; empty: none
 
  private:
-  std::string card_folder_;  // "/sys/block/mmcblk0/"; empty: none
+  std::string card_directory_;  // "/sys/block/mmcblk0/"; empty: none
 };
 
 // True if the boot line contains `word` as a separate word.

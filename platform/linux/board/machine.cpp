@@ -37,8 +37,8 @@ std::optional<int64_t> Machine::number(const std::string& path, int base) const 
 std::string Machine::find(const std::string& prefix, const char* file,
                           std::string_view wanted) const {
   for (int index = 0; index < kMaxDevicesOfClass; ++index) {
-    std::string folder = prefix + std::to_string(index) + "/";
-    if (text(folder + file) == wanted) return folder;
+    std::string directory = prefix + std::to_string(index) + "/";
+    if (text(directory + file) == wanted) return directory;
   }
   return {};
 }

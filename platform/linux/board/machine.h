@@ -9,7 +9,7 @@
 namespace es::board {
 
 struct Machine {
-  std::string root;                      // the folder that has proc and sys; empty: this machine
+  std::string root;                      // the directory that has proc and sys; empty: this machine
   std::string name;                      // from uname(2): "aarch64"
   int pointer_bits = sizeof(void*) * 8;  // of this program
 
@@ -20,7 +20,7 @@ struct Machine {
   std::string text(const std::string& path) const;
   std::optional<int64_t> number(const std::string& path, int base = 10) const;
   // Finds a device of a class, such as "/sys/class/hwmon/hwmon", whose `file` has this text.
-  // Returns its folder with a final slash, or "".
+  // Returns its directory with a final slash, or "".
   std::string find(const std::string& prefix, const char* file, std::string_view wanted) const;
 };
 

@@ -23,6 +23,6 @@ int64_t cpu_quota_us(int64_t limit_cpu_nano);
 // pids.max of a task without a limit: a quarter of the kernel's limit for threads, within
 // 256..4096. The kernel's limit depends on the memory: 4096 on a board with 512 MB. A fork bomb
 // then leaves room for other tasks.
-int64_t default_pids_max(int64_t kernel_threads_max);
+int64_t max_default_pids(int64_t max_kernel_threads);
 
 }  // namespace es::cgroup

@@ -10,7 +10,7 @@
 #include "core/base/text.h"
 #include "platform/linux/cgroup/limits.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::cgroup {
@@ -18,7 +18,7 @@ namespace es::cgroup {
 namespace {
 
 constexpr const char* kTaskControllers[] = {"cpu", "memory", "pids"};
-constexpr int kDepthMax = 8;
+constexpr int kMaxDepth = 8;
 
 // The number at the start of `text`; "max" and garbage are 0.
 int64_t parse_number(std::string_view text) {
@@ -40,10 +40,10 @@ int64_t sum_after(const std::string& path, std::string_view key) {
   return sum;
 }
 
-std::set<std::string> folders_in(const std::string& path) {
+std::set<std::string> directories_in(const std::string& path) {
   std::set<std::string> names;
-  os::FolderReader folder(path);
-  while (const dirent* entry = folder.next()) {
+  os::DirectoryReader directory(path);
+  while (const dirent* entry = directory.next()) {
     if (entry->d_type == DT_DIR) names.insert(entry->d_name);
   }
   return names;
@@ -51,10 +51,10 @@ std::set<std::string> folders_in(const std::string& path) {
 
 // rmdir(2) removes a cgroup with its files, but only if there are no cgroups below it. The task may
 // have created some, so they are removed first.
-Status remove_folders(const std::string& path, int depth) {
-  if (depth < kDepthMax) {
-    for (const std::string& name : folders_in(path))
-      ES_CHECK(remove_folders(path + "/" + name, depth + 1));
+Status remove_directories(const std::string& path, int depth) {
+  if (depth < kMaxDepth) {
+    for (const std::string& name : directories_in(path))
+      ES_CHECK(remove_directories(path + "/" + name, depth + 1));
   }
   if (rmdir(path.c_str()) == 0 || errno == ENOENT) return {};
   if (errno == EBUSY) return unavailable("processes are still in " + path);
@@ -74,14 +74,14 @@ void kill_listed(const std::string& procs_file) {
 
 Tree::Tree(Host host, std::string parent) : host_(std::move(host)), parent_(std::move(parent)) {}
 
-std::string Tree::folder(const std::string& tree, const std::string& name) const {
+std::string Tree::directory(const std::string& tree, const std::string& name) const {
   return tree + parent_ + (name.empty() ? "" : "/" + name);
 }
 
 std::string Tree::control(std::string_view controller, const std::string& name,
                           const char* file) const {
   const auto found = host_.controllers.find(controller);
-  return found == host_.controllers.end() ? "" : folder(found->second, name) + "/" + file;
+  return found == host_.controllers.end() ? "" : directory(found->second, name) + "/" + file;
 }
 
 Status Tree::prepare(int64_t cpu_count) {
@@ -98,7 +98,7 @@ Status Tree::prepare(int64_t cpu_count) {
 Status Tree::prepare_v1(int64_t cpu_count) const {
   for (const char* name : kTaskControllers) {
     if (!host_.has(name)) continue;
-    ES_CHECK(os::make_folders(folder(host_.controllers.find(name)->second, ""), 0755));
+    ES_CHECK(os::make_directories(directory(host_.controllers.find(name)->second, ""), 0755));
   }
   if (!host_.has("cpu")) return {};
   return os::write_small_file(control("cpu", "", "cpu.shares"),
@@ -114,7 +114,7 @@ Status Tree::pass_on(const std::string& path) const {
 }
 
 Status Tree::prepare_v2(int64_t cpu_count) const {
-  ES_CHECK(os::make_folders(folder(host_.unified, ""), 0755));
+  ES_CHECK(os::make_directories(directory(host_.unified, ""), 0755));
   // A cgroup can use a controller only if every cgroup above it passes the controller on.
   std::string path = host_.unified;
   for (size_t slash = 0;;) {
@@ -141,7 +141,7 @@ std::string Tree::oom_events_file(const std::string& name) const {
 void Tree::update_guarantee() const {
   if (!unified() || !host_.has("memory")) return;
   int64_t sum = 0;
-  for (const std::string& name : folders_in(folder(host_.unified, ""))) {
+  for (const std::string& name : directories_in(directory(host_.unified, ""))) {
     sum += read_number(control("memory", name, "memory.min"));
   }
   // If this fails, the tasks still run, but without the guarantee.
@@ -151,7 +151,7 @@ void Tree::update_guarantee() const {
 
 void Tree::kill(const std::string& name) const {
   for (const std::string& tree : host_.trees) {
-    const std::string path = folder(tree, name);
+    const std::string path = directory(tree, name);
     // v2 since Linux 5.14: one write kills all processes.
     if (tree == host_.unified && os::write_small_file(path + "/cgroup.kill", "1").ok()) continue;
     kill_listed(path + "/cgroup.procs");
@@ -159,7 +159,7 @@ void Tree::kill(const std::string& name) const {
 }
 
 Status Tree::remove(const std::string& name) const {
-  for (const std::string& tree : host_.trees) ES_CHECK(remove_folders(folder(tree, name), 0));
+  for (const std::string& tree : host_.trees) ES_CHECK(remove_directories(directory(tree, name), 0));
   return {};
 }
 
@@ -170,7 +170,7 @@ Usage Tree::usage(const std::string& name) const {
   used.memory_bytes =
       read_number(control("memory", name, unified() ? "memory.current" : "memory.usage_in_bytes"));
   used.cpu_ns = unified()
-                    ? 1'000 * sum_after(folder(host_.unified, name) + "/cpu.stat", "\nusage_usec ")
+                    ? 1'000 * sum_after(directory(host_.unified, name) + "/cpu.stat", "\nusage_usec ")
                     : read_number(control("cpuacct", name, "cpuacct.usage"));
   const std::string disks = unified() ? control("io", name, "io.stat")
                                       : control("blkio", name, "blkio.throttle.io_service_bytes");
@@ -182,7 +182,7 @@ Usage Tree::usage(const std::string& name) const {
 std::vector<int> Tree::processes(const std::string& name) const {
   std::set<int> found;
   for (const std::string& tree : host_.trees) {
-    const std::string text = os::read_small_file(folder(tree, name) + "/cgroup.procs").value_or("");
+    const std::string text = os::read_small_file(directory(tree, name) + "/cgroup.procs").value_or("");
     for (const std::string_view line : parts_of(text, '\n'))
       found.insert(static_cast<int>(parse_number(line)));
   }

@@ -18,7 +18,7 @@ namespace {
 
 constexpr int64_t kAuthorityYears = 20;
 constexpr Duration kYear = hours(24 * 365);
-constexpr size_t kRequestMaxBytes = 4 * 1024;
+constexpr size_t kMaxRequestBytes = 4 * 1024;
 
 using Request = Owned<mbedtls_x509_csr, mbedtls_x509_csr_init, mbedtls_x509_csr_free>;
 using Draft = Owned<mbedtls_x509write_cert, mbedtls_x509write_crt_init, mbedtls_x509write_crt_free>;
@@ -118,7 +118,7 @@ Result<Authority> Authority::load(Certificate certificate, PrivateKey key) {
 Result<Certificate> Authority::sign(std::string_view request_der, const PeerIdentity& identity,
                                     Validity validity) const {
   ES_ASSERT(!identity.node.empty());
-  if (request_der.size() > kRequestMaxBytes)
+  if (request_der.size() > kMaxRequestBytes)
     return invalid("a certificate request is larger than 4 KiB");
   if (validity.not_after <= validity.not_before)
     return invalid("a certificate cannot end before it begins");

@@ -16,7 +16,7 @@ namespace {
 
 constexpr const char* kHeader = "-----BEGIN CERTIFICATE-----\n";
 constexpr const char* kFooter = "-----END CERTIFICATE-----\n";
-constexpr size_t kPemMaxCertificates = 16;
+constexpr size_t kMaxPemCertificates = 16;
 
 WallTime wall_time(const mbedtls_x509_time& t) {
   return to_wall_time({t.year, t.mon, t.day, t.hour, t.min, t.sec});
@@ -78,7 +78,7 @@ Result<std::vector<Certificate>> Certificate::parse_pem(std::string_view text) {
   std::vector<Certificate> found;
   std::string rest(text);  // mbedTLS wants the terminating zero
   while (rest.find("-----BEGIN CERTIFICATE-----") != std::string::npos) {
-    if (found.size() == kPemMaxCertificates)
+    if (found.size() == kMaxPemCertificates)
       return invalid("more than 16 certificates in one text");
     Owned<mbedtls_pem_context, mbedtls_pem_init, mbedtls_pem_free> block;
     size_t used = 0;

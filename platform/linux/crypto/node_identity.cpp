@@ -12,7 +12,7 @@ namespace es::crypto {
 namespace {
 
 constexpr size_t kMaxAuthorities = 4;
-constexpr size_t kFileMaxBytes = 64 * 1024;
+constexpr size_t kMaxFileBytes = 64 * 1024;
 constexpr std::string_view kSealedLine = "edgeswarm: sealed\n";
 
 std::string path_in(const std::string& directory) { return directory + "/node.pem"; }
@@ -59,7 +59,7 @@ std::vector<std::string> NodeIdentity::authorities_in_der() const {
 bool NodeIdentity::exists(const std::string& directory) { return os::exists(path_in(directory)); }
 
 Result<NodeIdentity> NodeIdentity::load(const std::string& directory, const Aead* seal) {
-  ES_TRY(Secret text, read_secret(path_in(directory), kFileMaxBytes));
+  ES_TRY(Secret text, read_secret(path_in(directory), kMaxFileBytes));
   if (seal != nullptr && text.view().starts_with(kSealedLine)) {
     ES_TRY(std::string plain, seal->open(text.view().substr(kSealedLine.size()), kSealedLine));
     text = Secret(plain);

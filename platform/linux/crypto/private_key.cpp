@@ -15,7 +15,7 @@ namespace es::crypto {
 
 namespace {
 
-constexpr size_t kKeyTextMax = 16 * 1024;
+constexpr size_t kMaxKeyText = 16 * 1024;
 
 bool is_p256(const mbedtls_pk_context& key) {
   return mbedtls_pk_can_do(&key, MBEDTLS_PK_ECDSA) != 0 &&
@@ -42,7 +42,7 @@ PrivateKey PrivateKey::generate() {
 }
 
 Result<PrivateKey> PrivateKey::parse(std::string_view bytes) {
-  if (bytes.size() > kKeyTextMax) return invalid("a private key is larger than 16 KiB");
+  if (bytes.size() > kMaxKeyText) return invalid("a private key is larger than 16 KiB");
   Secret terminated(bytes.size() +
                     1);  // mbedTLS takes PEM with its terminating zero, and DER without
   std::memcpy(terminated.data(), bytes.data(), bytes.size());

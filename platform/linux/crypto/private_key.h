@@ -35,7 +35,7 @@ class PrivateKey {
   std::string sign(std::string_view message) const;
 
   mbedtls_pk_context* native()
-      const;  // for this folder and TLS sessions; valid as long as this object
+      const;  // for this directory and TLS sessions; valid as long as this object
 
  private:
   struct State;

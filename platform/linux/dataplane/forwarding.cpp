@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 
 namespace es::dataplane {
 
@@ -33,7 +33,7 @@ bool is_on(Family family, const char* device) {
 Result<std::vector<std::string>> set_devices(Family family, const char* name,
                                              std::string_view before, const char* after) {
   std::vector<std::string> changed;
-  os::FolderReader devices(devices_of(family));
+  os::DirectoryReader devices(devices_of(family));
   while (const dirent* one = devices ? devices.next() : nullptr) {
     const std::string device = one->d_name;
     const std::string setting = setting_of(family, device, name);

@@ -275,7 +275,7 @@ uint32_t Overlay::mtu_of(NetworkId network) const {
 
 // On a network with a small MTU, such as a VPN, the kernel splits the packets of the tunnel.
 uint32_t Overlay::usable_mtu(uint32_t mtu) const {
-  return has_ipv6_ ? std::max(mtu, kIpv6MtuMin) : mtu;
+  return has_ipv6_ ? std::max(mtu, kMinIpv6Mtu) : mtu;
 }
 
 // The tunnel's own address belongs to its device, so a node that moves gets a new one.

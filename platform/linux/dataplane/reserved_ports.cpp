@@ -16,7 +16,7 @@ namespace es::dataplane {
 
 namespace {
 
-constexpr size_t kTableBytesMax = 4 << 20;
+constexpr size_t kMaxTableBytes = 4 << 20;
 
 bool bind_to(int socket, const auto& address) {
   return bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
@@ -86,7 +86,7 @@ Availability ReservedPorts::reserve(const PortKey& port) {
       std::string("/proc/net/") + (port.first == PortProtocol::kTcp ? "tcp" : "udp");
   Availability found = Availability::kFree;
   for (const std::string& path : {table, table + "6"}) {
-    const auto text = os::read_small_file(path, kTableBytesMax);
+    const auto text = os::read_small_file(path, kMaxTableBytes);
     if (text.ok()) found = std::max(found, availability_in(*text, port));
   }
   return found;

@@ -69,11 +69,11 @@ Message add_return_rule(const IpAddress& node) {
 Message remove_return_rule(const IpAddress& node) { return return_rule(RTM_DELRULE, 0, node); }
 
 void remove_return_rules() {
-  constexpr int kNodesMax = 1 << 16;
+  constexpr int kMaxNodes = 1 << 16;
   for (const Family family : kFamilies) {
     Message message(RTM_DELRULE, 0, rule_header(family, FR_ACT_UNSPEC));
     message.add_number(FRA_PRIORITY, kPriority);
-    for (int i = 0; i < kNodesMax; ++i) {
+    for (int i = 0; i < kMaxNodes; ++i) {
       if (!change_routes(message, "").ok()) break;  // there are no more
     }
   }

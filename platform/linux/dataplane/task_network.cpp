@@ -16,7 +16,7 @@
 #include "platform/linux/dataplane/nftables/nftables.h"
 #include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::dataplane {
@@ -274,7 +274,7 @@ void TaskNetwork::clean_up() {
 }
 
 bool TaskNetwork::has_tasks() const {
-  os::FolderReader tasks(directory_);
+  os::DirectoryReader tasks(directory_);
   return tasks && tasks.next() != nullptr;
 }
 
@@ -286,7 +286,7 @@ Result<std::string> TaskNetwork::create(TaskId task, std::vector<NetworkAddress>
   const std::string device =
       device_of(task, has_no_exit(addresses) ? kConfinedDevicePrefix : kTaskDevicePrefix);
   const auto build = [&]() -> Status {
-    ES_CHECK(os::make_folders(directory_, 0711));
+    ES_CHECK(os::make_directories(directory_, 0711));
     ES_TRY(const NetworkNamespace space, NetworkNamespace::create(path));
     ES_CHECK(settle());
     ES_CHECK(change_routes(create_veth({overlay_.mtu(), device, kGatewayMac, kInner,

@@ -14,7 +14,7 @@ namespace es::dns {
 namespace {
 
 constexpr uint16_t kPort = 53;
-constexpr size_t kServersMax = 3;  // as MAXNS of resolv.conf(5)
+constexpr size_t kMaxServers = 3;  // as MAXNS of resolv.conf(5)
 constexpr size_t kIdSize = 2;
 // Clients ask again after five seconds. Until then, the second server has its turn.
 constexpr Duration kPatience = seconds(2);
@@ -22,7 +22,7 @@ constexpr Duration kPatience = seconds(2);
 std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) {
   constexpr std::string_view kKeyword = "nameserver";
   std::vector<SocketAddress> servers;
-  while (!text.empty() && servers.size() < kServersMax) {
+  while (!text.empty() && servers.size() < kMaxServers) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
     if (!line.starts_with(kKeyword)) continue;

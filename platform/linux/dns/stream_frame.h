@@ -8,7 +8,7 @@
 
 namespace es::dns {
 
-// `message`: at most kStreamMessageMax bytes.
+// `message`: at most kMaxStreamMessage bytes.
 inline std::string framed(std::string_view message) {
   std::string frame{static_cast<char>(message.size() >> 8), static_cast<char>(message.size())};
   return frame.append(message);

@@ -10,16 +10,16 @@ namespace es::dns {
 namespace {
 
 // Of each task, at a time. More queries get "server failure", and more connections are closed.
-constexpr size_t kRelayedMax = 64;
-constexpr long kRelayedMaxOfNode = 256;  // each needs a socket
-constexpr size_t kRelayedSizeMax = 4'096;
-constexpr size_t kStreamsMax = 8;
+constexpr size_t kMaxRelayed = 64;
+constexpr long kMaxRelayedPerNode = 256;  // each needs a socket
+constexpr size_t kMaxRelayedSize = 4'096;
+constexpr size_t kMaxStreams = 8;
 constexpr Duration kStreamPatience = seconds(10);
 // Clients give a server five seconds.
 constexpr Duration kStartPatience = seconds(4);
 constexpr Duration kStartRetry = milliseconds(50);
 constexpr int kBacklog = 8;
-constexpr size_t kReceivedMax = 2 + kStreamMessageMax;
+constexpr size_t kMaxReceived = 2 + kMaxStreamMessage;
 
 }  // namespace
 
@@ -35,14 +35,14 @@ void Answers::answer(std::string_view message, Send send) {
 }
 
 void Answers::answer(std::string_view message, Send send, Instant deadline) {
-  const size_t size_max = carrier_ == Carrier::kStream ? kStreamMessageMax : 0;
-  auto response = context_.names.respond(context_.asker, message, size_max);
+  const size_t max_size = carrier_ == Carrier::kStream ? kMaxStreamMessage : 0;
+  auto response = context_.names.respond(context_.asker, message, max_size);
   // NameTable fails only for a name that a daemon which has just started may still hear of.
   const bool is_early = response && has_code(*response, Code::kServerFailure);
   if (response && (!is_early || context_.loop.now() >= deadline)) return send(std::move(*response));
-  const bool is_too_much = relayed_.size() + postponed_.size() >= kRelayedMax ||
-                           message.size() > kRelayedSizeMax ||
-                           context_.ticket.use_count() > kRelayedMaxOfNode;
+  const bool is_too_much = relayed_.size() + postponed_.size() >= kMaxRelayed ||
+                           message.size() > kMaxRelayedSize ||
+                           context_.ticket.use_count() > kMaxRelayedPerNode;
   if (is_too_much) {
     ++context_.counters.refused;
     return send(refuse(message, Code::kServerFailure));
@@ -90,7 +90,7 @@ void ResolverStream::on_read(ssize_t size, const char* bytes) {
     return;
   }
   received_.append(bytes, static_cast<size_t>(size));
-  if (received_.size() > kReceivedMax) uv_read_stop(tcp_.stream());
+  if (received_.size() > kMaxReceived) uv_read_stop(tcp_.stream());
   answer_next();
 }
 
@@ -102,7 +102,7 @@ void ResolverStream::answer_next() {
     idle_.after(kStreamPatience);
     answers_.answer(*message, [this](const std::string& response) { send(response); });
   }
-  if (received_.size() <= kReceivedMax)
+  if (received_.size() <= kMaxReceived)
     loop::start_reading<&ResolverStream::on_read>(tcp_);  // no effect if it reads already
 }
 
@@ -160,7 +160,7 @@ void TaskResolver::on_connection(int status) {
   if (status != 0) return;
   loop::Handle<uv_tcp_t> tcp(context_.loop.native(), this, uv_tcp_init);
   if (uv_accept(tcp_.stream(), tcp.stream()) != 0) return;
-  if (streams_.size() >= kStreamsMax) {
+  if (streams_.size() >= kMaxStreams) {
     ++context_.counters.refused;
     return;
   }

@@ -52,7 +52,7 @@ class Answers {
 
   const Context context_;
   const Carrier carrier_;
-  std::list<std::unique_ptr<RelayedQuery>> relayed_;  // at most kRelayedMax
+  std::list<std::unique_ptr<RelayedQuery>> relayed_;  // at most kMaxRelayed
   std::vector<Postponed> postponed_;                  // the same; until the daemon knows all names
   loop::Timer retry_;
 };
@@ -88,7 +88,7 @@ class TaskResolver {
 
   const Context context_;
   Answers answers_;
-  std::list<std::unique_ptr<ResolverStream>> streams_;  // at most kStreamsMax
+  std::list<std::unique_ptr<ResolverStream>> streams_;  // at most kMaxStreams
   loop::Handle<uv_udp_t> udp_;
   loop::Handle<uv_tcp_t> tcp_;
 };

@@ -63,15 +63,15 @@ bool is_json(std::string_view start) {
 
 class Reader {
  public:
-  Reader(const ArchiveLimits& limits, const std::function<Result<std::string>()>& make_folder)
-      : limits_(&limits), make_folder_(&make_folder) {}
+  Reader(const ArchiveLimits& limits, const std::function<Result<std::string>()>& make_directory)
+      : limits_(&limits), make_directory_(&make_directory) {}
 
   Status read(const TarEntry& entry, TarReader& tar);
   ArchiveContents take() { return std::move(contents_); }
 
  private:
   const ArchiveLimits* limits_;
-  const std::function<Result<std::string>()>* make_folder_;
+  const std::function<Result<std::string>()>* make_directory_;
   ArchiveContents contents_;
   size_t documents_bytes_ = 0;
 };
@@ -80,7 +80,7 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   const size_t files =
       contents_.documents.size() + contents_.layers.size() + contents_.links.size();
-  if (files >= limits_->files_max) return Error{Errc::kLimit, "the archive has too many files"};
+  if (files >= limits_->max_files) return Error{Errc::kLimit, "the archive has too many files"};
   // Old versions of docker save write a layer once, and links to it.
   if (entry.kind == TarEntry::Kind::kSymlink || entry.kind == TarEntry::Kind::kHardLink) {
     std::string target = entry.target;
@@ -95,12 +95,12 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
   FileSource file(tar);
   ES_TRY(const std::string_view start, file.start());
   if (is_layer(start)) {
-    ES_TRY(const std::string folder, (*make_folder_)());
-    ES_TRY(contents_.layers[path], unpack_blob(file, folder, limits_->layer));
+    ES_TRY(const std::string directory, (*make_directory_)());
+    ES_TRY(contents_.layers[path], unpack_blob(file, directory, limits_->layer));
   } else if (is_json(start)) {
-    ES_TRY(std::string text, es::layers::read_all(file, limits_->document_bytes_max));
+    ES_TRY(std::string text, es::layers::read_all(file, limits_->max_document_bytes));
     documents_bytes_ += text.size();
-    if (documents_bytes_ > limits_->documents_bytes_max)
+    if (documents_bytes_ > limits_->max_documents_bytes)
       return Error{Errc::kLimit, "too many bytes of JSON"};
     contents_.documents[path] = std::move(text);
   }
@@ -110,10 +110,10 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
 }  // namespace
 
 Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
-                                     const std::function<Result<std::string>()>& make_folder) {
+                                     const std::function<Result<std::string>()>& make_directory) {
   Decompressor decompressor(archive);
   TarReader tar(decompressor);
-  Reader reader(limits, make_folder);
+  Reader reader(limits, make_directory);
   TarEntry entry;
   for (;;) {
     ES_TRY(const bool there, tar.next(entry));
@@ -128,16 +128,16 @@ Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& l
   return reader.take();
 }
 
-Status scan_archive(ByteSource& archive, size_t bytes_max,
+Status scan_archive(ByteSource& archive, size_t max_bytes,
                     const std::function<void(const std::string& content)>& take) {
   Decompressor plain(archive);
   TarReader tar(plain);
   for (TarEntry entry;;) {
     ES_TRY(const bool has_entry, tar.next(entry));
     if (!has_entry) return {};
-    if (entry.kind != TarEntry::Kind::kFile || entry.size > bytes_max) continue;
+    if (entry.kind != TarEntry::Kind::kFile || entry.size > max_bytes) continue;
     FileSource file(tar);
-    ES_TRY(const std::string content, read_all(file, bytes_max));
+    ES_TRY(const std::string content, read_all(file, max_bytes));
     take(content);
   }
 }

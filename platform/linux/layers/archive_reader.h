@@ -24,19 +24,19 @@ struct ArchiveContents {
 
 struct ArchiveLimits {
   LayerLimits layer = {};
-  size_t document_bytes_max = 4 << 20;
-  size_t documents_bytes_max = 16 << 20;
-  size_t files_max = 4096;  // documents, layers and links together
+  size_t max_document_bytes = 4 << 20;
+  size_t max_documents_bytes = 16 << 20;
+  size_t max_files = 4096;  // documents, layers and links together
 };
 
-// `make_folder` creates an empty folder for a layer; the name of its recipe starts with
-// the folder's name. The caller removes all folders that it does not need, also after an error.
+// `make_directory` creates an empty directory for a layer; the name of its recipe starts with
+// the directory's name. The caller removes all directories that it does not need, also after an error.
 // Errors: kInvalid, kLimit, kIo; those of the archive contain the name of the file.
 Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
-                                     const std::function<Result<std::string>()>& make_folder);
+                                     const std::function<Result<std::string>()>& make_directory);
 
-// Unpacks nothing, but passes each file of at most `bytes_max` bytes to `take`. Errors: as above.
-Status scan_archive(ByteSource& archive, size_t bytes_max,
+// Unpacks nothing, but passes each file of at most `max_bytes` bytes to `take`. Errors: as above.
+Status scan_archive(ByteSource& archive, size_t max_bytes,
                     const std::function<void(const std::string& content)>& take);
 
 }  // namespace es::layers

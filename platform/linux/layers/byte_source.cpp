@@ -28,13 +28,13 @@ Result<std::string_view> VerifiedSource::next() {
   return mismatch_;
 }
 
-Result<std::string> read_all(ByteSource& from, size_t bytes_max) {
+Result<std::string> read_all(ByteSource& from, size_t max_bytes) {
   std::string bytes;
   for (;;) {
     ES_TRY(const std::string_view piece, from.next());
     if (piece.empty()) return bytes;
-    if (bytes.size() + piece.size() > bytes_max) {
-      return Error{Errc::kLimit, "more than " + std::to_string(bytes_max) + " bytes"};
+    if (bytes.size() + piece.size() > max_bytes) {
+      return Error{Errc::kLimit, "more than " + std::to_string(max_bytes) + " bytes"};
     }
     bytes += piece;
   }

@@ -80,8 +80,8 @@ class VerifiedSource final : public ByteSource {
   Error mismatch_;
 };
 
-// Reads to the end. Errors: kLimit if there are more than `bytes_max` bytes.
-Result<std::string> read_all(ByteSource& from, size_t bytes_max);
+// Reads to the end. Errors: kLimit if there are more than `max_bytes` bytes.
+Result<std::string> read_all(ByteSource& from, size_t max_bytes);
 Status skip_all(ByteSource& from);
 
 }  // namespace es::layers

@@ -3,7 +3,7 @@
 namespace es::layers {
 
 namespace {
-constexpr size_t kJoinedBytesMax = 64 << 10;
+constexpr size_t kMaxJoinedBytes = 64 << 10;
 }  // namespace
 
 bool ChunkPipe::push(std::string chunk) {
@@ -12,7 +12,7 @@ bool ChunkPipe::push(std::string chunk) {
     return true;  // the reader would take an empty piece for the end
   bytes_ += chunk.size();
   // Joins small pieces, because a piece of one byte would take as much memory as fifty.
-  if (!chunks_.empty() && chunks_.back().size() + chunk.size() <= kJoinedBytesMax) {
+  if (!chunks_.empty() && chunks_.back().size() + chunk.size() <= kMaxJoinedBytes) {
     chunks_.back() += chunk;
   } else {
     chunks_.push_back(std::move(chunk));
@@ -20,7 +20,7 @@ bool ChunkPipe::push(std::string chunk) {
   changed_.notify_one();
   // Once the pipe was full, the writer must wait until the reader has made room, even if a last
   // piece arrives in between.
-  was_full_ = was_full_ || bytes_ >= kBytesMax;
+  was_full_ = was_full_ || bytes_ >= kMaxBytes;
   return !was_full_;
 }
 
@@ -46,7 +46,7 @@ Result<std::string_view> ChunkPipe::next() {
     current_ = std::move(chunks_.front());
     chunks_.pop_front();
     bytes_ -= current_.size();
-    has_room = was_full_ && bytes_ < kBytesMax / 2;
+    has_room = was_full_ && bytes_ < kMaxBytes / 2;
     if (has_room) was_full_ = false;
   }
   if (has_room) drained_();

@@ -16,7 +16,7 @@ namespace es::layers {
 
 class ChunkPipe final : public ByteSource {
  public:
-  static constexpr size_t kBytesMax = 1 << 20;
+  static constexpr size_t kMaxBytes = 1 << 20;
 
   // `drained` is called on the worker's thread when a full pipe has room again, and when the reader
   // gives up.

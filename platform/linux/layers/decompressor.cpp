@@ -31,8 +31,8 @@ class Decompressor::Method : public ByteSource {
 
   Status check_ratio(size_t produced) {
     bytes_out_ += produced;
-    if (bytes_out_ <= kFreeBytes || bytes_out_ / kRatioMax <= bytes_in_) return {};
-    return Error{Errc::kLimit, "the archive unpacks to more than " + std::to_string(kRatioMax) +
+    if (bytes_out_ <= kFreeBytes || bytes_out_ / kMaxRatio <= bytes_in_) return {};
+    return Error{Errc::kLimit, "the archive unpacks to more than " + std::to_string(kMaxRatio) +
                                    " times its size"};
   }
 
@@ -132,9 +132,9 @@ class Decompressor::Zstd final : public Method {
     const size_t bytes = ZSTD_sizeof_DCtx(context_);
     if (bytes == bytes_) return {};
     all_bytes_ += bytes - std::exchange(bytes_, bytes);
-    if (all_bytes_ <= kZstdBytesMax) return {};
+    if (all_bytes_ <= kMaxZstdBytes) return {};
     return Error{Errc::kLimit, "the zstd windows of all current loads need more than " +
-                                   std::to_string(kZstdBytesMax >> 20) + " MiB"};
+                                   std::to_string(kMaxZstdBytes >> 20) + " MiB"};
   }
 
   static inline std::atomic<size_t> all_bytes_{0};

@@ -1,7 +1,7 @@
 #pragma once
 // Decompressor: detects gzip (RFC 1952, any number of members) and zstd (RFC 8878, any number of
 // frames) by their first bytes; other data passes unchanged. To stop decompression bombs, the
-// output after the first kFreeBytes must not exceed kRatioMax times the input.
+// output after the first kFreeBytes must not exceed kMaxRatio times the input.
 
 #include <cstdint>
 #include <memory>
@@ -13,15 +13,15 @@ namespace es::layers {
 class Decompressor final : public ByteSource {
  public:
   static constexpr uint64_t kFreeBytes = 64 << 20;
-  static constexpr uint64_t kRatioMax = 250;
+  static constexpr uint64_t kMaxRatio = 250;
   // Limit for all zstd decoders of this process together: a board has 512 MB.
-  static constexpr size_t kZstdBytesMax = 192 << 20;
+  static constexpr size_t kMaxZstdBytes = 192 << 20;
 
   explicit Decompressor(ByteSource& from);
   ~Decompressor() override;
 
   // Errors: kInvalid for damaged or incomplete data and for unsupported compressions; kLimit for a
-  // decompression bomb, and if zstd needs more than kZstdBytesMax; those of the source.
+  // decompression bomb, and if zstd needs more than kMaxZstdBytes; those of the source.
   Result<std::string_view> next() override;
 
  private:

@@ -15,7 +15,7 @@ namespace es::layers {
 namespace {
 
 constexpr uint64_t kFileStep = 0x8000;
-constexpr uint64_t kRecipeBytesMax = 512 << 20;
+constexpr uint64_t kMaxRecipeBytes = 512 << 20;
 constexpr char kManyZeros[12] = {};  // worth a new step
 
 }  // namespace
@@ -24,7 +24,7 @@ Result<std::string_view> RecipeWriter::next() {
   describe_until(piece_offset_ + piece_.size());
   piece_offset_ += std::exchange(piece_, {}).size();
   written_bytes_ += steps_.size();
-  if (written_bytes_ > kRecipeBytesMax)
+  if (written_bytes_ > kMaxRecipeBytes)
     return Error{Errc::kLimit, "the layer has more than 512 MiB outside its regular files"};
   if (before_write) ES_CHECK(before_write(steps_.size()));
   if (!os::write_all(file_.get(), std::exchange(steps_, {}))) return os::os_error("cannot write");
@@ -55,10 +55,10 @@ void RecipeWriter::add_step(uint64_t flags, std::string_view text, uint64_t size
   described_ += size;
 }
 
-Result<std::unique_ptr<LayerArchive>> LayerArchive::open(const std::string& folder,
+Result<std::unique_ptr<LayerArchive>> LayerArchive::open(const std::string& directory,
                                                          const std::string& recipe) {
   auto archive = std::make_unique<LayerArchive>();
-  ES_TRY(archive->folder_, os::open_file(folder, O_RDONLY | O_DIRECTORY));
+  ES_TRY(archive->directory_, os::open_file(directory, O_RDONLY | O_DIRECTORY));
   archive->recipe_.reset(std::fopen(recipe.c_str(), "re"));
   if (archive->recipe_) return archive;
   if (errno != ENOENT) return os::os_error("cannot open " + recipe);
@@ -92,7 +92,7 @@ Status LayerArchive::read_step(char* to, size_t size) {
   }
   // A later entry may have replaced the file by a link or a fifo.
   if (!step_.file)
-    step_.file = os::open_inside(folder_.get(), step_.text, O_RDONLY | O_NONBLOCK | O_NOATIME,
+    step_.file = os::open_inside(directory_.get(), step_.text, O_RDONLY | O_NONBLOCK | O_NOATIME,
                                  os::Links::kRefused);
   if (pread(step_.file.get(), to, size, static_cast<off_t>(offset)) == static_cast<ssize_t>(size))
     return {};

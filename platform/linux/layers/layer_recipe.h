@@ -52,7 +52,7 @@ class LayerArchive final : public ByteSource {
     uint64_t content_bytes = 0;  // of its files
   };
 
-  static Result<std::unique_ptr<LayerArchive>> open(const std::string& folder,
+  static Result<std::unique_ptr<LayerArchive>> open(const std::string& directory,
                                                     const std::string& recipe);
 
   // All pieces but the last have wire::kBlobPieceBytes.
@@ -64,7 +64,7 @@ class LayerArchive final : public ByteSource {
   Result<bool> find_step();
   Status read_step(char* to, size_t size);
 
-  os::FileHandle folder_;
+  os::FileHandle directory_;
   std::unique_ptr<FILE, int (*)(FILE*)> recipe_{nullptr, std::fclose};
   struct {
     bool is_file = false;

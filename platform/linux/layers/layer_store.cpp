@@ -11,7 +11,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/file_handle.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::string_view kAlgorithm = "sha256:";
 constexpr size_t kLayerNameDigits = 20;
-constexpr size_t kMountsBytesMax = 64 << 20;  // enough for the tasks of any board
+constexpr size_t kMaxMountsBytes = 64 << 20;  // enough for the tasks of any board
 
 // After a disk error, assumes that the file exists.
 bool exists(const std::string& path) {
@@ -29,11 +29,11 @@ bool exists(const std::string& path) {
   return lstat(path.c_str(), &there) == 0 || errno != ENOENT;
 }
 
-// Removes everything in the folder, except the names for which `keep` returns true.
-Status remove_except(const std::string& folder,
+// Removes everything in the directory, except the names for which `keep` returns true.
+Status remove_except(const std::string& directory,
                      const std::function<bool(const std::string&)>& keep) {
-  os::FolderReader names(folder);
-  if (!names) return os::os_error("cannot read " + folder);
+  os::DirectoryReader names(directory);
+  if (!names) return os::os_error("cannot read " + directory);
   while (const dirent* entry = names.next()) {
     const std::string name = entry->d_name;
     if (!keep(name)) ES_CHECK(os::remove_tree(names.descriptor(), name));
@@ -50,15 +50,15 @@ std::string digest_of(std::string_view bytes) {
 Result<LayerStore> LayerStore::open(std::string dir) {
   LayerStore store(std::move(dir));
   for (const char* name : {"/layers", "/recipes", "/temporary", "/blobs/sha256"}) {
-    ES_CHECK(os::make_folders(store.dir_ + name, 0700));
+    ES_CHECK(os::make_directories(store.dir_ + name, 0700));
   }
   ES_CHECK(remove_except(store.dir_ + "/temporary", [](const std::string&) { return false; }));
   return store;
 }
 
 Status LayerStore::sync() const {
-  const os::FileHandle folder(::open(dir_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!folder || syncfs(folder.get()) != 0) return os::os_error("cannot sync " + dir_);
+  const os::FileHandle directory(::open(dir_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!directory || syncfs(directory.get()) != 0) return os::os_error("cannot sync " + dir_);
   return {};
 }
 
@@ -73,7 +73,7 @@ bool LayerStore::has_layer(std::string_view diff_id) const {
 
 Status LayerStore::adopt_layer(const UnpackedLayer& layer) {
   if (!has_layer(layer.diff_id))
-    ES_CHECK(os::rename_durably(layer.folder, layers_dir() + "/" + layer_name(layer.diff_id)));
+    ES_CHECK(os::rename_durably(layer.directory, layers_dir() + "/" + layer_name(layer.diff_id)));
   if (exists(recipe_path(layer.diff_id))) return {};
   return os::rename_durably(layer.recipe(), recipe_path(layer.diff_id));
 }
@@ -101,8 +101,8 @@ Status LayerStore::put_blob(std::string_view digest, std::string_view bytes) {
   return os::write_file_atomically(blob_path(digest), bytes, 0600);
 }
 
-Result<std::string> LayerStore::blob(std::string_view digest, size_t bytes_max) const {
-  ES_TRY(std::string bytes, os::read_file(blob_path(digest), bytes_max));
+Result<std::string> LayerStore::blob(std::string_view digest, size_t max_bytes) const {
+  ES_TRY(std::string bytes, os::read_file(blob_path(digest), max_bytes));
   if (digest_of(bytes) != digest) return corrupt(blob_path(digest) + " is damaged");
   return bytes;
 }
@@ -119,7 +119,7 @@ Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
   ES_CHECK(remove_except(dir_ + "/recipes", [&](const std::string& name) {
     return diff_ids.contains(std::string(kAlgorithm) + name);
   }));
-  ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMountsBytesMax));
+  ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMaxMountsBytes));
   return remove_except(layers_dir(), [&](const std::string& name) {
     return layers.contains(name) || mounts.find(name) != mounts.npos;
   });

@@ -16,7 +16,7 @@
 
 #include "core/base/result.h"
 #include "platform/linux/layers/layer_unpacker.h"
-#include "platform/linux/layers/temporary_folder.h"
+#include "platform/linux/layers/temporary_directory.h"
 
 namespace es::layers {
 
@@ -27,9 +27,9 @@ class LayerStore {
   // Errors: kIo.
   static Result<LayerStore> open(std::string dir);
 
-  // Creates a folder in temporary/. This and sync() may be called from any thread. Errors: kIo.
-  Result<TemporaryFolder> make_temporary() const {
-    return TemporaryFolder::make(dir_ + "/temporary");
+  // Creates a directory in temporary/. This and sync() may be called from any thread. Errors: kIo.
+  Result<TemporaryDirectory> make_temporary() const {
+    return TemporaryDirectory::make(dir_ + "/temporary");
   }
   // Makes everything durable that was written until now. Errors: kIo.
   Status sync() const;
@@ -44,14 +44,14 @@ class LayerStore {
   // Writes a blob durably. Errors: kIo.
   Status put_blob(std::string_view digest, std::string_view bytes);
   // Errors: kNotFound, kCorrupt if the blob is damaged, kLimit, kIo.
-  Result<std::string> blob(std::string_view digest, size_t bytes_max) const;
+  Result<std::string> blob(std::string_view digest, size_t max_bytes) const;
 
   // Removes all other layers and blobs, except mounted layers: tasks use those, even if a damaged
   // index does not list them. Errors: kIo.
   Status keep_only(const std::set<std::string>& diff_ids,
                    const std::set<std::string>& blob_digests);
 
-  // The folder of the layers, and a layer's name in it.
+  // The directory of the layers, and a layer's name in it.
   std::string layers_dir() const { return dir_ + "/layers"; }
   static std::string layer_name(std::string_view diff_id);
 

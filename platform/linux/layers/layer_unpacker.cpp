@@ -20,8 +20,8 @@ namespace {
 constexpr std::string_view kWhiteout = ".wh.";
 constexpr std::string_view kOpaque = ".wh..wh..opq";
 constexpr uint64_t kFreeCheckBytes = 16 << 20;
-constexpr uint64_t kEntryBytes = 4 << 10;     // even an empty folder takes a block
-constexpr size_t kXattrBytesMax = 64 * 1024;  // XATTR_SIZE_MAX
+constexpr uint64_t kEntryBytes = 4 << 10;     // even an empty directory takes a block
+constexpr size_t kMaxXattrBytes = 64 * 1024;  // XATTR_SIZE_MAX
 
 std::string path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
 
@@ -43,7 +43,7 @@ class Unpacker {
   Status whiteout(const std::string& path, const std::string& name);
   Status hide(const RootedDir::Place& place);
   Status make(const TarEntry& entry, const RootedDir::Place& place, TarReader& tar);
-  Status make_folder(const RootedDir::Place& place);
+  Status make_directory(const RootedDir::Place& place);
   Status make_file(const RootedDir::Place& place, TarReader& tar);
   Status make_hard_link(const TarEntry& entry, const RootedDir::Place& place);
   Status set_metadata(const TarEntry& entry, const RootedDir::Place& place);
@@ -56,8 +56,8 @@ class Unpacker {
   uint64_t unchecked_bytes_ = kFreeCheckBytes;  // written since the last check of free space
 };
 
-Status set_opaque(const std::string& folder) {
-  if (setxattr(folder.c_str(), "trusted.overlay.opaque", "y", 1, 0) == 0) return {};
+Status set_opaque(const std::string& directory) {
+  if (setxattr(directory.c_str(), "trusted.overlay.opaque", "y", 1, 0) == 0) return {};
   return os::os_error("cannot mark a directory as opaque (trusted attributes need root)");
 }
 
@@ -70,9 +70,9 @@ Error at(const TarEntry& entry, Error error) {
 }
 
 Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
-  if (++facts_.entries > limits_.entries_max) {
+  if (++facts_.entries > limits_.max_entries) {
     return Error{Errc::kLimit,
-                 "the layer has more than " + std::to_string(limits_.entries_max) + " entries"};
+                 "the layer has more than " + std::to_string(limits_.max_entries) + " entries"};
   }
   ES_CHECK(find_room(kEntryBytes));
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
@@ -85,7 +85,7 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
     return path.starts_with("dev/") ? Status() : invalid("device nodes are refused");
   if (entry.kind == TarEntry::Kind::kOther) return invalid("unknown type of entry");
 
-  if (path.empty()) {  // the root folder itself
+  if (path.empty()) {  // the root directory itself
     if (entry.kind != TarEntry::Kind::kDirectory) return invalid("the root is not a directory");
     const RootedDir::Place root{os::FileHandle(dup(root_.descriptor())), "."};
     return set_metadata(entry, root);
@@ -109,7 +109,7 @@ Status Unpacker::whiteout(const std::string& path, const std::string& name) {
 }
 
 // Hides what the lower layers have under this name. An entry of this layer stays. If it is a
-// folder, it hides the contents of the lower folders.
+// directory, it hides the contents of the lower directories.
 Status Unpacker::hide(const RootedDir::Place& place) {
   struct stat there{};
   if (fstatat(place.parent.get(), place.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0) {
@@ -121,7 +121,7 @@ Status Unpacker::hide(const RootedDir::Place& place) {
 
 Status Unpacker::make(const TarEntry& entry, const RootedDir::Place& place, TarReader& tar) {
   if (entry.kind == TarEntry::Kind::kDirectory) {
-    ES_CHECK(make_folder(place));
+    ES_CHECK(make_directory(place));
     return set_metadata(entry, place);
   }
   ES_CHECK(os::remove_tree(place.parent.get(), place.name));  // a later entry replaces it
@@ -130,7 +130,7 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Place& place, TarR
       ES_CHECK(make_file(place, tar));
       break;
     case TarEntry::Kind::kSymlink:
-      if (entry.target.empty() || entry.target.size() > RootedDir::kPathBytesMax)
+      if (entry.target.empty() || entry.target.size() > RootedDir::kMaxPathBytes)
         return invalid("a link without a target");
       if (symlinkat(entry.target.c_str(), place.parent.get(), place.name.c_str()) != 0) {
         return os::os_error("cannot create a symbolic link");
@@ -145,7 +145,7 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Place& place, TarR
   return set_metadata(entry, place);
 }
 
-Status Unpacker::make_folder(const RootedDir::Place& place) {
+Status Unpacker::make_directory(const RootedDir::Place& place) {
   struct stat there{};
   bool hidden_below = false;
   if (fstatat(place.parent.get(), place.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0) {
@@ -166,7 +166,7 @@ Status Unpacker::make_file(const RootedDir::Place& place, TarReader& tar) {
   for (;;) {
     ES_TRY(const TarReader::Piece piece, tar.content());
     if (piece.bytes.empty()) return {};
-    if (piece.offset < end || piece.offset > limits_.bytes_max)
+    if (piece.offset < end || piece.offset > limits_.max_bytes)
       return invalid("pieces of a file overlap or lie too far apart");
     end = piece.offset + piece.bytes.size();
     ES_CHECK(spend(piece.bytes.size()));
@@ -207,7 +207,7 @@ Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Place& pla
   }
   for (const auto& [key, value] : entry.xattrs) {
     if (key != "security.capability" && !key.starts_with("user.")) continue;
-    if (value.size() > kXattrBytesMax) return invalid("an extended attribute is too long");
+    if (value.size() > kMaxXattrBytes) return invalid("an extended attribute is too long");
     // The file system may have no attributes, or no user.* on links. The file is useful without
     // them.
     if (lsetxattr(path_of(place).c_str(), key.c_str(), value.data(), value.size(), 0) != 0 &&
@@ -223,9 +223,9 @@ Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Place& pla
 
 Status Unpacker::spend(uint64_t bytes) {
   facts_.content_bytes += bytes;
-  if (facts_.content_bytes > limits_.bytes_max) {
+  if (facts_.content_bytes > limits_.max_bytes) {
     return Error{Errc::kLimit, "the layer unpacks to more than " +
-                                   std::to_string(limits_.bytes_max >> 20) + " MiB"};
+                                   std::to_string(limits_.max_bytes >> 20) + " MiB"};
   }
   return find_room(bytes);
 }
@@ -238,19 +238,19 @@ Status Unpacker::find_room(uint64_t bytes) {
     struct statvfs disk{};
     if (fstatvfs(root_.descriptor(), &disk) != 0)
       return os::os_error("cannot measure the free space");
-    if (uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.free_bytes_min + kFreeCheckBytes)
+    if (uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.min_free_bytes + kFreeCheckBytes)
       return {};
   } while (limits_.make_room && limits_.make_room());
   return Error{Errc::kLimit,
-               "the disk is almost full: " + std::to_string(limits_.free_bytes_min >> 20) +
+               "the disk is almost full: " + std::to_string(limits_.min_free_bytes >> 20) +
                    " MiB must stay free"};
 }
 
 }  // namespace
 
-Result<LayerFacts> unpack_layer(ByteSource& source, const std::string& folder,
+Result<LayerFacts> unpack_layer(ByteSource& source, const std::string& directory,
                                 const LayerLimits& limits, RecipeWriter* recipe) {
-  ES_TRY(RootedDir root, RootedDir::open(folder));
+  ES_TRY(RootedDir root, RootedDir::open(directory));
   Unpacker unpacker(std::move(root), limits, recipe);
   if (recipe != nullptr)
     recipe->before_write = [&](uint64_t bytes) { return unpacker.find_room(bytes); };
@@ -266,16 +266,16 @@ Result<LayerFacts> unpack_layer(ByteSource& source, const std::string& folder,
   return unpacker.facts();
 }
 
-Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& folder,
+Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& directory,
                                   const LayerLimits& limits) {
   UnpackedLayer layer;
-  layer.folder = folder;
+  layer.directory = directory;
   ES_TRY(os::FileHandle file, os::create_file(layer.recipe(), "", 0600));
   HashedSource packed(blob);
   Decompressor decompressor(packed);
   HashedSource tar(decompressor);
   RecipeWriter recipe(tar, std::move(file));
-  ES_TRY(layer.facts, unpack_layer(recipe, folder, limits, &recipe));
+  ES_TRY(layer.facts, unpack_layer(recipe, directory, limits, &recipe));
   layer.blob_digest = packed.digest();
   layer.diff_id = tar.digest();
   return layer;

@@ -18,9 +18,9 @@
 namespace es::layers {
 
 struct LayerLimits {
-  uint64_t bytes_max = uint64_t{8} << 30;
-  uint64_t entries_max = 1'000'000;
-  uint64_t free_bytes_min = 64 << 20;  // stays free on the file system
+  uint64_t max_bytes = uint64_t{8} << 30;
+  uint64_t max_entries = 1'000'000;
+  uint64_t min_free_bytes = 64 << 20;  // stays free on the file system
   // Called when the disk is too full. Returns true if it has removed something.
   std::function<bool()> make_room = {};
 };
@@ -30,22 +30,22 @@ struct LayerFacts {
   uint64_t entries = 0;
 };
 
-// Pre: `folder` exists and is empty. After an error it contains a part of the layer, and the caller
+// Pre: `directory` exists and is empty. After an error it contains a part of the layer, and the caller
 // must remove it. Errors: kInvalid with the entry's name, kLimit, kIo.
-Result<LayerFacts> unpack_layer(ByteSource& tar, const std::string& folder,
+Result<LayerFacts> unpack_layer(ByteSource& tar, const std::string& directory,
                                 const LayerLimits& limits, RecipeWriter* recipe = nullptr);
 
 struct UnpackedLayer {
-  std::string folder;       // with the layer's files
+  std::string directory;       // with the layer's files
   std::string blob_digest;  // "sha256:…" of the original layer
   std::string diff_id;      // "sha256:…" of the uncompressed tar
   LayerFacts facts;
 
-  std::string recipe() const { return folder + ".recipe"; }
+  std::string recipe() const { return directory + ".recipe"; }
 };
 
 // The same for a layer that may be compressed. Also hashes it, and writes its recipe.
-Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& folder,
+Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& directory,
                                   const LayerLimits& limits);
 
 }  // namespace es::layers

@@ -11,7 +11,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/file_handle.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -19,9 +19,9 @@ namespace es::layers {
 
 namespace {
 
-constexpr size_t kOptionBytesMax = 4095;  // mount(2): a page, including the final zero
-constexpr const char* kNoLayer = "none";  // an empty folder, the base of an image without layers
-constexpr size_t kImageIdBytesMax = 256;
+constexpr size_t kMaxOptionBytes = 4095;  // mount(2): a page, including the final zero
+constexpr const char* kNoLayer = "none";  // an empty directory, the base of an image without layers
+constexpr size_t kMaxImageIdBytes = 256;
 constexpr long kOverlayMagic = 0x794c7630;  // OVERLAYFS_SUPER_MAGIC
 
 bool is_mounted(const std::string& rootfs) {
@@ -30,7 +30,7 @@ bool is_mounted(const std::string& rootfs) {
   struct stat above{};
   if (statfs(rootfs.c_str(), &facts) != 0 || static_cast<long>(facts.f_type) != kOverlayMagic)
     return false;
-  // The data folder may itself be on an overlay.
+  // The data directory may itself be on an overlay.
   return stat(rootfs.c_str(), &here) == 0 && stat((rootfs + "/..").c_str(), &above) == 0 &&
          here.st_dev != above.st_dev;
 }
@@ -50,8 +50,8 @@ std::string lower_option(const std::vector<std::string>& names) {
 }  // namespace
 
 Result<Overlay> Overlay::open(std::string dir, std::string layers_dir) {
-  ES_CHECK(os::make_folders(dir, 0711));
-  ES_CHECK(os::make_folders(layers_dir + "/../" + kNoLayer, 0755));
+  ES_CHECK(os::make_directories(dir, 0711));
+  ES_CHECK(os::make_directories(layers_dir + "/../" + kNoLayer, 0755));
   return Overlay(std::move(dir), std::move(layers_dir));
 }
 
@@ -60,24 +60,24 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   const std::string home = dir_ + "/" + task.to_string();
   const std::string rootfs = home + "/rootfs";
   if (is_mounted(rootfs)) return rootfs;
-  ES_CHECK(os::make_folders(home, 0711));
+  ES_CHECK(os::make_directories(home, 0711));
   ES_CHECK(os::write_file_atomically(home + "/image", image_id, 0600));
   // upper/dev hides whatever else the image has under that name, as Docker's init layer does. crun
   // before 1.28 relies on /dev being a directory (CVE-2026-47766).
   for (const char* name : {"/upper", "/upper/dev", "/work", "/rootfs"})
-    ES_CHECK(os::make_folders(home + name, 0755));
+    ES_CHECK(os::make_directories(home + name, 0755));
 
   std::string lower = lower_option(layer_names);
   if (lower == kNoLayer) lower = std::string("../") + kNoLayer;
-  // Passes the upper folders by descriptor, because mount(2) would interpret some characters in the
-  // path of the data folder.
+  // Passes the upper directories by descriptor, because mount(2) would interpret some characters in the
+  // path of the data directory.
   const os::FileHandle upper(::open((home + "/upper").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   const os::FileHandle work(::open((home + "/work").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!upper || !work) return os::os_error("cannot open " + home);
   const std::string options = "lowerdir=" + lower + ",upperdir=/proc/self/fd/" +
                               std::to_string(upper.get()) + ",workdir=/proc/self/fd/" +
                               std::to_string(work.get());
-  if (options.size() > kOptionBytesMax) {
+  if (options.size() > kMaxOptionBytes) {
     return Error{Errc::kLimit,
                  "the image has too many layers to mount: " + std::to_string(layer_names.size())};
   }
@@ -106,12 +106,12 @@ Status Overlay::unmount(TaskId task) {
 
 std::map<TaskId, std::string> Overlay::tasks() const {
   std::map<TaskId, std::string> tasks;
-  os::FolderReader names(dir_);
+  os::DirectoryReader names(dir_);
   while (const dirent* entry = names.next()) {
     const auto task = TaskId::parse(entry->d_name);
     if (!task) continue;
     tasks[*task] =
-        os::read_file(dir_ + "/" + entry->d_name + "/image", kImageIdBytesMax).value_or("");
+        os::read_file(dir_ + "/" + entry->d_name + "/image", kMaxImageIdBytes).value_or("");
   }
   return tasks;
 }

@@ -28,7 +28,7 @@ class Overlay {
   // Also removes the files that the task wrote. Succeeds if there is nothing. Errors: kIo.
   Status unmount(TaskId task);
 
-  // All tasks with a folder, mounted or left over: task -> image ID.
+  // All tasks with a directory, mounted or left over: task -> image ID.
   std::map<TaskId, std::string> tasks() const;
 
  private:

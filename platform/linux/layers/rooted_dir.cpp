@@ -11,7 +11,7 @@ namespace es::layers {
 
 namespace {
 
-constexpr size_t kNameBytesMax = 255;
+constexpr size_t kMaxNameBytes = 255;
 constexpr mode_t kParentMode = 0755;
 
 Error no_way(const std::string& path) {
@@ -38,12 +38,12 @@ Result<RootedDir> RootedDir::open(const std::string& path, Resolver wish) {
   return RootedDir(std::move(root), wish);
 }
 
-os::FileHandle RootedDir::open_folder(int root, const std::string& path) const {
+os::FileHandle RootedDir::open_directory(int root, const std::string& path) const {
   return os::open_inside(root, path, O_RDONLY | O_DIRECTORY, os::Links::kRefused, resolver_);
 }
 
 Result<std::string> RootedDir::clean(std::string_view path) {
-  if (path.size() > kPathBytesMax)
+  if (path.size() > kMaxPathBytes)
     return invalid("a path of " + std::to_string(path.size()) + " bytes is too long");
   if (path.find('\0') != path.npos) return invalid("a path has a zero byte in it");
   std::string clean;
@@ -53,37 +53,37 @@ Result<std::string> RootedDir::clean(std::string_view path) {
     path.remove_prefix(std::min(path.size(), name.size() + 1));
     if (name.empty() || name == ".") continue;
     if (name == "..") return invalid("a path with \"..\" in it leads out of the archive");
-    if (name.size() > kNameBytesMax)
+    if (name.size() > kMaxNameBytes)
       return invalid("a name of " + std::to_string(name.size()) + " bytes is too long");
-    if (++depth > kDepthMax)
-      return invalid("a path has more than " + std::to_string(kDepthMax) + " parts");
+    if (++depth > kMaxDepth)
+      return invalid("a path has more than " + std::to_string(kMaxDepth) + " parts");
     if (!clean.empty()) clean += '/';
     clean += name;
   }
   return clean;
 }
 
-Result<os::FileHandle> RootedDir::folder(const std::string& path) const {
-  os::FileHandle folder = open_folder(root_.get(), path);
-  if (!folder) return no_way(path);
-  return folder;
+Result<os::FileHandle> RootedDir::directory(const std::string& path) const {
+  os::FileHandle directory = open_directory(root_.get(), path);
+  if (!directory) return no_way(path);
+  return directory;
 }
 
 Result<RootedDir::Place> RootedDir::existing(const std::string& path) const {
-  ES_TRY(os::FileHandle parent, folder(parent_of(path)));
+  ES_TRY(os::FileHandle parent, directory(parent_of(path)));
   return Place{std::move(parent), name_of(path)};
 }
 
 Result<RootedDir::Place> RootedDir::place(const std::string& path) const {
   const std::string parent_path = parent_of(path);
-  os::FileHandle parent = open_folder(root_.get(), parent_path);
+  os::FileHandle parent = open_directory(root_.get(), parent_path);
   if (!parent && errno == ENOENT) {
     // Creates the parent's own parent first; clean() limits the depth.
     ES_TRY(const Place above, place(parent_path));
     if (mkdirat(above.parent.get(), above.name.c_str(), kParentMode) != 0 && errno != EEXIST) {
       return os::os_error("cannot create \"" + parent_path + "\"");
     }
-    parent = open_folder(above.parent.get(), above.name);
+    parent = open_directory(above.parent.get(), above.name);
   }
   if (!parent) return no_way(path);
   return Place{std::move(parent), name_of(path)};

@@ -16,8 +16,8 @@ namespace es::layers {
 
 class RootedDir {
  public:
-  static constexpr size_t kPathBytesMax = 4095;
-  static constexpr size_t kDepthMax = os::kDepthMax;
+  static constexpr size_t kMaxPathBytes = 4095;
+  static constexpr size_t kMaxDepth = os::kMaxDepth;
 
   using Resolver = os::Resolver;
 
@@ -38,15 +38,15 @@ class RootedDir {
   Result<Place> place(const std::string& path) const;
   // Errors: kInvalid if it does not exist or the path leads through a symbolic link.
   Result<Place> existing(const std::string& path) const;
-  // Opens the folder itself, or the root. Errors: as existing().
-  Result<os::FileHandle> folder(const std::string& path) const;
+  // Opens the directory itself, or the root. Errors: as existing().
+  Result<os::FileHandle> directory(const std::string& path) const;
 
   int descriptor() const { return root_.get(); }
 
  private:
   RootedDir(os::FileHandle root, Resolver resolver) : root_(std::move(root)), resolver_(resolver) {}
 
-  os::FileHandle open_folder(int root, const std::string& path) const;
+  os::FileHandle open_directory(int root, const std::string& path) const;
 
   os::FileHandle root_;
   Resolver resolver_;

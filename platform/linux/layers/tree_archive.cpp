@@ -17,9 +17,9 @@ namespace es::layers {
 namespace {
 
 // The files of /proc and /sys do not have the sizes that they claim.
-bool is_of_kernel(int folder) {
+bool is_of_kernel(int directory) {
   struct statfs system{};
-  return fstatfs(folder, &system) == 0 &&
+  return fstatfs(directory, &system) == 0 &&
          (system.f_type == PROC_SUPER_MAGIC || system.f_type == SYSFS_MAGIC);
 }
 
@@ -82,12 +82,12 @@ Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
     member.content = std::make_unique<FilePart>(std::move(opened), entry.size);
     return member;
   }
-  if (levels_.size() == os::kDepthMax)
+  if (levels_.size() == os::kMaxDepth)
     return Error{Errc::kLimit, "the directories are nested too deeply"};
   entry.kind = TarEntry::Kind::kDirectory;
   entry.path += "/";
   if (!is_of_kernel(opened.get()))
-    levels_.push_back({os::FolderReader(std::move(opened)), entry.path});
+    levels_.push_back({os::DirectoryReader(std::move(opened)), entry.path});
   return member;
 }
 

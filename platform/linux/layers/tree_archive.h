@@ -1,13 +1,13 @@
 #pragma once
-// TreeArchive: a tar archive of a file or folder that a hostile container may change at any moment.
-// It never follows a link, and opens only what it knows to be a regular file or a folder. It leaves
+// TreeArchive: a tar archive of a file or directory that a hostile container may change at any moment.
+// It never follows a link, and opens only what it knows to be a regular file or a directory. It leaves
 // out devices and sockets.
 
 #include <string>
 #include <vector>
 
 #include "platform/linux/layers/tar_writer.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 
 namespace es::layers {
 
@@ -20,7 +20,7 @@ class TreeArchive final : public TarWriter {
   TreeArchive(os::FileHandle top, std::string name)
       : next_(std::move(top)), next_path_(std::move(name)) {}
 
-  // Errors: kIo; kLimit below os::kDepthMax folders.
+  // Errors: kIo; kLimit below os::kMaxDepth directories.
   Result<std::optional<Member>> next_member() override;
 
  private:
@@ -28,7 +28,7 @@ class TreeArchive final : public TarWriter {
   Result<Member> describe(const os::FileHandle& file);
 
   struct Level {
-    os::FolderReader names;
+    os::DirectoryReader names;
     std::string path;  // ends with a slash
   };
   std::vector<Level> levels_;

@@ -18,7 +18,7 @@ struct Root {
   int descriptor;
   os::Links links;
 
-  os::FileHandle open_folder(const std::string& path) const {
+  os::FileHandle open_directory(const std::string& path) const {
     return os::open_inside(descriptor, path, O_RDONLY | O_DIRECTORY, links);
   }
 };
@@ -26,11 +26,11 @@ struct Root {
 // Creates missing parents. Pre: `path` has a slash.
 RootedDir::Place place_inside(const Root& root, const std::string& path) {
   const std::string parent = path.substr(0, path.rfind('/'));
-  RootedDir::Place place{root.open_folder(parent), path.substr(parent.size() + 1)};
+  RootedDir::Place place{root.open_directory(parent), path.substr(parent.size() + 1)};
   if (place.parent || errno != ENOENT || parent.find('/') == parent.npos) return place;
   const RootedDir::Place above = place_inside(root, parent);
   if (mkdirat(above.parent.get(), above.name.c_str(), 0755) == 0)
-    place.parent = root.open_folder(parent);
+    place.parent = root.open_directory(parent);
   return place;
 }
 
@@ -61,25 +61,25 @@ Status extract_file(const RootedDir::Place& place, const TarEntry& entry, TarRea
   return finish_file(file, entry);
 }
 
-Status extract_entry(const Root& root, const std::string& folder, const TarEntry& entry,
+Status extract_entry(const Root& root, const std::string& directory, const TarEntry& entry,
                      TarReader& tar) {
   using enum TarEntry::Kind;
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   if (path.empty()) return {};
   if (entry.kind > kFifo) return invalid("device nodes are refused");
-  const RootedDir::Place place = place_inside(root, folder + path);
+  const RootedDir::Place place = place_inside(root, directory + path);
   const int parent = place.parent.get();
   const char* const name = place.name.c_str();
   ES_CHECK(check_call(parent >= 0));
   if (entry.kind == kDirectory) {
     ES_CHECK(check_call(mkdirat(parent, name, 0700) == 0 || errno == EEXIST));
-    return finish_file(root.open_folder(folder + path), entry);
+    return finish_file(root.open_directory(directory + path), entry);
   }
   ES_CHECK(check_call(unlinkat(parent, name, 0) == 0 || errno == ENOENT));
   if (entry.kind == kFile) return extract_file(place, entry, tar);
   if (entry.kind == kHardLink) {
     ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
-    const RootedDir::Place target = place_inside(root, folder + target_path);
+    const RootedDir::Place target = place_inside(root, directory + target_path);
     return check_call(linkat(target.parent.get(), target.name.c_str(), parent, name, 0) == 0);
   }
   const int made = entry.kind == kFifo ? mkfifoat(parent, name, entry.mode)
@@ -90,7 +90,7 @@ Status extract_entry(const Root& root, const std::string& folder, const TarEntry
 
 }  // namespace
 
-Status extract_tree(ByteSource& archive, int root, const std::string& folder, os::Links links,
+Status extract_tree(ByteSource& archive, int root, const std::string& directory, os::Links links,
                     const AdaptEntry& adapt) {
   Decompressor plain(archive);
   TarReader tar(plain);
@@ -98,7 +98,7 @@ Status extract_tree(ByteSource& archive, int root, const std::string& folder, os
     ES_TRY(const bool has_more, tar.next(entry));
     if (!has_more) return skip_all(plain);
     if (adapt) adapt(entry);
-    if (const Status done = extract_entry({root, links}, "./" + folder + "/", entry, tar);
+    if (const Status done = extract_entry({root, links}, "./" + directory + "/", entry, tar);
         !done.ok())
       return Error{done.error().code, shortened(entry.path) + ": " + done.error().message};
   }

@@ -12,11 +12,11 @@ namespace es::layers {
 
 using AdaptEntry = std::function<void(TarEntry&)>;
 
-// `folder`: a path below the open folder `root`. Never replaces a directory with a file, or the
+// `directory`: a path below the open directory `root`. Never replaces a directory with a file, or the
 // reverse. What it has written before an error stays. Links that are followed stay below `root`.
 // Refuse them outside a container: an earlier archive may have created one that leads to other
 // files there. Errors: kInvalid, kIo.
-Status extract_tree(ByteSource& archive, int root, const std::string& folder, os::Links links,
+Status extract_tree(ByteSource& archive, int root, const std::string& directory, os::Links links,
                     const AdaptEntry& adapt = {});
 
 }  // namespace es::layers

@@ -16,7 +16,7 @@ Worker::~Worker() {
 bool Worker::post(std::function<void()> job) {
   {
     const std::lock_guard lock(mutex_);
-    if (jobs_.size() >= kJobsMax) return false;
+    if (jobs_.size() >= kMaxJobs) return false;
     jobs_.push_back(std::move(job));
   }
   filled_.notify_one();

@@ -11,7 +11,7 @@ namespace es::layers {
 
 class Worker {
  public:
-  static constexpr size_t kJobsMax = 4096;
+  static constexpr size_t kMaxJobs = 4096;
 
   Worker();
   // Finishes all jobs.

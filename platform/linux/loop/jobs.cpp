@@ -51,7 +51,7 @@ uint64_t Jobs::start(std::function<Status(const Job&)> work, Done<void> done) {
       if (!alive.expired()) end(number, status);
     });
   };
-  if (entries_.size() > kJobsMax)
+  if (entries_.size() > kMaxJobs)
     entry.end(Error{Errc::kLimit, "this node is busy; try again"});
   else
     entry.work = std::move(work);
@@ -67,7 +67,7 @@ void Jobs::start_threads() {
     return nullptr;
   };
   for (auto next = entries_.upper_bound(last_started_);
-       next != entries_.end() && threads_ < threads_max_; ++next) {
+       next != entries_.end() && threads_ < max_threads_; ++next) {
     last_started_ = next->first;
     Entry& entry = next->second;
     if (!entry.work) continue;

@@ -52,9 +52,9 @@ class Job {
 
 class Jobs {
  public:
-  static constexpr size_t kJobsMax = 4096;  // more fail with kLimit
+  static constexpr size_t kMaxJobs = 4096;  // more fail with kLimit
 
-  Jobs(Post post, size_t threads_max) : post_(std::move(post)), threads_max_(threads_max) {}
+  Jobs(Post post, size_t max_threads) : post_(std::move(post)), max_threads_(max_threads) {}
   // Cancels all jobs, and waits for their threads.
   ~Jobs();
 
@@ -90,7 +90,7 @@ class Jobs {
   void end(uint64_t number, const Status& status);
 
   Post post_;
-  size_t threads_max_;
+  size_t max_threads_;
   size_t threads_ = 0;
   std::map<uint64_t, Entry> entries_;
   uint64_t last_number_ = 0;

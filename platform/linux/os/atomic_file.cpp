@@ -13,17 +13,17 @@ namespace es::os {
 
 namespace {
 
-std::string folder_of(const std::string& path) {
+std::string directory_of(const std::string& path) {
   const size_t slash = path.rfind('/');
   if (slash == std::string::npos) return ".";
   return slash == 0 ? "/" : path.substr(0, slash);
 }
 
-Status sync_folder_of(const std::string& path) {
-  const std::string folder = folder_of(path);
-  const FileHandle open_folder(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!open_folder || fsync(open_folder.get()) != 0)
-    return os_error("cannot sync the directory " + folder);
+Status sync_directory_of(const std::string& path) {
+  const std::string directory = directory_of(path);
+  const FileHandle open_directory(open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!open_directory || fsync(open_directory.get()) != 0)
+    return os_error("cannot sync the directory " + directory);
   return {};
 }
 
@@ -41,11 +41,11 @@ Status write_file_atomically(const std::string& path, std::string_view bytes, un
 Status rename_durably(const std::string& from, const std::string& to) {
   if (std::rename(from.c_str(), to.c_str()) != 0)
     return os_error("cannot rename " + from + " to " + to);
-  return sync_folder_of(to);
+  return sync_directory_of(to);
 }
 
 Status remove_file(const std::string& path) {
-  if (unlink(path.c_str()) == 0) return sync_folder_of(path);
+  if (unlink(path.c_str()) == 0) return sync_directory_of(path);
   return errno == ENOENT ? Status() : os_error("cannot remove " + path);
 }
 

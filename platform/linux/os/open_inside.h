@@ -15,10 +15,10 @@ namespace es::os {
 enum class Links { kFollowed, kRefused };
 enum class Resolver { kKernel, kStepByStep };
 
-constexpr size_t kLinksMax = 40;   // per path, as in the kernel
-constexpr size_t kDepthMax = 256;  // the step-by-step resolver keeps every folder of the path open
+constexpr size_t kMaxLinks = 40;   // per path, as in the kernel
+constexpr size_t kMaxDepth = 256;  // the step-by-step resolver keeps every directory of the path open
 
-// `path` is relative to the folder `root`; an empty path opens `root` itself. `flags`: as for
+// `path` is relative to the directory `root`; an empty path opens `root` itself. `flags`: as for
 // open(2), without O_CREAT; O_CLOEXEC is added. Returns an empty handle on failure, and errno says
 // why: ELOOP for a refused link or too many links.
 FileHandle open_inside(int root, const std::string& path, int flags, Links links,

@@ -7,14 +7,14 @@
 #include <cstdint>
 #include <deque>
 
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::os {
 
 namespace {
 
-// Moves a folder up into `top` and returns its new name. A name may be taken by the tree itself, or
+// Moves a directory up into `top` and returns its new name. A name may be taken by the tree itself, or
 // by a removal that was interrupted.
 Result<std::string> move_up(int from, const std::string& name, int top, uint64_t& next_number) {
   for (;;) {
@@ -24,25 +24,25 @@ Result<std::string> move_up(int from, const std::string& name, int top, uint64_t
   }
 }
 
-// Empties `top` (".") or a folder in it. Moves subfolders that are not empty up into `top`, and
+// Empties `top` (".") or a directory in it. Moves subdirectories that are not empty up into `top`, and
 // adds their names to `left`.
-Status empty_folder(int top, const std::string& folder, uint64_t& next_number,
+Status empty_directory(int top, const std::string& directory, uint64_t& next_number,
                     std::deque<std::string>& left) {
-  FolderReader names(
-      FileHandle(openat(top, folder.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)));
-  if (!names) return os_error("cannot open " + folder);
+  DirectoryReader names(
+      FileHandle(openat(top, directory.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)));
+  if (!names) return os_error("cannot open " + directory);
   while (const dirent* entry = names.next()) {
     std::string name = entry->d_name;
     if (unlinkat(names.descriptor(), name.c_str(), 0) == 0) continue;
     if (errno != EISDIR && errno != EPERM) return os_error("cannot remove " + name);
     if (unlinkat(names.descriptor(), name.c_str(), AT_REMOVEDIR) == 0) continue;
     if (errno != ENOTEMPTY && errno != EEXIST) return os_error("cannot remove " + name);
-    if (folder != ".") {
+    if (directory != ".") {
       ES_TRY(name, move_up(names.descriptor(), name, top, next_number));
     }
     left.push_back(name);
   }
-  return errno == 0 ? Status() : os_error("cannot read " + folder);
+  return errno == 0 ? Status() : os_error("cannot read " + directory);
 }
 
 }  // namespace
@@ -54,12 +54,12 @@ Status remove_tree(int parent, const std::string& name) {
       openat(parent, name.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   if (!top) return os_error("cannot open " + name);
   uint64_t next_number = 0;
-  std::deque<std::string> folders;
-  ES_CHECK(empty_folder(top.get(), ".", next_number, folders));
-  for (; !folders.empty(); folders.pop_front()) {
-    ES_CHECK(empty_folder(top.get(), folders.front(), next_number, folders));
-    if (unlinkat(top.get(), folders.front().c_str(), AT_REMOVEDIR) != 0)
-      return os_error("cannot remove " + folders.front());
+  std::deque<std::string> directories;
+  ES_CHECK(empty_directory(top.get(), ".", next_number, directories));
+  for (; !directories.empty(); directories.pop_front()) {
+    ES_CHECK(empty_directory(top.get(), directories.front(), next_number, directories));
+    if (unlinkat(top.get(), directories.front().c_str(), AT_REMOVEDIR) != 0)
+      return os_error("cannot remove " + directories.front());
   }
   if (unlinkat(parent, name.c_str(), AT_REMOVEDIR) != 0) return os_error("cannot remove " + name);
   return {};

@@ -7,8 +7,8 @@
 
 namespace es::os {
 
-// Removes a file, or a folder with all its contents, at any depth. Needs only two descriptors,
-// because it moves subfolders that are not empty up to the top folder first. After a failure or a
+// Removes a file, or a directory with all its contents, at any depth. Needs only two descriptors,
+// because it moves subdirectories that are not empty up to the top directory first. After a failure or a
 // power cut, the remaining files are still below `name`. Never follows links. Succeeds if `name`
 // does not exist. Errors: kIo.
 Status remove_tree(int parent, const std::string& name);

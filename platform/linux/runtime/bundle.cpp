@@ -9,7 +9,7 @@
 
 #include "platform/linux/cgroup/limits.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/given_files.h"
@@ -45,7 +45,7 @@ BundleFacts facts_of(const BundleContext& context, const TaskDirectory& director
   facts.swap_accounting = context.cgroups.swap_accounting();
   facts.cpu_controller = host.has("cpu");
   facts.pids_controller = host.has("pids");
-  facts.default_pids_max = context.default_pids_max;
+  facts.max_default_pids = context.max_default_pids;
   facts.seccomp = context.seccomp;
   facts.recursive_read_only = context.recursive_read_only;
   facts.default_network_sysctls = context.default_network_sysctls;
@@ -82,14 +82,14 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
                                   const Engine& engine) {
   utsname names{};
   uname(&names);
-  int64_t threads_max = 0;
+  int64_t max_threads = 0;
   const std::string text = host_file("/proc/sys/kernel/threads-max");
-  std::from_chars(text.data(), text.data() + text.size(), threads_max);
+  std::from_chars(text.data(), text.data() + text.size(), max_threads);
   return {options,
           cgroups,
           engine,
           names.machine,
-          cgroup::default_pids_max(threads_max),
+          cgroup::max_default_pids(max_threads),
           own_bounding_set(),
           os::exists("/proc/sys/kernel/seccomp/actions_avail"),
           has_recursive_read_only(),
@@ -164,10 +164,10 @@ std::vector<std::string> probe_command(const BundleContext& context, const TaskD
 }
 
 std::vector<std::string> client_command(const BundleContext& context,
-                                        const TaskDirectory& directory, const std::string& folder) {
+                                        const TaskDirectory& directory, const std::string& exec_path) {
   return with_engine(context, {"edgeswarm-exec", "--exec"},
                      exec_command(context.engine, engine_state_directory(context.options),
-                                  folder + "/process.json", folder + "/pid", directory.name()));
+                                  exec_path + "/process.json", exec_path + "/pid", directory.name()));
 }
 
 }  // namespace es::runtime

@@ -22,7 +22,7 @@ struct BundleContext {
   const cgroup::Tree& cgroups;
   const Engine& engine;
   std::string machine;
-  int64_t default_pids_max = 4096;
+  int64_t max_default_pids = 4096;
   uint64_t bounding_capabilities = 0;
   bool seccomp = true;
   bool recursive_read_only = true;
@@ -57,9 +57,9 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
 std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
                                        Duration timeout);
 
-// The same for a client's command, whose process.json is in `folder`. The last word names the
+// The same for a client's command, whose process.json is in `exec_path`. The last word names the
 // container.
 std::vector<std::string> client_command(const BundleContext& context,
-                                        const TaskDirectory& directory, const std::string& folder);
+                                        const TaskDirectory& directory, const std::string& exec_path);
 
 }  // namespace es::runtime

@@ -12,7 +12,7 @@ namespace es::runtime {
 
 namespace {
 
-constexpr int kFilesMax = 8;
+constexpr int kMaxFiles = 8;
 
 void set_attributes(posix_spawnattr_t& attributes) {
   sigset_t none;
@@ -30,7 +30,7 @@ void set_attributes(posix_spawnattr_t& attributes) {
 
 Result<int> spawn_child(const std::string& program, const std::vector<std::string>& arguments,
                         const std::vector<int>& files) {
-  ES_ASSERT(files.size() <= kFilesMax);
+  ES_ASSERT(files.size() <= kMaxFiles);
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
@@ -40,7 +40,7 @@ Result<int> spawn_child(const std::string& program, const std::vector<std::strin
   // another.
   std::vector<os::FileHandle> copies;
   for (const int file : files) {
-    copies.emplace_back(fcntl(file, F_DUPFD_CLOEXEC, kFirstGivenFile + kFilesMax));
+    copies.emplace_back(fcntl(file, F_DUPFD_CLOEXEC, kFirstGivenFile + kMaxFiles));
     if (file < 0) continue;
     posix_spawn_file_actions_adddup2(&actions, copies.back().get(),
                                      kFirstGivenFile + static_cast<int>(copies.size()) - 1);

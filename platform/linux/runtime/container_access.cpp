@@ -42,9 +42,9 @@ Result<os::FileHandle> ContainerRuntime::open_of_process(TaskId task, const char
 Result<ExecPlan> ContainerRuntime::plan_exec(TaskId task, const std::string& name) const {
   ES_CHECK(running(task));
   const TaskDirectory directory(options_, task);
-  const std::string folder = directory.path() + "/exec-" + name;
+  const std::string path = directory.path() + "/exec-" + name;
   ES_TRY(os::FileHandle shim, os::open_file(shim_.path(), O_PATH));
-  return ExecPlan{folder, std::move(shim), client_command(context_, directory, folder)};
+  return ExecPlan{path, std::move(shim), client_command(context_, directory, path)};
 }
 
 }  // namespace es::runtime

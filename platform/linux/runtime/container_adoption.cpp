@@ -59,7 +59,7 @@ Result<ports::ContainerEvent> ContainerRuntime::adopt_one(TaskId task) {
   if (!lock) {
     const int shim_pid = wait_for_shim_pid(directory);
     os::FileHandle process = shim_pid > 0 ? os::open_process(shim_pid) : os::FileHandle();
-    // If the folder is still locked, the process with this number is the shim, and not another
+    // If the directory is still locked, the process with this number is the shim, and not another
     // process that got the same number.
     ES_TRY(lock, directory.lock());
     if (!lock && process) return watch_adopted(directory, task, shim_pid, std::move(process));

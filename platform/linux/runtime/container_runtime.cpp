@@ -14,7 +14,7 @@
 #include "core/model/signal_name.h"
 #include "platform/linux/cgroup/self_protection.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
@@ -30,7 +30,7 @@ namespace es::runtime {
 namespace {
 
 constexpr Duration kSlowStart = seconds(3);
-constexpr size_t kHangingStartsMax = 32;
+constexpr size_t kMaxHangingStarts = 32;
 constexpr Duration kCgroupRetry = milliseconds(100);
 constexpr int kCgroupTries = 100;
 constexpr int kRemainsPauseMs = 1;
@@ -98,7 +98,7 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
   ES_TRY(Engine engine, find_engine(options.engine));
   for (const std::string& path :
        {tasks_directory(options), engine_state_directory(options), logs_directory(options)}) {
-    ES_CHECK(os::make_folders(path, 0711));
+    ES_CHECK(os::make_directories(path, 0711));
   }
   options.log_segment_bytes = fitting_segment_bytes(logs_directory(options), options.log_segments,
                                                     options.log_segment_bytes);
@@ -198,7 +198,7 @@ void ContainerRuntime::work() {
 }
 
 // A start with a bind mount may wait for a file server that does not answer. After kSlowStart it no
-// longer counts, so that other containers can start. This applies to at most kHangingStartsMax
+// longer counts, so that other containers can start. This applies to at most kMaxHangingStarts
 // starts.
 size_t ContainerRuntime::starts_that_count() const {
   const Instant now = loop_.now();
@@ -206,7 +206,7 @@ size_t ContainerRuntime::starts_that_count() const {
       static_cast<size_t>(std::count_if(starting_.begin(), starting_.end(), [&](const auto& entry) {
         return entry.second.has_bind_mount && now - entry.second.begun >= kSlowStart;
       }));
-  return starting_.size() - std::min(hangs, kHangingStartsMax);
+  return starting_.size() - std::min(hangs, kMaxHangingStarts);
 }
 
 bool ContainerRuntime::cancel_waiting(TaskId task) {
@@ -271,7 +271,7 @@ void ContainerRuntime::end_unwatched(const TaskDirectory& directory, int shim_pi
   cgroups_.kill(directory.name());
 }
 
-// Ends a container that still runs although its folder is gone, for example because somebody
+// Ends a container that still runs although its directory is gone, for example because somebody
 // cleared the run directory. It cannot be watched any more, and a task must not run twice. This
 // checks only the task that starts and not all cgroups, because other daemons on this machine have
 // their cgroups in the same place.

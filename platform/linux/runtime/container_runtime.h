@@ -62,7 +62,7 @@ class ContainerRuntime final : public ports::Runtime {
   Result<os::FileHandle> open_input(TaskId task) const;
   // Opens a path below /proc/<its first process>, such as "root".
   Result<os::FileHandle> open_of_process(TaskId task, const char* path) const;
-  // `name`: new for each command. The container's config.json is beside the plan's folder.
+  // `name`: new for each command. The container's config.json is beside the plan's directory.
   Result<ExecPlan> plan_exec(TaskId task, const std::string& name) const;
   const cgroup::Tree& cgroups() const { return cgroups_; }
 
@@ -114,7 +114,7 @@ class ContainerRuntime final : public ports::Runtime {
     bool has_bind_mount;
   };
   std::map<TaskId, std::unique_ptr<loop::Timer>> draining_;  // until they get their stop signal
-  // At most options_.concurrent_starts, plus kHangingStartsMax starts that hang.
+  // At most options_.concurrent_starts, plus kMaxHangingStarts starts that hang.
   std::map<TaskId, Start> starting_;
   std::vector<std::pair<TaskId, ports::ContainerEvent>> undelivered_;
   std::map<TaskId, std::unique_ptr<RunningContainer>> containers_;  // those with a shim

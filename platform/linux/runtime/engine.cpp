@@ -16,7 +16,7 @@ namespace es::runtime {
 namespace {
 
 constexpr const char* kPackagedCrun = "/usr/lib/edgeswarm/crun";
-constexpr const char* kFolders[] = {"/usr/local/bin", "/usr/bin", "/usr/local/sbin",
+constexpr const char* kDirectories[] = {"/usr/local/bin", "/usr/bin", "/usr/local/sbin",
                                     "/usr/sbin",      "/bin",     "/sbin"};
 
 Engine::Kind kind_of(const std::string& path) {
@@ -31,7 +31,7 @@ bool executable(const std::string& path) {
          access(path.c_str(), X_OK) == 0;
 }
 
-// Empty if another user owns it: in a folder such as /tmp, anybody can put a file there.
+// Empty if another user owns it: in a directory such as /tmp, anybody can put a file there.
 std::string crun_beside_program() {
   const std::string program = os::program_path();
   std::string crun = program.substr(0, program.rfind('/')) + "/crun";
@@ -61,8 +61,8 @@ Result<Engine> find_engine(const std::string& configured) {
     if (executable(path)) return Engine{Engine::Kind::kCrun, path};
   }
   for (const char* name : {"crun", "runc"}) {
-    for (const std::string folder : kFolders) {
-      const std::string path = folder + "/" + name;
+    for (const std::string directory : kDirectories) {
+      const std::string path = directory + "/" + name;
       if (executable(path)) return Engine{kind_of(path), path};
     }
   }

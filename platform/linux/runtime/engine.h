@@ -20,7 +20,7 @@ constexpr std::string_view name_of(Engine::Kind kind) {
 }
 
 // Uses `configured` if it is not empty; otherwise, the crun that came with this program (in its
-// package, or beside it); otherwise, crun or runc in the usual folders. Errors: kNotFound, with
+// package, or beside it); otherwise, crun or runc in the usual directories. Errors: kNotFound, with
 // the package to install; kInvalid if `configured` is not absolute.
 Result<Engine> find_engine(const std::string& configured);
 

@@ -35,27 +35,27 @@ std::string public_path(const os::FileHandle& file) {
 }  // namespace
 
 ExecProcess::~ExecProcess() {
-  if (folder_) static_cast<void>(os::remove_tree(path_));
+  if (directory_) static_cast<void>(os::remove_tree(path_));
 }
 
 Status ExecProcess::start(const ExecPlan& plan, const std::string& process, bool has_terminal) {
-  path_ = plan.folder;
+  path_ = plan.directory;
   if (mkdir(path_.c_str(), 0700) != 0) return os::os_error("cannot create " + path_);
-  ES_TRY(folder_, os::open_file(path_, O_RDONLY | O_DIRECTORY));
+  ES_TRY(directory_, os::open_file(path_, O_RDONLY | O_DIRECTORY));
   ES_CHECK(os::create_file(path_ + "/process.json", process, 0600));
   ES_TRY(const os::FileHandle its_input, open_pipe(input, 1));
   ES_TRY(const os::FileHandle its_output, open_pipe(output, 0));
   ES_TRY(const os::FileHandle its_errors, open_pipe(errors, 0));
   std::vector<std::string> command = plan.command;
   if (has_terminal) {
-    console = TaskDirectory::listen_for_terminal(folder_);
+    console = TaskDirectory::listen_for_terminal(directory_);
     if (!console) return os::os_error("cannot create a socket for the terminal");
     command.insert(command.end() - 1,
-                   {"--tty", "--console-socket", public_path(folder_) + "/console"});
+                   {"--tty", "--console-socket", public_path(directory_) + "/console"});
   }
   ES_TRY(shim_pid_,
          spawn_child(public_path(plan.shim), command,
-                     {folder_.get(), its_input.get(), its_output.get(), its_errors.get()}));
+                     {directory_.get(), its_input.get(), its_output.get(), its_errors.get()}));
   end = os::open_process(shim_pid_);
   return end ? Status() : os::os_error("cannot watch the command");
 }

@@ -11,7 +11,7 @@
 namespace es::runtime {
 
 struct ExecPlan {
-  std::string folder;   // does not exist yet
+  std::string directory;   // does not exist yet
   os::FileHandle shim;  // the program
   std::vector<std::string> command;
 };
@@ -39,7 +39,7 @@ class ExecProcess {
 
  private:
   std::string path_;
-  os::FileHandle folder_;
+  os::FileHandle directory_;
   bool is_connected_ = false;  // `console`
   int shim_pid_ = 0;
 };

@@ -4,20 +4,20 @@
 #include <unistd.h>
 
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::runtime {
 
 namespace {
 
-std::string folder_of_files(const std::string& task_directory) { return task_directory + "/files"; }
+std::string directory_of_files(const std::string& task_directory) { return task_directory + "/files"; }
 
 // Boards often swap to their SD cards. tmpfs can refuse that since Linux 6.4; ramfs never swaps.
-Status mount_memory(const std::string& folder) {
+Status mount_memory(const std::string& directory) {
   constexpr unsigned long kFlags = MS_NOSUID | MS_NODEV;
-  if (mount("tmpfs", folder.c_str(), "tmpfs", kFlags, "mode=0700,noswap") == 0 ||
-      mount("ramfs", folder.c_str(), "ramfs", kFlags, "mode=0700") == 0)
+  if (mount("tmpfs", directory.c_str(), "tmpfs", kFlags, "mode=0700,noswap") == 0 ||
+      mount("ramfs", directory.c_str(), "ramfs", kFlags, "mode=0700") == 0)
     return {};
   return os::os_error("cannot mount a file system for secrets and configs");
 }
@@ -27,8 +27,8 @@ Status mount_memory(const std::string& folder) {
 Status write_given_files(const std::string& task_directory,
                          const std::vector<ports::ContainerFile>& files) {
   if (files.empty()) return {};
-  ES_CHECK(os::make_folders(folder_of_files(task_directory), 0700));
-  ES_CHECK(mount_memory(folder_of_files(task_directory)));
+  ES_CHECK(os::make_directories(directory_of_files(task_directory), 0700));
+  ES_CHECK(mount_memory(directory_of_files(task_directory)));
   for (size_t i = 0; i < files.size(); ++i) {
     const ports::ContainerFile& file = files[i];
     ES_TRY(const os::FileHandle written,
@@ -40,13 +40,13 @@ Status write_given_files(const std::string& task_directory,
 }
 
 std::string given_file_path(const std::string& task_directory, size_t index) {
-  return folder_of_files(task_directory) + "/" + std::to_string(index);
+  return directory_of_files(task_directory) + "/" + std::to_string(index);
 }
 
 void remove_given_files(const std::string& task_directory) {
-  const std::string folder = folder_of_files(task_directory);
-  umount2(folder.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
-  rmdir(folder.c_str());
+  const std::string directory = directory_of_files(task_directory);
+  umount2(directory.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
+  rmdir(directory.c_str());
 }
 
 }  // namespace es::runtime

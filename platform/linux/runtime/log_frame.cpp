@@ -15,7 +15,7 @@ std::optional<int64_t> digits(std::string_view text) {
   return value;
 }
 
-constexpr int64_t kSecondsMax = INT64_MAX / 1'000'000'000 - 1;
+constexpr int64_t kMaxSeconds = INT64_MAX / 1'000'000'000 - 1;
 
 std::optional<LogLine> parse_line(std::string_view text) {
   if (text.size() < kFrameHeaderBytes) return std::nullopt;
@@ -26,7 +26,7 @@ std::optional<LogLine> parse_line(std::string_view text) {
   const bool separated = text[10] == '.' && text[20] == ' ' && text[23] == ' ';
   if (!seconds || !nanoseconds || !separated) return std::nullopt;
   // Ten digits can exceed the range of WallTime.
-  if (*seconds > kSecondsMax) return std::nullopt;
+  if (*seconds > kMaxSeconds) return std::nullopt;
   if ((stream != 'o' && stream != 'e') || (kind != 'F' && kind != 'P')) return std::nullopt;
   return LogLine{0, WallTime{*seconds * 1'000'000'000 + *nanoseconds}, stream == 'e', kind == 'F',
                  std::string(text.substr(kFrameHeaderBytes))};

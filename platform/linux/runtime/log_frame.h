@@ -11,7 +11,7 @@
 namespace es::runtime {
 
 constexpr size_t kFrameHeaderBytes = 24;
-constexpr size_t kFrameBytesMax = kFrameHeaderBytes + 4096 + 1;
+constexpr size_t kMaxFrameBytes = kFrameHeaderBytes + 4096 + 1;
 
 // Returns the frame at the start of `bytes`, and its length including the newline. The reader sets
 // the line's offset. Returns nothing if the newline is missing. If the bytes are not a frame,

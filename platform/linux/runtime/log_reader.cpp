@@ -8,7 +8,7 @@
 #include <deque>
 
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/runtime/log_frame.h"
 
@@ -49,7 +49,7 @@ void take_frames(std::string_view bytes, LogReader::Batch& batch) {
 
 std::vector<uint64_t> LogReader::segment_starts() const {
   std::vector<uint64_t> starts;
-  os::FolderReader names(directory_);
+  os::DirectoryReader names(directory_);
   while (const dirent* entry = names.next()) {
     const std::string_view name = entry->d_name;
     if (!name.starts_with(kPrefix) || name.size() != kPrefix.size() + kNameDigits) continue;
@@ -63,7 +63,7 @@ std::vector<uint64_t> LogReader::segment_starts() const {
 }
 
 Result<LogReader::Batch> LogReader::read(uint64_t offset, size_t max_bytes) const {
-  ES_ASSERT(max_bytes >= kReadBytesMin);
+  ES_ASSERT(max_bytes >= kMinReadBytes);
   Batch batch;
   batch.next_offset = offset;
   const std::vector<uint64_t> starts = segment_starts();
@@ -73,7 +73,7 @@ Result<LogReader::Batch> LogReader::read(uint64_t offset, size_t max_bytes) cons
     batch.next_offset = starts.front();
   }
   auto segment = std::upper_bound(starts.begin(), starts.end(), batch.next_offset) - 1;
-  for (size_t left = max_bytes; left >= kReadBytesMin; ++segment) {
+  for (size_t left = max_bytes; left >= kMinReadBytes; ++segment) {
     const Result<std::string> bytes =
         read_segment(directory_ + "/" + segment_name(*segment), batch.next_offset - *segment, left);
     if (!bytes.ok() && bytes.error().code != Errc::kNotFound) return bytes.error();
@@ -90,7 +90,7 @@ Result<LogReader::Batch> LogReader::read(uint64_t offset, size_t max_bytes) cons
 }
 
 Result<uint64_t> LogReader::tail(size_t lines) const {
-  ES_ASSERT(lines <= kTailMax);
+  ES_ASSERT(lines <= kMaxTail);
   std::deque<uint64_t> begins;  // of the last `lines` lines
   bool at_line_begin = true;
   for (uint64_t offset = 0;;) {

@@ -32,13 +32,13 @@ class LogReader {
     bool gap = false;          // earlier lines were deleted by rotation
   };
   // Returns the lines from `offset` on, from at most `max_bytes` of files. Pre: max_bytes >=
-  // kReadBytesMin, so that a line fits. Errors: kIo.
+  // kMinReadBytes, so that a line fits. Errors: kIo.
   Result<Batch> read(uint64_t offset, size_t max_bytes = 64 << 10) const;
-  static constexpr size_t kReadBytesMin = 8 << 10;
+  static constexpr size_t kMinReadBytes = 8 << 10;
 
-  // Where the last `lines` lines begin. Pre: lines <= kTailMax. Errors: kIo.
+  // Where the last `lines` lines begin. Pre: lines <= kMaxTail. Errors: kIo.
   Result<uint64_t> tail(size_t lines) const;
-  static constexpr size_t kTailMax = 100'000;
+  static constexpr size_t kMaxTail = 100'000;
 
   // Where the first line begins that is not older than `time`; the end if there is none. Errors:
   // kIo.

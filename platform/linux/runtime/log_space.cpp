@@ -15,7 +15,7 @@ namespace es::runtime {
 namespace {
 
 constexpr uint64_t kLoggingTasks = 64;
-constexpr uint64_t kSegmentBytesMin = 16 << 10;
+constexpr uint64_t kMinSegmentBytes = 16 << 10;
 constexpr uint64_t kFreeBytesEnough = 32 << 20;
 
 bool has_room(const std::string& directory) {
@@ -32,11 +32,11 @@ uint32_t fitting_segment_bytes(const std::string& logs_directory, uint32_t segme
   struct statvfs facts{};
   if (statvfs(logs_directory.c_str(), &facts) != 0) return most_bytes;
   const uint64_t share = uint64_t{facts.f_blocks} * facts.f_frsize / 2 / kLoggingTasks / segments;
-  return static_cast<uint32_t>(std::min<uint64_t>(most_bytes, std::max(share, kSegmentBytesMin)));
+  return static_cast<uint32_t>(std::min<uint64_t>(most_bytes, std::max(share, kMinSegmentBytes)));
 }
 
 uint32_t wanted_segment_bytes(const RuntimeOptions& options, int64_t log_bytes) {
-  const int64_t share = std::max<int64_t>(log_bytes / options.log_segments, kSegmentBytesMin);
+  const int64_t share = std::max<int64_t>(log_bytes / options.log_segments, kMinSegmentBytes);
   return static_cast<uint32_t>(std::min<int64_t>(share, options.log_segment_bytes));
 }
 

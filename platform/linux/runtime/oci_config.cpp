@@ -145,7 +145,7 @@ void write_unified(JsonWriter& out, const ResourceRequirements& resources,
 }
 
 // The kernel does not support more processes (include/linux/threads.h), and refuses a higher limit.
-constexpr int64_t kPidsMax = sizeof(long) > 4 ? 4 << 20 : 32 << 10;
+constexpr int64_t kMaxPids = sizeof(long) > 4 ? 4 << 20 : 32 << 10;
 constexpr int64_t kNoLimit = -1;
 
 void write_resources(JsonWriter& out, const ResourceRequirements& resources,
@@ -159,8 +159,8 @@ void write_resources(JsonWriter& out, const ResourceRequirements& resources,
     out.key("pids");
     out.begin_object();
     const int64_t limit =
-        resources.limits.pids > 0 ? resources.limits.pids : facts.default_pids_max;
-    out.member("limit", limit > kPidsMax ? kNoLimit : limit);
+        resources.limits.pids > 0 ? resources.limits.pids : facts.max_default_pids;
+    out.member("limit", limit > kMaxPids ? kNoLimit : limit);
     out.end_object();
   }
   if (facts.cgroup_v2) write_unified(out, resources, facts);

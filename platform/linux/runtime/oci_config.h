@@ -29,7 +29,7 @@ struct BundleFacts {
   bool seccomp = true;
   std::string seccomp_program;      // compiled, in base64; empty: the engine compiles it
   bool recursive_read_only = true;  // see has_recursive_read_only()
-  int64_t default_pids_max = 4096;
+  int64_t max_default_pids = 4096;
   Labels default_network_sysctls;  // for a network namespace of the container's own
 };
 

@@ -18,7 +18,7 @@ namespace {
 constexpr Duration kRecordPoll = milliseconds(5);
 constexpr Duration kKillPatience = seconds(5);
 constexpr const char* kStartTimedOut = "the container did not start in time";
-constexpr Duration kGraceMax = hours(24 * 365);
+constexpr Duration kMaxGrace = hours(24 * 365);
 
 }  // namespace
 
@@ -87,7 +87,7 @@ void RunningContainer::stop() {
   stop_asked_ = true;
   if (state_ != State::kRunning) return;  // look_at_records() stops it when it runs
   signal(stop_.signal);
-  start_timer_.after(std::clamp(stop_.grace_period, Duration(), kGraceMax));
+  start_timer_.after(std::clamp(stop_.grace_period, Duration(), kMaxGrace));
 }
 
 void RunningContainer::on_start_timeout() {

@@ -22,13 +22,13 @@ Status RunningProbe::start(loop::Loop& loop, const std::string& shim,
   begun_ = os::wall_now();
   done_ = std::move(done);
   {
-    ES_TRY(const os::FileHandle folder, os::open_file(directory.path(), O_RDONLY | O_DIRECTORY));
+    ES_TRY(const os::FileHandle opened, os::open_file(directory.path(), O_RDONLY | O_DIRECTORY));
     std::array<int, 2> ends{};
     if (pipe2(ends.data(), O_CLOEXEC | O_NONBLOCK) != 0)
       return os::os_error("cannot create a pipe");
     output_ = os::FileHandle(ends[0]);
     const os::FileHandle writer(ends[1]);
-    ES_TRY(shim_pid_, spawn_child(shim, command, {folder.get(), writer.get()}));
+    ES_TRY(shim_pid_, spawn_child(shim, command, {opened.get(), writer.get()}));
   }  // frees two descriptors for the next one
   os::FileHandle process = os::open_process(shim_pid_);
   if (!process) return os::os_error("cannot watch the probe");

@@ -13,7 +13,7 @@ namespace es::runtime {
 
 struct RuntimeOptions {
   std::string run_directory;  // absolute, best on a tmpfs; contains tasks/<id> and engine/
-  // Contains a folder for each task: <id>. Empty: <run_directory>/logs. The default is in memory,
+  // Contains a directory for each task: <id>. Empty: <run_directory>/logs. The default is in memory,
   // because every line of a task wears out an SD card. A task uses at most log_segments *
   // log_segment_bytes, and less on small boards (log_space.h).
   std::string log_directory;
@@ -22,7 +22,7 @@ struct RuntimeOptions {
   std::string cgroup_parent = "/edgeswarm";
   std::string_view shim;      // the executable of services/shim; must live as long as the runtime
   uint32_t log_segments = 2;  // 1..16
-  uint32_t log_segment_bytes = kLogBytesMax / log_segments;  // 16 KiB..1 GiB
+  uint32_t log_segment_bytes = kMaxLogBytes / log_segments;  // 16 KiB..1 GiB
   uint32_t concurrent_starts = 8;  // 1..64; crun is CPU-bound, so more do not start faster
   uint32_t queued_starts = 512;
   Duration start_timeout = seconds(60);

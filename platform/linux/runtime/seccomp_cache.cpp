@@ -12,9 +12,9 @@ std::string SeccompCache::find(const std::vector<std::string>& capabilities) con
 
 void SeccompCache::learn(const std::vector<std::string>& capabilities,
                          const std::string& container_state_directory) {
-  if (programs_.contains(capabilities) || programs_.size() == kProgramsMax) return;
+  if (programs_.contains(capabilities) || programs_.size() == kMaxPrograms) return;
   constexpr size_t kInstructionBytes = 8;
-  const auto program = os::read_file(container_state_directory + "/seccomp.bpf", kProgramBytesMax);
+  const auto program = os::read_file(container_state_directory + "/seccomp.bpf", kMaxProgramBytes);
   if (!program.ok() || program->empty() || program->size() % kInstructionBytes != 0) return;
   programs_[capabilities] = base64(*program);
 }

@@ -12,8 +12,8 @@ namespace es::runtime {
 
 class SeccompCache {
  public:
-  static constexpr size_t kProgramsMax = 8;  // services rarely differ in their capabilities
-  static constexpr size_t kProgramBytesMax = 64 << 10;
+  static constexpr size_t kMaxPrograms = 8;  // services rarely differ in their capabilities
+  static constexpr size_t kMaxProgramBytes = 64 << 10;
 
   // The filter for containers with these capabilities, in base64; empty until one of them has
   // started.

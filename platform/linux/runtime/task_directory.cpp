@@ -12,7 +12,7 @@
 #include <cstdio>
 
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/runtime/given_files.h"
@@ -21,7 +21,7 @@ namespace es::runtime {
 
 namespace {
 
-constexpr size_t kDirectoriesMax = 4096;
+constexpr size_t kMaxDirectories = 4096;
 
 }  // namespace
 
@@ -37,9 +37,9 @@ std::string logs_directory(const RuntimeOptions& options) {
 
 std::vector<TaskId> tasks_in(const std::string& directory) {
   std::vector<TaskId> tasks;
-  os::FolderReader names(directory);
+  os::DirectoryReader names(directory);
   while (const dirent* entry = names.next()) {
-    if (const auto task = TaskId::parse(entry->d_name); task && tasks.size() < kDirectoriesMax)
+    if (const auto task = TaskId::parse(entry->d_name); task && tasks.size() < kMaxDirectories)
       tasks.push_back(*task);
   }
   std::sort(tasks.begin(), tasks.end());
@@ -58,22 +58,22 @@ Status TaskDirectory::create() const {
       return Error{Errc::kConflict, "the task has been started before: " + path_};
     return os::os_error("cannot create the directory " + path_);
   }
-  return os::make_folders(log_path_, 0700);
+  return os::make_directories(log_path_, 0700);
 }
 
 Result<os::FileHandle> TaskDirectory::lock() const {
-  ES_TRY(os::FileHandle folder, os::open_file(path_, O_RDONLY | O_DIRECTORY));
-  if (flock(folder.get(), LOCK_EX | LOCK_NB) == 0) return folder;
+  ES_TRY(os::FileHandle directory, os::open_file(path_, O_RDONLY | O_DIRECTORY));
+  if (flock(directory.get(), LOCK_EX | LOCK_NB) == 0) return directory;
   if (errno == EWOULDBLOCK) return os::FileHandle();
   return os::os_error("cannot lock " + path_);
 }
 
-os::FileHandle TaskDirectory::listen_for_terminal(const os::FileHandle& folder) {
+os::FileHandle TaskDirectory::listen_for_terminal(const os::FileHandle& directory) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  // Uses the open folder, because its path may be too long for a socket address.
+  // Uses the open directory, because its path may be too long for a socket address.
   std::snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/console",
-                folder.get());
+                directory.get());
   os::FileHandle listener(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   const bool listens =
       listener &&

@@ -13,7 +13,7 @@
 
 namespace es::runtime {
 
-// In the folder of a task that asks other name servers than its node, as in resolv.conf(5).
+// In the directory of a task that asks other name servers than its node, as in resolv.conf(5).
 constexpr const char* kNameServersFile = "name-servers";
 
 class TaskDirectory {
@@ -24,20 +24,20 @@ class TaskDirectory {
   const std::string& log_path() const { return log_path_; }
   // Where the engine keeps its state while the container exists.
   const std::string& engine_state_path() const { return engine_state_path_; }
-  const std::string& name() const { return name_; }  // of the container, its cgroup and its folders
+  const std::string& name() const { return name_; }  // of the container, its cgroup and its directories
 
   // Errors: kConflict if it exists, kIo.
   Status create() const;
 
-  // Opens and locks the folder; empty if another process has locked it. Every copy of the
+  // Opens and locks the directory; empty if another process has locked it. Every copy of the
   // descriptor holds the lock. Errors: kNotFound, kIo.
   Result<os::FileHandle> lock() const;
 
-  // A socket in the folder, through which the engine passes on the container's terminal; empty if
-  // it cannot be created, and errno says why. `folder` is the open folder.
-  static os::FileHandle listen_for_terminal(const os::FileHandle& folder);
+  // A socket in the directory, through which the engine passes on the container's terminal; empty if
+  // it cannot be created, and errno says why. `directory` is the open directory.
+  static os::FileHandle listen_for_terminal(const os::FileHandle& directory);
 
-  // Creates a file in the folder, regardless of the umask. Errors: kIo.
+  // Creates a file in the directory, regardless of the umask. Errors: kIo.
   Status write(const char* name, std::string_view bytes, unsigned mode) const;
 
   // Removes files that only a running container needs. Keeps the exit record and the logs.
@@ -57,7 +57,7 @@ std::string engine_state_directory(const RuntimeOptions& options);
 std::string tasks_directory(const RuntimeOptions& options);
 std::string logs_directory(const RuntimeOptions& options);
 
-// The tasks that have a folder in `directory`, sorted by id; at most 4096.
+// The tasks that have a directory in `directory`, sorted by id; at most 4096.
 std::vector<TaskId> tasks_in(const std::string& directory);
 
 }  // namespace es::runtime

@@ -10,7 +10,7 @@ namespace es::runtime {
 
 namespace {
 
-constexpr size_t kRecordBytesMax = 4096;
+constexpr size_t kMaxRecordBytes = 4096;
 
 constexpr std::pair<const char*, Duration HealthCheck::*> kHealthDurations[] = {
     {"interval_ns", &HealthCheck::interval},
@@ -27,7 +27,7 @@ int64_t number(const RecordLines& lines, std::string_view key) {
 }
 
 RecordLines read_record(const std::string& path) {
-  return parse_record(os::read_small_file(path, kRecordBytesMax).value_or(""));
+  return parse_record(os::read_small_file(path, kMaxRecordBytes).value_or(""));
 }
 
 }  // namespace
@@ -111,8 +111,8 @@ std::string write_volumes(const std::vector<std::string>& names) {
 }
 
 std::vector<std::string> read_volumes(const std::string& task_directory) {
-  constexpr size_t kBytesMax = 1 << 20;
-  const std::string text = os::read_small_file(task_directory + "/volumes", kBytesMax).value_or("");
+  constexpr size_t kMaxBytes = 1 << 20;
+  const std::string text = os::read_small_file(task_directory + "/volumes", kMaxBytes).value_or("");
   std::vector<std::string> names;
   for (auto& [number, name] : parse_record(text)) names.push_back(std::move(name));
   return names;

@@ -15,13 +15,13 @@ namespace es::runtime {
 
 namespace {
 
-constexpr size_t kDatabaseBytesMax = 1 << 20;
-constexpr uint32_t kIdMax = (uint32_t{1} << 31) - 1;  // Docker's limit
+constexpr size_t kMaxDatabaseBytes = 1 << 20;
+constexpr uint32_t kMaxId = (uint32_t{1} << 31) - 1;  // Docker's limit
 
 std::optional<uint32_t> parse_id(std::string_view text) {
   uint32_t id = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (error != std::errc() || end != text.data() + text.size() || id > kIdMax) return std::nullopt;
+  if (error != std::errc() || end != text.data() + text.size() || id > kMaxId) return std::nullopt;
   return id;
 }
 
@@ -145,7 +145,7 @@ Result<std::string> read_file_in_root(const std::string& rootfs, const char* pat
   const os::FileHandle file(
       open(("/proc/self/fd/" + std::to_string(found.get())).c_str(), O_RDONLY | O_CLOEXEC));
   if (!file) return os::os_error("cannot open " + rootfs + path);
-  return os::read_rest(file.get(), rootfs + path, kDatabaseBytesMax);
+  return os::read_rest(file.get(), rootfs + path, kMaxDatabaseBytes);
 }
 
 Result<ContainerUser> resolve_user_in(const std::string& rootfs, std::string_view user,

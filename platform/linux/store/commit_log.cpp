@@ -119,8 +119,8 @@ Result<uint64_t> CommitLog::reserve() {
   const uint64_t file_bytes = size.ok() ? *size : 0;
   const uint64_t wanted_bytes = disk_->free_bytes() >= kAmpleRoomBytes
                                     ? std::max(file_bytes, capacity_bytes_ * (is_full() ? 2 : 1))
-                                    : std::max(file_bytes - file_bytes % kBytesMin, kBytesMin);
-  capacity_bytes_ = std::min(round_up(wanted_bytes, kBytesMin), bytes_max_);
+                                    : std::max(file_bytes - file_bytes % kMinBytes, kMinBytes);
+  capacity_bytes_ = std::min(round_up(wanted_bytes, kMinBytes), max_bytes_);
   if (file_bytes >= capacity_bytes_) return capacity_bytes_;
   const Status filled = fill_with_zeros(*disk_, file_bytes, capacity_bytes_);
   if (filled.ok()) return capacity_bytes_;

@@ -43,12 +43,12 @@ ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignme
 class CommitLog {
  public:
   // A new file is small, because most nodes write little and should start quickly. It doubles each
-  // time it fills up, until it has `bytes_max`, unless the disk is nearly full.
-  static constexpr uint64_t kBytesMin = 128 << 10;
+  // time it fills up, until it has `max_bytes`, unless the disk is nearly full.
+  static constexpr uint64_t kMinBytes = 128 << 10;
 
-  // Pre: `bytes_max` is a multiple of kBytesMin.
-  CommitLog(Disk& disk, uint32_t alignment_bytes, uint64_t bytes_max)
-      : disk_(&disk), alignment_bytes_(alignment_bytes), bytes_max_(bytes_max) {}
+  // Pre: `max_bytes` is a multiple of kMinBytes.
+  CommitLog(Disk& disk, uint32_t alignment_bytes, uint64_t max_bytes)
+      : disk_(&disk), alignment_bytes_(alignment_bytes), max_bytes_(max_bytes) {}
 
   // The record is durable when this returns. One that is larger than the rest of the file extends
   // the file until the next restart().
@@ -65,8 +65,8 @@ class CommitLog {
  private:
   Disk* disk_;
   uint32_t alignment_bytes_;
-  uint64_t bytes_max_;
-  uint64_t capacity_bytes_ = kBytesMin;
+  uint64_t max_bytes_;
+  uint64_t capacity_bytes_ = kMinBytes;
   uint64_t end_ = 0;
   uint64_t record_count_ = 0;
   std::string previous_record_;  // empty if it is too large for any padding

@@ -8,7 +8,7 @@ namespace es::store {
 
 namespace {
 
-constexpr int64_t kHeapBytesMax = 32 << 20;
+constexpr int64_t kMaxHeapBytes = 32 << 20;
 
 // Our statements never change. So unless memory or the disk fails, the database is damaged.
 Error error_of(sqlite3* handle, const PageVfs& vfs) {
@@ -74,7 +74,7 @@ void Database::Close::operator()(sqlite3* handle) const { sqlite3_close(handle);
 void Database::Close::operator()(PageVfs* vfs) const { delete vfs; }
 
 Result<Database> Database::open(PageStore& pages) {
-  sqlite3_hard_heap_limit64(kHeapBytesMax);
+  sqlite3_hard_heap_limit64(kMaxHeapBytes);
   Database database;
   database.vfs_.reset(new PageVfs(pages));
   sqlite3* handle = nullptr;

@@ -15,8 +15,8 @@ struct Geometry {
   // multiple of it.
   uint32_t alignment_bytes = 4096;
   // A checkpoint is due when the log is full, or when the changed pages take this much memory.
-  uint64_t log_bytes_max = 4 << 20;
-  uint64_t changed_bytes_max = 256 << 10;
+  uint64_t max_log_bytes = 4 << 20;
+  uint64_t max_changed_bytes = 256 << 10;
 
   uint32_t page_bytes() const { return std::max<uint32_t>(alignment_bytes, 4096); }
 };

@@ -11,9 +11,9 @@ namespace {
 
 // Room for the seal of a home. It leaves a multiple of 8 bytes, for write_delta().
 constexpr uint32_t kReservedBytes = round_up(Epoch::kBlockOverhead + kDeltaOverhead, 8);
-constexpr size_t kNoteBytesMax = 1 << 10;
+constexpr size_t kMaxNoteBytes = 1 << 10;
 // Far more than the full log and the largest commit.
-constexpr uint64_t kScannedBytesMax = 128 << 20;
+constexpr uint64_t kMaxScannedBytes = 128 << 20;
 
 std::string home_purpose(uint32_t number) { return "page " + std::to_string(number); }
 
@@ -33,7 +33,7 @@ PageStore::PageStore(Disk& disk, const crypto::Aead& data_key, const Geometry& g
     : disk_(disk),
       data_key_(data_key),
       geometry_(geometry),
-      log_(disk, geometry.alignment_bytes, geometry.log_bytes_max) {
+      log_(disk, geometry.alignment_bytes, geometry.max_log_bytes) {
   ES_ASSERT(is_alignment(geometry.alignment_bytes));
   clear();
 }
@@ -61,7 +61,7 @@ Status PageStore::replay_log(const NewestSuperblock& newest, Rot& rot) {
   is_log_short_ = !size.ok() || *size < newest.superblock.log_bytes;
   if (is_log_short_) rot.add("edge.log is gone or cut short, so the last commits may be lost");
   if (!size.ok()) return {};
-  if (*size > kScannedBytesMax) return corrupt("edge.log is larger than it can become");
+  if (*size > kMaxScannedBytes) return corrupt("edge.log is larger than it can become");
   ES_TRY(const std::string bytes, read_log(disk_, static_cast<size_t>(*size), page_bytes(), rot));
   const ScannedLog log =
       scan_log(bytes, Epoch::found(data_key_, newest.epoch_id), newest.superblock.alignment_bytes);
@@ -161,7 +161,7 @@ void PageStore::clear() {
 }
 
 Status PageStore::commit(std::string note) {
-  ES_ASSERT(is_settled() && note.size() <= kNoteBytesMax);
+  ES_ASSERT(is_settled() && note.size() <= kMaxNoteBytes);
   summary_.note = std::move(note);
   summary_.wear = disk_.wear();
   wire::Writer summary;
@@ -173,7 +173,7 @@ Status PageStore::commit(std::string note) {
 }
 
 bool PageStore::wants_checkpoint() const {
-  return log_.is_full() || changed_.size() * page_bytes() >= geometry_.changed_bytes_max;
+  return log_.is_full() || changed_.size() * page_bytes() >= geometry_.max_changed_bytes;
 }
 
 Status PageStore::write_homes(Epoch& epoch) {

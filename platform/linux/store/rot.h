@@ -8,7 +8,7 @@
 namespace es::store {
 
 struct Rot {
-  static constexpr size_t kEvidenceBytesMax = 1 << 20;
+  static constexpr size_t kMaxEvidenceBytes = 1 << 20;
 
   std::vector<std::string> sentences;  // what is damaged; empty: nothing
   std::string evidence;                // the bytes that could not be authenticated
@@ -16,7 +16,7 @@ struct Rot {
   bool found() const { return !sentences.empty(); }
   void add(std::string sentence, std::string_view bytes = {}) {
     sentences.push_back(std::move(sentence));
-    evidence += bytes.substr(0, kEvidenceBytesMax - evidence.size());
+    evidence += bytes.substr(0, kMaxEvidenceBytes - evidence.size());
   }
 };
 

@@ -4,7 +4,7 @@
 
 #include "core/base/assert.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/store/edge_db.h"
 
 namespace es::store {
@@ -12,7 +12,7 @@ namespace es::store {
 namespace {
 
 // Per transaction, whose pages and record are in memory.
-constexpr size_t kGroupBytesMax = 1 << 20;
+constexpr size_t kMaxGroupBytes = 1 << 20;
 
 size_t bytes_of(const ports::Batch& batch) {
   size_t bytes = 0;
@@ -26,8 +26,8 @@ size_t bytes_of(const ports::Batch& batch) {
 
 SqliteStore::SqliteStore(StoreOptions options)
     : options_(std::move(options)),
-      folder_(options_.dir),
-      disk_(options_.disk != nullptr ? *options_.disk : folder_) {
+      directory_(options_.dir),
+      disk_(options_.disk != nullptr ? *options_.disk : directory_) {
   ES_ASSERT(options_.aead != nullptr && options_.post);
 }
 
@@ -53,7 +53,7 @@ Result<ports::Loaded> SqliteStore::load() {
 }
 
 Result<ports::Loaded> SqliteStore::open_database() {
-  if (options_.disk == nullptr) ES_CHECK(os::make_folders(options_.dir, 0700));
+  if (options_.disk == nullptr) ES_CHECK(os::make_directories(options_.dir, 0700));
   ports::Loaded loaded;
   ES_TRY(edge_, EdgeDb::open(disk_, *options_.aead, options_.geometry, loaded));
   if (options_.log) {
@@ -100,8 +100,8 @@ void SqliteStore::write(ports::Batch batch, std::function<void(Status)> done) {
   const size_t bytes = bytes_of(batch);
   {
     const std::lock_guard lock(mutex_);
-    const bool full = queue_.size() >= options_.queue_batches_max ||
-                      (!queue_.empty() && queue_bytes_ + bytes > options_.queue_bytes_max);
+    const bool full = queue_.size() >= options_.max_queue_batches ||
+                      (!queue_.empty() && queue_bytes_ + bytes > options_.max_queue_bytes);
     if (full) {
       // The answer still waits in the queue, because completions keep the order of the calls.
       ++counters_.rejected;
@@ -139,7 +139,7 @@ SqliteStore::Group SqliteStore::take_group() {
   size_t bytes = 0;
   while (!queue_.empty()) {
     Queued& next = queue_.front();
-    if (!group.empty() && (next.reopened || bytes + next.bytes > kGroupBytesMax)) break;
+    if (!group.empty() && (next.reopened || bytes + next.bytes > kMaxGroupBytes)) break;
     bytes += next.bytes;
     queue_bytes_ -= next.bytes;
     const bool last = next.batch.snapshot.has_value() || next.reopened;

@@ -25,7 +25,7 @@
 
 #include "core/ports/store.h"
 #include "platform/linux/crypto/aead.h"
-#include "platform/linux/store/folder_disk.h"
+#include "platform/linux/store/directory_disk.h"
 #include "platform/linux/store/geometry.h"
 
 namespace es::store {
@@ -42,8 +42,8 @@ struct StoreOptions {
   std::function<void(const std::string&)> log = nullptr;
 
   Geometry geometry = {};
-  size_t queue_batches_max = 4096;
-  size_t queue_bytes_max = 16 << 20;  // an empty queue accepts one larger batch
+  size_t max_queue_batches = 4096;
+  size_t max_queue_bytes = 16 << 20;  // an empty queue accepts one larger batch
   Disk* disk = nullptr;               // for tests: used instead of `dir`
 };
 
@@ -91,7 +91,7 @@ class SqliteStore final : public ports::Store {
 
   StoreOptions options_;
   // After load(), only thread_ uses these.
-  FolderDisk folder_;
+  DirectoryDisk directory_;
   Disk& disk_;
   std::unique_ptr<EdgeDb> edge_;
 

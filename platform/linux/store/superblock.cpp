@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kSuperblockPurpose = "superblock";
 constexpr uint32_t kSuperblockBytes = 4 << 10;
 
-uint64_t offset_of_copy(int copy) { return copy == 0 ? 0 : kAlignmentBytesMax; }
+uint64_t offset_of_copy(int copy) { return copy == 0 ? 0 : kMaxAlignmentBytes; }
 
 }  // namespace
 

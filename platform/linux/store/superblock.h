@@ -14,8 +14,8 @@ namespace es::store {
 
 constexpr const char* kPagesFile = "edge.pages";
 // The largest unit that a write may destroy. Each copy has one for itself; the pages follow them.
-constexpr uint32_t kAlignmentBytesMax = 16 << 10;
-constexpr uint64_t kFirstPageOffset = 2 * kAlignmentBytesMax;
+constexpr uint32_t kMaxAlignmentBytes = 16 << 10;
+constexpr uint64_t kFirstPageOffset = 2 * kMaxAlignmentBytes;
 
 // What each commit says besides its pages. A checkpoint copies it into the superblock.
 struct CommitSummary {

@@ -12,7 +12,7 @@ namespace es::tls_client {
 
 namespace {
 
-constexpr size_t kAddressesOfFamilyMax = 2;
+constexpr size_t kMaxAddressesOfFamily = 2;
 
 struct Lookup {
   std::vector<pollfd> sockets;
@@ -34,7 +34,7 @@ void on_answer(void* data, int code, int /*timeouts*/, ares_addrinfo* answer) {
   if (answer == nullptr) return;
   size_t counts[2] = {};
   for (const ares_addrinfo_node* node = answer->nodes; node != nullptr; node = node->ai_next) {
-    if (counts[node->ai_family == AF_INET6 ? 1 : 0]++ < kAddressesOfFamilyMax)
+    if (counts[node->ai_family == AF_INET6 ? 1 : 0]++ < kMaxAddressesOfFamily)
       lookup.addresses.push_back(transport::from_native(node->ai_addr).ip);
   }
   ares_freeaddrinfo(answer);

@@ -37,7 +37,7 @@ int excuse(void* trust, mbedtls_x509_crt*, int /*depth*/, uint32_t* flags) noexc
 std::string objection(uint32_t flags, const Trust& trust) {
   if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0)
     return "is signed by an unknown authority; put the certificate of this authority into " +
-           trust.folder + "/ca.crt";
+           trust.directory + "/ca.crt";
   if ((flags & MBEDTLS_X509_BADCERT_CN_MISMATCH) != 0) return "is for another host";
   if ((flags & MBEDTLS_X509_BADCERT_EXPIRED) != 0)
     return "has expired, or the clock of this node is wrong";
@@ -77,9 +77,9 @@ class SecureConnection final : public Connection {
   }
 
   Result<size_t> read(std::span<char> to) override {
-    constexpr int kTicketsMax = 64;  // in a row; we do not use them
+    constexpr int kMaxTickets = 64;  // in a row; we do not use them
     int code = MBEDTLS_ERR_SSL_WANT_READ;
-    for (int i = 0; i < kTicketsMax && code == MBEDTLS_ERR_SSL_WANT_READ; ++i)
+    for (int i = 0; i < kMaxTickets && code == MBEDTLS_ERR_SSL_WANT_READ; ++i)
       code = mbedtls_ssl_read(&ssl_.native, reinterpret_cast<unsigned char*>(to.data()), to.size());
     if (code == MBEDTLS_ERR_SSL_PEER_CLOSE_NOTIFY) return size_t{0};
     if (code < 0) return failure(Errc::kUnavailable, code);
@@ -108,7 +108,7 @@ class SecureConnection final : public Connection {
     if (code == 0) code = mbedtls_ssl_conf_own_cert(config, &own_.native, &key_.native);
     if (code == 0) return {};
     return crypto::mbedtls_failure(Errc::kInvalid,
-                                   "cannot use the client certificate in " + trust.folder, code);
+                                   "cannot use the client certificate in " + trust.directory, code);
   }
 
   static int send(void* data, const unsigned char* bytes, size_t size) noexcept {

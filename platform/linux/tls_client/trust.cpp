@@ -4,35 +4,35 @@
 
 #include "core/base/base64.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 
 namespace es::tls_client {
 
 namespace {
 
-constexpr size_t kBundleBytesMax = 4 << 20;
+constexpr size_t kMaxBundleBytes = 4 << 20;
 
 std::string system_bundle() {
   if (const char* path = std::getenv("SSL_CERT_FILE"))
-    return os::read_file(path, kBundleBytesMax).value_or("");
+    return os::read_file(path, kMaxBundleBytes).value_or("");
   for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
                            "/etc/ssl/cert.pem"}) {
-    if (auto text = os::read_file(path, kBundleBytesMax); text.ok()) return std::move(*text);
+    if (auto text = os::read_file(path, kMaxBundleBytes); text.ok()) return std::move(*text);
   }
   return {};
 }
 
 }  // namespace
 
-Result<Trust> Trust::load(const std::string& folder) {
+Result<Trust> Trust::load(const std::string& directory) {
   Trust trust;
-  trust.folder = folder;
+  trust.directory = directory;
   trust.authorities = system_bundle();
-  os::FolderReader names(folder);
+  os::DirectoryReader names(directory);
   while (const dirent* entry = names ? names.next() : nullptr) {
-    const std::string path = folder + "/" + entry->d_name;
+    const std::string path = directory + "/" + entry->d_name;
     if (path.ends_with(".crt")) {
-      ES_TRY(const std::string text, os::read_file(path, kBundleBytesMax));
+      ES_TRY(const std::string text, os::read_file(path, kMaxBundleBytes));
       trust.authorities += text;
     } else if (path.ends_with(".cert")) {
       ES_TRY(trust.own_certificate, os::read_file(path, os::kSmallFileBytes));

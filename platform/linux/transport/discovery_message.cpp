@@ -12,12 +12,12 @@ namespace {
 constexpr std::string_view kQueryKind = "edgeswarm?1 ";
 constexpr std::string_view kAnswerKind = "edgeswarm!1 ";
 constexpr size_t kLengthSize = 2;
-constexpr size_t kBodyMax = kDiscoverySize - kQueryKind.size() - kLengthSize;
+constexpr size_t kMaxBody = kDiscoverySize - kQueryKind.size() - kLengthSize;
 constexpr size_t kPrefixSize = 8;
 constexpr size_t kNonceBytes = 16;
 
 std::string datagram(std::string_view kind, const std::string& body) {
-  ES_ASSERT(body.size() <= kBodyMax);
+  ES_ASSERT(body.size() <= kMaxBody);
   std::string bytes(kind);
   bytes += static_cast<char>(body.size() >> 8);
   bytes += static_cast<char>(body.size() & 0xff);
@@ -31,7 +31,7 @@ std::optional<std::string_view> body_of(std::string_view bytes, std::string_view
   bytes.remove_prefix(kind.size());
   const size_t size =
       static_cast<size_t>(static_cast<uint8_t>(bytes[0])) << 8 | static_cast<uint8_t>(bytes[1]);
-  if (size > kBodyMax) return std::nullopt;
+  if (size > kMaxBody) return std::nullopt;
   return bytes.substr(kLengthSize, size);
 }
 
@@ -47,8 +47,8 @@ std::string encode_query(const DiscoveryQuery& query) {
 }
 
 std::string encode_answer(DiscoveryAnswer answer) {
-  if (answer.managers.size() > kDiscoveryMaxAddresses)
-    answer.managers.resize(kDiscoveryMaxAddresses);
+  if (answer.managers.size() > kMaxDiscoveryAddresses)
+    answer.managers.resize(kMaxDiscoveryAddresses);
   return datagram(kAnswerKind, wire::encode(answer));
 }
 
@@ -66,7 +66,7 @@ std::optional<DiscoveryAnswer> decode_answer(std::string_view bytes) {
   const auto body = body_of(bytes, kAnswerKind);
   if (!body) return std::nullopt;
   auto answer = wire::decode<DiscoveryAnswer>(*body);
-  if (!answer.ok() || answer->managers.size() > kDiscoveryMaxAddresses) return std::nullopt;
+  if (!answer.ok() || answer->managers.size() > kMaxDiscoveryAddresses) return std::nullopt;
   for (const SocketAddress& manager : answer->managers) {
     if (!is_numeric_ip(manager.ip) || manager.port == 0) return std::nullopt;
   }

@@ -18,7 +18,7 @@ namespace es::transport {
 // Both datagrams have this size, so that an attacker who forges the sender cannot make a manager
 // answer a small datagram with a large one.
 constexpr size_t kDiscoverySize = 512;
-constexpr size_t kDiscoveryMaxAddresses = 8;
+constexpr size_t kMaxDiscoveryAddresses = 8;
 constexpr uint16_t kDiscoveryPort = 2377;  // UDP; the control port is the same number on TCP
 constexpr const char* kDiscoveryGroup = "239.255.77.46";  // RFC 2365 §6.1: a local scope
 

@@ -17,7 +17,7 @@ size_t read_length(const char* at) {
 }  // namespace
 
 std::array<char, kFrameHeaderSize> frame_header(FrameKind kind, size_t payload_size) {
-  ES_ASSERT(payload_size <= kMemberFrameMax);
+  ES_ASSERT(payload_size <= kMaxMemberFrame);
   const auto byte = [&](int shift) { return static_cast<char>(payload_size >> shift & 0xff); };
   return {byte(24), byte(16), byte(8), byte(0), static_cast<char>(kind)};
 }
@@ -39,9 +39,9 @@ Result<std::optional<FrameReader::Frame>> FrameReader::next() {
   if (rest.empty()) release();
   if (rest.size() < kFrameHeaderSize) return std::optional<Frame>();
   const size_t length = read_length(rest.data());
-  if (length > payload_max_) {
+  if (length > max_payload_) {
     return corrupt("the peer sent a frame of " + std::to_string(length) + " bytes; the limit is " +
-                   std::to_string(payload_max_));
+                   std::to_string(max_payload_));
   }
   if (rest.size() - kFrameHeaderSize < length) return std::optional<Frame>();
   consumed_ += kFrameHeaderSize + length;

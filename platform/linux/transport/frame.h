@@ -32,8 +32,8 @@ struct Hello {
 };
 
 constexpr size_t kFrameHeaderSize = 5;
-constexpr size_t kMemberFrameMax = 4 * 1024 * 1024;
-constexpr size_t kAnonymousFrameMax = 16 * 1024;  // a join request with room to spare
+constexpr size_t kMaxMemberFrame = 4 * 1024 * 1024;
+constexpr size_t kMaxAnonymousFrame = 16 * 1024;  // a join request with room to spare
 
 std::array<char, kFrameHeaderSize> frame_header(FrameKind kind, size_t payload_size);
 
@@ -41,14 +41,14 @@ std::array<char, kFrameHeaderSize> frame_header(FrameKind kind, size_t payload_s
 // that a header announces.
 class FrameReader {
  public:
-  explicit FrameReader(size_t payload_max) : payload_max_(payload_max) {}
+  explicit FrameReader(size_t max_payload) : max_payload_(max_payload) {}
 
   struct Frame {
     uint8_t kind = 0;
     std::string_view payload;  // valid until the next call of any method
   };
 
-  void set_max(size_t payload_max) { payload_max_ = payload_max; }
+  void max_set(size_t max_payload) { max_payload_ = max_payload; }
   void append(std::string_view bytes);
   // Returns nothing if it needs more bytes. Errors, final: kCorrupt for a frame over the limit.
   Result<std::optional<Frame>> next();
@@ -56,7 +56,7 @@ class FrameReader {
  private:
   void release();
 
-  size_t payload_max_;
+  size_t max_payload_;
   size_t consumed_ = 0;  // of held_
   std::string held_;
 };

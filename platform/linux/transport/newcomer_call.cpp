@@ -41,7 +41,7 @@ NewcomerCall::NewcomerCall(loop::Loop& loop, const SocketAddress& manager,
                }},
           nullptr) {
   deadline_.after(patience);
-  if (question.size() > kAnonymousFrameMax) {
+  if (question.size() > kMaxAnonymousFrame) {
     end(Error{Errc::kLimit, "the question is larger than 16 KiB"});
     return;
   }

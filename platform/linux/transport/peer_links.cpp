@@ -211,7 +211,7 @@ void PeerLinks::after_failure(Link& link, const Closed& closed) {
   const int doublings = closed.kind == CloseKind::kRefused ? kMaxDoublings : link.failures;
   link.failures = std::min(link.failures + 1, kMaxDoublings);
   link.next_dial =
-      loop_.now() + std::min(limits_.backoff_min * (int64_t{1} << doublings), limits_.backoff_max);
+      loop_.now() + std::min(limits_.min_backoff * (int64_t{1} << doublings), limits_.max_backoff);
 }
 
 // Closes connections that were unused for a while, and forgets links without a connection.

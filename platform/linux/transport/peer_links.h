@@ -22,8 +22,8 @@ class PeerLinks {
   struct Limits {
     TlsTransport::Limits transport;
     size_t links = 2048;
-    Duration backoff_min = milliseconds(50);  // after a failed dial; doubles each time
-    Duration backoff_max = seconds(2);
+    Duration min_backoff = milliseconds(50);  // after a failed dial; doubles each time
+    Duration max_backoff = seconds(2);
     Duration idle = minutes(5);  // closes connections without messages for this long
     // The same for the spare connection, if two nodes dialed each other at the same moment.
     Duration spare = seconds(10);

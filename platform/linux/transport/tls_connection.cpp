@@ -45,7 +45,7 @@ TlsConnection::TlsConnection(loop::Loop& loop, TlsSession session, TlsSession::S
       limits_(limits),
       listener_(listener),
       last_used_(loop.now()),
-      reader_(kAnonymousFrameMax),
+      reader_(kMaxAnonymousFrame),
       deadline_(loop, [this] { on_deadline(); }),
       tcp_(loop.native(), this, uv_tcp_init) {
   deadline_.after(limits.handshake);
@@ -107,7 +107,7 @@ void TlsConnection::shake_hands() {
   }
   if (!*done) return;
   state_ = State::kGreeting;
-  if (session_.peer()) reader_.set_max(kMemberFrameMax);
+  if (session_.peer()) reader_.max_set(kMaxMemberFrame);
   greet();
 }
 
@@ -175,7 +175,7 @@ void TlsConnection::on_hello(std::string_view payload) {
 
 Status TlsConnection::send(std::string payload) {
   if (state_ == State::kClosed) return unavailable("the connection is closed");
-  if (payload.size() > kMemberFrameMax) {
+  if (payload.size() > kMaxMemberFrame) {
     return Error{Errc::kLimit, "a message of " + std::to_string(payload.size()) +
                                    " bytes is larger than a frame"};
   }

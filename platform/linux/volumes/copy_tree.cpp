@@ -13,7 +13,7 @@
 #include <string>
 #include <utility>
 
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 
@@ -22,7 +22,7 @@ namespace es::volumes {
 namespace {
 
 constexpr int kRead = O_RDONLY | O_NOFOLLOW | O_CLOEXEC;
-constexpr size_t kLinkBytesMax = 4 << 20;  // to remember some 40,000 files with several names
+constexpr size_t kMaxLinkBytes = 4 << 20;  // to remember some 40,000 files with several names
 
 // As far as the target's file system supports them.
 void copy_extended_attributes(int from, int to) {
@@ -64,9 +64,9 @@ class TreeCopy {
   explicit TreeCopy(int top) : top_(top) {}
 
   // `path`: of `to` below the top, empty or with a slash at its end.
-  Status folder(int from, int to, const std::string& path, size_t depth) {
-    if (depth > os::kDepthMax) return Error{Errc::kLimit, "its folders are nested too deeply"};
-    os::FolderReader names(os::FileHandle(openat(from, ".", kRead)));
+  Status directory(int from, int to, const std::string& path, size_t depth) {
+    if (depth > os::kMaxDepth) return Error{Errc::kLimit, "its directories are nested too deeply"};
+    os::DirectoryReader names(os::FileHandle(openat(from, ".", kRead)));
     while (const dirent* one = names ? names.next() : nullptr)
       ES_CHECK(entry(from, to, one->d_name, path + one->d_name, depth));
     return errno == 0 ? Status() : os::os_error("cannot read ./" + path);
@@ -87,7 +87,7 @@ class TreeCopy {
     const os::FileHandle source(openat(from, name, kRead | O_DIRECTORY));
     const os::FileHandle target(openat(to, name, kRead | O_DIRECTORY));
     ES_CHECK(checked(source && target));
-    ES_CHECK(folder(source.get(), target.get(), path + "/", depth + 1));
+    ES_CHECK(directory(source.get(), target.get(), path + "/", depth + 1));
     return copy_attributes(source.get(), target.get());
   }
 
@@ -99,7 +99,7 @@ class TreeCopy {
     if (!is_new) return linkat(top_, first->second.c_str(), to, name, 0) == 0;
     copied_bytes_ += sizeof *first + path.size();
     errno = EMLINK;
-    return copied_bytes_ <= kLinkBytesMax && copy_file(from, to, name);
+    return copied_bytes_ <= kMaxLinkBytes && copy_file(from, to, name);
   }
 
   const int top_;
@@ -109,7 +109,7 @@ class TreeCopy {
 
 }  // namespace
 
-Status copy_tree(int from, int to) { return TreeCopy(to).folder(from, to, "", 0); }
+Status copy_tree(int from, int to) { return TreeCopy(to).directory(from, to, "", 0); }
 
 // The owner comes first: a change of it clears set-user-ID bits and file capabilities.
 Status copy_attributes(int from, int to) {

@@ -6,7 +6,7 @@
 namespace es::volumes {
 
 LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory)
-    : store_(std::move(directory)), results_(loop, layers::Worker::kJobsMax) {
+    : store_(std::move(directory)), results_(loop, layers::Worker::kMaxJobs) {
   on_disk<std::string>([this] { return store_.empty_trash(); }, [](const auto&) {});
 }
 

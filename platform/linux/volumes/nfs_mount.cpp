@@ -9,7 +9,7 @@
 #include <cstdlib>
 
 #include "core/base/text.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/tls_client/connection.h"
 #include "platform/linux/tls_client/host_lookup.h"
@@ -55,7 +55,7 @@ Result<std::string> find_server(const Volume& volume) {
 
 Status mount_nfs(const Volume& volume, const std::string& path) {
   if (is_mount_point(path)) return {};
-  ES_CHECK(os::make_folders(path, 0700));
+  ES_CHECK(os::make_directories(path, 0700));
   ES_TRY(const std::string address, find_server(volume));
   const std::string given = volume.option("o");
   std::string options = "addr=" + address;

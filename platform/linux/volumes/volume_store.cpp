@@ -14,7 +14,7 @@
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
@@ -26,28 +26,28 @@ namespace es::volumes {
 
 namespace {
 
-Result<os::FileHandle> open_folder(const std::string& path) {
+Result<os::FileHandle> open_directory(const std::string& path) {
   return os::open_file(path, O_RDONLY | O_DIRECTORY);
 }
 
-bool is_empty(int folder) {
-  os::FolderReader names(os::FileHandle(openat(folder, ".", O_RDONLY | O_CLOEXEC)));
+bool is_empty(int directory) {
+  os::DirectoryReader names(os::FileHandle(openat(directory, ".", O_RDONLY | O_CLOEXEC)));
   return names && names.next() == nullptr && errno == 0;
 }
 
-bool holds_volume(const std::string& folder) {
-  return os::exists(folder + "/volume") || os::exists(folder + "/_data");
+bool holds_volume(const std::string& directory) {
+  return os::exists(directory + "/volume") || os::exists(directory + "/_data");
 }
 
-Status make_data_folder(const std::string& folder) {
-  const std::string data = folder + "/_data";
+Status make_data_directory(const std::string& directory) {
+  const std::string data = directory + "/_data";
   if (os::exists(data) || (mkdir(data.c_str(), 0700) == 0 && chmod(data.c_str(), 0755) == 0))
     return {};
   return os::os_error("cannot create " + data);
 }
 
-Status save_volume(const std::string& folder, const Volume& volume) {
-  return os::write_file_atomically(folder + "/volume", wire::encode(volume), 0600);
+Status save_volume(const std::string& directory, const Volume& volume) {
+  return os::write_file_atomically(directory + "/volume", wire::encode(volume), 0600);
 }
 
 uint64_t free_bytes(const std::string& path) {
@@ -96,8 +96,8 @@ Result<os::FileHandle> new_tmpfs(const std::string& options) {
 
 std::vector<std::string> VolumeStore::names() const {
   std::vector<std::string> found;
-  os::FolderReader folder(directory_);
-  while (const dirent* one = folder && found.size() < kVolumesMax ? folder.next() : nullptr) {
+  os::DirectoryReader directory(directory_);
+  while (const dirent* one = directory && found.size() < kMaxVolumes ? directory.next() : nullptr) {
     if (one->d_name[0] != '.') found.emplace_back(one->d_name);
   }
   std::ranges::sort(found);
@@ -107,15 +107,15 @@ std::vector<std::string> VolumeStore::names() const {
 Result<std::vector<Volume>> VolumeStore::list() const {
   std::vector<Volume> volumes;
   for (const std::string& name : names()) {
-    if (holds_volume(folder_of(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
+    if (holds_volume(directory_of(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
   }
   return volumes;
 }
 
 Result<Volume> VolumeStore::find(const std::string& name) const {
-  if (!check_volume_name(name).ok() || !holds_volume(folder_of(name)))
+  if (!check_volume_name(name).ok() || !holds_volume(directory_of(name)))
     return not_found("get " + shortened(name) + ": no such volume");
-  const std::string record = folder_of(name) + "/volume";
+  const std::string record = directory_of(name) + "/volume";
   if (!os::exists(record)) return Volume{name, {}, {}};  // somebody has copied it here from Docker
   ES_TRY(const std::string bytes, os::read_small_file(record));
   auto volume = wire::decode<Volume>(bytes);
@@ -127,20 +127,20 @@ Result<Volume> VolumeStore::find(const std::string& name) const {
 
 Result<std::string> VolumeStore::empty_scratch() const {
   std::string scratch = directory_ + "/.scratch";
-  ES_CHECK(os::make_folders(directory_, 0700));
+  ES_CHECK(os::make_directories(directory_, 0700));
   ES_CHECK(os::remove_tree(scratch));
-  ES_CHECK(os::make_folders(scratch, 0700));
+  ES_CHECK(os::make_directories(scratch, 0700));
   return scratch;
 }
 
 Result<Volume> VolumeStore::create(Volume volume) const {
   ES_CHECK(check_volume(volume));
-  if (holds_volume(folder_of(volume.name))) {
-    ES_CHECK(make_data_folder(folder_of(volume.name)));  // people remove it to start again
+  if (holds_volume(directory_of(volume.name))) {
+    ES_CHECK(make_data_directory(directory_of(volume.name)));  // people remove it to start again
     return find(volume.name);
   }
-  if (names().size() >= kVolumesMax) {
-    return Error{Errc::kLimit, "this node has reached its limit of " + std::to_string(kVolumesMax) +
+  if (names().size() >= kMaxVolumes) {
+    return Error{Errc::kLimit, "this node has reached its limit of " + std::to_string(kMaxVolumes) +
                                    " volumes; remove unused ones with `volume prune`"};
   }
   if (volume.is_tmpfs()) {
@@ -148,9 +148,9 @@ Result<Volume> VolumeStore::create(Volume volume) const {
   }
   volume.created_at = os::wall_now();
   ES_TRY(const std::string scratch, empty_scratch());
-  ES_CHECK(make_data_folder(scratch));
+  ES_CHECK(make_data_directory(scratch));
   ES_CHECK(save_volume(scratch, volume));
-  ES_CHECK(os::rename_durably(scratch, folder_of(volume.name)));
+  ES_CHECK(os::rename_durably(scratch, directory_of(volume.name)));
   return volume;
 }
 
@@ -167,14 +167,14 @@ Result<std::string> VolumeStore::empty_trash() const {
 }
 
 Result<uint64_t> VolumeStore::remove(const std::string& name) const {
-  if (!check_volume_name(name).ok() || !holds_volume(folder_of(name))) return uint64_t{0};
+  if (!check_volume_name(name).ok() || !holds_volume(directory_of(name))) return uint64_t{0};
   const uint64_t before = free_bytes(directory_);
   umount2(data_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);  // a tmpfs
   umount2(nfs_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
   rmdir(nfs_path(name).c_str());
   // Creates nothing, so that it works on a full disk.
   ES_TRY(const std::string trash, empty_trash());
-  ES_CHECK(os::rename_durably(folder_of(name), trash));
+  ES_CHECK(os::rename_durably(directory_of(name), trash));
   if (const Status removed = os::remove_tree(trash); !removed.ok())
     return Error{Errc::kIo, "files of volume " + name + " remain in " + trash + ": " +
                                 removed.error().message};
@@ -185,7 +185,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
   ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
   // Somebody wants the data of an anonymous volume, so it must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)
-    ES_CHECK(save_volume(folder_of(volume.name), volume));
+    ES_CHECK(save_volume(directory_of(volume.name), volume));
   mount.type = MountType::kBind;
   mount.volume.driver.options = volume.options;
   mount.source = volume.is_bind() ? volume.option("device") : data_path(volume.name);
@@ -196,7 +196,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
   }
   if (volume.is_bind() || volume.is_nfs())
     return mount;  // perhaps on a file server that hangs: only the shim looks there
-  ES_TRY(const os::FileHandle root, open_folder(rootfs));
+  ES_TRY(const os::FileHandle root, open_directory(rootfs));
   os::FileHandle source;
   if (!mount.volume.no_copy) {
     source = os::open_inside(root.get(), "./" + mount.target, O_RDONLY | O_DIRECTORY,
@@ -209,11 +209,11 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
   return mount;
 }
 
-// `source`: a folder of an image, or -1. The copy is made where no task can see it, because another
+// `source`: a directory of an image, or -1. The copy is made where no task can see it, because another
 // one may have mounted the volume already.
 Status VolumeStore::fill(const std::string& name, int source) const {
   ES_CHECK(move_seed(name));
-  ES_TRY(const os::FileHandle data, open_folder(data_path(name)));
+  ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
   if (source < 0 || !is_empty(data.get())) return {};
   ES_CHECK(copy_attributes(source, data.get()));
   if (is_empty(source)) return {};
@@ -221,22 +221,22 @@ Status VolumeStore::fill(const std::string& name, int source) const {
     return invalid(
         "it is on another disk, so it cannot get the files of the image; use volume-nocopy");
   ES_TRY(const std::string scratch, empty_scratch());
-  ES_TRY(const os::FileHandle copy, open_folder(scratch));
+  ES_TRY(const os::FileHandle copy, open_directory(scratch));
   if (Status copied = copy_tree(source, copy.get()); !copied.ok()) {
     static_cast<void>(os::remove_tree(scratch).ok());  // the disk may be full
     return copied;
   }
   if (syncfs(copy.get()) != 0) return os::os_error("cannot sync " + scratch);
-  ES_CHECK(os::rename_durably(scratch, folder_of(name) + "/seed"));
+  ES_CHECK(os::rename_durably(scratch, directory_of(name) + "/seed"));
   return move_seed(name);
 }
 
 // Also completes what an earlier daemon has begun. Never replaces a file of a task.
 Status VolumeStore::move_seed(const std::string& name) const {
-  const std::string seed = folder_of(name) + "/seed";
+  const std::string seed = directory_of(name) + "/seed";
   if (!os::exists(seed)) return {};
-  ES_TRY(const os::FileHandle data, open_folder(data_path(name)));
-  os::FolderReader files(seed);
+  ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
+  os::DirectoryReader files(seed);
   while (const dirent* one = files ? files.next() : nullptr) {
     if (renameat2(files.descriptor(), one->d_name, data.get(), one->d_name, RENAME_NOREPLACE) !=
             0 &&
@@ -250,7 +250,7 @@ Status VolumeStore::move_seed(const std::string& name) const {
 // It stays until the volume is removed, or the node restarts.
 Status VolumeStore::mount_memory(const Volume& volume, int source) const {
   const std::string data = data_path(volume.name);
-  if (device_of(data) != device_of(folder_of(volume.name))) return {};
+  if (device_of(data) != device_of(directory_of(volume.name))) return {};
   ES_TRY(const os::FileHandle memory, new_tmpfs(volume.option("o")));
   if (source >= 0) ES_CHECK(copy_tree(source, memory.get()));
   if (move_mount(memory.get(), "", AT_FDCWD, data.c_str(), MOVE_MOUNT_F_EMPTY_PATH) != 0)

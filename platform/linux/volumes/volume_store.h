@@ -20,7 +20,7 @@
 
 namespace es::volumes {
 
-constexpr size_t kVolumesMax = 4'096;
+constexpr size_t kMaxVolumes = 4'096;
 
 // For the errors, see core/ports/volumes.h.
 class VolumeStore {
@@ -40,10 +40,10 @@ class VolumeStore {
   Result<Mount> attach(Mount mount, const std::string& rootfs) const;
 
   // Any thread may call this.
-  std::string data_path(const std::string& name) const { return folder_of(name) + "/_data"; }
+  std::string data_path(const std::string& name) const { return directory_of(name) + "/_data"; }
 
  private:
-  std::string folder_of(const std::string& name) const { return directory_ + "/" + name; }
+  std::string directory_of(const std::string& name) const { return directory_ + "/" + name; }
   std::string nfs_path(const std::string& name) const { return directory_ + "/.nfs/" + name; }
   std::vector<std::string> names() const;
   Result<std::string> empty_scratch() const;

@@ -15,11 +15,11 @@ namespace es::api {
 
 namespace {
 
-constexpr size_t kLoginBytesMax = 16 << 10;
+constexpr size_t kMaxLoginBytes = 16 << 10;
 constexpr Duration kLookUpPatience = seconds(30);
 
 Result<RegistryLogin> read_login(std::string_view text) {
-  if (text.size() > kLoginBytesMax)
+  if (text.size() > kMaxLoginBytes)
     return Error{Errc::kLimit, "the registry login is larger than 16 KiB"};
   const auto document = json::parse(text);
   RegistryLogin login;

@@ -32,7 +32,7 @@ void show_version(const CallPtr& call) {
   const DaemonFacts facts = call->control.facts();
   const ports::BoardFacts board = call->control.board();
   Json details{{"ApiVersion", kApiVersion},
-               {"MinAPIVersion", kApiVersionMin},
+               {"MinAPIVersion", kMinApiVersion},
                {"Arch", board.platform.architecture},
                {"BuildTime", facts.build_time},
                {"Experimental", "false"},
@@ -52,7 +52,7 @@ void show_version(const CallPtr& call) {
                {"Components", std::move(components)},
                {"Version", facts.version},
                {"ApiVersion", kApiVersion},
-               {"MinAPIVersion", kApiVersionMin},
+               {"MinAPIVersion", kMinApiVersion},
                {"GitCommit", facts.git_commit},
                {"GoVersion", kGoVersion},
                {"Os", "linux"},
@@ -138,7 +138,7 @@ void put_engine(Json& out, const DaemonFacts& facts, const ports::BoardFacts& bo
   out["ExperimentalBuild"] = false;
   out["ServerVersion"] = facts.version;
   out["Program"] = facts.program;
-  out["DockerRootDir"] = facts.data_folder;
+  out["DockerRootDir"] = facts.data_directory;
   for (const auto& [name, value] : facts.store) out["Store"][name] = value;  // not in Docker
 }
 

@@ -8,7 +8,7 @@ namespace es::api {
 namespace {
 
 constexpr Duration kPaceWindow = minutes(1);
-constexpr size_t kPaceBytesMin = 64 << 10;  // in each window; a link of 10 kbit/s is fast enough
+constexpr size_t kMinPaceBytes = 64 << 10;  // in each window; a link of 10 kbit/s is fast enough
 
 // Bytes received in this window, and whether the client had to wait during it.
 struct Pace {
@@ -77,7 +77,7 @@ class Upload : public http::BodySink {
   void watch_pace() {
     window_ = control_.after(kPaceWindow, [this] {
       if (responder_.gone()) return;
-      if (pace_->bytes >= kPaceBytesMin || pace_->was_paused) {
+      if (pace_->bytes >= kMinPaceBytes || pace_->was_paused) {
         *pace_ = {0, pace_->is_paused, pace_->is_paused};
         return watch_pace();
       }

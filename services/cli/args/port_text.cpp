@@ -13,8 +13,8 @@ namespace es::cli {
 
 namespace {
 
-constexpr uint64_t kPortMax = 65'535;
-constexpr uint64_t kPortsMax = 1'024;  // core/orchestrator/commands/validate.cpp
+constexpr uint64_t kMaxPort = 65'535;
+constexpr uint64_t kMaxPorts = 1'024;  // core/orchestrator/commands/validate.cpp
 constexpr const char* kForm =
     "must be [ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], for example 8080:80, or "
     "published=8080,target=80[,protocol=udp][,mode=host][,source=keep][,address=ADDRESS]";
@@ -30,7 +30,7 @@ std::optional<PortRange> parse_range(std::string_view text) {
   const auto first = parse_count(std::string(text.substr(0, dash)));
   const auto last =
       dash == std::string_view::npos ? first : parse_count(std::string(text.substr(dash + 1)));
-  if (!first.ok() || !last.ok() || *first == 0 || *first > *last || *last > kPortMax)
+  if (!first.ok() || !last.ok() || *first == 0 || *first > *last || *last > kMaxPort)
     return std::nullopt;
   return PortRange{*first, *last};
 }
@@ -69,8 +69,8 @@ Result<std::vector<Json>> parse_short(std::string_view text) {
                              : parse_range(text.substr(0, colon));
   if (!target || !published) return invalid(kForm);
   const bool is_chosen = published->first == 0;  // by the cluster
-  if (target->size() > kPortsMax)
-    return invalid("a service can have at most " + std::to_string(kPortsMax) + " ports");
+  if (target->size() > kMaxPorts)
+    return invalid("a service can have at most " + std::to_string(kMaxPorts) + " ports");
   if (!is_chosen && published->size() != target->size())
     return invalid("the two ranges must have the same length");
   std::vector<Json> ports;

@@ -47,8 +47,8 @@ struct Syntax::State {
   std::vector<FlagHelp> shown;
   std::vector<std::string> long_names{"--help"};
   std::vector<std::string>* arguments = nullptr;
-  size_t arguments_min = 0;
-  size_t arguments_max = 0;
+  size_t min_arguments = 0;
+  size_t max_arguments = 0;
   bool stops_at_first = false;
   bool wants_help = false;
 
@@ -243,8 +243,8 @@ void Syntax::refuse(std::string_view names, std::string_view why) {
 
 void Syntax::arguments(std::vector<std::string>& values, size_t min, size_t max) {
   state_->arguments = &values;
-  state_->arguments_min = min;
-  state_->arguments_max = max;
+  state_->min_arguments = min;
+  state_->max_arguments = max;
 }
 
 void Syntax::stop_at_first_argument() { state_->stops_at_first = true; }
@@ -268,9 +268,9 @@ std::optional<int> Syntax::parse() {
     return misuse("-H and --run-dir both select the daemon socket; use only one of them");
   if (const Status taken = state.take_all(); !taken.ok()) return misuse(taken.error().message);
   std::vector<std::string> rest = std::move(read).value();
-  if (rest.size() < state.arguments_min) return misuse("missing argument");
-  if (rest.size() > state.arguments_max)
-    return misuse("unexpected argument \"" + rest[state.arguments_max] + "\"");
+  if (rest.size() < state.min_arguments) return misuse("missing argument");
+  if (rest.size() > state.max_arguments)
+    return misuse("unexpected argument \"" + rest[state.max_arguments] + "\"");
   const auto empty = std::ranges::find(rest, "");
   // A command for a container can have empty arguments
   if (empty != rest.end() && !state.stops_at_first)

@@ -151,9 +151,9 @@ Result<std::vector<std::string>> read_env_file(const std::string& path) {
   return variables;
 }
 
-Result<std::string> read_input(const std::string& path, size_t bytes_max) {
-  return path == "-" ? os::read_rest(STDIN_FILENO, "standard input", bytes_max)
-                     : os::read_small_file(path, bytes_max);
+Result<std::string> read_input(const std::string& path, size_t max_bytes) {
+  return path == "-" ? os::read_rest(STDIN_FILENO, "standard input", max_bytes)
+                     : os::read_small_file(path, max_bytes);
 }
 
 Result<std::string> since_parameter(const std::string& text, WallTime now) {

@@ -43,7 +43,7 @@ std::map<std::string, std::string> key_values(const std::vector<std::string>& te
 Result<uint32_t> parse_mode(const KeyValue& field);
 
 // Reads at most this much of a file, or of standard input for "-". Errors: kNotFound, kIo.
-Result<std::string> read_input(const std::string& path, size_t bytes_max);
+Result<std::string> read_input(const std::string& path, size_t max_bytes);
 
 // Converts a duration such as "42m" to the time that long ago. Returns a time unchanged.
 Result<std::string> since_parameter(const std::string& text, WallTime now);

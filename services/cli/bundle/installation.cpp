@@ -11,7 +11,7 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
 #include "services/cli/args/cluster_settings.h"
@@ -47,7 +47,7 @@ class Installation {
   std::string label() const { return "edgeswarm.bundle." + manifest_.name; }
   Result<bool> is_due(const std::string& last_record, const char* owner) const;
   Result<std::vector<const Part*>> fitting(PartKind kind) const;
-  Result<std::string> bytes_of(const Part& part, size_t bytes_max) const;
+  Result<std::string> bytes_of(const Part& part, size_t max_bytes) const;
   Status load_images(const Part& part);
   Status load_all(const std::vector<const Part*>& archives);
   Status deploy(const Part& part);
@@ -95,9 +95,9 @@ Result<std::vector<const Part*>> Installation::fitting(PartKind kind) const {
   return parts;
 }
 
-Result<std::string> Installation::bytes_of(const Part& part, size_t bytes_max) const {
+Result<std::string> Installation::bytes_of(const Part& part, size_t max_bytes) const {
   ES_TRY(const auto source, bundle_.read(part));
-  return layers::read_all(*source, bytes_max);
+  return layers::read_all(*source, max_bytes);
 }
 
 // The daemon keeps nothing of a request that ends with an error.
@@ -162,8 +162,8 @@ Status Installation::run() {
   ES_TRY(const os::FileHandle lock,
          os::open_file(text_at(info, "/DockerRootDir"), O_RDONLY | O_DIRECTORY));
   flock(lock.get(), LOCK_EX);
-  const std::string folder = text_at(info, "/DockerRootDir") + "/bundles";
-  const std::string record_file = folder + "/" + manifest_.name;
+  const std::string directory = text_at(info, "/DockerRootDir") + "/bundles";
+  const std::string record_file = directory + "/" + manifest_.name;
   const auto last_record = os::read_small_file(record_file);
   if (!last_record.ok() && last_record.error().code != Errc::kNotFound) return last_record.error();
   ES_TRY(const bool is_due_here, is_due(last_record.ok() ? *last_record : "", "this node"));
@@ -180,7 +180,7 @@ Status Installation::run() {
   if (is_due_in_cluster) ES_CHECK(deploy_all(stacks));
   if (is_due_here) {
     if (!programs.empty()) ES_CHECK(replace_program(*programs.back(), text_at(info, "/Program")));
-    ES_CHECK(os::make_folders(folder, 0700));
+    ES_CHECK(os::make_directories(directory, 0700));
     ES_CHECK(os::write_file_atomically(record_file, record(), 0600));
   }
   const std::string title =

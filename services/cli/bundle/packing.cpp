@@ -83,7 +83,7 @@ Result<Content> pack_images(const std::string& path) {
   layers::HashedSource hashed(bytes);
   std::vector<Platform> platforms;
   Status scanned =
-      layers::scan_archive(hashed, images::kConfigBytesMax, [&](const std::string& text) {
+      layers::scan_archive(hashed, images::kMaxConfigBytes, [&](const std::string& text) {
         const Platform platform = images::read_image_config(text).value_or({}).platform;
         // Attestations have the form of images, for "unknown/unknown".
         if (platform.os == "linux" && std::ranges::count(platforms, platform) == 0)

@@ -7,7 +7,7 @@
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/images/reference.h"
@@ -17,14 +17,14 @@ namespace es::cli {
 
 namespace {
 
-std::string login_folder() {
-  if (const char* folder = std::getenv("DOCKER_CONFIG")) return folder;
+std::string login_directory() {
+  if (const char* directory = std::getenv("DOCKER_CONFIG")) return directory;
   const char* const home = std::getenv("HOME");
   return std::string(home != nullptr ? home : "/root") + "/.docker";
 }
 
 Result<Json> read_logins() {
-  const std::string path = login_folder() + "/config.json";
+  const std::string path = login_directory() + "/config.json";
   if (!os::exists(path)) return Json::object();
   ES_TRY(const std::string text, os::read_file(path, json::kMaxTextBytes));
   Json config = json::parse(text).value_or({});
@@ -46,8 +46,8 @@ Result<std::string> store_login(const std::string& registry, const std::string& 
     logins[registry == "docker.io" ? "https://index.docker.io/v1/" : registry]["auth"] =
         base64(user + ":" + password);
   config["auths"] = std::move(logins);
-  const std::string path = login_folder() + "/config.json";
-  ES_CHECK(os::make_folders(login_folder(), 0700));
+  const std::string path = login_directory() + "/config.json";
+  ES_CHECK(os::make_directories(login_directory(), 0700));
   ES_CHECK(os::write_file_atomically(path, json::print(config) + "\n", 0600));
   return path;
 }

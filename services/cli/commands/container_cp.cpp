@@ -69,14 +69,14 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
     return written;
   };
   if (to.path == "-") return download(STDOUT_FILENO);
-  const bool is_folder = to.path.ends_with('/') || os::exists(to.path + "/.");
-  ES_TRY(const os::FileHandle folder,
-         os::open_file(is_folder ? to.path : to.parent(), O_RDONLY | O_DIRECTORY));
+  const bool is_directory = to.path.ends_with('/') || os::exists(to.path + "/.");
+  ES_TRY(const os::FileHandle directory,
+         os::open_file(is_directory ? to.path : to.parent(), O_RDONLY | O_DIRECTORY));
   return through_pipe(download, [&](int pipe) {
     layers::FilePart archive{os::FileHandle(dup(pipe))};
     return layers::extract_tree(
-        archive, folder.get(), "", os::Links::kRefused, [&](layers::TarEntry& entry) {
-          if (!is_folder) entry.path.replace(0, entry.path.find('/'), to.name());
+        archive, directory.get(), "", os::Links::kRefused, [&](layers::TarEntry& entry) {
+          if (!is_directory) entry.path.replace(0, entry.path.find('/'), to.name());
           // They belong to this user, so a container must not choose set-ID bits.
           entry.uid = entry.gid = UINT32_MAX;
           entry.mode =
@@ -86,15 +86,15 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
 }
 
 Status copy_to_container(Engine& engine, const CopyPlace& from, const CopyPlace& to) {
-  const bool is_folder = from.path == "-" || to.path.ends_with('/') ||
+  const bool is_directory = from.path == "-" || to.path.ends_with('/') ||
                          engine.request(to.request("HEAD", to.path + "/")).ok();
-  http::ClientRequest request = to.request("PUT", is_folder ? to.path : to.parent());
+  http::ClientRequest request = to.request("PUT", is_directory ? to.path : to.parent());
   std::optional<layers::TreeArchive> archive;
   if (from.path == "-") {
     request.upload_fd = STDIN_FILENO;
   } else {
     ES_TRY(os::FileHandle top, os::open_file(from.path, O_PATH | O_NOFOLLOW));
-    archive.emplace(std::move(top), (is_folder ? from : to).name());
+    archive.emplace(std::move(top), (is_directory ? from : to).name());
     request.upload = [&archive] { return archive->next(); };
   }
   ES_CHECK(engine.request(std::move(request)));

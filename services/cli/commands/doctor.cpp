@@ -53,8 +53,8 @@ void check_daemon(Examination& exam) {
   if (!info.ok() && !exam.can_check("daemon")) return;
   if (!info.ok()) return exam.judge("daemon", info.error().message, {});
   exam.info = std::move(*info);
-  if (const std::string folder = text_at(exam.info, "/DockerRootDir"); folder.starts_with('/'))
-    exam.settings.data_dir = folder;
+  if (const std::string directory = text_at(exam.info, "/DockerRootDir"); directory.starts_with('/'))
+    exam.settings.data_dir = directory;
   exam.board.had_undervoltage |= flag_at(exam.info, "/Board/HadUndervoltage");
   exam.board.was_throttled |= flag_at(exam.info, "/Board/WasThrottled");
   const std::string state = text_at(exam.info, "/Swarm/LocalNodeState");

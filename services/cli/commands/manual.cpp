@@ -4,7 +4,7 @@
 
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/syntax.h"
@@ -56,7 +56,7 @@ Result<int> manual(Call& call) {
   syntax.arguments(words, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_CHECK(os::make_folders(words[0], 0755));
+  ES_CHECK(os::make_directories(words[0], 0755));
   std::string overview = page_head("edgeswarm", "Run containers on a small cluster of boards",
                                    "COMMAND [OPTIONS] [ARG...]") +
                          ".SH COMMANDS\n";

@@ -4,7 +4,7 @@
 #include "platform/linux/board/board.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
@@ -30,10 +30,10 @@ std::string default_hostname() {
   return "edgeswarm";
 }
 
-Status put_board_file(const std::string& folder, const BoardFile& file) {
-  const std::string path = folder + "/" + file.path;
+Status put_board_file(const std::string& directory, const BoardFile& file) {
+  const std::string path = directory + "/" + file.path;
   if (file.text.empty()) return os::remove_file(path);
-  ES_CHECK(os::make_folders(path.substr(0, path.rfind('/')), 0755));
+  ES_CHECK(os::make_directories(path.substr(0, path.rfind('/')), 0755));
   return os::write_file_atomically(path, file.text, file.mode);
 }
 
@@ -42,10 +42,10 @@ Status put_board_file(const std::string& folder, const BoardFile& file) {
 // Goes on after each error, so that somebody can still log in and correct it.
 Result<int> provision(Call& call) {
   std::string path;
-  std::string folder = "/run";
+  std::string directory = "/run";
   Syntax syntax(call, {"provision --config /boot/firmware/edgeswarm.conf"});
   declare_config(syntax, path);
-  syntax.text(folder, "output", "DIR", "Write the files below DIR (default /run)");
+  syntax.text(directory, "output", "DIR", "Write the files below DIR (default /run)");
   if (const auto code = syntax.parse()) return *code;
 
   if (path.empty()) path = kDefaultConfigFile;
@@ -59,7 +59,7 @@ Result<int> provision(Call& call) {
   if (sethostname(name.data(), name.size()) != 0)
     errors.push_back(os::os_error("cannot set the host name"));
   for (const BoardFile& file : board_files(settings.board)) {
-    if (const Status put = put_board_file(folder, file); !put.ok()) errors.push_back(put.error());
+    if (const Status put = put_board_file(directory, file); !put.ok()) errors.push_back(put.error());
   }
   for (const Error& error : errors)
     call.console.err("edgeswarm: " + one_line(error.message) + "\n");

@@ -10,8 +10,8 @@ namespace es::cli::compose {
 
 namespace {
 
-constexpr int kDefaultsDepthMax = 8;
-constexpr size_t kInsertedBytesMax = 8 << 20;
+constexpr int kMaxDefaultsDepth = 8;
+constexpr size_t kMaxInsertedBytes = 8 << 20;
 
 std::string_view take_name(std::string_view& text) {
   const auto end =
@@ -66,7 +66,7 @@ struct Interpolator {
     const bool has_colon = rest.starts_with(':') && rest.size() > 1;
     if (has_colon) rest.remove_prefix(1);
     const char sign = rest.empty() ? '=' : rest[0];
-    if (name.empty() || depth == kDefaultsDepthMax ||
+    if (name.empty() || depth == kMaxDefaultsDepth ||
         (!rest.empty() && sign != '-' && sign != '?' && sign != '+'))
       return value.wrong(
           "invalid use of $; write ${NAME} or ${NAME:-default} for a variable, and $$ for a dollar "
@@ -82,7 +82,7 @@ struct Interpolator {
     if (is_set) {
       value.text += found->second;
       inserted_bytes += found->second.size();
-      return inserted_bytes <= kInsertedBytesMax
+      return inserted_bytes <= kMaxInsertedBytes
                  ? Status()
                  : value.wrong("variables add more than 8 MiB to the file");
     }

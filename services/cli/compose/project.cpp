@@ -122,7 +122,7 @@ std::string Project::absolute(const std::string& path) const {
   const bool is_home = cut_at(path, '/').first == "~" && home != variables.end();
   const std::string whole = is_home                 ? home->second + path.substr(1)
                             : path.starts_with('/') ? path
-                                                    : folder + "/" + path;
+                                                    : directory + "/" + path;
   std::string clean;
   for (const std::string_view part : parts_of(whole, '/')) {
     if (part == "..") clean.resize(std::min(clean.rfind('/'), clean.size()));
@@ -151,17 +151,17 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
   char here[PATH_MAX];
   if (getcwd(here, sizeof here) == nullptr)
     return os::os_error("cannot find the working directory");
-  project.folder = here;
-  project.folder = project.absolute(paths.front() + "/..");
-  if (const std::string dotenv = project.folder + "/.env";
+  project.directory = here;
+  project.directory = project.absolute(paths.front() + "/..");
+  if (const std::string dotenv = project.directory + "/.env";
       os::exists(dotenv) && !os::exists(dotenv + "/.")) {
-    ES_TRY(const std::string text, os::read_file(dotenv, kFileBytesMax));
+    ES_TRY(const std::string text, os::read_file(dotenv, kMaxFileBytes));
     add_dotenv(text, project.variables);
   }
   for (char** one = environ; *one != nullptr; ++one)
     project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
   for (const std::string& path : paths) {
-    ES_TRY(const std::string text, read_input(path, kFileBytesMax + 1));
+    ES_TRY(const std::string text, read_input(path, kMaxFileBytes + 1));
     ES_CHECK(project.add_file(text, path == "-" ? "standard input" : path));
   }
   return project;

@@ -11,7 +11,7 @@ namespace es::cli::compose {
 
 struct Project {
   std::string name;    // of the stack
-  std::string folder;  // absolute; relative paths begin there
+  std::string directory;  // absolute; relative paths begin there
   Variables variables;
   Value document;
   std::vector<std::string> warnings;

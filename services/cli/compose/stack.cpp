@@ -12,11 +12,11 @@ namespace es::cli::compose {
 
 namespace {
 
-constexpr size_t kServiceNameMax = 63;
+constexpr size_t kMaxServiceName = 63;
 
 Status check_service_name(const Value& service, const std::string& name) {
   const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
-  if (name.size() <= kServiceNameMax && std::ranges::all_of(name, is_allowed) &&
+  if (name.size() <= kMaxServiceName && std::ranges::all_of(name, is_allowed) &&
       is_alphanumeric(name.front()) && is_alphanumeric(name.back()))
     return {};
   return service.wrong(
@@ -52,7 +52,7 @@ Result<Json> network_spec(const Project& project, const Value& network) {
 
 Result<std::string> content_of(const Project& project, const Value& file) {
   if (file["content"]) return file["content"].text;
-  if (file["file"]) return os::read_file(project.absolute(file["file"].text), kFileBytesMax);
+  if (file["file"]) return os::read_file(project.absolute(file["file"].text), kMaxFileBytes);
   if (!file["environment"])
     return invalid("needs one of the keys file, environment, content and external");
   const auto variable = project.variables.find(file["environment"].text);

@@ -19,9 +19,9 @@ namespace {
 
 using enum Value::Kind;
 
-constexpr size_t kTreeBytesMax = 16 << 20;  // in memory
-constexpr size_t kNestingMax = 32;
-constexpr size_t kChildrenMax = 4'096;
+constexpr size_t kMaxTreeBytes = 16 << 20;  // in memory
+constexpr size_t kMaxNesting = 32;
+constexpr size_t kMaxChildren = 4'096;
 
 std::string text_from(const yaml_char_t* text) {
   return text == nullptr ? "" : reinterpret_cast<const char*>(text);
@@ -71,9 +71,9 @@ class YamlReader {
   // Counts a value before it is copied.
   Status spend(const Value& value, size_t depth) {
     bytes_ += sizeof value + value.key.size() + value.text.size();
-    if (bytes_ > kTreeBytesMax)
+    if (bytes_ > kMaxTreeBytes)
       return wrong("the file has too many values, or its aliases repeat too many");
-    if (depth > kNestingMax) return wrong("values are nested more than 32 levels deep");
+    if (depth > kMaxNesting) return wrong("values are nested more than 32 levels deep");
     for (const Value& child : value.children) ES_CHECK(spend(child, depth + 1));
     return {};
   }
@@ -120,7 +120,7 @@ class YamlReader {
       ES_CHECK(advance());
       if (event_.type == YAML_SEQUENCE_END_EVENT) return {};
       if (event_.type == YAML_MAPPING_END_EVENT) return merge(value, keys);
-      if (value.children.size() == kChildrenMax)
+      if (value.children.size() == kMaxChildren)
         return wrong("a list or mapping has more than 4096 entries");
       Value key;
       if (value.kind == kMap) {
@@ -214,7 +214,7 @@ std::string Value::say(std::string_view sentence) const {
 }
 
 Result<Value> read_yaml(std::string_view text, const std::string& file) {
-  if (text.size() > kFileBytesMax) return invalid(file + " is larger than 1 MiB");
+  if (text.size() > kMaxFileBytes) return invalid(file + " is larger than 1 MiB");
   Value document;
   ES_CHECK(YamlReader(text, file).read(document));
   add_paths(document);

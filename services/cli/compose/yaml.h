@@ -12,7 +12,7 @@
 
 namespace es::cli::compose {
 
-constexpr size_t kFileBytesMax = 1 << 20;
+constexpr size_t kMaxFileBytes = 1 << 20;
 
 struct Value {
   enum class Kind : uint8_t { kNull, kText, kList, kMap };

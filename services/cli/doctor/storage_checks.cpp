@@ -25,37 +25,37 @@ constexpr int64_t kSlowSyncMs = 100;
 constexpr size_t kSyncs = 9;
 constexpr std::chrono::seconds kSyncPatience(3);
 
-// The data directory, or the folder in which the daemon would create it.
-std::string existing_folder(std::string path) {
+// The data directory, or the directory in which the daemon would create it.
+std::string existing_directory(std::string path) {
   while (!path.empty() && !os::exists(path)) path.resize(path.rfind('/'));
   return path.empty() ? "/" : path;
 }
 
-std::string disk_trouble(const std::string& folder, const struct statfs& disk,
+std::string disk_trouble(const std::string& directory, const struct statfs& disk,
                          uint64_t free_bytes) {
   constexpr uint32_t kExfatMagic = 0x2011bab0;
   const auto type = static_cast<uint32_t>(disk.f_type);
   if ((disk.f_flags & ST_RDONLY) != 0)
-    return folder + " is read-only; look for errors of the card in `dmesg`, and run fsck";
+    return directory + " is read-only; look for errors of the card in `dmesg`, and run fsck";
   if (type == TMPFS_MAGIC || type == RAMFS_MAGIC)
-    return folder +
+    return directory +
            " is in memory, so this node forgets its cluster when it boots; set data-dir "
            "to a directory on a disk";
   if (type == MSDOS_SUPER_MAGIC || type == kExfatMagic || type == OVERLAYFS_SUPER_MAGIC ||
       type == NFS_SUPER_MAGIC)
-    return "the file system of " + folder + " cannot hold containers; use ext4";
+    return "the file system of " + directory + " cannot hold containers; use ext4";
   if (free_bytes >= kLeastFreeBytes && (disk.f_files == 0 || disk.f_ffree >= kLeastFreeFiles))
     return {};
-  return folder + " has room for only " +
+  return directory + " has room for only " +
          (free_bytes < kLeastFreeBytes ? human_size(free_bytes)
                                        : std::to_string(disk.f_ffree) + " more files") +
          "; run `edgeswarm image prune --all`, or use a larger card";
 }
 
 // As a commit does: it overwrites one block, and waits for the disk. Returns the median.
-Result<int64_t> time_to_sync_us(const std::string& folder) {
+Result<int64_t> time_to_sync_us(const std::string& directory) {
   using Clock = std::chrono::steady_clock;
-  const os::FileHandle file(open(folder.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
+  const os::FileHandle file(open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
   const std::string block(4'096, 'x');
   std::vector<int64_t> times_us;
   for (const auto first = Clock::now();
@@ -63,16 +63,16 @@ Result<int64_t> time_to_sync_us(const std::string& folder) {
     const auto began = Clock::now();
     if (!file || pwrite(file.get(), block.data(), block.size(), 0) < 0 ||
         fdatasync(file.get()) != 0)
-      return os::os_error("cannot write to " + folder);
+      return os::os_error("cannot write to " + directory);
     const int64_t took_us = (Clock::now() - began) / std::chrono::microseconds(1);
     times_us.insert(std::ranges::upper_bound(times_us, took_us), took_us);
   }
   return times_us[times_us.size() / 2];
 }
 
-void check_sync(Examination& exam, const std::string& folder) {
+void check_sync(Examination& exam, const std::string& directory) {
   if (!exam.can_check("time to sync")) return;
-  const auto took_us = time_to_sync_us(folder);
+  const auto took_us = time_to_sync_us(directory);
   if (!took_us.ok())
     return exam.judge("time to sync", took_us.error().message + "; check the disk", {});
   const int64_t took_ms = (*took_us + 999) / 1'000;
@@ -87,13 +87,13 @@ void check_sync(Examination& exam, const std::string& folder) {
 }  // namespace
 
 void check_storage(Examination& exam) {
-  const std::string folder = existing_folder(exam.settings.data_dir);
+  const std::string directory = existing_directory(exam.settings.data_dir);
   struct statfs disk{};
-  if (statfs(folder.c_str(), &disk) != 0)
-    return exam.judge("disk", os::os_error("cannot examine " + folder).message, {});
+  if (statfs(directory.c_str(), &disk) != 0)
+    return exam.judge("disk", os::os_error("cannot examine " + directory).message, {});
   const uint64_t free_bytes = disk.f_bavail * static_cast<uint64_t>(disk.f_bsize);
-  exam.judge("disk", disk_trouble(folder, disk, free_bytes),
-             folder + " has " + human_size(free_bytes) + " free");
+  exam.judge("disk", disk_trouble(directory, disk, free_bytes),
+             directory + " has " + human_size(free_bytes) + " free");
   if (const Card& card = exam.board.card; !card.kind.empty()) {
     exam.judge(
         "card", board::card_trouble(exam.board),
@@ -102,7 +102,7 @@ void check_storage(Examination& exam) {
                  ? " does not report its wear"
                  : " has used up to " + std::to_string(card.wear_percent) + " % of its life"));
   }
-  if ((disk.f_flags & ST_RDONLY) == 0) check_sync(exam, folder);
+  if ((disk.f_flags & ST_RDONLY) == 0) check_sync(exam, directory);
 }
 
 }  // namespace es::cli

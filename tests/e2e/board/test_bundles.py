@@ -26,7 +26,7 @@ OTHER = "arm/v7"  # than the machine that runs the tests
 @pytest.fixture(scope="module")
 def lab(lab):
     lab.form(("m1", "m2"), ("w1",), with_image=False)
-    lab.key = os.path.join(lab.folder, "field.key")
+    lab.key = os.path.join(lab.directory, "field.key")
     lab.config = lab.write("edgeswarm.conf", laptop(lab, "key", lab.key).stdout)
     lab.write("greeting", "hello")
     lab.stack = lab.write("compose.yaml", STACK)
@@ -40,7 +40,7 @@ def laptop(lab, *words, version="1"):
 
 
 def create(lab, name, *words, version="1", key=None):
-    path = os.path.join(lab.folder, name)
+    path = os.path.join(lab.directory, name)
     done = laptop(lab, "create", "--key", key or lab.key, *words, path, version=version)
     assert (done.returncode, done.stderr) == (0, "")
     return path
@@ -130,7 +130,7 @@ def test_refused(lab):
 
 def test_openssl(lab):
     """Openssl makes a key for bundles, and verifies one."""
-    key = os.path.join(lab.folder, "openssl.key")
+    key = os.path.join(lab.directory, "openssl.key")
     subprocess.run(["openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "group:P-256", "-out", key], check=True)
     first, manifest, last, _ = pathlib.Path(create(lab, "o.bundle", "-i", lab.image(), key=key)).read_bytes().split(b"\n", 3)
     signature = lab.write("signature", base64.b64decode(last.split()[1]))
@@ -141,7 +141,7 @@ def test_openssl(lab):
 def test_not_packed(lab):
     """Secrets and files that are not what they should be stay out of a bundle."""
     stack = lab.write("secret.yaml", "services: {a: {image: a, secrets: [s]}}\nsecrets: {s: {file: ./greeting}}")
-    path = os.path.join(lab.folder, "none.bundle")
+    path = os.path.join(lab.directory, "none.bundle")
     for words, reason in ((("-s", f"a={stack}"), "cannot contain secrets"), (("-i", lab.stack), lab.stack),
                           (("-p", "/bin/true"), "is not an edgeswarm")):
         assert reason in laptop(lab, "create", "-k", lab.key, *words, path).stderr
@@ -151,7 +151,7 @@ def test_not_packed(lab):
 def test_program(lab):
     """The program is replaced by a newer one for this processor, and tasks keep running."""
     board = lab["w1"]
-    board.binary = os.path.join(board.folder, "edgeswarm")
+    board.binary = os.path.join(board.directory, "edgeswarm")
     subprocess.run(["strip", "-o", board.binary, lab.binary], check=True)
     board.stop_daemon()
     board.start_daemon()

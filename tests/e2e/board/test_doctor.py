@@ -88,11 +88,11 @@ def test_stopped(lab):
 def test_disk(lab):
     """A data directory in memory, or read-only."""
     board = lab["w1"]
-    folder = os.path.join(board.folder, "other")
-    file = lab.write("w1.conf", f"data-dir = {folder}/data\n")
-    os.mkdir(folder)
+    directory = os.path.join(board.directory, "other")
+    file = lab.write("w1.conf", f"data-dir = {directory}/data\n")
+    os.mkdir(directory)
     for options, text in (("rw", "is in memory"), ("remount,ro", "is read-only")):
-        board.machine.run("mount", "-t", "tmpfs", "-o", options, "none", folder)
+        board.machine.run("mount", "-t", "tmpfs", "-o", options, "none", directory)
         assert text in examine(board, "--config", file, ignored=())["disk"]
 
 

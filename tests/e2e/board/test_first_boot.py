@@ -13,7 +13,7 @@ class Systemd:
 
     def __init__(self, board, watchdog_us):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-        self.socket.bind(os.path.join(board.folder, "notify"))
+        self.socket.bind(os.path.join(board.directory, "notify"))
         self.socket.setblocking(False)
         board.stop_daemon()
         board.environment = {"NOTIFY_SOCKET": self.socket.getsockname(), "WATCHDOG_USEC": str(watchdog_us)}
@@ -113,9 +113,9 @@ def test_watchdog(lab):
 def test_own_crun(lab):
     """A crun beside the program comes first, unless another user owns it."""
     board = lab["m2"]
-    board.binary = os.path.join(board.folder, "edgeswarm")
+    board.binary = os.path.join(board.directory, "edgeswarm")
     os.link(lab.binary, board.binary)
-    crun = shutil.copy(shutil.which("crun"), board.folder)
+    crun = shutil.copy(shutil.which("crun"), board.directory)
     for owner, expected in ((65534, shutil.which("crun")), (0, crun)):
         os.chown(crun, owner, 0)
         board.stop_daemon()
@@ -142,13 +142,13 @@ def test_shown(lab):
 
 def test_provision(lab):
     """Provision applies the correct lines of a file with a wrong one."""
-    board, folder = lab["m1"], pathlib.Path(lab.folder, "provisioned")
+    board, directory = lab["m1"], pathlib.Path(lab.directory, "provisioned")
     file = lab.write("board.conf", "hostname = pi-attic\nadress = 10.0.0.2/8\nwifi-ssid = a\nwifi-password = hush hush\n")
-    done = board.on_board("provision", "--config", file, "--output", str(folder))
+    done = board.on_board("provision", "--config", file, "--output", str(directory))
     assert (done.returncode, done.stderr) == (1, f'edgeswarm: {file}: line 2: unknown key "adress"; did you mean address?\n')
     assert board.machine.run("hostname").stdout == "pi-attic\n"
-    wifi = folder / "edgeswarm-board/wpa_supplicant.conf"
+    wifi = directory / "edgeswarm-board/wpa_supplicant.conf"
     assert (wifi.stat().st_mode & 0o777, "hush hush" in wifi.read_text()) == (0o600, True)
-    assert board.on_board("provision", "--config", "/dev/null", "--output", str(folder)).returncode == 0
+    assert board.on_board("provision", "--config", "/dev/null", "--output", str(directory)).returncode == 0
     assert "edgeswarm" in board.machine.run("hostname").stdout
     assert not wifi.exists()

@@ -58,12 +58,12 @@ def refused(done, what):
 def test_hostile_archives(lab):
     """Broken and hostile archives are refused, with a one-line error each."""
     board = lab["m1"]
-    outside = os.path.join(lab.folder, "outside")
+    outside = os.path.join(lab.directory, "outside")
     with open(lab.image(), "rb") as file:
         good = file.read()
     told = []
     for name, data in archives.bad_archives(good, outside).items():
-        path = os.path.join(lab.folder, "bad.tar")
+        path = os.path.join(lab.directory, "bad.tar")
         with open(path, "wb") as file:
             file.write(data)
         done = board.call("image", "load", "-i", path)
@@ -80,7 +80,7 @@ def test_hostile_archives(lab):
 def test_device_nodes(lab):
     """A layer with device nodes gives no access to the host's devices."""
     board = lab["m1"]
-    path = os.path.join(lab.folder, "devices.tar")
+    path = os.path.join(lab.directory, "devices.tar")
     with open(path, "wb") as file:
         file.write(archives.with_layer(archives.member("disk", archives.tarfile.BLKTYPE,
                                                        device=(254, 0), mode=0o666),
@@ -129,13 +129,13 @@ def test_stalled_uploads(lab):
 
 def test_bomb(lab):
     """A layer of 64 GB of zeros in 64 MB is stopped before the disk is full."""
-    path = os.path.join(lab.folder, "bomb.tar")
+    path = os.path.join(lab.directory, "bomb.tar")
     with open(path, "wb") as file:
         file.write(archives.bomb(64 << 30))
-    free_before = os.statvfs(lab.folder).f_bavail
+    free_before = os.statvfs(lab.directory).f_bavail
     done = lab["m1"].call("image", "load", "-i", path, timeout=120)
     refused(done, "a bomb")
-    used = (free_before - os.statvfs(lab.folder).f_bavail) * os.statvfs(lab.folder).f_frsize
+    used = (free_before - os.statvfs(lab.directory).f_bavail) * os.statvfs(lab.directory).f_frsize
     assert used < 1 << 30, f"{used >> 20} MiB more in use"
     os.unlink(path)
     unchanged(lab)

@@ -73,9 +73,9 @@ def test_on_worker(lab):
 
 def test_no_daemon(lab):
     """Without a daemon: one line that says so and what to do."""
-    done = subprocess.run([lab.binary, "--run-dir", os.path.join(lab.folder, "nowhere"), "service",
+    done = subprocess.run([lab.binary, "--run-dir", os.path.join(lab.directory, "nowhere"), "service",
                            "ls"], capture_output=True, text=True)
-    one_line(done, 1, "daemon", os.path.join(lab.folder, "nowhere"))
+    one_line(done, 1, "daemon", os.path.join(lab.directory, "nowhere"))
 
 
 def test_daemon_flags(lab):

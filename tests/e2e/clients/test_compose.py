@@ -17,7 +17,7 @@ pytestmark = pytest.mark.docker(26)
 def lab(lab):
     lab.form(("m1",), ())
     lab.write("variables", "# a comment\nZ=0\nM=from a file\n")
-    lab.file = shutil.copy(f"{ROOT}/tests/lib/every_key.yaml", lab.folder)
+    lab.file = shutil.copy(f"{ROOT}/tests/lib/every_key.yaml", lab.directory)
     return lab
 
 
@@ -81,7 +81,7 @@ def test_completion(lab):
     """Bash, fish and zsh complete commands, flags and names."""
     board = lab["m1"]
     board.es("service", "create", "-d", "--replicas", "0", "--name", "weather", "busybox")
-    environment = {"PATH": f"{lab.folder}:{os.environ['PATH']}", "HOME": lab.folder, "EDGESWARM_HOST": f"unix://{board.socket_path}"}
+    environment = {"PATH": f"{lab.directory}:{os.environ['PATH']}", "HOME": lab.directory, "EDGESWARM_HOST": f"unix://{board.socket_path}"}
     for line, wanted in (("stack dep", "deploy"), ("service create --with", "--with-registry-auth"), ("service ps wea", "weather")):
         for shell, script in (
                 ("bash", f"source <(edgeswarm completion bash); COMP_LINE='edgeswarm {line}'; COMP_POINT=${{#COMP_LINE}}; "
@@ -98,8 +98,8 @@ def test_completion(lab):
 
 def test_manual(lab):
     """Groff reads every manual page without a warning."""
-    subprocess.run([lab.binary, "manual", f"{lab.folder}/man"], check=True)
-    done = subprocess.run(["groff", "-k", "-man", "-ww", "-Tutf8", "-P-cbou", *glob.glob(f"{lab.folder}/man/*")],
+    subprocess.run([lab.binary, "manual", f"{lab.directory}/man"], check=True)
+    done = subprocess.run(["groff", "-k", "-man", "-ww", "-Tutf8", "-P-cbou", *glob.glob(f"{lab.directory}/man/*")],
                           capture_output=True, text=True, check=True)
     assert done.stderr == ""
     for text in ("--compose-file", "--registry-mirror"):

@@ -22,8 +22,8 @@ def lab(lab):
 class Following:
     """A docker client that keeps printing."""
     def __init__(self, board, *words):
-        self._path = os.path.join(board.folder, "followed")
-        environment = {**os.environ, "DOCKER_HOST": f"unix://{board.socket_path}", "DOCKER_CONFIG": board.folder}
+        self._path = os.path.join(board.directory, "followed")
+        environment = {**os.environ, "DOCKER_HOST": f"unix://{board.socket_path}", "DOCKER_CONFIG": board.directory}
         with open(self._path, "w") as out:
             self._process = subprocess.Popen(["docker", *words], stdout=out, stderr=out, env=environment)
 

@@ -13,7 +13,7 @@ STAYS = "trap exit TERM; sleep 1d & wait"
 
 @pytest.fixture(scope="module")
 def lab(lab):
-    lab.board("m1", "--node-generic-resource", "radio=1", "--certs-dir", f"{lab.folder}/certs.d")
+    lab.board("m1", "--node-generic-resource", "radio=1", "--certs-dir", f"{lab.directory}/certs.d")
     lab.board("w1")
     return lab
 

@@ -88,7 +88,7 @@ def test_service_lists(lab):
 
 
 def load(lab, count):
-    path = f"{lab.folder}/labels.tar"
+    path = f"{lab.directory}/labels.tar"
     with open(path, "wb") as file:
         file.write(archives.archive_of(archives.tar_of([]), labels=labels(count)))
     with Pings(lab["m1"]) as pings:

@@ -25,11 +25,11 @@ def with_program(name):
 
 def play(lab, tasks):
     """Runs a playbook on this machine, which needs no SSH."""
-    path = os.path.join(lab.folder, "playbook.json")
+    path = os.path.join(lab.directory, "playbook.json")
     with open(path, "w") as file:
         json.dump([{"hosts": "localhost", "connection": "local", "gather_facts": False, "tasks": tasks}], file)
     done = subprocess.run(["ansible-playbook", "-i", "localhost,", path], capture_output=True, text=True, timeout=120,
-                          env={**os.environ, "HOME": lab.folder, "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
+                          env={**os.environ, "HOME": lab.directory, "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
                                "ANSIBLE_LOCALHOST_WARNING": "false"})
     assert done.returncode == 0, (done.stdout + done.stderr)[-2000:]
 
@@ -73,16 +73,16 @@ def test_prometheus(lab):
     lab["m1"].es("service", "create", "-d", "--name", "metrics", "--mode", "global", "--network", "host", "busybox",
                  "sleep", "1d")
     lab["m1"].wait_running("metrics", 2)
-    folder = os.path.join(lab.folder, "prometheus")
-    os.makedirs(folder)
-    config, log = os.path.join(folder, "prometheus.yml"), os.path.join(folder, "log")
+    directory = os.path.join(lab.directory, "prometheus")
+    os.makedirs(directory)
+    config, log = os.path.join(directory, "prometheus.yml"), os.path.join(directory, "log")
     with open(config, "w") as file:
         json.dump({"scrape_configs": [
             {"job_name": role, "dockerswarm_sd_configs": [
                 {"host": f"unix://{lab['m1'].socket_path}", "role": role, "port": 9100, "refresh_interval": "1s"}]}
             for role in ("services", "tasks", "nodes")]}, file)
     with open(log, "w") as output:
-        server = subprocess.Popen(["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder}/data",
+        server = subprocess.Popen(["prometheus", f"--config.file={config}", f"--storage.tsdb.path={directory}/data",
                                    f"--web.listen-address=127.0.0.1:{PROMETHEUS_PORT}"], stdout=output, stderr=output)
     try:
         wait_for("both nodes in Prometheus", lambda: nodes_found() == {"m1", "w1"}, 30)

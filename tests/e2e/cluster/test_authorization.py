@@ -46,7 +46,7 @@ def test_removed_manager(lab):
     """No node obeys the certificate of a demoted or removed manager, not even after a restart."""
     manager, gone = lab["m1"], lab["m3"]
     node_id = manager.nodes()["m3"]["ID"]
-    identity = os.path.join(lab.folder, "m3.pem")
+    identity = os.path.join(lab.directory, "m3.pem")
     shutil.copy2(os.path.join(gone.data_dir, "node.pem"), identity)  # its role is manager
     targets = [lab["w1"], lab["w2"], lab["m1"], lab["m2"]]
     manager.es("node", "demote", "m3")
@@ -82,7 +82,7 @@ def test_heaps(lab):
     manager = lab["m1"]
     machine = lab.lan.machine
     stranger = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "heaps", manager.ip, "64000", timeout=300))
-    identity = os.path.join(lab.folder, "w2.pem")
+    identity = os.path.join(lab.directory, "w2.pem")
     shutil.copy2(os.path.join(lab["w2"].data_dir, "node.pem"), identity)
     member = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "heaps", manager.ip, "3500000", identity, timeout=300))
     assert manager.answers(), ("m1 to answer", manager.log_tail(5))

@@ -73,7 +73,7 @@ def converged(board):
 
 
 def containers_have_tasks(board, boards):
-    """Fails if a container runs without a task, or if a forgotten task has left a folder."""
+    """Fails if a container runs without a task, or if a forgotten task has left a directory."""
     tasks = board.get("/tasks")
     names = board.node_names()
     known = {task["ID"] for task in tasks}
@@ -86,14 +86,14 @@ def containers_have_tasks(board, boards):
             raise Failed(f"{one.name} runs {sorted(runs - wanted)} besides, and not "
                          f"{sorted(wanted - runs)}")
         if set(one.task_ids()) - known:
-            raise Failed(f"{one.name} has folders of {sorted(set(one.task_ids()) - known)}")
+            raise Failed(f"{one.name} has directories of {sorted(set(one.task_ids()) - known)}")
     return True
 
 
 def judge(history):
-    folder = os.path.join(ROOT, "build/test-logs")
-    os.makedirs(folder, exist_ok=True)
-    path = os.path.join(folder, f"chaos-{SEED}.history")
+    directory = os.path.join(ROOT, "build/test-logs")
+    os.makedirs(directory, exist_ok=True)
+    path = os.path.join(directory, f"chaos-{SEED}.history")
     history.write(path)
     judged = subprocess.run([f"{ROOT}/build/{PRESET}/tests/judge", path], capture_output=True, text=True, timeout=300,
                             check=False)

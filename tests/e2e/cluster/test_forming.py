@@ -103,20 +103,20 @@ def words_of_join(lab, board, words, stdin):
 def is_socket(path):
     try:
         return os.readlink(path).startswith("socket:")
-    except FileNotFoundError:  # it was closed after the folder was read
+    except FileNotFoundError:  # it was closed after the directory was read
         return False
 
 
 def has_socket(pid):
-    folder = f"/proc/{pid}/fd"
-    return any(is_socket(os.path.join(folder, name)) for name in os.listdir(folder))
+    directory = f"/proc/{pid}/fd"
+    return any(is_socket(os.path.join(directory, name)) for name in os.listdir(directory))
 
 
 def test_token_unseen(lab):
     """A join token never shows in the process list."""
     manager, board = lab["m1"], lab["w2"]
     token = manager.es("join-token", "-q", "worker")
-    path = os.path.join(lab.folder, "token")
+    path = os.path.join(lab.directory, "token")
     with open(path, "w") as file:
         file.write(token + "\n")
     for words, stdin in (([token], ""), (["--token", token], ""), ([f"--token={token}"], ""),
@@ -176,7 +176,7 @@ def test_no_cluster(lab):
 
 
 def test_one_host(lab):
-    """Several daemons on one host, each with its own folders and network."""
+    """Several daemons on one host, each with its own directories and network."""
     power_off_all(lab)
     host = Machine("one-host")
     try:
@@ -203,8 +203,8 @@ def test_one_host(lab):
         power_off_all(lab)
 
 
-def test_one_folder(lab):
-    """A second daemon on the same data folder reports this and exits."""
+def test_one_directory(lab):
+    """A second daemon on the same data directory reports this and exits."""
     board = lab.board("solo")
     second = board.machine.run(lab.binary, "daemon", "--data-dir", board.data_dir, "--run-dir",
                                board.run_dir + "2", check=False,
@@ -212,5 +212,5 @@ def test_one_folder(lab):
     assert second.returncode == 1, str(second.returncode)
     last = second.stderr.strip().splitlines()[-1]
     if board.data_dir not in last or "--data-dir" not in last:
-        raise Failed(f"expected a line that names the folder and the flag, saw: {last}")
+        raise Failed(f"expected a line that names the directory and the flag, saw: {last}")
     assert board.answers(), "expected the first daemon to go on"

@@ -46,7 +46,7 @@ def expect_clean(board):
     test."""
     assert board.get("/info")["Swarm"]["LocalNodeState"] == "inactive", board.get("/info")["Swarm"]
     assert not board.shims(), ("no container", board.watched_tasks())
-    wait_for("no mount and no folder of a task", lambda: not board.mounts() and not board.task_ids(), 5)
+    wait_for("no mount and no directory of a task", lambda: not board.mounts() and not board.task_ids(), 5)
     wait_for("the image to be free", lambda: board.call("image", "rm", "busybox").returncode == 0, 5)
     board.es("image", "load", "-q", "-i", board.lab.image())
 
@@ -155,21 +155,21 @@ def test_job(lab):
     board = lab["w1"]
     board.es("init")
     board.es("service", "create", "--detach", "--name", "job", "--mode", "replicated-job", "--stop-grace-period", "1s",
-             "--mount", f"type=bind,source={board.folder},target=/out",
+             "--mount", f"type=bind,source={board.directory},target=/out",
              *shell("echo run >> /out/runs; while [ ! -e /out/end ]; do sleep 0.05; done"))
     wait_for("the job to run", lambda: [task["Status"]["State"] for task in board.tasks("job")] == ["running"])
     order(board, "slow 500")
     with ThreadPoolExecutor(1) as pool:
         forced = pool.submit(board.es, "init", "--force-new-cluster")
         wait_for("the old member to be gone", lambda: board.get("/info")["Swarm"]["LocalNodeState"] != "active", pause=0.01)
-        open(f"{board.folder}/end", "w").close()
+        open(f"{board.directory}/end", "w").close()
         wait_for("the job to end", lambda: not board.shims(), 5, pause=0.01)
         assert not forced.done(), "expected the new cluster not to be there yet"
         order(board, "")
         forced.result()
     wait_for("the job to be complete",
              lambda: [task["Status"]["State"] for task in board.tasks("job")] == ["complete"], 20)
-    with open(f"{board.folder}/runs") as file:
+    with open(f"{board.directory}/runs") as file:
         assert file.read() == "run\n", "expected one run"
     board.es("leave", "--force")
     expect_clean(board)
@@ -183,7 +183,7 @@ def test_removal(lab):
     worker.kill_daemon()
     assert len(worker.shims()) == 1
     worker.start_daemon()
-    wait_for("no container and no folder", lambda: not worker.shims() and not worker.task_ids(), 15)
+    wait_for("no container and no directory", lambda: not worker.shims() and not worker.task_ids(), 15)
     worker.es("leave")
 
 

@@ -19,7 +19,7 @@ def fresh_swarm(lab):
     """Each test starts with a new cluster, because the last one had a copied card."""
     for board in lab.boards.values():
         board.power_off()
-        shutil.rmtree(board.folder)
+        shutil.rmtree(board.directory)
     lab.boards.clear()
     lab.form()
 

@@ -87,10 +87,10 @@ def test_resume(lab):
 
 def test_save(lab):
     """Skopeo reads a saved copy in both formats, and it loads with the same ID."""
-    board, path = lab["w2"], f"{lab.folder}/saved.tar"
+    board, path = lab["w2"], f"{lab.directory}/saved.tar"
     for client, kind in ((board.docker, "docker-archive"), (board.es, "oci-archive")):
         client("save", "-o", path, "notes:1")
-        subprocess.run(["skopeo", "--insecure-policy", "copy", "-q", f"{kind}:{path}", f"dir:{lab.folder}/{kind}"], check=True)
+        subprocess.run(["skopeo", "--insecure-policy", "copy", "-q", f"{kind}:{path}", f"dir:{lab.directory}/{kind}"], check=True)
     lab["w6"].docker("load", "-i", path)
     assert lab["w6"].get("/images/notes:1/json")["Id"] == lab["m1"].get("/images/notes:1/json")["Id"]
     board.expect_refusal("No such image", "save", "-o", path + "2", "nothing")

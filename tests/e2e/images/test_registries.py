@@ -112,13 +112,13 @@ cat /etc/ssl/certs/ca-certificates.crt root.crt >bundle.pem
 def test_web(lab):
     """As on the web: a name from DNS, a chain to the system's authorities, TLS 1.3 and 1.2."""
     board, switch = lab.board("online"), lab.lan.machine
-    subprocess.run(["sh", "-ec", CHAIN], cwd=lab.folder, check=True, capture_output=True)
-    board.machine.run("mount", "--bind", f"{lab.folder}/bundle.pem", "/etc/ssl/certs/ca-certificates.crt")
+    subprocess.run(["sh", "-ec", CHAIN], cwd=lab.directory, check=True, capture_output=True)
+    board.machine.run("mount", "--bind", f"{lab.directory}/bundle.pem", "/etc/ssl/certs/ca-certificates.crt")
     switch.run("ip", "addr", "add", "192.0.2.1", "dev", "br0")
     switch.start("python3", "-c", NAME_SERVER, SWITCH_ADDRESS, output=subprocess.DEVNULL)
     wait_for("the name server", lambda: switch.run("ss", "-Huln", "sport = 53").stdout)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(f"{lab.folder}/server.pem")
+    tls.load_cert_chain(f"{lab.directory}/server.pem")
     hub = ScriptedRegistry(lab, 443, tls)
     with name_servers_of(board, f"nameserver {SWITCH_ADDRESS}\n"):
         for tls.maximum_version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2):

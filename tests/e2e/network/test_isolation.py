@@ -54,7 +54,7 @@ def lab(lab):
                                    f"127.0.0.1:{PORT}:{PORT}/udp", *STAYS)
     lab.strangers = [start_everywhere(lab, "web", "--network", "front", *STAYS),
                      start_everywhere(lab, "alone", *STAYS)]
-    lab.log = open(os.path.join(lab.folder, "arrived"), "a")
+    lab.log = open(os.path.join(lab.directory, "arrived"), "a")
     lab.targets = virtual_addresses(lab["m1"], "db")
     lab.node_addresses = []
     for name, task in lab.victims.items():

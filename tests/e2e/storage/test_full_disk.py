@@ -18,10 +18,10 @@ PADDING = "PADDING=" + "x" * 60_000
 def lab(lab, request):
     """Gives each manager its own file system for data. Images need 64 MiB of free space."""
     for name in MANAGERS:
-        folder = os.path.join(lab.folder, name, "data")
-        os.makedirs(folder)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128m,mode=700", "tmpfs", folder], check=True)
-        request.addfinalizer(functools.partial(subprocess.run, ["umount", "-l", folder], check=False))
+        directory = os.path.join(lab.directory, name, "data")
+        os.makedirs(directory)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=128m,mode=700", "tmpfs", directory], check=True)
+        request.addfinalizer(functools.partial(subprocess.run, ["umount", "-l", directory], check=False))
     lab.form(MANAGERS, ("w1",))
     return lab
 

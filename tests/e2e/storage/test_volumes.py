@@ -92,10 +92,10 @@ def test_anonymous(lab):
 
 
 def test_options(lab):
-    """Options make a volume a folder of the node, or a tmpfs."""
-    board, folder = lab["m1"], os.path.join(lab.folder, "usb")
-    os.mkdir(folder)
-    expect_output(board.es, f"src=usb,dst=/d,volume-opt=type=none,volume-opt=o=bind,volume-opt=device={folder}",
+    """Options make a volume a directory of the node, or a tmpfs."""
+    board, directory = lab["m1"], os.path.join(lab.directory, "usb")
+    os.mkdir(directory)
+    expect_output(board.es, f"src=usb,dst=/d,volume-opt=type=none,volume-opt=o=bind,volume-opt=device={directory}",
                   "touch /d/kept")
     board.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "-o", "o=size=1m,noexec", "ram")
     expect_output(board.docker, "src=ram,dst=/etc", "echo shared >/etc/x; ls /etc/passwd", "/etc/passwd")
@@ -103,7 +103,7 @@ def test_options(lab):
                   "shared", "1")
     for name in ("usb", "ram"):
         wait_for("its removal", lambda: board.docker("volume", "rm", name))
-    assert os.listdir(folder) == ["kept"]
+    assert os.listdir(directory) == ["kept"]
     assert not any("/volumes/" in one for one in board.mounts()), ("no tmpfs", board.mounts())
 
 

@@ -105,12 +105,12 @@ def test_copy(lab, client, box):
     """cp copies trees both ways, and no link leads out of the container."""
     tree = os.path.dirname(lab.write(f"{os.urandom(4).hex()}/large", os.urandom(2_000_000)))
     os.chmod(lab.write(f"{tree}/{'long' * 40}/run", "#!/bin/sh\necho ran"), 0o750)
-    os.symlink(lab.folder, f"{tree}/host")
+    os.symlink(lab.directory, f"{tree}/host")
     client("cp", tree, f"{box}:/data/tree")
     assert client("exec", box, f"/data/tree/{'long' * 40}/run") == "ran\n"
     client("cp", f"{box}:/data/tree", tree + ".back")
     subprocess.run(["diff", "-r", "--no-dereference", tree, tree + ".back"], check=True)
-    for path in ("/data/tree/host", f"/../..{lab.folder}", f"/proc/self/root{lab.folder}"):
+    for path in ("/data/tree/host", f"/../..{lab.directory}", f"/proc/self/root{lab.directory}"):
         client("cp", f"{box}:{path}/owner", f"{tree}/stolen", status=1)
         client("cp", f"{tree}/large", f"{box}:{path}/planted", status=1)
     client("cp", f"{tree}/large", f"{box}:/fixed/", status=1)

@@ -56,7 +56,7 @@ def processes_like(board, pattern):
 
 def test_traffic(lab):
     """Names, the virtual address and the published port lead to a task only while it is healthy."""
-    manager, flags = lab["m1"], os.path.join(lab.folder, "flags")
+    manager, flags = lab["m1"], os.path.join(lab.directory, "flags")
     os.mkdir(flags)
     # The server outlasts its stop signal, until the flag "end".
     tasks = create_everywhere(
@@ -159,7 +159,7 @@ def test_refusals(lab):
 
 def test_reboot(lab):
     """A task that its node starts again after a power cut gets connections only when it is healthy."""
-    manager, board, flag = lab["m1"], lab["w1"], os.path.join(lab.folder, "flags", "ready")
+    manager, board, flag = lab["m1"], lab["w1"], os.path.join(lab.directory, "flags", "ready")
     os.makedirs(flag)
     manager.es("service", "create", "-d", "--name", "web", "-p", "8080:80", "--constraint", "node.hostname==w1",
                "--mount", f"type=bind,src={os.path.dirname(flag)},dst=/flags",

@@ -23,7 +23,7 @@ def board(lab, request):
 
 
 def mount_tmpfs(board, name, options="defaults"):
-    path = os.path.join(board.folder, name)
+    path = os.path.join(board.directory, name)
     board.machine.run("mount", "--mkdir", "-t", "tmpfs", "-o", options, "tmpfs", path)
     return path
 

@@ -50,7 +50,7 @@ def test_largest(lab):
     """The largest files arrive unchanged."""
     sums = []
     for kind, size in (("secret", 500 * 1024), ("config", 1000 * 1024)):
-        path, data = os.path.join(lab.folder, kind), os.urandom(size)
+        path, data = os.path.join(lab.directory, kind), os.urandom(size)
         with open(path, "wb") as file:
             file.write(data)
         said = lab["m1"].call(kind, "create", "large", path).stderr
@@ -84,7 +84,7 @@ def test_confined(lab):
     assert lab["w1"].has_in_memory(PASSWORD) and not lab["w2"].has_in_memory(PASSWORD), "expected it only on w1"
     forms = (PASSWORD, base64.b64encode(PASSWORD.encode()).decode())
     # From outside of the boards, only their disks are visible.
-    found = subprocess.run(["grep", "-rlF", "\n".join(forms), *(one.folder for one in lab.boards.values())],
+    found = subprocess.run(["grep", "-rlF", "\n".join(forms), *(one.directory for one in lab.boards.values())],
                            capture_output=True, text=True, check=False).stdout
     assert found == ""
     shown = str([manager.get(path) for path in ("/secrets", "/secrets/password", "/configs", "/tasks")])

@@ -97,7 +97,7 @@ def lab(lab):
 
 
 def cases(lab, table):
-    return [(client, shlex.split(flag.replace("LAB", lab.folder)), *rest)
+    return [(client, shlex.split(flag.replace("LAB", lab.directory)), *rest)
             for flag, *rest in table for client in (lab["m1"].docker, lab["m1"].es)]
 
 

@@ -234,7 +234,7 @@ def test_logs(lab):
 
 
 def test_nothing_left(lab):
-    """service rm leaves no process, cgroup, mount or folder behind."""
+    """service rm leaves no process, cgroup, mount or directory behind."""
     create(lab, "web", "--replicas", "5", running=5)
     groups = [path for board in lab.boards.values() for path in board.cgroups()]
     assert groups, "expected cgroups of running tasks"

@@ -28,7 +28,7 @@ class Guest(Board):
 
     def power_on(self, wait=True):
         """Without `wait`, call wait_booted() later."""
-        line = os.path.join(self.folder, "shell")
+        line = os.path.join(self.directory, "shell")
         with open(self.log_path, "ab") as log:
             self._process = self.lab.lan.machine.start(
                 *self.qemu_command(), "-nodefaults", "-display", "none", "-no-reboot",

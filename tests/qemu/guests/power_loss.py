@@ -75,6 +75,6 @@ class PowerLoss:
         return Cut(name, fate, acknowledged_in(requests), damaged)
 
     def _copy(self, disk, name):
-        path = os.path.join(self._guest.folder, f"{name}.ext4")
+        path = os.path.join(self._guest.directory, f"{name}.ext4")
         subprocess.run(["cp", "--sparse=always", disk, path], check=True)
         return path

@@ -23,7 +23,7 @@ ADDED_OPTIONS = (
 class RaspberryPi(Guest):
     def __init__(self, lab, name):
         super().__init__(lab, name)
-        self.card = os.path.join(self.folder, "card")
+        self.card = os.path.join(self.directory, "card")
         subprocess.run(["cp", "--sparse=always", f"{ROOT}/build/images/edgeswarm-arm64.img", self.card], check=True)
         os.truncate(self.card, CARD_BYTES)
 

@@ -34,29 +34,29 @@ def format_disk(path):
 class VirtGuest(Guest):
     """Its root file system is read-only, and its data directory is on the disk `data`.
 
-    `files`: names for files and folders of this machine, which the guest finds in /files.
+    `files`: names for files and directories of this machine, which the guest finds in /files.
     """
 
     def __init__(self, lab, name, preset, files):
         super().__init__(lab, name)
         self.preset = preset
         self.clock = "utc"  # or a date
-        self.disks = {"data": os.path.join(self.folder, "data.ext4")}  # by their serial numbers
+        self.disks = {"data": os.path.join(self.directory, "data.ext4")}  # by their serial numbers
         self.write_log = None  # a file in which QEMU records what the disk `data` receives
         format_disk(self.disks["data"])
-        subprocess.run([os.path.join(HERE, "make"), preset, self.folder,
+        subprocess.run([os.path.join(HERE, "make"), preset, self.directory,
                         *(f"{name}={path}" for name, path in files.items())], check=True)
 
     def qemu_command(self):
         qemu, processor, _ = PRESETS[self.preset]
         command = [qemu, "-M", "virt", "-cpu", processor, "-m", "256", "-rtc", f"base={self.clock}",
-                   "-kernel", f"{self.folder}/kernel", "-initrd", f"{self.folder}/initramfs",
+                   "-kernel", f"{self.directory}/kernel", "-initrd", f"{self.directory}/initramfs",
                    "-append", f"console=ttyAMA0 quiet panic=-1 system=/dev/vd? name={self.name} "
                               f"address={self.ip}/24 gateway={SWITCH_ADDRESS} {QUICK_EMULATION}",
                    "-serial", "stdio", "-device", "virtio-serial-device", "-device", "virtconsole,chardev=shell",
                    "-device", f"virtio-net-device,netdev=lan,mac={self.mac}"]
         # The kernel finds the last device first.
-        for name, path in {**self.disks, "root": f"{self.folder}/root"}.items():
+        for name, path in {**self.disks, "root": f"{self.directory}/root"}.items():
             # A power cut ends QEMU and not this machine, so flushes need not reach our disk.
             disk = f"file.driver=file,file.filename={path},file.cache.no-flush=on"
             if name == "data" and self.write_log:

@@ -28,12 +28,12 @@ class CliServer {
     std::signal(SIGPIPE, SIG_IGN);
     std::string pattern = "/tmp/es-cli-XXXXXX";
     ES_ASSERT(::mkdtemp(pattern.data()) != nullptr);
-    folder_ = pattern;
+    directory_ = pattern;
     cluster_.log = {{{1'763'613'664'000'000'000}, false, true, "hello from a task"}};
     cluster_.failing_images["bad"] = "task: non-zero exit (137): out of memory";
     ticks_.after({});
     http::ServerOptions options;
-    options.path = folder_ + "/docker.sock";
+    options.path = directory_ + "/docker.sock";
     options.common_headers = DockerApi::common_headers(cluster_);
     server_ = std::move(http::Server::open(loop_, std::move(options), api_)).value();
     thread_ = std::thread([this] { loop_.run(); });
@@ -44,7 +44,7 @@ class CliServer {
     thread_.join();
     server_->close();
     ES_ASSERT(loop_.run_until(loop_.now() + seconds(10), [this] { return server_->is_closed(); }));
-    ES_ASSERT(std::system(("rm -r " + folder_).c_str()) == 0);
+    ES_ASSERT(std::system(("rm -r " + directory_).c_str()) == 0);
   }
 
   struct Output {
@@ -53,8 +53,8 @@ class CliServer {
     bool has(const std::string& part) const { return text.find(part) != std::string::npos; }
   };
   Output docker(const std::string& arguments) const {
-    const std::string command = "DOCKER_CONFIG=" + folder_ + " timeout 30 docker -H unix://" +
-                                folder_ + "/docker.sock " + arguments + " 2>&1 </dev/null";
+    const std::string command = "DOCKER_CONFIG=" + directory_ + " timeout 30 docker -H unix://" +
+                                directory_ + "/docker.sock " + arguments + " 2>&1 </dev/null";
     FILE* pipe = ::popen(command.c_str(), "r");
     Output output{0, {}};
     std::array<char, 4096> buffer;
@@ -66,7 +66,7 @@ class CliServer {
   }
 
  private:
-  std::string folder_;
+  std::string directory_;
   FakeCluster cluster_;
   DockerApi api_{cluster_};
   loop::Loop loop_;

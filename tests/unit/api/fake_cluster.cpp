@@ -220,7 +220,7 @@ DaemonFacts FakeCluster::facts() const {
   facts.version = "0.1.0";
   facts.git_commit = "abcdef0";
   facts.build_time = "2026-11-20T00:00:00Z";
-  facts.data_folder = "/var/lib/edgeswarm";
+  facts.data_directory = "/var/lib/edgeswarm";
   facts.runtime = "crun 1.21";
   if (!memory_controller)
     facts.warnings = {"No memory limit support: add cgroup_enable=memory to /boot/cmdline.txt"};

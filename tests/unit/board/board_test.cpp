@@ -9,7 +9,7 @@
 #include "platform/linux-arm/arm_board.h"
 #include "platform/linux/board/troubles.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/x86/x86_board.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
@@ -32,17 +32,17 @@ class Tree {
   }
 
   void put(const std::string& path, std::string_view text) const {
-    REQUIRE(os::make_folders(root() + path.substr(0, path.rfind('/')), 0755).ok());
+    REQUIRE(os::make_directories(root() + path.substr(0, path.rfind('/')), 0755).ok());
     unlink((root() + path).c_str());
     REQUIRE(os::create_file(root() + path, text, 0644).ok());
   }
-  std::string root() const { return folder_.path(); }
+  std::string root() const { return directory_.path(); }
   Machine machine(const char* name = "aarch64", int bits = 64) const {
     return {root(), name, bits};
   }
 
  private:
-  images::TempDir folder_;
+  layers::TempDir directory_;
 };
 
 // A tree has the firmware's answers as files.

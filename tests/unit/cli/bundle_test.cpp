@@ -33,8 +33,8 @@ struct SmallBundle {
     return file.verify();
   }
 
-  const images::TempDir folder;
-  const std::string path = folder.path() + "/a.bundle";
+  const layers::TempDir directory;
+  const std::string path = directory.path() + "/a.bundle";
   const crypto::PrivateKey key = crypto::PrivateKey::generate();
   std::string whole;
 };
@@ -67,7 +67,7 @@ TEST_CASE("a part that changes after the bundle was verified ends with an error"
   CHECK(layers::read_all(*file.read(file.parts()[2]).value(), 100).error().code == Errc::kCorrupt);
 }
 
-TEST_CASE("the name of a bundle cannot leave its folder") {
+TEST_CASE("the name of a bundle cannot leave its directory") {
   const std::string head = write_head({"../x", 1, {}}, crypto::PrivateKey::generate());
   CHECK(read_head(head).error().message.starts_with("has an invalid manifest: the name"));
 }

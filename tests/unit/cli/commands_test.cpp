@@ -28,7 +28,7 @@ class Cluster {
   explicit Cluster(const std::function<void(api::FakeCluster&)>& prepare = {}) {
     std::string pattern = "/tmp/es-commands-XXXXXX";
     ES_ASSERT(::mkdtemp(pattern.data()) != nullptr);
-    folder_ = pattern;
+    directory_ = pattern;
     cluster_.log = {{WallTime{1'763'613'664'000'000'000}, false, true, "hello from a task"}};
     cluster_.failing_images["bad:latest"] = "task: non-zero exit (137): out of memory";
     if (prepare) prepare(cluster_);
@@ -45,14 +45,14 @@ class Cluster {
     thread_.join();
     server_->close();
     ES_ASSERT(loop_.run_until(loop_.now() + seconds(10), [this] { return server_->is_closed(); }));
-    ES_ASSERT(std::system(("rm -r " + folder_).c_str()) == 0);
+    ES_ASSERT(std::system(("rm -r " + directory_).c_str()) == 0);
   }
 
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  std::string socket() const { return folder_ + "/docker.sock"; }
-  std::string folder() const { return folder_; }
+  std::string socket() const { return directory_ + "/docker.sock"; }
+  std::string directory() const { return directory_; }
 
   struct Output {
     int code = 0;
@@ -75,7 +75,7 @@ class Cluster {
   }
 
  private:
-  std::string folder_;
+  std::string directory_;
   api::FakeCluster cluster_;
   api::DockerApi api_{cluster_};
   loop::Loop loop_;
@@ -263,7 +263,7 @@ TEST_CASE("a token is read from a file, where no other user sees it") {
     fake.local.state = api::SwarmState::kInactive;
     fake.local.is_manager = false;
   });
-  const std::string file = cluster.folder() + "/token";
+  const std::string file = cluster.directory() + "/token";
   std::ofstream(file) << "\n  ESWTKN-1-x \n";
   CHECK(cluster.run({"join", "--token-file", file, "10.0.0.1:2377"})
             .has("This node joined the cluster as a "));
@@ -278,7 +278,7 @@ TEST_CASE("images and logs") {
   const Cluster cluster;
   CHECK(cluster.run({"image", "ls", "--format", "{{.Repository}}:{{.Tag}}"}).out ==
         "busybox:latest\n");
-  const std::string archive = cluster.folder() + "/archive";
+  const std::string archive = cluster.directory() + "/archive";
   std::ofstream(archive) << "some bytes";
   CHECK(cluster.run({"image", "load", "-i", archive}).code == kDone);
   CHECK(cluster.run({"image", "load", "-i", archive + ".none"}).err ==
@@ -312,9 +312,9 @@ TEST_CASE("without a daemon there is a one-line error") {
         "--run-dir\n");
 
   Recorder other;
-  CHECK(dispatch({"node", "ls", "--run-dir", "/tmp/es-no-such-folder"}, "", other.console) ==
+  CHECK(dispatch({"node", "ls", "--run-dir", "/tmp/es-no-such-directory"}, "", other.console) ==
         kFailed);
-  CHECK(other.err.find("unix:///tmp/es-no-such-folder/docker.sock") != std::string::npos);
+  CHECK(other.err.find("unix:///tmp/es-no-such-directory/docker.sock") != std::string::npos);
   for (const char* host : {"tcp://1.2.3.4:2375", "unix://"}) {
     Recorder refused;
     CHECK(dispatch({"node", "ls"}, host, refused.console) == kMisused);

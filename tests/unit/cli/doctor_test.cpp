@@ -22,10 +22,10 @@ Finding examine(const ports::BoardFacts& facts, const BoardDescription& board,
 }
 
 TEST_CASE("doctor adds the memory controller to the boot line once, and keeps the old line") {
-  const images::TempDir folder;
+  const layers::TempDir directory;
   ports::BoardFacts facts;
   facts.memory_controller = false;
-  facts.boot_file_to_fix = folder.path() + "/cmdline.txt";
+  facts.boot_file_to_fix = directory.path() + "/cmdline.txt";
   const std::string before = "console=tty1 cgroup_disable=memory rootwait\r\n";
   REQUIRE(os::create_file(facts.boot_file_to_fix, before, 0644).ok());
   const Finding found = examine(facts, {}, "boot line");

@@ -22,7 +22,7 @@ constexpr ports::CertificateSpan kDates{kNow, kNow + hours(24)};
 struct SigningBench {
   SigningBench() {
     char name[] = "/tmp/edgeswarm-signer-XXXXXX";
-    folder = mkdtemp(name);
+    directory = mkdtemp(name);
     auto key = crypto::PrivateKey::generate();
     auto certificate =
         authority.sign(key.make_request(), self, {kDates.not_before, kDates.not_after});
@@ -30,7 +30,7 @@ struct SigningBench {
                                                {authority.certificate()});
     signer = std::make_unique<CertificateSigner>(
         std::move(identity).value(),
-        [this](const crypto::NodeIdentity& renewed) { return renewed.save(folder); },
+        [this](const crypto::NodeIdentity& renewed) { return renewed.save(directory); },
         [this](std::function<void()> work) {
           const std::lock_guard lock(mutex);
           posted = std::move(work);
@@ -40,7 +40,7 @@ struct SigningBench {
   }
   ~SigningBench() {
     signer.reset();
-    std::filesystem::remove_all(folder);
+    std::filesystem::remove_all(directory);
   }
 
   std::string promotion() {
@@ -57,7 +57,7 @@ struct SigningBench {
 
   crypto::Authority authority = crypto::Authority::create(kNow);
   PeerIdentity self{ClusterId{{0, 1}}, NodeId{{0, 2}}, NodeRole::kWorker};
-  std::string folder;
+  std::string directory;
   std::mutex mutex;
   std::condition_variable filled;
   std::function<void()> posted;
@@ -77,7 +77,7 @@ TEST_CASE("the old certificate stays in use until the new one is on the disk") {
   REQUIRE(installed.has_value());
   CHECK(installed->ok());
   CHECK(bench.signer->role() == NodeRole::kManager);
-  CHECK(crypto::NodeIdentity::load(bench.folder)->self().role == NodeRole::kManager);
+  CHECK(crypto::NodeIdentity::load(bench.directory)->self().role == NodeRole::kManager);
 }
 
 TEST_CASE("if the new certificate is invalid or cannot be stored, the old one stays") {
@@ -89,7 +89,7 @@ TEST_CASE("if the new certificate is invalid or cannot be stored, the old one st
   REQUIRE(installed.has_value());
   CHECK(installed->error().message == "the certificate is for another node or role");
   installed.reset();
-  std::filesystem::remove_all(bench.folder);
+  std::filesystem::remove_all(bench.directory);
   bench.signer->install(certificate, NodeRole::kManager, {}, keep);
   bench.turn();
   REQUIRE(installed.has_value());

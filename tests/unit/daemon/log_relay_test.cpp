@@ -75,14 +75,14 @@ TEST_CASE("lines that did not fit into a full queue are sent when there is room"
 }
 
 TEST_CASE("lines that were written before the clock was set back are shown") {
-  char folder[] = "/tmp/edgeswarm-relay-XXXXXX";
-  REQUIRE(mkdtemp(folder) != nullptr);
+  char directory[] = "/tmp/edgeswarm-relay-XXXXXX";
+  REQUIRE(mkdtemp(directory) != nullptr);
   char frame[64];
   const int64_t ahead = (os::wall_now() + hours(1)).ns / 1'000'000'000;
   std::snprintf(frame, sizeof frame, "%010lld.000000000 oF hello\n", static_cast<long long>(ahead));
-  std::ofstream(std::string(folder) + "/log.0000000000000000") << frame;
+  std::ofstream(std::string(directory) + "/log.0000000000000000") << frame;
   loop::Loop loop;
-  LogRelay relay{{loop, kSelf, [&](TaskId) { return std::string(folder); },
+  LogRelay relay{{loop, kSelf, [&](TaskId) { return std::string(directory); },
                   [](TaskId) { return true; },
                   [](NodeId, const driver::Envelope&) { return Status(); }}};
   size_t lines = 0;
@@ -93,7 +93,7 @@ TEST_CASE("lines that were written before the clock was set back are shown") {
   });
   CHECK(loop.run_until(loop.now() + seconds(5), [&] { return ended; }));
   CHECK(lines == 1);
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
 }
 
 TEST_CASE("a quiet task's log stays open as long as its node sends signs of life") {

@@ -80,12 +80,12 @@ TEST_CASE("a node cannot ask for a name that none of its tasks has") {
 TEST_CASE("a node that searches without end does not keep others from searching") {
   Leader leader;
   for (int i = 0; i < 1'000; ++i) leader.search(kWorker, std::to_string(i));
-  CHECK(leader.polls.size() == Directory::kSearchesMax);
+  CHECK(leader.polls.size() == Directory::kMaxSearches);
   CHECK(leader.answers[kWorker].at(0).lacks_manager);
   leader.search(kOther, "app");
   leader.have_nothing({kManager, kWorker, kOther});
   leader.search(kWorker, "later");
-  CHECK(leader.polls.size() == Directory::kSearchesMax + 2);
+  CHECK(leader.polls.size() == Directory::kMaxSearches + 2);
 }
 
 TEST_CASE("the answer says if a manager was lost before it replied") {

@@ -34,8 +34,8 @@ TEST_CASE("a response is used again as long as its records may be") {
   CHECK(later->substr(2, 20) == response(20).substr(2, 20));
   CHECK_FALSE(cache.find(kStart + seconds(20), "key", "ab"));
   cache.keep(kStart, "long", response(3'600));
-  CHECK(cache.find(kStart + kCachedTimeMax - seconds(1), "long", "ab"));
-  CHECK_FALSE(cache.find(kStart + kCachedTimeMax, "long", "ab"));
+  CHECK(cache.find(kStart + kMaxCachedTime - seconds(1), "long", "ab"));
+  CHECK_FALSE(cache.find(kStart + kMaxCachedTime, "long", "ab"));
 }
 
 TEST_CASE("some responses are for one asker only") {
@@ -47,7 +47,7 @@ TEST_CASE("some responses are for one asker only") {
   }();
   for (const std::string& bytes :
        {response(0), response(20, 2), truncated, query("example.org"), std::string("short"),
-        response(20).substr(0, 40), response(20) + std::string(kCachedBytesMax, 'x')}) {
+        response(20).substr(0, 40), response(20) + std::string(kMaxCachedBytes, 'x')}) {
     cache.keep(kStart, "key", bytes);
     CHECK_FALSE(cache.find(kStart, "key", "ab"));
   }
@@ -57,11 +57,11 @@ TEST_CASE("some responses are for one asker only") {
 
 TEST_CASE("the number of responses has a limit") {
   AnswerCache cache;
-  for (uint16_t i = 0; i <= kCachedMax; ++i)
+  for (uint16_t i = 0; i <= kMaxCached; ++i)
     cache.keep(kStart, std::to_string(i), response(static_cast<uint16_t>(i + 10)));
   CHECK_FALSE(cache.find(kStart, "0", "ab"));
   CHECK(cache.find(kStart, "1", "ab"));
-  CHECK(cache.find(kStart, std::to_string(kCachedMax), "ab"));
+  CHECK(cache.find(kStart, std::to_string(kMaxCached), "ab"));
 }
 
 }  // namespace es::dns

@@ -19,8 +19,8 @@ Answer many_addresses(uint32_t count) {
   return answer;
 }
 
-std::string response_to(const std::string& message, const Answer& answer, size_t size_max) {
-  return respond(message, std::get<Query>(read_query(message)), answer, size_max);
+std::string response_to(const std::string& message, const Answer& answer, size_t max_size) {
+  return respond(message, std::get<Query>(read_query(message)), answer, max_size);
 }
 
 }  // namespace
@@ -29,10 +29,10 @@ TEST_CASE("a query is read, and its name is in lower case") {
   const Query read = std::get<Query>(read_query(query("Web.Example")));
   CHECK(read.name == "web.example");
   CHECK(read.type == kAddressType);
-  CHECK(read.datagram_max == 512);
+  CHECK(read.max_datagram == 512);
   CHECK(std::get<Query>(read_query(query(""))).name.empty());
-  CHECK(std::get<Query>(read_query(extended_query("web", 1'232))).datagram_max == 1'232);
-  CHECK(std::get<Query>(read_query(extended_query("web", 10))).datagram_max == 512);
+  CHECK(std::get<Query>(read_query(extended_query("web", 1'232))).max_datagram == 1'232);
+  CHECK(std::get<Query>(read_query(extended_query("web", 10))).max_datagram == 512);
 }
 
 TEST_CASE("a dot inside a label does not end the label") {

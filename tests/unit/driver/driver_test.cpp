@@ -42,14 +42,14 @@ class Bench final : private ports::Transport,
     peer = {cluster.id, NodeId::draw(prng), NodeRole::kWorker};
     es::Node other;
     other.id = peer.node;
-    ports::Batch first = node::Firmware::first_manager(cluster, self, wall());
+    ports::Batch first = node::LocalNode::first_manager(cluster, self, wall());
     first.snapshot =
         node::Replica::first_batch(1, {{self.id, 1}, wall(), {cluster, self, other}}).snapshot;
     ports::Loaded loaded;
     loaded.snapshot = first.snapshot;
     loaded.hard_state = *first.hard_state;
     for (const auto& [name, value] : first.facts) loaded.facts[name] = *value;
-    node::FirmwareOptions options;
+    node::LocalNodeOptions options;
     options.description = self.description;
     options.address = self.address;
     options.seed = 1;

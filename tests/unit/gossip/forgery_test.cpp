@@ -209,14 +209,14 @@ TEST_CASE(
             kCluster, node_id(from), false, {record_of(2, MemberState::kSuspect, 0)}, 0, 0}));
   }
   REQUIRE(gossip.members().at(node_id(2)).suspicion);
-  CHECK(deadline() == kStart + timing.suspicion_max);
+  CHECK(deadline() == kStart + timing.max_suspicion);
   for (size_t name = 100; name < 110; ++name) {
     gossip.receive(kStart, address_of(1),
                    datagram(1, {{record_of(2, MemberState::kSuspect, 0), node_id(name)}}));
   }
   gossip.receive(kStart, address_of(1),
                  datagram(1, {{record_of(2, MemberState::kSuspect, 0), node_id(2)}}));
-  CHECK(deadline() == kStart + timing.suspicion_max);
+  CHECK(deadline() == kStart + timing.max_suspicion);
   // "Dead" right after "suspected" leaves no time to refute, so it only counts as a suspicion.
   gossip.receive(kStart, address_of(1),
                  datagram(1, {{record_of(2, MemberState::kDead, 0), node_id(3)}}));
@@ -225,7 +225,7 @@ TEST_CASE(
     gossip.receive(kStart, address_of(1),
                    datagram(1, {{record_of(2, MemberState::kSuspect, 0), node_id(name)}}));
   }
-  CHECK(deadline() == kStart + timing.suspicion_min);
+  CHECK(deadline() == kStart + timing.min_suspicion);
 }
 
 }  // namespace es::gossip::test

@@ -141,7 +141,7 @@ TEST_CASE("one liar confirms nothing by repeating itself") {
   }
   const auto& suspicion = gossip.members().at(node_id(2)).suspicion;
   REQUIRE(suspicion);
-  CHECK(suspicion->deadline() == kStart + Timing{}.suspicion_max);
+  CHECK(suspicion->deadline() == kStart + Timing{}.max_suspicion);
 }
 
 TEST_CASE("mutated and random bytes do no harm, and memory stays bounded") {

@@ -11,18 +11,18 @@
 namespace es::growth {
 namespace {
 
-using images::TarBuilder;
-using images::TempDir;
-using images::TextSource;
+using layers::TarBuilder;
+using layers::TempDir;
+using layers::TextSource;
 
 const Platform kNode{"amd64", "linux", ""};
 
 std::string refusal(const std::string& archive) {
   const TempDir dir;
   TextSource source(archive);
-  int folders = 0;
+  int directories = 0;
   auto contents = layers::read_archive(
-      source, {}, [&] { return Result<std::string>(dir.make(std::to_string(folders++))); });
+      source, {}, [&] { return Result<std::string>(dir.make(std::to_string(directories++))); });
   REQUIRE(contents.ok());
   const auto planned = images::plan_images(*contents, kNode);
   return planned.ok() ? std::string() : planned.error().message;
@@ -45,12 +45,12 @@ TEST_CASE("files of an archive") {
 }
 
 TEST_CASE("slow: entries of a layer") {
-  check_growth("files, folders and links", 100, 3, [](size_t size) {
+  check_growth("files, directories and links", 100, 3, [](size_t size) {
     TarBuilder tar;
     for (size_t i = 0; i < size; ++i) {
       const std::string name = std::to_string(i);
-      tar.folder("folder" + name).file("folder" + name + "/file", name);
-      tar.symlink("link" + name, "folder0").file("same", name);
+      tar.directory("directory" + name).file("directory" + name + "/file", name);
+      tar.symlink("link" + name, "directory0").file("same", name);
     }
     return [layer = tar.finish()] {
       const TempDir dir;

@@ -65,8 +65,8 @@ TestServer::TestServer(ServerOptions options) {
   std::signal(SIGPIPE, SIG_IGN);
   std::string pattern = "/tmp/es-http-XXXXXX";
   ES_ASSERT(::mkdtemp(pattern.data()) != nullptr);
-  folder = pattern;
-  path = folder + "/s.sock";
+  directory = pattern;
+  path = directory + "/s.sock";
   options.path = path;
   server = std::move(Server::open(loop_, std::move(options), handler)).value();
 }
@@ -75,7 +75,7 @@ TestServer::~TestServer() {
   server->close();
   handler.held.clear();
   ES_ASSERT(wait([&] { return server->is_closed(); }));
-  ::rmdir(folder.c_str());
+  ::rmdir(directory.c_str());
 }
 
 bool TestServer::wait(const std::function<bool()>& condition) {

@@ -1,5 +1,5 @@
 #pragma once
-// A server with its own loop and folder, and raw clients in the same thread.
+// A server with its own loop and directory, and raw clients in the same thread.
 
 #include <functional>
 #include <map>
@@ -43,7 +43,7 @@ class TestServer {
 
  public:
   TestHandler handler;
-  std::string folder;
+  std::string directory;
   std::string path;
   std::unique_ptr<Server> server;
 };

@@ -298,7 +298,7 @@ TEST_CASE("the socket file") {
     CHECK(second.error().code == Errc::kConflict);
   }
   SUBCASE("of a dead daemon is replaced") {
-    const std::string path = server.folder + "/dead";
+    const std::string path = server.directory + "/dead";
     REQUIRE(listen_unix(path, std::nullopt).ok());
     const auto again = listen_unix(path, ::getgid());
     REQUIRE(again.ok());
@@ -307,7 +307,7 @@ TEST_CASE("the socket file") {
   SUBCASE("needs a path that fits") {
     CHECK(listen_unix("/tmp/" + std::string(120, 'x'), std::nullopt).error().code ==
           Errc::kInvalid);
-    CHECK_FALSE(listen_unix("/no/such/folder/s", std::nullopt).ok());
+    CHECK_FALSE(listen_unix("/no/such/directory/s", std::nullopt).ok());
   }
 }
 

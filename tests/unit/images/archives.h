@@ -10,6 +10,8 @@
 
 namespace es::images {
 
+using layers::as_is, layers::gzip, layers::Pack, layers::TarBuilder, layers::TextSource;
+
 struct TestImage {
   std::string name = "busybox:latest";
   std::string architecture = "amd64";
@@ -96,8 +98,8 @@ inline void add_oci_index(TarBuilder& tar, const std::vector<TestImage>& platfor
                           size_t there) {
   TarBuilder elsewhere;
   tar.file("oci-layout", R"({"imageLayoutVersion":"1.0.0"})")
-      .folder("blobs")
-      .folder("blobs/sha256");
+      .directory("blobs")
+      .directory("blobs/sha256");
   std::string manifests = descriptor(
       "manifest.v1+json", "attestation",
       R"(,"platform":{"architecture":"unknown","os":"unknown"},"annotations":{"vnd.docker.reference.type":"attestation-manifest"})");

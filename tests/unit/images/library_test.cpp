@@ -9,6 +9,8 @@
 
 namespace es::images {
 
+using layers::count_files, layers::is_root, layers::read_file, layers::TempDir, layers::zstd;
+
 namespace {
 
 const Platform kNode{"amd64", "linux", ""};
@@ -35,11 +37,11 @@ struct Library {
   std::string images_dir() const { return dir.path() + "/images"; }
 };
 
-// Replaces the folder with a small file system. A load needs 64 MB of free space.
+// Replaces the directory with a small file system. A load needs 64 MB of free space.
 struct SmallDisk {
   std::string path;
 
-  explicit SmallDisk(std::string folder) : path(std::move(folder)) {
+  explicit SmallDisk(std::string directory) : path(std::move(directory)) {
     REQUIRE(::mount("tmpfs", path.c_str(), "tmpfs", 0, "size=80m") == 0);
   }
   ~SmallDisk() { umount2(path.c_str(), MNT_DETACH); }
@@ -357,7 +359,7 @@ TEST_CASE("a layer is stored once, and gives back its archive from any offset") 
   Library store;
   TestImage image;
   image.layers = {TarBuilder()
-                      .folder("etc")
+                      .directory("etc")
                       .file("etc/.wh.gone", "")
                       .file("large", std::string(300'001, 'x'))
                       .pax({{"path", std::string(200, 'n')}})

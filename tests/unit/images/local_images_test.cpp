@@ -12,6 +12,8 @@
 
 namespace es::images {
 
+using layers::count_files, layers::is_root, layers::read_file, layers::TempDir, layers::zstd;
+
 namespace {
 
 class Loop {
@@ -345,7 +347,7 @@ TEST_CASE("the number of uploads is limited, and the next one is refused with th
   const std::string archive = docker_archive(TestImage());
   std::vector<std::unique_ptr<ImageUpload>> uploads;
   bool one_ended = false;
-  for (size_t i = 0; i < LocalImages::kLoadsMax; ++i) {
+  for (size_t i = 0; i < LocalImages::kMaxLoads; ++i) {
     uploads.push_back(node.images->load({[](bool) {}, [&](auto) { one_ended = true; }}));
     uploads.back()->feed(archive.substr(0, 3000));
   }

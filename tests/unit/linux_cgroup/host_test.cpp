@@ -8,7 +8,7 @@
 
 #include "doctest/doctest.h"
 #include "platform/linux/cgroup/host.h"
-#include "tests/unit/linux_cgroup/folder.h"
+#include "tests/unit/linux_cgroup/directory.h"
 
 namespace es::cgroup {
 
@@ -57,7 +57,7 @@ TEST_CASE("v1: a controller that the boot options disable is missing") {
 }
 
 TEST_CASE("v2: the controllers of the root; a Raspberry Pi has no memory controller by default") {
-  const Folder root;
+  const Directory root;
   root.write("cgroup.controllers", "cpuset cpu io memory hugetlb pids rdma misc\n");
   const Host host = detect(v2_mount(root.path), kProcCgroups);
   CHECK(host.layout == Layout::kV2);
@@ -73,7 +73,7 @@ TEST_CASE("v2: the controllers of the root; a Raspberry Pi has no memory control
 }
 
 TEST_CASE("hybrid: the v2 tree is hidden from crun only when it owns a controller") {
-  const Folder unified;
+  const Directory unified;
   const std::string mounts = v1_mount("/cg/memory", "memory") + v2_mount(unified.path);
   unified.write("cgroup.controllers", "\n");
   Host host = detect(mounts, kProcCgroups);

@@ -11,8 +11,8 @@
 #include "platform/linux/cgroup/self_protection.h"
 #include "platform/linux/cgroup/tree.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/folder.h"
-#include "tests/unit/linux_cgroup/folder.h"
+#include "platform/linux/os/directory.h"
+#include "tests/unit/linux_cgroup/directory.h"
 #include "tests/unit/skip.h"
 
 namespace es::cgroup {
@@ -41,9 +41,9 @@ TEST_CASE("reservations and limits in the kernel's units") {
   CHECK(cpu_quota_us(500'000'000) == 50'000);
   CHECK(cpu_quota_us(2 * kNanoPerCpu) == 200'000);
   CHECK(cpu_quota_us(kHuge) > 0);
-  CHECK(default_pids_max(0) == 256);
-  CHECK(default_pids_max(4096) == 1024);  // the value on a board with 512 MB
-  CHECK(default_pids_max(1'000'000) == 4096);
+  CHECK(max_default_pids(0) == 256);
+  CHECK(max_default_pids(4096) == 1024);  // the value on a board with 512 MB
+  CHECK(max_default_pids(1'000'000) == 4096);
 }
 
 TEST_CASE(
@@ -52,7 +52,7 @@ TEST_CASE(
   CHECK(50 * cpu_weight(0) <= 100);
 }
 
-Host unified(const Folder& root) {
+Host unified(const Directory& root) {
   Host host;
   host.layout = Layout::kV2;
   host.unified = root.path;
@@ -62,14 +62,14 @@ Host unified(const Folder& root) {
 
 TEST_CASE(
     "v2: controllers are passed on at every step, and the parent weighs as much as the machine") {
-  const Folder root;
-  for (const char* folder : {"", "a/", "a/b/"})
-    root.write(std::string(folder) + "cgroup.subtree_control", "");
+  const Directory root;
+  for (const char* directory : {"", "a/", "a/b/"})
+    root.write(std::string(directory) + "cgroup.subtree_control", "");
   root.write("a/b/cpu.weight", "");
   Tree tree(unified(root), "/a/b");
   REQUIRE(tree.prepare(4).ok());
-  for (const char* folder : {"", "a/", "a/b/"}) {
-    CHECK(root.read(std::string(folder) + "cgroup.subtree_control").find("+pids") !=
+  for (const char* directory : {"", "a/", "a/b/"}) {
+    CHECK(root.read(std::string(directory) + "cgroup.subtree_control").find("+pids") !=
           std::string::npos);
   }
   CHECK(root.read("a/b/cpu.weight") == "400");
@@ -81,14 +81,14 @@ TEST_CASE(
 }
 
 TEST_CASE("v2: controllers that cannot be passed on are named") {
-  const Folder root;
+  const Directory root;
   const Status status = Tree(unified(root), "/edgeswarm").prepare(1);
   REQUIRE_FALSE(status.ok());
   CHECK(status.error().message.find("cgroup.subtree_control") != std::string::npos);
 }
 
 TEST_CASE("v2: the parent guarantees the sum of the tasks' guarantees") {
-  const Folder root;
+  const Directory root;
   root.write("edgeswarm/memory.min", "0          ");
   root.write("edgeswarm/one/memory.min", "33554432\n");
   root.write("edgeswarm/two/memory.min", "1048576\n");
@@ -98,8 +98,8 @@ TEST_CASE("v2: the parent guarantees the sum of the tasks' guarantees") {
 }
 
 TEST_CASE("the daemon protects itself as far as it can, and reports the rest") {
-  const Folder root;
-  const Folder self;
+  const Directory root;
+  const Directory self;
   self.write("oom_score_adj", "0");
   self.write("cgroup", "0::/system.slice/edgeswarm.service\n");
   root.write("system.slice/memory.min", "0       ");
@@ -110,7 +110,7 @@ TEST_CASE("the daemon protects itself as far as it can, and reports the rest") {
   CHECK(root.read("system.slice/edgeswarm.service/memory.min") == "99999999");
   CHECK(self.read("oom_score_adj") == "-900");
 
-  const Folder nothing;
+  const Directory nothing;
   nothing.write("cgroup", "0::/user.slice\n");
   const auto refused = protect_daemon(unified(root), 16 << 20, nothing.path);
   REQUIRE(refused.size() == 2);
@@ -131,9 +131,9 @@ TEST_CASE("this machine's tree: a process is seen, killed, and its cgroup remove
   }
   for (const char* name : {"memory", "pids", "cpu"}) {
     if (!host.has(name)) continue;
-    const std::string folder = host.controllers.find(name)->second + tree.task_path("t");
-    REQUIRE(os::make_folders(folder, 0755).ok());
-    CHECK(os::write_small_file(folder + "/cgroup.procs", std::to_string(child)).ok());
+    const std::string directory = host.controllers.find(name)->second + tree.task_path("t");
+    REQUIRE(os::make_directories(directory, 0755).ok());
+    CHECK(os::write_small_file(directory + "/cgroup.procs", std::to_string(child)).ok());
   }
   CHECK(tree.remove("t").error().code == Errc::kUnavailable);
   tree.kill("t");

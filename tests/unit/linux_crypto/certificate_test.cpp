@@ -26,13 +26,13 @@ PeerIdentity somebody(NodeRole role = NodeRole::kWorker) {
   return {ClusterId::draw(source), NodeId::draw(source), role};
 }
 
-struct Folder {
+struct Directory {
   std::string path;
-  Folder() {
+  Directory() {
     char name[] = "/tmp/es-identity-XXXXXX";
     path = mkdtemp(name);
   }
-  ~Folder() { std::system(("rm -rf " + path).c_str()); }
+  ~Directory() { std::system(("rm -rf " + path).c_str()); }
 };
 
 }  // namespace
@@ -146,23 +146,23 @@ TEST_CASE("every flipped bit in a request is detected") {
 }
 
 TEST_CASE("an identity is one file, private and whole") {
-  const Folder folder;
+  const Directory directory;
   const Authority authority = Authority::create(kNow);
   const Authority next = Authority::create(kNow);
   const PrivateKey key = PrivateKey::generate();
   const PeerIdentity who = somebody(NodeRole::kManager);
   const Certificate certificate = authority.sign(key.make_request(), who, kNinetyDays).value();
 
-  CHECK(NodeIdentity::load(folder.path).error().code == Errc::kNotFound);
+  CHECK(NodeIdentity::load(directory.path).error().code == Errc::kNotFound);
   const auto identity =
       NodeIdentity::make(certificate, key.copy(), {next.certificate(), authority.certificate()});
   REQUIRE(identity.ok());
-  REQUIRE(identity->save(folder.path).ok());
+  REQUIRE(identity->save(directory.path).ok());
   struct stat facts{};
-  REQUIRE(stat((folder.path + "/node.pem").c_str(), &facts) == 0);
+  REQUIRE(stat((directory.path + "/node.pem").c_str(), &facts) == 0);
   CHECK((facts.st_mode & 0777) == 0600);
 
-  const auto loaded = NodeIdentity::load(folder.path);
+  const auto loaded = NodeIdentity::load(directory.path);
   REQUIRE(loaded.ok());
   CHECK(loaded->self() == who);
   CHECK(loaded->certificate() == certificate);
@@ -176,16 +176,16 @@ TEST_CASE("an identity is one file, private and whole") {
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {}).ok());
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {certificate}).ok());
 
-  REQUIRE(NodeIdentity::erase(folder.path).ok());
-  REQUIRE(NodeIdentity::erase(folder.path).ok());
-  CHECK_FALSE(NodeIdentity::load(folder.path).ok());
-  REQUIRE(os::write_file_atomically(folder.path + "/node.pem", "not an identity", 0600).ok());
-  CHECK(NodeIdentity::load(folder.path).error().code == Errc::kInvalid);
+  REQUIRE(NodeIdentity::erase(directory.path).ok());
+  REQUIRE(NodeIdentity::erase(directory.path).ok());
+  CHECK_FALSE(NodeIdentity::load(directory.path).ok());
+  REQUIRE(os::write_file_atomically(directory.path + "/node.pem", "not an identity", 0600).ok());
+  CHECK(NodeIdentity::load(directory.path).error().code == Errc::kInvalid);
 }
 
 TEST_CASE("a secret is the whole file, up to a bound") {
-  const Folder folder;
-  const std::string path = folder.path + "/key";
+  const Directory directory;
+  const std::string path = directory.path + "/key";
   REQUIRE(os::write_file_atomically(path, "secret", 0600).ok());
   CHECK(read_secret(path, 6).value().view() == "secret");
   CHECK(read_secret(path, 5).error().code == Errc::kLimit);

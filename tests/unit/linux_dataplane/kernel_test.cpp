@@ -51,7 +51,7 @@ TEST_CASE("the next daemon installs the rules for its tasks, too") {
   if (!can_make_networks()) return;
   Wire wire;
   wire.create(task_number(1), kFirst);
-  TaskNetwork next(wire.loop(), wire.folder() + "/tasks", no_servers, no_log, true);
+  TaskNetwork next(wire.loop(), wire.directory() + "/tasks", no_servers, no_log, true);
   CHECK(next.update({wire::NetworkRange{{{1, 1}}, *parse_subnet("10.1.0.0/24")}}, {}).ok());
   CHECK(std::system("nft list table ip edgeswarm | grep -q 10.1.0.0/24") == 0);
 }
@@ -78,7 +78,7 @@ TEST_CASE("a resync writes only what differs from the kernel's tables") {
   REQUIRE(wire.tasks().update(facts, {}).ok());
   // A rule that is written again gets another handle. Its map may then begin with another task.
   const auto listed = [&](const std::string& what) {
-    const std::string file = wire.folder() + "/listed";
+    const std::string file = wire.directory() + "/listed";
     REQUIRE(std::system(("nft -s " + what + " | sed 's/map {.*}//' | sort >" + file).c_str()) == 0);
     return os::read_small_file(file).value();
   };
@@ -142,7 +142,7 @@ TEST_CASE("nothing remains after the last task") {
   wire.tasks().remove(task_number(2));
   CHECK(std::system("test -z \"$(nft list ruleset)\"") == 0);
   CHECK(std::system("test -z \"$(ip -o link | grep es-)\"") == 0);
-  CHECK(std::filesystem::is_empty(wire.folder() + "/tasks"));
+  CHECK(std::filesystem::is_empty(wire.directory() + "/tasks"));
 }
 
 }  // namespace es::dataplane::test

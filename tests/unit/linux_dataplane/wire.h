@@ -108,23 +108,23 @@ class Wire {
  public:
   Wire() {
     char name[] = "/tmp/edgeswarm-network-XXXXXX";
-    folder_ = mkdtemp(name);
+    directory_ = mkdtemp(name);
     home_ = os::FileHandle(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
     REQUIRE(unshare(CLONE_NEWNET) == 0);
-    outside_.emplace(NetworkNamespace::create(folder_ + "/outside").value());
+    outside_.emplace(NetworkNamespace::create(directory_ + "/outside").value());
     request(create_veth(
         {1500, "uplink", {2, 0, 0, 0, 0, 1}, "eth0", {2, 0, 0, 0, 0, 9}, outside_->descriptor()}));
     connect_to("uplink", "192.0.2.1", "192.0.2.9");
     REQUIRE(outside([&] { connect_to("eth0", "192.0.2.9", "192.0.2.1"); }).ok());
-    tasks_.emplace(loop_, folder_ + "/tasks", no_servers, no_log, true);
+    tasks_.emplace(loop_, directory_ + "/tasks", no_servers, no_log, true);
     CHECK(tasks_->update({}, {}).ok());
   }
   ~Wire() {
     for (const TaskId task : made_) tasks_->remove(task);
     outside_.reset();
-    NetworkNamespace::remove(folder_ + "/outside");
+    NetworkNamespace::remove(directory_ + "/outside");
     setns(home_.get(), CLONE_NEWNET);
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(directory_);
   }
 
   template <class Work>
@@ -173,11 +173,11 @@ class Wire {
   void restart(os::FileHandle name_socket = {}) {
     tasks_.reset();
     loop_.run_until(loop_.now() + milliseconds(1), [] { return false; });  // sockets close
-    tasks_.emplace(loop_, folder_ + "/tasks", no_servers, no_log, true);
+    tasks_.emplace(loop_, directory_ + "/tasks", no_servers, no_log, true);
     for (const TaskId task : made_) tasks_->adopt(task, std::exchange(name_socket, {}));
   }
   loop::Loop& loop() { return loop_; }
-  const std::string& folder() const { return folder_; }
+  const std::string& directory() const { return directory_; }
 
  private:
   static void request(Message message) {
@@ -192,7 +192,7 @@ class Wire {
     request(add_route(device, *parse_ipv4(other)));
   }
 
-  std::string folder_;
+  std::string directory_;
   loop::Loop loop_;
   os::FileHandle home_;
   std::optional<NetworkNamespace> outside_;

@@ -13,10 +13,10 @@ namespace es::layers {
 
 namespace {
 
-Result<LayerFacts> unpack(const std::string& tar, const std::string& folder,
+Result<LayerFacts> unpack(const std::string& tar, const std::string& directory,
                           const LayerLimits& limits = {}) {
   TextSource source(tar);
-  return unpack_layer(source, folder, limits);
+  return unpack_layer(source, directory, limits);
 }
 
 struct stat stat_of(const std::string& path) {
@@ -45,7 +45,7 @@ TEST_CASE("a layer is unpacked with all attributes") {
   const std::string capability(
       "\x01\x00\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00", 20);
   TarBuilder tar;
-  tar.folder("./", 0755).folder("usr/", 0750).file("usr/bin/su", "program", 04755);
+  tar.directory("./", 0755).directory("usr/", 0750).file("usr/bin/su", "program", 04755);
   tar.add({.name = "home/me/file", .mode = 0600, .uid = 1000, .gid = 100}, "mine");
   tar.symlink("bin", "usr/bin")
       .symlink("etc/mtab", "/proc/mounts")
@@ -82,9 +82,9 @@ TEST_CASE("whiteouts become what overlayfs understands") {
   TarBuilder tar;
   tar.file("a/.wh.gone", "").file("b/.wh..wh..opq", "").file("b/new", "n");
   tar.file(".wh.replaced", "")
-      .folder("replaced")
+      .directory("replaced")
       .file("replaced/own", "o");  // deleted from the lower layers, and created again here
-  tar.folder("hidden").file("hidden/own", "o").file(".wh.hidden", "");  // the same in reverse order
+  tar.directory("hidden").file("hidden/own", "o").file(".wh.hidden", "");  // the same in reverse order
   tar.file("kept", "k").file(".wh.kept", "");
   tar.add({.name = "char", .type = '3'}).file(".wh..wh.plnk", "");
   const auto facts = unpack(tar.finish(), dir.path());
@@ -104,15 +104,15 @@ TEST_CASE("the last entry of a name counts") {
   TempDir dir;
   TarBuilder tar;
   tar.file("a", "first").file("a", "second").symlink("b", "a").file("b", "file now");
-  tar.folder("c")
+  tar.directory("c")
       .file("c/inside", "i")
-      .file("c", "no folder any more")
-      .folder("d", 0700)
-      .folder("d", 0711);
+      .file("c", "no directory any more")
+      .directory("d", 0700)
+      .directory("d", 0711);
   REQUIRE(unpack(tar.finish(), dir.path()).ok());
   CHECK(read_file(dir.path() + "/a") == "second");
   CHECK(read_file(dir.path() + "/b") == "file now");
-  CHECK(read_file(dir.path() + "/c") == "no folder any more");
+  CHECK(read_file(dir.path() + "/c") == "no directory any more");
   CHECK((stat_of(dir.path() + "/d").st_mode & 0777) == 0711);
 }
 
@@ -132,12 +132,12 @@ TEST_CASE("hostile layers are refused with one clear sentence, and nothing outsi
   };
   const Case cases[] = {
       {"traversal", TarBuilder().file("../victim", "x"), "\"..\""},
-      {"traversal in the middle", TarBuilder().folder("a").file("a/../../victim", "x"), "\"..\""},
+      {"traversal in the middle", TarBuilder().directory("a").file("a/../../victim", "x"), "\"..\""},
       {"through an absolute symlink", TarBuilder().symlink("out", outside).file("out/victim", "x"),
        "symbolic link"},
       {"through a relative symlink",
        TarBuilder().symlink("a/out", "../../outside").file("a/out/victim", "x"), "symbolic link"},
-      {"a folder through a symlink", TarBuilder().symlink("out", outside).folder("out/made"),
+      {"a directory through a symlink", TarBuilder().symlink("out", outside).directory("out/made"),
        "symbolic link"},
       {"a link through a symlink", TarBuilder().symlink("out", outside).symlink("out/made", "x"),
        "symbolic link"},
@@ -149,7 +149,7 @@ TEST_CASE("hostile layers are refused with one clear sentence, and nothing outsi
       {"an absolute hard link", TarBuilder().hard_link("h", outside + "/victim"), "does not exist"},
       {"a hard link through a symlink",
        TarBuilder().symlink("out", outside).hard_link("h", "out/victim"), "symbolic link"},
-      {"a hard link to a folder", TarBuilder().folder("f").hard_link("h", "f"), "hard link"},
+      {"a hard link to a directory", TarBuilder().directory("f").hard_link("h", "f"), "hard link"},
       {"a hard link to itself", TarBuilder().file("h", "x").hard_link("h", "h"), "hard link"},
       {"a hard link to a whiteout", TarBuilder().file(".wh.w", "").hard_link("h", "w"),
        "hard link"},
@@ -172,10 +172,10 @@ TEST_CASE("hostile layers are refused with one clear sentence, and nothing outsi
   };
   for (const Case& one : cases) {
     CAPTURE(std::string(one.name));
-    const std::string folder = "layer" + std::to_string(&one - cases);
+    const std::string directory = "layer" + std::to_string(&one - cases);
     const bool garbage = std::string_view(one.name) == "garbage";
     const auto facts =
-        unpack(garbage ? std::string(5000, 'g') : one.tar.finish(), dir.make(folder));
+        unpack(garbage ? std::string(5000, 'g') : one.tar.finish(), dir.make(directory));
     REQUIRE_FALSE(facts.ok());
     CHECK(facts.error().code == Errc::kInvalid);
     const bool says = facts.error().message.find(one.says) != std::string::npos;
@@ -191,17 +191,17 @@ TEST_CASE("the limits for a layer hold") {
   TempDir dir;
   TarBuilder many;
   for (int i = 0; i < 200; ++i) many.file("f" + std::to_string(i), "x");
-  auto facts = unpack(many.finish(), dir.make("many"), {.entries_max = 100});
+  auto facts = unpack(many.finish(), dir.make("many"), {.max_entries = 100});
   REQUIRE_FALSE(facts.ok());
   CHECK(facts.error().code == Errc::kLimit);
 
   facts = unpack(TarBuilder().file("f", std::string(2'000'000, 'x')).finish(), dir.make("large"),
-                 {.bytes_max = 1'000'000});
+                 {.max_bytes = 1'000'000});
   REQUIRE_FALSE(facts.ok());
   CHECK(facts.error().code == Errc::kLimit);
 
   facts = unpack(TarBuilder().file("f", "x").finish(), dir.make("full"),
-                 {.free_bytes_min = uint64_t{1} << 60});
+                 {.min_free_bytes = uint64_t{1} << 60});
   REQUIRE_FALSE(facts.ok());
   CHECK(facts.error().code == Errc::kLimit);
   CHECK(facts.error().message.find("full") != std::string::npos);

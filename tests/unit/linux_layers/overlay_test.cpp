@@ -31,9 +31,9 @@ struct Layers {
   std::string path() const { return dir.path() + "/layers"; }
   void add(const TarBuilder& tar) {
     names.push_back("layer" + std::to_string(names.size()));
-    const std::string folder = dir.make("layers/" + names.back());
+    const std::string directory = dir.make("layers/" + names.back());
     TextSource source(tar.finish());
-    const auto facts = unpack_layer(source, folder, {});
+    const auto facts = unpack_layer(source, directory, {});
     REQUIRE_MESSAGE(facts.ok(), facts.error().message);
   }
 };
@@ -54,7 +54,7 @@ TEST_CASE("layers are stacked in the image's order") {
                  .file("b/.wh..wh..opq", "")
                  .file("b/new", "2")
                  .file("changed", "2"));
-  layers.add(TarBuilder().file(".wh.f", "").folder("f").file("f/inside", "3"));
+  layers.add(TarBuilder().file(".wh.f", "").directory("f").file("f/inside", "3"));
   on_own_thread([&] {
     auto overlay = Overlay::open(layers.dir.path() + "/mounts", layers.path());
     REQUIRE(overlay.ok());

@@ -12,7 +12,7 @@ TEST_CASE("a recipe gives the archive of its layer again, from any offset") {
   if (!is_root()) return;
   const TempDir dir;
   const std::string tar = TarBuilder()
-                              .folder("etc")
+                              .directory("etc")
                               .file("etc/empty", "")
                               .file("etc/" + std::string(200, 'n'), std::string(200'000, 'x'))
                               .symlink("link", "etc")
@@ -24,7 +24,7 @@ TEST_CASE("a recipe gives the archive of its layer again, from any offset") {
   CHECK(read_file(layer.recipe()).size() < 2'000);
   for (const size_t offset : {size_t{0}, size_t{513}, size_t{70'000}, tar.size()}) {
     CAPTURE(offset);
-    const auto archive = LayerArchive::open(layer.folder, layer.recipe()).value();
+    const auto archive = LayerArchive::open(layer.directory, layer.recipe()).value();
     REQUIRE(archive->skip(offset).ok());
     CHECK(read_all(*archive, tar.size()).value() == tar.substr(offset));
   }
@@ -35,7 +35,7 @@ TEST_CASE("the disk keeps its reserve also if a layer is large outside its files
   const TempDir dir;
   TextSource source(TarBuilder().finish() + std::string(1 << 20, 'x'));
   LayerLimits limits;
-  limits.free_bytes_min = uint64_t{1} << 60;
+  limits.min_free_bytes = uint64_t{1} << 60;
   const auto layer = unpack_blob(source, dir.make("layer"), limits);
   REQUIRE_FALSE(layer.ok());
   CHECK(layer.error().message.find("the disk is almost full") != std::string::npos);

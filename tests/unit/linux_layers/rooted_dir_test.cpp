@@ -1,4 +1,4 @@
-// No path leads out of a rooted folder, whether the kernel resolves it or RootedDir opens each part
+// No path leads out of a rooted directory, whether the kernel resolves it or RootedDir opens each part
 // itself (before Linux 5.6).
 
 #include "platform/linux/layers/rooted_dir.h"
@@ -27,8 +27,8 @@ TEST_CASE(
     REQUIRE(place.ok());
     CHECK(place->name == "file");
     CHECK(mkdirat(place->parent.get(), "file", 0700) == 0);
-    CHECK(root->folder("a/b/c/file").ok());
-    CHECK(root->folder("").ok());
+    CHECK(root->directory("a/b/c/file").ok());
+    CHECK(root->directory("").ok());
     CHECK(root->existing("a/b/c/file").ok());
     CHECK(access((temp.path() + "/a/b/c/file").c_str(), F_OK) == 0);
 
@@ -55,7 +55,7 @@ TEST_CASE(
         CHECK(refused.error().message.find(c.why) != std::string::npos);
       }
     }
-    CHECK_FALSE(root->folder("away").ok());
+    CHECK_FALSE(root->directory("away").ok());
     CHECK_FALSE(root->existing("not/there").ok());
     CHECK(access((outside.path() + "/x").c_str(), F_OK) != 0);
   }

@@ -19,7 +19,7 @@ class TarBuilder {
 
   struct Header {
     std::string name;
-    // POSIX ustar: 0 file, 1 hard link, 2 symbolic link, 3 and 4 devices, 5 folder, 6 fifo, x pax
+    // POSIX ustar: 0 file, 1 hard link, 2 symbolic link, 3 and 4 devices, 5 directory, 6 fifo, x pax
     char type = '0';
     std::string target = {};
     uint32_t mode = 0644;
@@ -38,7 +38,7 @@ class TarBuilder {
   TarBuilder& file(const std::string& name, std::string_view content, uint32_t mode = 0644) {
     return add({.name = name, .mode = mode}, content);
   }
-  TarBuilder& folder(const std::string& name, uint32_t mode = 0755) {
+  TarBuilder& directory(const std::string& name, uint32_t mode = 0755) {
     return add({.name = name, .type = '5', .mode = mode});
   }
   TarBuilder& symlink(const std::string& name, const std::string& target) {

@@ -1,4 +1,4 @@
-// Files and folders: each is read, replaced or removed as a whole.
+// Files and directories: each is read, replaced or removed as a whole.
 
 #include "platform/linux/os/file.h"
 
@@ -10,7 +10,7 @@
 #include <map>
 
 #include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/folder.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/remove_tree.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
@@ -71,19 +71,19 @@ TEST_CASE("files without a size are read to the end or to the limit") {
   }
 }
 
-TEST_CASE("folders are created with their parents, and listed without \".\" and \"..\"") {
+TEST_CASE("directories are created with their parents, and listed without \".\" and \"..\"") {
   const TempDir dir;
-  REQUIRE(make_folders(dir.path() + "/a/b/c", 0700).ok());
-  REQUIRE(make_folders(dir.path() + "/a/b/c", 0700).ok());
+  REQUIRE(make_directories(dir.path() + "/a/b/c", 0700).ok());
+  REQUIRE(make_directories(dir.path() + "/a/b/c", 0700).ok());
   REQUIRE(create_file(dir.path() + "/a/b/file", "", 0600).ok());
-  CHECK(make_folders(dir.path() + "/a/b/file/d", 0700).error().code == Errc::kIo);
-  std::map<std::string, bool> seen;  // name -> whether it is a folder
-  FolderReader folder(dir.path() + "/a/b");
-  REQUIRE(folder);
-  while (const dirent* entry = folder.next()) seen[entry->d_name] = entry->d_type == DT_DIR;
+  CHECK(make_directories(dir.path() + "/a/b/file/d", 0700).error().code == Errc::kIo);
+  std::map<std::string, bool> seen;  // name -> whether it is a directory
+  DirectoryReader directory(dir.path() + "/a/b");
+  REQUIRE(directory);
+  while (const dirent* entry = directory.next()) seen[entry->d_name] = entry->d_type == DT_DIR;
   CHECK(errno == 0);
   CHECK(seen == std::map<std::string, bool>{{"c", true}, {"file", false}});
-  FolderReader none(dir.path() + "/none");
+  DirectoryReader none(dir.path() + "/none");
   CHECK_FALSE(none);
   CHECK(none.next() == nullptr);
 }
@@ -122,7 +122,7 @@ TEST_CASE(
   CHECK_FALSE(remove_tree(tree).ok());
   CHECK(std::distance(std::filesystem::directory_iterator(dir.path()), {}) == 1);
   CHECK(std::filesystem::exists(tree));
-  // Works wherever the folder has been moved to.
+  // Works wherever the directory has been moved to.
   CHECK(umount2(("/proc/self/fd/" + std::to_string(mounted.get())).c_str(), MNT_DETACH) == 0);
   const Status removed = remove_tree(tree);
   CHECK_MESSAGE(removed.ok(), removed.error().message);

@@ -25,8 +25,8 @@ struct Root {
     std::filesystem::create_directories(path() + "/etc/deep");
     std::ofstream(outside + "/secret") << "secret";
     std::ofstream(path() + "/etc/file") << "inside";
-    folder = FileHandle(::open(path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-    REQUIRE(folder);
+    directory = FileHandle(::open(path().c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    REQUIRE(directory);
   }
   ~Root() { std::filesystem::remove_all(outside); }
 
@@ -36,7 +36,7 @@ struct Root {
   }
   // Returns the file's text or the error.
   std::string read(const std::string& name, Resolver resolver, Links links) const {
-    const FileHandle file = open_inside(folder.get(), name, O_RDONLY, links, resolver);
+    const FileHandle file = open_inside(directory.get(), name, O_RDONLY, links, resolver);
     if (!file) return strerrorname_np(errno);
     char text[64];
     const ssize_t size = ::read(file.get(), text, sizeof text);
@@ -44,7 +44,7 @@ struct Root {
   }
 
   std::string outside;
-  FileHandle folder;
+  FileHandle directory;
 };
 
 constexpr Resolver kBoth[] = {Resolver::kKernel, Resolver::kStepByStep};
@@ -56,8 +56,8 @@ TEST_CASE("how paths in a root are resolved, with and without openat2") {
   root.link("near", "etc/file");
   root.link("etc/beside", "file");
   root.link("absolute", "/etc/file");
-  root.link("folder", "/etc/deep/");
-  root.link("on", "folder/../beside");  // ".." of the link's target, not of the link
+  root.link("directory", "/etc/deep/");
+  root.link("on", "directory/../beside");  // ".." of the link's target, not of the link
   root.link("out", "../../../../../../etc/file");
   root.link("spy", "../secret");
   root.link("spy-absolute", root.outside + "/secret");
@@ -65,7 +65,7 @@ TEST_CASE("how paths in a root are resolved, with and without openat2") {
   root.link("ping", "pong");
   root.link("pong", "/ping");
   root.link("link-1", "etc/file");
-  for (size_t i = 2; i <= kLinksMax + 1; ++i)
+  for (size_t i = 2; i <= kMaxLinks + 1; ++i)
     root.link("link-" + std::to_string(i), "link-" + std::to_string(i - 1));
   struct Case {
     const char* path;
@@ -92,8 +92,8 @@ TEST_CASE("how paths in a root are resolved, with and without openat2") {
              Case{"near/", "ENOTDIR", "ELOOP"},
              Case{"etc/beside", "inside", "ELOOP"},
              Case{"absolute", "inside", "ELOOP"},
-             Case{"folder", "EISDIR", "ELOOP"},
-             Case{"folder/../file", "inside", "ELOOP"},
+             Case{"directory", "EISDIR", "ELOOP"},
+             Case{"directory/../file", "inside", "ELOOP"},
              Case{"on", "inside", "ELOOP"},
              Case{"out", "inside", "ELOOP"},
              Case{"spy", "ENOENT", "ELOOP"},
@@ -111,14 +111,14 @@ TEST_CASE("how paths in a root are resolved, with and without openat2") {
   }
 }
 
-// Only for the step-by-step resolver: the kernel needs no descriptors for the folders in a path.
+// Only for the step-by-step resolver: the kernel needs no descriptors for the directories in a path.
 TEST_CASE("a path that is too deep is refused, and \"..\" reduces the depth") {
   const Root root;
   std::string deep;
-  for (size_t i = 0; i < kDepthMax; ++i) deep += "d/";
+  for (size_t i = 0; i < kMaxDepth; ++i) deep += "d/";
   std::filesystem::create_directories(root.path() + "/" + deep + "d");
   std::string zigzag;
-  for (size_t i = 0; i < 2 * kDepthMax; ++i) zigzag += "d/../";
+  for (size_t i = 0; i < 2 * kMaxDepth; ++i) zigzag += "d/../";
   const auto read = [&](const std::string& path) {
     return root.read(path, Resolver::kStepByStep, Links::kFollowed);
   };

@@ -80,7 +80,7 @@ ES_CONTAINER_TEST("a task survives the death of its daemon, and the next daemon 
   CHECK(sandbox.output(config.task) == "up\nstopped\n");
 }
 
-ES_CONTAINER_TEST("a container without a folder is killed before its task starts again") {
+ES_CONTAINER_TEST("a container without a directory is killed before its task starts again") {
   Sandbox sandbox;
   const auto config = sandbox.script("exec sleep 1000");
   run_and_kill_daemon(sandbox, {config},
@@ -168,16 +168,16 @@ ES_CONTAINER_TEST("a container dies with its monitor, with and without a daemon"
     sandbox.runtime().start(config);
     REQUIRE(sandbox.wait_until([&] { return sandbox.started(config.task) != nullptr; }));
   }
-  const auto folder = [&](TaskId task) {
+  const auto directory = [&](TaskId task) {
     return sandbox.options().run_directory + "/tasks/" + task.to_string();
   };
   const auto pid = static_cast<pid_t>(sandbox.started(watched.task)->pid);
-  kill(read_shim_pid(folder(watched.task)), SIGKILL);
+  kill(read_shim_pid(directory(watched.task)), SIGKILL);
   REQUIRE(sandbox.wait_for_exit(watched.task));
   CHECK(sandbox.exited(watched.task)->exit_code == 137);
   CHECK(sandbox.wait_until([&] { return kill(pid, 0) != 0; }));
 
-  kill(read_shim_pid(folder(orphaned.task)), SIGKILL);
+  kill(read_shim_pid(directory(orphaned.task)), SIGKILL);
   const auto adopted = sandbox.restart();
   REQUIRE(find(adopted, orphaned.task));
   const auto* exited = std::get_if<ports::ContainerExited>(&find(adopted, orphaned.task)->last);

@@ -55,9 +55,9 @@ ES_CONTAINER_TEST("a bind mount keeps the flags of its source") {
   for (const std::string& engine : installed_engines()) {
     CAPTURE(engine);
     Sandbox sandbox(engine);
-    const NodeMount stick(sandbox.folder() + "/stick", MS_NOSUID | MS_NODEV | MS_NOEXEC);
-    const NodeMount plain(sandbox.folder() + "/plain");
-    const NodeMount locked(sandbox.folder() + "/locked", MS_RDONLY | MS_NODEV);
+    const NodeMount stick(sandbox.directory() + "/stick", MS_NOSUID | MS_NODEV | MS_NOEXEC);
+    const NodeMount plain(sandbox.directory() + "/plain");
+    const NodeMount locked(sandbox.directory() + "/locked", MS_RDONLY | MS_NODEV);
     const std::string link = plain.path() + "/link";
     std::filesystem::create_symlink(stick.path(), link);
     const std::pair<Mount, std::string> cases[] = {
@@ -81,7 +81,7 @@ ES_CONTAINER_TEST("a read-only mount is read-only in its submounts") {
   for (const std::string& engine : installed_engines()) {
     CAPTURE(engine);
     Sandbox sandbox(engine);
-    const NodeMount top(sandbox.folder() + "/top");
+    const NodeMount top(sandbox.directory() + "/top");
     const NodeMount below(top.path() + "/below", MS_NOEXEC);
     const std::string read_only = "/mnt ro\n/mnt/below ro,noexec\n";
     CHECK(mounts_seen(sandbox, {bind_mount(top.path(), true)}) == read_only);
@@ -99,7 +99,7 @@ ES_CONTAINER_TEST("a volume with o=bind has no submounts") {
   for (const std::string& engine : installed_engines()) {
     CAPTURE(engine);
     Sandbox sandbox(engine);
-    const NodeMount top(sandbox.folder() + "/top");
+    const NodeMount top(sandbox.directory() + "/top");
     const NodeMount below(top.path() + "/below");
     CHECK(mounts_seen(sandbox, {bind_volume("one", top.path(), "bind")}) == "/mnt rw\n");
   }

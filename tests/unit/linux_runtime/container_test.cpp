@@ -121,7 +121,7 @@ ES_CONTAINER_TEST("the node's files in a container are writable only if the root
 
 ES_CONTAINER_TEST("mounts: bind, read-only bind, tmpfs, volume; and a read-only root") {
   Sandbox sandbox;
-  std::ofstream(sandbox.folder() + "/given") << "from the node\n";
+  std::ofstream(sandbox.directory() + "/given") << "from the node\n";
   auto config = sandbox.script(
       "cat /given; touch /given 2>&1; touch /mnt/scratch/x && echo scratch; touch /mnt/vol/kept && "
       "echo volume; "
@@ -129,14 +129,14 @@ ES_CONTAINER_TEST("mounts: bind, read-only bind, tmpfs, volume; and a read-only 
   config.read_only = true;
   config.mounts = {Mount{MountType::kTmpfs, "", "/mnt/scratch", false, MountPropagation::kRprivate,
                          1 << 20, 0700},
-                   Mount{MountType::kBind, sandbox.folder() + "/given", "/given", true},
+                   Mount{MountType::kBind, sandbox.directory() + "/given", "/given", true},
                    Mount{MountType::kVolume, "data", "/mnt/vol"}};
   const std::string text = sandbox.run(config);
   CAPTURE(text);
   CHECK(text.find("from the node\ntouch: /given: Read-only file system\nscratch\nvolume\n") == 0);
   CHECK(text.find("touch: /new: Read-only file system\n") != std::string::npos);
   CHECK(text.find("size=1024k,mode=700") != std::string::npos);
-  CHECK(os::exists(sandbox.folder() + "/volumes/data/_data/kept"));
+  CHECK(os::exists(sandbox.directory() + "/volumes/data/_data/kept"));
 }
 
 ES_CONTAINER_TEST("network none has a working loopback, network host is that of the node") {
@@ -281,7 +281,7 @@ ES_CONTAINER_TEST("the log keeps as much output as the service wants, or none") 
     uintmax_t at_least;
     uintmax_t at_most;
   };
-  for (const Case& one : {Case{kLogBytesMax, 150'000, 200'000}, Case{40 << 10, 20 << 10, 40 << 10},
+  for (const Case& one : {Case{kMaxLogBytes, 150'000, 200'000}, Case{40 << 10, 20 << 10, 40 << 10},
                           Case{1, 16 << 10, 32 << 10}, Case{0, 0, 0}}) {
     auto config = sandbox.script("i=0; while [ $i -lt 1500 ]; do echo $i; echo " +
                                  std::string(60, 'x') + "; i=$((i + 1)); done");
@@ -347,9 +347,9 @@ ES_CONTAINER_TEST("an ended container keeps its result and its log, and needs li
   Sandbox sandbox;
   const auto config = sandbox.script("echo done");
   CHECK(sandbox.run(config) == "done\n");
-  const std::string folder = sandbox.options().run_directory + "/tasks/" + config.task.to_string();
+  const std::string directory = sandbox.options().run_directory + "/tasks/" + config.task.to_string();
   std::set<std::string> kept;
-  for (const auto& entry : std::filesystem::directory_iterator(folder))
+  for (const auto& entry : std::filesystem::directory_iterator(directory))
     kept.insert(entry.path().filename());
   CHECK(kept == std::set<std::string>{"exit", "started"});
   CHECK_FALSE(os::exists(sandbox.options().run_directory + "/engine/" + config.task.to_string()));
@@ -365,21 +365,21 @@ ES_CONTAINER_TEST("an ended container keeps its result and its log, and needs li
 // A file server that accepts requests and never answers.
 class SilentServer {
  public:
-  explicit SilentServer(const std::string& folder)
-      : folder_(folder), device_(open("/dev/fuse", O_RDWR | O_CLOEXEC)) {
-    std::filesystem::create_directories(folder);
+  explicit SilentServer(const std::string& directory)
+      : directory_(directory), device_(open("/dev/fuse", O_RDWR | O_CLOEXEC)) {
+    std::filesystem::create_directories(directory);
     const std::string options =
         "fd=" + std::to_string(device_) + ",rootmode=40000,user_id=0,group_id=0";
-    is_mounted_ = device_ >= 0 && mount("silent", folder.c_str(), "fuse", 0, options.c_str()) == 0;
+    is_mounted_ = device_ >= 0 && mount("silent", directory.c_str(), "fuse", 0, options.c_str()) == 0;
   }
   ~SilentServer() {
     if (device_ >= 0) close(device_);  // pending requests fail
-    if (is_mounted_) umount2(folder_.c_str(), MNT_DETACH);
+    if (is_mounted_) umount2(directory_.c_str(), MNT_DETACH);
   }
   bool is_mounted() const { return is_mounted_; }
 
  private:
-  std::string folder_;
+  std::string directory_;
   int device_;
   bool is_mounted_ = false;
 };
@@ -389,11 +389,11 @@ ES_CONTAINER_TEST("a bind mount from a hanging file server only blocks its own t
   Sandbox sandbox;
   std::vector<ports::ContainerConfig> stuck;
   {
-    const SilentServer server(sandbox.folder() + "/nas");
+    const SilentServer server(sandbox.directory() + "/nas");
     REQUIRE(server.is_mounted());
     for (int i = 0; i < 8; ++i) {  // as many as can start at once
       stuck.push_back(sandbox.script("true"));
-      stuck.back().mounts = {Mount{MountType::kBind, sandbox.folder() + "/nas/data", "/mnt"}};
+      stuck.back().mounts = {Mount{MountType::kBind, sandbox.directory() + "/nas/data", "/mnt"}};
       sandbox.runtime().start(stuck.back());
     }
     CHECK(sandbox.run(sandbox.script("echo here")) == "here\n");

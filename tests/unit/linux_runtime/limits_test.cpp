@@ -86,10 +86,10 @@ ES_CONTAINER_TEST("a fork bomb stops at the process limit") {
   auto usual = sandbox.script("exec sleep 1000");
   sandbox.runtime().start(usual);
   REQUIRE(sandbox.wait_until([&] { return sandbox.started(usual.task) != nullptr; }));
-  const int64_t threads_max =
+  const int64_t max_threads =
       std::stoll(os::read_small_file("/proc/sys/kernel/threads-max").value());
   CHECK(control(sandbox, usual.task, "pids", "pids.max") ==
-        std::to_string(cgroup::default_pids_max(threads_max)));
+        std::to_string(cgroup::max_default_pids(max_threads)));
 }
 
 ES_CONTAINER_TEST("reservations and limits are set in the cgroup") {

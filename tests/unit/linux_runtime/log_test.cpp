@@ -18,12 +18,12 @@ namespace es::runtime {
 
 namespace {
 
-struct Folder {
-  Folder() {
+struct Directory {
+  Directory() {
     char name[] = "/tmp/edgeswarm-log-XXXXXX";
     path = mkdtemp(name);
   }
-  ~Folder() { std::filesystem::remove_all(path); }
+  ~Directory() { std::filesystem::remove_all(path); }
   void write(const char* segment, const std::string& bytes) const {
     std::ofstream(path + "/log." + segment, std::ios::binary | std::ios::app) << bytes;
   }
@@ -75,45 +75,45 @@ TEST_CASE("a frame is read completely or not at all") {
 }
 
 TEST_CASE("reading continues across segments, and reports missing lines") {
-  const Folder folder;
-  const LogReader reader(folder.path);
+  const Directory directory;
+  const LogReader reader(directory.path);
   CHECK(reader.read(0)->lines.empty());
   const std::string a = frame(1, 'o', 'F', "one") + frame(2, 'e', 'F', "two");
-  folder.write("0000000000000000", a);
+  directory.write("0000000000000000", a);
   auto batch = reader.read(0).value();
   CHECK(texts(batch.lines) == "one|!two|");
   CHECK(batch.next_offset == a.size());
   CHECK(reader.read(batch.next_offset)->lines.empty());
 
-  folder.write("0000000000000000",
+  directory.write("0000000000000000",
                // the shim has written only part of the frame
                frame(3, 'o', 'P', "hal").substr(0, 12));
   CHECK(reader.read(batch.next_offset)->lines.empty());
-  std::filesystem::resize_file(folder.path + "/log.0000000000000000", a.size());
+  std::filesystem::resize_file(directory.path + "/log.0000000000000000", a.size());
 
   char name[17];
   snprintf(name, sizeof name, "%016zx", a.size());
-  folder.write(name, frame(3, 'o', 'P', "hal") + frame(3, 'o', 'F', "f"));
+  directory.write(name, frame(3, 'o', 'P', "hal") + frame(3, 'o', 'F', "f"));
   batch = reader.read(0).value();
   CHECK(texts(batch.lines) == "one|!two|hal~f|");
   CHECK_FALSE(batch.gap);
   CHECK(texts(reader.read(batch.lines[2].offset)->lines) == "hal~f|");
 
-  std::filesystem::remove(folder.path + "/log.0000000000000000");
+  std::filesystem::remove(directory.path + "/log.0000000000000000");
   batch = reader.read(0).value();
   CHECK(batch.gap);
   CHECK(texts(batch.lines) == "hal~f|");
 }
 
 TEST_CASE("tail and since") {
-  const Folder folder;
+  const Directory directory;
   std::string bytes;
   for (int i = 0; i < 1000; ++i) {
     bytes += frame(i, 'o', 'P', "li") + frame(i, 'o', 'F', "ne " + std::to_string(i));
   }
-  folder.write("0000000000000000", bytes);
-  folder.write("00000000000f0000", frame(2000, 'o', 'F', "late"));
-  const LogReader reader(folder.path);
+  directory.write("0000000000000000", bytes);
+  directory.write("00000000000f0000", frame(2000, 'o', 'F', "late"));
+  const LogReader reader(directory.path);
   const auto from = [&](const Result<uint64_t>& offset) {
     return texts(reader.read(offset.value())->lines);
   };
@@ -127,13 +127,13 @@ TEST_CASE("tail and since") {
   CHECK(reader.since(WallTime{0}).value() == 0);
 }
 
-TEST_CASE("garbage in a log is skipped, strange files in its folder are not read") {
-  const Folder folder;
-  folder.write("0000000000000000", "garbage\n\n" + frame(1, 'o', 'F', "one") +
+TEST_CASE("garbage in a log is skipped, strange files in its directory are not read") {
+  const Directory directory;
+  directory.write("0000000000000000", "garbage\n\n" + frame(1, 'o', 'F', "one") +
                                        std::string(5000, 'x') + "\n" + frame(2, 'o', 'F', "two"));
-  folder.write("zzzzzzzzzzzzzzzz", frame(9, 'o', 'F', "no"));
-  folder.write("1", frame(9, 'o', 'F', "no"));
-  CHECK(texts(LogReader(folder.path).read(0)->lines) == "one|two|");
+  directory.write("zzzzzzzzzzzzzzzz", frame(9, 'o', 'F', "no"));
+  directory.write("1", frame(9, 'o', 'F', "no"));
+  CHECK(texts(LogReader(directory.path).read(0)->lines) == "one|two|");
 }
 
 ES_CONTAINER_TEST("a long line arrives in pieces, without a missing byte") {
@@ -153,17 +153,17 @@ ES_CONTAINER_TEST("the log of a flood stays within its limit and keeps the end")
   Sandbox sandbox;
   const auto config = sandbox.script("seq 1 200000");
   sandbox.run(config);
-  const std::string folder = sandbox.runtime().log_directory(config.task);
+  const std::string directory = sandbox.runtime().log_directory(config.task);
   uintmax_t bytes = 0;
   size_t files = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(folder)) {
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
     bytes += entry.file_size();
     ++files;
     CHECK(entry.file_size() <= 1 << 20);
   }
   CHECK(files == 2);
   CHECK(bytes > 1 << 20);
-  const LogReader reader(folder);
+  const LogReader reader(directory);
   const auto last = reader.read(reader.tail(3).value()).value();
   CHECK(texts(last.lines) == "199998|199999|200000|");
   // The remaining lines have no gap.
@@ -185,15 +185,15 @@ ES_CONTAINER_TEST("the log of a flood stays within its limit and keeps the end")
 }
 
 // A file system of 8 MiB, like /run on the smallest boards.
-struct SmallRun : Folder {
+struct SmallRun : Directory {
   SmallRun() { REQUIRE(mount("tmpfs", path.c_str(), "tmpfs", 0, "size=8m") == 0); }
   ~SmallRun() { umount2(path.c_str(), MNT_DETACH); }
   void log_of(uint64_t task, size_t bytes) const {
-    const std::string folder = path + "/" + TaskId{{0, task}}.to_string();
-    std::filesystem::create_directory(folder);
-    std::ofstream(folder + "/log.0000000000000000") << std::string(bytes, 'x');
+    const std::string directory = path + "/" + TaskId{{0, task}}.to_string();
+    std::filesystem::create_directory(directory);
+    std::ofstream(directory + "/log.0000000000000000") << std::string(bytes, 'x');
     const timespec times[2] = {{static_cast<time_t>(task), 0}, {static_cast<time_t>(task), 0}};
-    utimensat(AT_FDCWD, folder.c_str(), times, 0);
+    utimensat(AT_FDCWD, directory.c_str(), times, 0);
   }
   bool has_log_of(uint64_t task) const {
     return std::filesystem::exists(path + "/" + TaskId{{0, task}}.to_string());

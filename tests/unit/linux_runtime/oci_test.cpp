@@ -199,8 +199,8 @@ TEST_CASE("default sysctls are never set in the node's network") {
 TEST_CASE("default sysctls are left out if the kernel would refuse them") {
   char name[] = "/tmp/edgeswarm-proc-XXXXXX";
   const std::string proc = mkdtemp(name);
-  for (const char* folder : {"/sys/net/ipv4", "/self"})
-    std::filesystem::create_directories(proc + folder);
+  for (const char* directory : {"/sys/net/ipv4", "/self"})
+    std::filesystem::create_directories(proc + directory);
   CHECK(default_network_sysctls(proc).empty());
   for (const char* file : {"ip_unprivileged_port_start", "ping_group_range"})
     std::ofstream(proc + "/sys/net/ipv4/" + file) << "1\n";

@@ -38,8 +38,8 @@ TaskId new_task() {
 }
 
 void make_rootfs(const std::string& path) {
-  for (const char* folder : {"/bin", "/etc", "/proc", "/sys", "/dev", "/tmp", "/data"}) {
-    std::filesystem::create_directories(path + folder);
+  for (const char* directory : {"/bin", "/etc", "/proc", "/sys", "/dev", "/tmp", "/data"}) {
+    std::filesystem::create_directories(path + directory);
   }
   std::filesystem::copy_file(kBusybox, path + "/bin/busybox");
   for (const char* name :
@@ -73,15 +73,15 @@ std::vector<std::string> installed_engines() {
 
 Sandbox::Sandbox(const std::string& engine, Duration start_timeout) {
   char name[] = "/tmp/edgeswarm-runtime-XXXXXX";
-  folder_ = mkdtemp(name);
-  chmod(folder_.c_str(), 0755);
-  rootfs_ = folder_ + "/rootfs";
+  directory_ = mkdtemp(name);
+  chmod(directory_.c_str(), 0755);
+  rootfs_ = directory_ + "/rootfs";
   make_rootfs(rootfs_);
-  options_.run_directory = folder_ + "/run";
-  options_.volumes_directory = folder_ + "/volumes";
+  options_.run_directory = directory_ + "/run";
+  options_.volumes_directory = directory_ + "/volumes";
   options_.engine = engine;
   options_.start_timeout = start_timeout;
-  options_.cgroup_parent = "/" + folder_.substr(folder_.rfind('/') + 1);
+  options_.cgroup_parent = "/" + directory_.substr(directory_.rfind('/') + 1);
   options_.shim = embedded_shim();
   options_.log = [this](std::string_view sentence) { said_.emplace_back(sentence); };
   open_runtime();
@@ -117,7 +117,7 @@ Sandbox::~Sandbox() {
   const cgroup::Tree tree(cgroup::detect(), options_.cgroup_parent);
   wait_until([&] { return tree.remove("").ok(); });
   runtime_.reset();
-  std::filesystem::remove_all(folder_);
+  std::filesystem::remove_all(directory_);
 }
 
 ports::ContainerConfig Sandbox::script(const std::string& text) {

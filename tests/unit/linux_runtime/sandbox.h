@@ -1,5 +1,5 @@
 #pragma once
-// Sandbox: a real runtime in its own folder, with a root file system from Debian's static busybox.
+// Sandbox: a real runtime in its own directory, with a root file system from Debian's static busybox.
 // At the end it stops and removes everything that a test started.
 
 #include <functional>
@@ -34,7 +34,7 @@ class Sandbox {
   // A new task that runs `text` with busybox's sh -c.
   ports::ContainerConfig script(const std::string& text);
 
-  // Starts a second daemon on the same folders. The first runtime ends without notice.
+  // Starts a second daemon on the same directories. The first runtime ends without notice.
   std::vector<ports::AdoptedContainer> restart();
 
   // Runs the loop until the condition holds. Returns false after ten seconds.
@@ -53,7 +53,7 @@ class Sandbox {
   loop::Loop& event_loop() { return loop_; }
   // Runs the loop once, without waiting.
   void turn() { uv_run(loop_.native(), UV_RUN_NOWAIT); }
-  const std::string& folder() const { return folder_; }
+  const std::string& directory() const { return directory_; }
   const std::string& rootfs() const { return rootfs_; }
   const RuntimeOptions& options() const { return options_; }
   const std::vector<SeenEvent>& events() const { return events_; }
@@ -62,7 +62,7 @@ class Sandbox {
  private:
   void open_runtime();
 
-  std::string folder_;
+  std::string directory_;
   std::string rootfs_;
   RuntimeOptions options_;
   loop::Loop loop_;

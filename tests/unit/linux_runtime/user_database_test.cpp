@@ -126,8 +126,8 @@ TEST_CASE("an image cannot make the daemon read files of the node") {
          std::filesystem::create_symlink("/proc/self/root/" + root.path + "/passwd", passwd);
        }},
       {"a FIFO", [&] { REQUIRE(mkfifo(passwd.c_str(), 0600) == 0); }},
-      {"a folder", [&] { std::filesystem::create_directory(passwd); }},
-      {"a folder that is a file",
+      {"a directory", [&] { std::filesystem::create_directory(passwd); }},
+      {"a directory that is a file",
        [&] {
          std::filesystem::remove_all(root.rootfs() + "/etc");
          std::ofstream(root.rootfs() + "/etc") << "x";

@@ -142,12 +142,12 @@ TEST_CASE("the log does not grow on a disk that is nearly full") {
     REQUIRE(store->commit({&batch}).ok());
     if (store->wants_checkpoint()) REQUIRE(store->checkpoint().ok());
   }
-  CHECK(disk.files[kLogFile].size() == CommitLog::kBytesMin);
+  CHECK(disk.files[kLogFile].size() == CommitLog::kMinBytes);
 }
 
 TEST_CASE("a log that fails to grow gives the room back") {
   PowerDisk disk;
-  CommitLog log(disk, 4096, CommitLog::kBytesMin);
+  CommitLog log(disk, 4096, CommitLog::kMinBytes);
   disk.fail_write = 2;
   CHECK_FALSE(log.reserve().ok());
   CHECK(disk.used_bytes() == 0);
@@ -155,7 +155,7 @@ TEST_CASE("a log that fails to grow gives the room back") {
 
 TEST_CASE("the probe needs room that it can really get, whatever the file system reports") {
   const TempDir dir;
-  FolderDisk disk(dir.path());
+  DirectoryDisk disk(dir.path());
   rlimit before{};
   REQUIRE(getrlimit(RLIMIT_FSIZE, &before) == 0);
   const rlimit small{512 << 10, before.rlim_max};
@@ -171,14 +171,14 @@ TEST_CASE("the probe needs room that it can really get, whatever the file system
 
 TEST_CASE("one unreadable superblock is harmless, two are a failing disk") {
   const Sample sample = crashed_sample();
-  for (const uint64_t at : {0u, kAlignmentBytesMax}) {
+  for (const uint64_t at : {0u, kMaxAlignmentBytes}) {
     PowerDisk disk(sample.files);
     disk.fail_reads = -1;
     disk.unreadable = {{kPagesFile, at}};
     ports::Loaded loaded;
     REQUIRE(open_on(disk, loaded).ok());
     CHECK(same(loaded, sample.content));
-    disk.unreadable.emplace(kPagesFile, kAlignmentBytesMax - at);
+    disk.unreadable.emplace(kPagesFile, kMaxAlignmentBytes - at);
     CHECK(open_on(disk, loaded).error().code == Errc::kIo);
   }
 }
@@ -208,7 +208,7 @@ TEST_CASE("a disk that fails for a moment, or in more than one unit, loses no co
   for (const int fail_reads : {1, 2, 3, -1}) {
     CAPTURE(fail_reads);
     PowerDisk disk(sample.files);
-    for (uint64_t at = 0; at < CommitLog::kBytesMin; at += 4096)
+    for (uint64_t at = 0; at < CommitLog::kMinBytes; at += 4096)
       disk.unreadable.emplace(kLogFile, at);
     disk.fail_reads = fail_reads;
     disk.fail_probe = fail_reads == 2;  // the moment is not over between the two reads

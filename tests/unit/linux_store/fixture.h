@@ -1,5 +1,5 @@
 #pragma once
-// A store in its own folder, with a loop that runs its callbacks on the test's thread.
+// A store in its own directory, with a loop that runs its callbacks on the test's thread.
 
 #include <condition_variable>
 #include <deque>

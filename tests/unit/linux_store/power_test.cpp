@@ -237,7 +237,7 @@ TEST_CASE("a commit that is larger than the log is atomic, and the log shrinks a
   REQUIRE(store->commit({&batch}).ok());
   disk.mark(Kind::kAcknowledged, 1);
   REQUIRE(store->checkpoint().ok());
-  CHECK(disk.files[kLogFile].size() == experiment.geometry().log_bytes_max);
+  CHECK(disk.files[kLogFile].size() == experiment.geometry().max_log_bytes);
   Findings found;
   Prng prng(1);
   for (size_t upto = begin; upto <= disk.trace.operations.size(); ++upto)

@@ -234,7 +234,7 @@ TEST_CASE("a store of format 1 is refused, and stays as it is") {
 TEST_CASE("a full queue refuses without harm") {
   TempDir dir;
   StoreOptions options;
-  options.queue_batches_max = 4;
+  options.max_queue_batches = 4;
   OpenStore store(dir.path(), options);
   int accepted = 0;
   int refused = 0;
@@ -260,7 +260,7 @@ TEST_CASE("a full queue refuses without harm") {
 TEST_CASE("callbacks run in the order of the calls, even after refusals and failures") {
   TempDir dir;
   StoreOptions options;
-  options.queue_batches_max = 4;
+  options.max_queue_batches = 4;
   OpenStore store(dir.path(), options);
   std::vector<int> order;
   int refused = 0;

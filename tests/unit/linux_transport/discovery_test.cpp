@@ -95,7 +95,7 @@ TEST_CASE("discovery messages: one size, bounded, nothing else understood") {
         {"2001:db8:1111:2222:3333:4444:5555:666" + std::to_string(i % 10), 65'535});
   const std::string answered = encode_answer(answer);
   CHECK(answered.size() == kDiscoverySize);
-  CHECK(decode_answer(answered)->managers.size() == kDiscoveryMaxAddresses);
+  CHECK(decode_answer(answered)->managers.size() == kMaxDiscoveryAddresses);
   CHECK(decode_answer(answered)->digest == crypto::view(kDigest));
 
   CHECK_FALSE(decode_query(answered).has_value());

@@ -1,5 +1,5 @@
 #pragma once
-// Helpers for all tests in this folder: clusters, their nodes, and a control port that records its
+// Helpers for all tests in this directory: clusters, their nodes, and a control port that records its
 // events.
 
 #include <doctest.h>

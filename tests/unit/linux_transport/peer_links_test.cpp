@@ -59,8 +59,8 @@ struct Member {
 
 PeerLinks::Limits impatient() {
   PeerLinks::Limits limits;
-  limits.backoff_min = milliseconds(20);
-  limits.backoff_max = milliseconds(100);
+  limits.min_backoff = milliseconds(20);
+  limits.max_backoff = milliseconds(100);
   limits.spare = milliseconds(100);
   return limits;
 }

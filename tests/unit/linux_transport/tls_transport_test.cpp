@@ -214,7 +214,7 @@ TEST_CASE("a stranger may send small frames only, and stays a short time") {
   Port server(loop, cluster.member(NodeRole::kManager), limits), newcomer(loop);
   const DialOptions options{.authority = cluster.authority.certificate().digest()};
   const ConnectionId large = newcomer.transport.dial(server.address, options);
-  CHECK(newcomer.transport.send(large, std::string(kAnonymousFrameMax + 1, 'x')).ok());
+  CHECK(newcomer.transport.send(large, std::string(kMaxAnonymousFrame + 1, 'x')).ok());
   REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 1; }));
   CHECK(server.messages.empty());
   CHECK(server.transport.counters().protocol_errors == 1);

@@ -121,7 +121,7 @@ TEST_CASE("what people do in one volume blocks neither it nor others") {
 
 TEST_CASE("a node has a limited number of volumes") {
   const Disk disk;
-  for (size_t i = 0; i < kVolumesMax; ++i) disk.make("volumes/v" + std::to_string(i));
+  for (size_t i = 0; i < kMaxVolumes; ++i) disk.make("volumes/v" + std::to_string(i));
   CHECK(disk.attach().error().code == Errc::kLimit);
 }
 

@@ -15,15 +15,15 @@ TEST_CASE("the options of a log driver give a number of bytes, or a clear error"
     const char* reason = "";
   };
   for (const Case& one : {
-           Case{{}, kLogBytesMax},
-           Case{{"json-file", {}}, kLogBytesMax},
+           Case{{}, kMaxLogBytes},
+           Case{{"json-file", {}}, kMaxLogBytes},
            Case{{"none", {{"max-size", "what?"}}}, 0},
            Case{{"json-file", {{"max-size", "100k"}}}, 100 << 10},
-           Case{{"memory", {}}, kLogBytesMax},
+           Case{{"memory", {}}, kMaxLogBytes},
            Case{{"memory", {{"max-size", "100k"}}}, 100 << 10},
            Case{{"", {{"max-file", "3"}, {"max-size", "1m"}}}, 3 << 20},
            Case{{"json-file", {{"max-file", "3"}, {"tag", "{{.ID}}"}, {"compress", "true"}}},
-                kLogBytesMax},
+                kMaxLogBytes},
            Case{{"json-file", {{"max-file", "9000000000000000000"}, {"max-size", "1g"}}},
                 std::numeric_limits<int64_t>::max()},
            Case{{"syslog", {}},

@@ -18,7 +18,7 @@ struct Flood {
                                       {std::move(body), incarnation}});
     lan.run(milliseconds(10));
   }
-  const Firmware& manager() { return *lan.at(lan.manager).node; }
+  const LocalNode& manager() { return *lan.at(lan.manager).node; }
   uint64_t index() { return manager().tables()->index(); }
   std::string label() {
     const auto labels = manager().tables()->node(kWorkerNode)->description.engine_labels;

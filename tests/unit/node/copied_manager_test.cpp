@@ -30,11 +30,11 @@ void make_a_pair(Lan& lan) {
   batch.snapshot->configuration = wire::encode(both);
   batch.hard_state = ports::StoredHardState{20, 0};
   disk.write_now(batch);
-  wire::Membership membership = Firmware::membership_on(disk.content()).value().value();
+  wire::Membership membership = LocalNode::membership_on(disk.content()).value().value();
   membership.node = kSecondManager;
   membership.raft_id = 2;
   membership.address = second.address;
-  batch.facts = Firmware::joined(membership).facts;
+  batch.facts = LocalNode::joined(membership).facts;
   const size_t machine = lan.add(kSecondManager, second.address.ip);
   lan.at(machine).disk.write_now(batch);
   lan.start(lan.manager);
@@ -132,7 +132,7 @@ TEST_CASE("an only manager that restarts does not count as a copy, whatever its 
 
 TEST_CASE("an only manager ignores orders under its own identity") {
   Lan lan;
-  Firmware& node = *lan.at(lan.manager).node;
+  LocalNode& node = *lan.at(lan.manager).node;
   const PeerIdentity itself{kCluster, kManagerNode, NodeRole::kManager};
   for (unsigned kind = 1; kind <= static_cast<unsigned>(identity::MessageKind::kAssignmentsAck);
        ++kind) {

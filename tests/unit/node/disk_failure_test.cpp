@@ -41,14 +41,14 @@ TEST_CASE(
 
   // The node tries again and again, with growing pauses.
   for (int looked = 1; looked <= 5; ++looked) {
-    manager.run(kReopenPauseMax + milliseconds(100));
+    manager.run(kMaxReopenPause + milliseconds(100));
     REQUIRE(manager.reopens == looked);
     CHECK(manager.writes.empty());
     manager.step(StoreReopened{kStillFull});
   }
   CHECK(std::count_if(manager.lines.begin(), manager.lines.end(),
                       [](const std::string& line) { return line.find(kFull) != line.npos; }) == 1);
-  manager.run(kReopenPauseMax + milliseconds(100));
+  manager.run(kMaxReopenPause + milliseconds(100));
   manager.step(StoreReopened{manager.disk.content()});
   CHECK_FALSE(manager.node->disk_trouble());
   CHECK(says(manager, "the disk works again"));

@@ -64,11 +64,11 @@ TEST_CASE("only the first start has the incarnation from the first tables") {
   manager.run(seconds(1));
   const NodeId self = manager.node->membership().node;
   REQUIRE(manager.node->tables()->node(self)->incarnation == kFirstStart);
-  FirmwareOptions options;
+  LocalNodeOptions options;
   options.description = manager.node->description();
   options.address = manager.node->membership().address;
   options.seed = 10;
-  auto restarted = Firmware::start(options, manager.now, WallTime{1}, manager.disk.content(), {});
+  auto restarted = LocalNode::start(options, manager.now, WallTime{1}, manager.disk.content(), {});
   REQUIRE(restarted.ok());
   manager.node = std::move(restarted).value();
   manager.run(seconds(2));

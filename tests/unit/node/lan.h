@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "tests/sim/disk.h"
 
 namespace es::node {
@@ -36,7 +36,7 @@ struct Lan {
     NodeId identity;
     SocketAddress address;
     sim::Disk disk;
-    std::unique_ptr<Firmware> node;
+    std::unique_ptr<LocalNode> node;
     std::vector<std::string> lines;
     std::deque<EventBody> inbox;
     std::map<NodeId, std::vector<size_t>> open;
@@ -60,7 +60,7 @@ struct Lan {
     other.id = kWorkerNode;
     other.description = description("w1");
     other.address = {"10.0.0.2", 2377};
-    ports::Batch first = Firmware::first_manager(cluster, self, WallTime{1});
+    ports::Batch first = LocalNode::first_manager(cluster, self, WallTime{1});
     first.snapshot =
         Replica::first_batch(1, {{kManagerNode, 1}, WallTime{1}, {cluster, self, other}}).snapshot;
     manager = add(kManagerNode, "10.0.0.1");
@@ -72,7 +72,7 @@ struct Lan {
     membership.managers = {{kManagerNode, 1, self.address}};
     membership.gossip_keys = cluster.gossip_keys;
     worker = add(kWorkerNode, "10.0.0.2");
-    at(worker).disk.write_now(Firmware::joined(membership));
+    at(worker).disk.write_now(LocalNode::joined(membership));
     start(manager);
     run(seconds(1));
     start(worker);
@@ -99,11 +99,11 @@ struct Lan {
   }
   void start(size_t machine) {
     Machine& m = at(machine);
-    FirmwareOptions options;
+    LocalNodeOptions options;
     options.description = description(m.identity == kWorkerNode ? "w1" : "m1");
     options.address = m.address;
     options.seed = ++seed;
-    auto started = Firmware::start(options, now, WallTime{1}, m.disk.content(), {});
+    auto started = LocalNode::start(options, now, WallTime{1}, m.disk.content(), {});
     REQUIRE(started.ok());
     m.node = std::move(started).value();
   }

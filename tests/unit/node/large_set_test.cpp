@@ -117,8 +117,8 @@ TEST_CASE(
     most_bytes = std::max(most_bytes, pair.worker().node()->writes().waiting_bytes());
     return false;
   });
-  CHECK(most_bytes > node::kWriteBytesWaitingMax);
-  CHECK(most_bytes < node::kWriteBytesWaitingMax + (2u << 20));
+  CHECK(most_bytes > node::kMaxWaitingWriteBytes);
+  CHECK(most_bytes < node::kMaxWaitingWriteBytes + (2u << 20));
   CHECK(pair.all_run(seconds(30), 100));
   CHECK(pair.cluster.violation().empty());
 }

@@ -22,13 +22,13 @@ LoneManager::LoneManager(uint64_t incarnation) {
   self.address = {"10.0.0.1", 2377};
   self.manager = ManagerInfo{1};
   self.incarnation = incarnation;
-  const ports::Batch first = Firmware::first_manager(cluster, self, WallTime{1});
+  const ports::Batch first = LocalNode::first_manager(cluster, self, WallTime{1});
   disk.write_now(first);
-  FirmwareOptions options;
+  LocalNodeOptions options;
   options.description = self.description;
   options.address = self.address;
   options.seed = 9;
-  auto started = Firmware::start(options, now, WallTime{1}, disk.content(), {});
+  auto started = LocalNode::start(options, now, WallTime{1}, disk.content(), {});
   REQUIRE(started.ok());
   node = std::move(started).value();
   step(Tick{});

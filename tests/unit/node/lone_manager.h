@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "tests/sim/disk.h"
 
 namespace es::node {
@@ -29,7 +29,7 @@ struct LoneManager {
   // Delivers a message from another manager.
   void hear(Body body);
 
-  std::unique_ptr<Firmware> node;
+  std::unique_ptr<LocalNode> node;
   NodeId other;
   Instant now{0};
   sim::Schedule schedule;

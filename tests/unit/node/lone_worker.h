@@ -8,7 +8,7 @@
 #include <set>
 #include <vector>
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 namespace es::node {
 
@@ -27,11 +27,11 @@ struct Worker {
   // Starts the node with this membership on its disk, and completes its first writes.
   void start(const wire::Membership& known) {
     ports::Loaded loaded;
-    for (const auto& [name, value] : Firmware::joined(known).facts) loaded.facts[name] = *value;
-    FirmwareOptions options;
+    for (const auto& [name, value] : LocalNode::joined(known).facts) loaded.facts[name] = *value;
+    LocalNodeOptions options;
     options.address = membership.address;
     options.seed = 9;
-    auto started = Firmware::start(options, now, WallTime{1}, loaded, {});
+    auto started = LocalNode::start(options, now, WallTime{1}, loaded, {});
     REQUIRE(started.ok());
     node = std::move(started).value();
     step(Tick{});
@@ -100,7 +100,7 @@ struct Worker {
 
   wire::Membership membership;
   wire::ManagerAddress manager;
-  std::unique_ptr<Firmware> node;
+  std::unique_ptr<LocalNode> node;
   Instant now{0};
   int registers = 0;
   int messages = 0;

@@ -264,14 +264,14 @@ TEST_CASE("only a manager's disk can force a new cluster") {
   wire::Membership worker;
   worker.role = NodeRole::kWorker;
   ports::Loaded loaded;
-  CHECK(node::Firmware::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
+  CHECK(node::LocalNode::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
         Errc::kPrecondition);
   loaded.facts[node::kMembershipFact] = wire::encode(worker);
-  CHECK(node::Firmware::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
+  CHECK(node::LocalNode::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
         Errc::kPrecondition);
   worker.role = NodeRole::kManager;
   loaded.facts[node::kMembershipFact] = wire::encode(worker);
-  CHECK(node::Firmware::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
+  CHECK(node::LocalNode::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
         Errc::kPrecondition);
 }
 

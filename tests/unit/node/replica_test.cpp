@@ -2,7 +2,7 @@
 
 #include "core/node/replica.h"
 
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
 
@@ -85,15 +85,15 @@ TEST_CASE(
   self.spec.role = NodeRole::kManager;
   self.manager = ManagerInfo{1};
   self.address = {"10.0.0.1", 2377};
-  const ports::Batch first = node::Firmware::first_manager(cluster, self, WallTime{1});
+  const ports::Batch first = node::LocalNode::first_manager(cluster, self, WallTime{1});
   ports::Loaded loaded;
   loaded.snapshot = first.snapshot;
   loaded.hard_state = *first.hard_state;
   for (const auto& [name, value] : first.facts) loaded.facts[name] = *value;
-  node::FirmwareOptions options;
+  node::LocalNodeOptions options;
   options.address = self.address;
   const auto started = [&] {
-    return node::Firmware::start(options, Instant{0}, WallTime{1}, loaded, {});
+    return node::LocalNode::start(options, Instant{0}, WallTime{1}, loaded, {});
   };
   REQUIRE(started().ok());
   loaded.lost = ports::LostEntries{7, 0};
@@ -102,7 +102,7 @@ TEST_CASE(
   CHECK(alone.error().code == Errc::kCorrupt);
   CHECK(alone.error().message.find("log entries up to 7 are corrupt on disk") != std::string::npos);
   // The damaged part of the log may name other managers.
-  auto membership = node::Firmware::membership_on(loaded).value();
+  auto membership = node::LocalNode::membership_on(loaded).value();
   membership->managers.push_back({NodeId{{1, 2}}, 2, {"10.0.0.2", 2377}});
   loaded.facts[node::kMembershipFact] = wire::encode(*membership);
   CHECK(started().ok());

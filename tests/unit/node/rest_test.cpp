@@ -12,7 +12,7 @@ namespace {
 size_t resting_managers(Cluster& cluster) {
   size_t count = 0;
   for (size_t i = 0; i < cluster.size(); ++i) {
-    const node::Firmware* node = cluster.board(i).node();
+    const node::LocalNode* node = cluster.board(i).node();
     count += node != nullptr && node->replica() != nullptr && node->replica()->raft().is_resting();
   }
   return count;

@@ -50,7 +50,7 @@ wire::ManagerAddress manager(NodeId node) {
 class Rig {
  public:
   explicit Rig(Receiver kind) {
-    node::FirmwareOptions options;
+    node::LocalNodeOptions options;
     options.description = description();
     options.address = {"10.0.0.1", 2377};
     options.seed = 3;
@@ -59,7 +59,7 @@ class Rig {
     loaded.snapshot = first.snapshot;
     if (first.hard_state) loaded.hard_state = *first.hard_state;
     for (const auto& [name, value] : first.facts) loaded.facts[name] = *value;
-    auto started = node::Firmware::start(std::move(options), now_, WallTime{1}, loaded, {});
+    auto started = node::LocalNode::start(std::move(options), now_, WallTime{1}, loaded, {});
     REQUIRE(started.ok());
     node_ = std::move(*started);
     step(node::Tick{});
@@ -143,7 +143,7 @@ class Rig {
              std::holds_alternative<wire::Register>(send->message.body);
     });
   }
-  const node::Firmware& node() const { return *node_; }
+  const node::LocalNode& node() const { return *node_; }
 
   std::vector<node::Effect> effects;
 
@@ -166,7 +166,7 @@ class Rig {
     other.id = kManagerNode;
     other.certificate_role = NodeRole::kWorker;
     other.manager.reset();
-    ports::Batch batch = node::Firmware::first_manager(cluster, self, WallTime{1});
+    ports::Batch batch = node::LocalNode::first_manager(cluster, self, WallTime{1});
     batch.snapshot =
         node::Replica::first_batch(1, {{kSelf, 1}, WallTime{1}, {cluster, self, other}}).snapshot;
     return batch;
@@ -181,13 +181,13 @@ class Rig {
     membership.address = {"10.0.0.1", 2377};
     membership.managers = {manager(kLeaderNode), manager(kManagerNode), manager(kFormerNode)};
     membership.gossip_keys = {std::string(16, 'k')};
-    ports::Batch batch = node::Firmware::joined(membership);
+    ports::Batch batch = node::LocalNode::joined(membership);
     batch.reset_log = false;
     return batch;
   }
 
   Instant now_{0};
-  std::unique_ptr<node::Firmware> node_;
+  std::unique_ptr<node::LocalNode> node_;
   std::deque<uint64_t> writes_;
   uint64_t refused_ = 0;
 };

@@ -48,7 +48,7 @@ TEST_CASE(
   worker.step(PeerLost{worker.manager.node});
   worker.registers_within(kTermPatience - seconds(1));
   worker.open(kSession);
-  CHECK(worker.registers_within(kRegisterRetryMax) > 0);
+  CHECK(worker.registers_within(kMaxRegisterRetry) > 0);
   worker.open(kSession);
   CHECK(worker.registers_within(seconds(2)) == 0);
   CHECK(worker.lines.back().find("the leader's term went back from 90 to 3") == 0);
@@ -57,7 +57,7 @@ TEST_CASE(
   worker.step(PeerLost{worker.manager.node});
   worker.registers_within(kTermPatience + milliseconds(100));
   worker.open(kSession);  // never opens the last session again
-  CHECK(worker.registers_within(kRegisterRetryMax) > 0);
+  CHECK(worker.registers_within(kMaxRegisterRetry) > 0);
   worker.open(kSession - 1);
   CHECK(worker.registers_within(seconds(2)) == 0);
 }

@@ -174,7 +174,7 @@ TEST_CASE(
     batch.truncate_from = index;  // cannot be joined with others
     bench.queue.add(std::move(batch));
   }
-  CHECK(bench.queue.waiting() == kWritesWaitingMax);
+  CHECK(bench.queue.waiting() == kMaxWaitingWrites);
 }
 
 TEST_CASE("a manager survives a store with a full queue, whatever the order of the answers") {
@@ -219,7 +219,7 @@ TEST_CASE("while too much waits for the disk, commands wait, too, and none is re
   }
   CHECK(manager.answers == kCount);
   CHECK(manager.refusals == 0);
-  CHECK(most <= kWriteBytesWaitingMax + (8u << 20));
+  CHECK(most <= kMaxWaitingWriteBytes + (8u << 20));
   for (int i = 0; i < kCount; ++i) {
     CHECK(manager.node->tables()->service_by_name("s" + std::to_string(i)) != nullptr);
   }

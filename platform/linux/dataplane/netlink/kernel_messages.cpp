@@ -55,8 +55,8 @@ int first_error(std::string_view messages) {
       int code = 0;
       if (header.nlmsg_len < NLMSG_HDRLEN + sizeof code) return EPROTO;
       std::memcpy(&code, messages.data() + NLMSG_HDRLEN, sizeof code);
-      constexpr int kErrorMax = 4'095;  // MAX_ERRNO of the kernel
-      if (code != 0) return code < 0 && code >= -kErrorMax ? -code : EPROTO;
+      constexpr int kMaxError = 4'095;  // MAX_ERRNO of the kernel
+      if (code != 0) return code < 0 && code >= -kMaxError ? -code : EPROTO;
     }
     messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
   }

@@ -102,10 +102,10 @@ Status NetlinkSocket::request(std::vector<Message> messages, std::string_view wh
 }
 
 Result<std::string> NetlinkSocket::list(Message message) {
-  constexpr size_t kBytesMax = 16 << 20;
+  constexpr size_t kMaxBytes = 16 << 20;
   std::string all;
   ES_CHECK(list(std::move(message), [&](std::string_view answers) {
-    if (all.size() < kBytesMax) all += answers;
+    if (all.size() < kMaxBytes) all += answers;
   }));
   return all;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// A folder with plain files that replaces a cgroup tree.
+// A directory with plain files that replaces a cgroup tree.
 
 #include <stdlib.h>
 
@@ -10,14 +10,14 @@
 
 namespace es::cgroup {
 
-struct Folder {
-  Folder() {
+struct Directory {
+  Directory() {
     char name[] = "/tmp/edgeswarm-cgroup-XXXXXX";
     path = mkdtemp(name);
   }
-  ~Folder() { std::filesystem::remove_all(path); }
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
+  ~Directory() { std::filesystem::remove_all(path); }
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
 
   void write(const std::string& name, const std::string& text) const {
     std::filesystem::create_directories(std::filesystem::path(path + "/" + name).parent_path());

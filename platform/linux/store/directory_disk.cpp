@@ -1,4 +1,4 @@
-#include "platform/linux/store/folder_disk.h"
+#include "platform/linux/store/directory_disk.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -26,14 +26,14 @@ std::string reason_for(int code) {
 }  // namespace
 
 // Call it right after the failure.
-Error FolderDisk::failed(const char* action, const std::string& name) const {
+Error DirectoryDisk::failed(const char* action, const std::string& name) const {
   const int code = errno;
   const Error cause = os::os_error(std::string("cannot ") + action + " " + path_of(name), code);
   return {Errc::kIo, reason_for(code) + " (" + cause.message + ")"};
 }
 
 // Opens files read-only until the first write, so that a store on a read-only disk can be loaded.
-Result<int> FolderDisk::descriptor(const std::string& name, bool for_writing) {
+Result<int> DirectoryDisk::descriptor(const std::string& name, bool for_writing) {
   OpenFile& file = files_[name];
   if (!file.handle || (for_writing && !file.is_writable)) {
     const int flags = for_writing ? O_RDWR | O_CREAT : O_RDONLY;
@@ -44,13 +44,13 @@ Result<int> FolderDisk::descriptor(const std::string& name, bool for_writing) {
   return file.handle.get();
 }
 
-Result<uint64_t> FolderDisk::size(const std::string& name) {
+Result<uint64_t> DirectoryDisk::size(const std::string& name) {
   struct stat facts{};
   if (stat(path_of(name).c_str(), &facts) == 0) return static_cast<uint64_t>(facts.st_size);
   return errno == ENOENT ? not_found(name + " is gone") : failed("find", name);
 }
 
-Result<std::string> FolderDisk::read(const std::string& name, uint64_t offset, size_t length) {
+Result<std::string> DirectoryDisk::read(const std::string& name, uint64_t offset, size_t length) {
   ES_TRY(const int file, descriptor(name, false));
   std::string bytes(length, '\0');
   size_t done = 0;
@@ -65,7 +65,7 @@ Result<std::string> FolderDisk::read(const std::string& name, uint64_t offset, s
   return bytes;
 }
 
-Status FolderDisk::do_write(const std::string& name, uint64_t offset, std::string_view bytes) {
+Status DirectoryDisk::do_write(const std::string& name, uint64_t offset, std::string_view bytes) {
   ES_TRY(const int file, descriptor(name, true));
   for (size_t done = 0; done < bytes.size();) {
     const ssize_t count =
@@ -76,12 +76,12 @@ Status FolderDisk::do_write(const std::string& name, uint64_t offset, std::strin
   return {};
 }
 
-Status FolderDisk::truncate(const std::string& name, uint64_t size_bytes) {
+Status DirectoryDisk::truncate(const std::string& name, uint64_t size_bytes) {
   ES_TRY(const int file, descriptor(name, true));
   return ftruncate(file, static_cast<off_t>(size_bytes)) == 0 ? Status() : failed("shorten", name);
 }
 
-Status FolderDisk::do_sync(const std::string& name) {
+Status DirectoryDisk::do_sync(const std::string& name) {
   ES_TRY(const int file, descriptor(name, true));
   if (fdatasync(file) == 0) return {};
   Error error = failed("sync", name);
@@ -89,23 +89,23 @@ Status FolderDisk::do_sync(const std::string& name) {
   return error;
 }
 
-Status FolderDisk::do_sync_names() {
-  const os::FileHandle folder(::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return folder && fsync(folder.get()) == 0 ? Status() : failed("sync", "");
+Status DirectoryDisk::do_sync_names() {
+  const os::FileHandle directory(::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return directory && fsync(directory.get()) == 0 ? Status() : failed("sync", "");
 }
 
-Status FolderDisk::do_remove(const std::string& name) {
+Status DirectoryDisk::do_remove(const std::string& name) {
   files_.erase(name);
   return unlink(path_of(name).c_str()) == 0 ? Status() : failed("remove", name);
 }
 
-uint64_t FolderDisk::free_bytes() {
+uint64_t DirectoryDisk::free_bytes() {
   struct statvfs facts{};
   return statvfs(path_.c_str(), &facts) == 0 ? uint64_t{facts.f_bavail} * facts.f_frsize : 0;
 }
 
 // Does nothing if the file system cannot allocate without writing.
-Status FolderDisk::allocate(const std::string& name, uint64_t size_bytes) {
+Status DirectoryDisk::allocate(const std::string& name, uint64_t size_bytes) {
   ES_TRY(const int file, descriptor(name, true));
   while (fallocate(file, 0, 0, static_cast<off_t>(size_bytes)) != 0 && errno != EOPNOTSUPP) {
     if (errno != EINTR) return failed("extend", name);
@@ -113,7 +113,7 @@ Status FolderDisk::allocate(const std::string& name, uint64_t size_bytes) {
   return {};
 }
 
-void FolderDisk::drop_cache(const std::string& name) {
+void DirectoryDisk::drop_cache(const std::string& name) {
   const auto file = files_.find(name);
   if (file != files_.end())
     static_cast<void>(posix_fadvise(file->second.handle.get(), 0, 0, POSIX_FADV_DONTNEED));
@@ -122,7 +122,7 @@ void FolderDisk::drop_cache(const std::string& name) {
 // After a failed sync, the kernel's cache may hold pages that never reached the medium (Rebello et
 // al., "Can Applications Recover from fsync Failures?", 2020). A quota or a bad card shows only
 // when something is written and synced.
-Status FolderDisk::probe() {
+Status DirectoryDisk::probe() {
   for (const auto& [name, file] : files_) drop_cache(name);
   files_.clear();
   struct statvfs facts{};

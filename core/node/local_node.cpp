@@ -1,4 +1,4 @@
-#include "core/node/firmware.h"
+#include "core/node/local_node.h"
 
 #include <algorithm>
 #include <utility>
@@ -47,7 +47,7 @@ GossipFinding finding(gossip::MemberState state) {
 uint64_t draw_incarnation(uint64_t seed) { return std::max<uint64_t>(Prng(~seed).next(), 1); }
 
 // Gossip also numbers the starts; see gossip::ReplayGuard.
-gossip::Options gossip_options(const FirmwareOptions& options, const wire::Membership& membership,
+gossip::Options gossip_options(const LocalNodeOptions& options, const wire::Membership& membership,
                                uint64_t starts) {
   gossip::Options out;
   out.self = membership.node;
@@ -72,7 +72,7 @@ Status check_can_heal(const Replica& replica, const wire::Membership& membership
 
 }  // namespace
 
-ports::Batch Firmware::first_manager(const Cluster& cluster, const es::Node& self, WallTime wall,
+ports::Batch LocalNode::first_manager(const Cluster& cluster, const es::Node& self, WallTime wall,
                                      std::string advertise, SocketAddress listen,
                                      std::string data_path) {
   ES_ASSERT(self.manager.has_value());
@@ -101,7 +101,7 @@ ports::Batch Firmware::first_manager(const Cluster& cluster, const es::Node& sel
   return batch;
 }
 
-ports::Batch Firmware::joined(const wire::Membership& membership, uint64_t incarnation) {
+ports::Batch LocalNode::joined(const wire::Membership& membership, uint64_t incarnation) {
   ports::Batch batch;
   batch.reset_log = true;
   batch.facts[kMembershipFact] = wire::encode(membership);
@@ -109,20 +109,20 @@ ports::Batch Firmware::joined(const wire::Membership& membership, uint64_t incar
   return batch;
 }
 
-Result<std::optional<wire::Membership>> Firmware::membership_on(const ports::Loaded& loaded) {
+Result<std::optional<wire::Membership>> LocalNode::membership_on(const ports::Loaded& loaded) {
   const auto fact = loaded.facts.find(kMembershipFact);
   if (fact == loaded.facts.end()) return std::optional<wire::Membership>();
   ES_TRY(wire::Membership membership, wire::decode<wire::Membership>(fact->second));
   return std::optional(std::move(membership));
 }
 
-Result<Firmware::Starts> Firmware::starts_on(const ports::Loaded& loaded) {
+Result<LocalNode::Starts> LocalNode::starts_on(const ports::Loaded& loaded) {
   const auto fact = loaded.facts.find(kStartsFact);
   if (fact == loaded.facts.end()) return Starts{};
   return wire::decode<Starts>(fact->second);
 }
 
-Firmware::Firmware(FirmwareOptions options, wire::Membership membership, const Starts& earlier,
+LocalNode::LocalNode(LocalNodeOptions options, wire::Membership membership, const Starts& earlier,
                    Instant now)
     : options_(std::move(options)),
       membership_(std::move(membership)),
@@ -138,14 +138,14 @@ Firmware::Firmware(FirmwareOptions options, wire::Membership membership, const S
                                                   : draw_incarnation(options_.seed)),
       started_(now) {}
 
-Result<std::unique_ptr<Firmware>> Firmware::start(
-    FirmwareOptions options, Instant now, WallTime wall, const ports::Loaded& loaded,
+Result<std::unique_ptr<LocalNode>> LocalNode::start(
+    LocalNodeOptions options, Instant now, WallTime wall, const ports::Loaded& loaded,
     const std::vector<ports::AdoptedContainer>& containers) {
   ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
   if (!membership) return invalid("this node is not part of a cluster");
   ES_TRY(const Starts earlier, starts_on(loaded));
-  auto node = std::unique_ptr<Firmware>(
-      new Firmware(std::move(options), std::move(*membership), earlier, now));
+  auto node = std::unique_ptr<LocalNode>(
+      new LocalNode(std::move(options), std::move(*membership), earlier, now));
   if (node->membership_.role == NodeRole::kManager) {
     ES_TRY(node->replica_, Replica::start(node->membership_.raft_id, node->prng_.next(), loaded,
                                           node->options_.bounds));
@@ -168,7 +168,7 @@ Result<std::unique_ptr<Firmware>> Firmware::start(
   return node;
 }
 
-void Firmware::step(const Event& event, Effects& out) {
+void LocalNode::step(const Event& event, Effects& out) {
   Step step{event.now, event.wall, membership_.node, prng_, out, {}, incarnation_};
   if (!left_) {
     std::visit([&](const auto& body) { on(step, body); }, event.body);
@@ -178,7 +178,7 @@ void Firmware::step(const Event& event, Effects& out) {
 }
 
 // Runs until this node has no more messages to itself.
-void Firmware::settle(Step& step) {
+void LocalNode::settle(Step& step) {
   if (kept_out_) {
     agent_deadline_ = agent_.tick(step.now, step.wall);
     pump_agent(step);
@@ -207,7 +207,7 @@ void Firmware::settle(Step& step) {
   look_at_disk(step);
 }
 
-void Firmware::pump_replica(Step& step) {
+void LocalNode::pump_replica(Step& step) {
   if (!replica_) return;
   if (replica_->is_outdated() && !outdated_) stand_back(step);
   if (replica_->is_halted()) return;
@@ -244,7 +244,7 @@ void Firmware::pump_replica(Step& step) {
 
 // A leader starts its work when this node has applied all entries of earlier terms. The first entry
 // of its own term proves this (Raft §8).
-void Firmware::follow_leadership(Step& step) {
+void LocalNode::follow_leadership(Step& step) {
   const raft::Raft& raft = replica_->raft();
   const bool leads = replica_->leads();
   const bool ready = leads && raft.log().term(replica_->applied_index()) == raft.term();
@@ -259,7 +259,7 @@ void Firmware::follow_leadership(Step& step) {
 }
 
 // Handles early requests again: either the leader is ready now, or this node no longer leads.
-void Firmware::release_early_requests(Step& step) {
+void LocalNode::release_early_requests(Step& step) {
   if (early_requests_.empty() || (!leader_ && replica_ && replica_->leads())) return;
   for (auto& [from, message] : std::exchange(early_requests_, {})) {
     if (const auto* command = std::get_if<CommandRequest>(&message.body))
@@ -269,7 +269,7 @@ void Firmware::release_early_requests(Step& step) {
   }
 }
 
-void Firmware::pump_gossip(Step& step) {
+void LocalNode::pump_gossip(Step& step) {
   gossip::Output output = gossip_.take_output();
   for (gossip::Datagram& datagram : output.datagrams) {
     step.out.add(SendDatagram{std::move(datagram.to), std::move(datagram.bytes)});
@@ -290,7 +290,7 @@ void Firmware::pump_gossip(Step& step) {
   }
 }
 
-void Firmware::save_starts() {
+void LocalNode::save_starts() {
   ports::Batch batch;
   batch.facts[kStartsFact] = wire::encode(starts_);
   writes_.add(std::move(batch));
@@ -299,7 +299,7 @@ void Firmware::save_starts() {
 // New tasks cause disk writes. While too much waits for the disk, the leader gets no
 // acknowledgement, and sends no more than its window. A failed disk does not stop tasks from
 // running, because only one record per task is kept for it.
-void Firmware::acknowledge_assignments(Step& step) {
+void LocalNode::acknowledge_assignments(Step& step) {
   if (!owes_ack_ || (writes_.is_full() && !writes_.is_suspended())) return;
   owes_ack_ = false;
   late_ack_bytes_ = 0;
@@ -308,7 +308,7 @@ void Firmware::acknowledge_assignments(Step& step) {
   step.send(*link_.leader(), ack);
 }
 
-void Firmware::pump_agent(Step& step) {
+void LocalNode::pump_agent(Step& step) {
   ports::Batch batch;
   for (agent::Effect& effect : agent_.take_effects()) {
     std::visit(Overloaded{[&](agent::SaveTask& save) {
@@ -354,7 +354,7 @@ void Firmware::pump_agent(Step& step) {
   if (membership_dirty_ && step.now >= next_membership_) save_membership(step.now);
 }
 
-Instant Firmware::next_deadline() const {
+Instant LocalNode::next_deadline() const {
   Instant next = earlier(agent_deadline_, writes_.next_deadline());
   if (kept_out_) return earlier(next, reopen_at_);
   next = earlier(next, earlier(reopen_at_, earlier(link_.next_deadline(), certificate_retry_)));
@@ -369,7 +369,7 @@ Instant Firmware::next_deadline() const {
   return next;
 }
 
-std::optional<NodeId> Firmware::leader() const {
+std::optional<NodeId> LocalNode::leader() const {
   if (replica_) {
     const auto leader = replica_->leader();
     return leader ? std::optional(leader->node) : std::nullopt;
@@ -379,7 +379,7 @@ std::optional<NodeId> Firmware::leader() const {
 
 // Uses what the leader said last while the session is open, otherwise what this node's gossip
 // finds.
-NodeState Firmware::liveness(NodeId node) const {
+NodeState LocalNode::liveness(NodeId node) const {
   if (node == membership_.node) return NodeState::kReady;
   if (const auto belief = leaders_belief(node)) return belief->state;
   const auto member = gossip_.members().find(node);
@@ -387,18 +387,18 @@ NodeState Firmware::liveness(NodeId node) const {
   return member->second.record.live() ? NodeState::kReady : NodeState::kDown;
 }
 
-bool Firmware::is_reachable(NodeId manager, Instant now) const {
+bool LocalNode::is_reachable(NodeId manager, Instant now) const {
   if (!leader_) return liveness(manager) == NodeState::kReady;
   const auto raft_id = replica_->raft_id_of(manager);
   return raft_id && leader_->answers(now, *raft_id);
 }
 
-std::string Firmware::liveness_message(NodeId node) const {
+std::string LocalNode::liveness_message(NodeId node) const {
   const auto belief = leaders_belief(node);
   return belief ? to_sentence(belief->doubt, options_.gossip_port) : std::string();
 }
 
-std::optional<wire::NodeBelief> Firmware::leaders_belief(NodeId node) const {
+std::optional<wire::NodeBelief> LocalNode::leaders_belief(NodeId node) const {
   if (!leader_ && link_.session() == 0) return std::nullopt;
   const auto& beliefs = leader_ ? leader_->beliefs() : beliefs_;
   const auto found = std::find_if(beliefs.begin(), beliefs.end(),

@@ -1,4 +1,4 @@
-#include "platform/linux/layers/temporary_folder.h"
+#include "platform/linux/layers/temporary_directory.h"
 
 #include <sys/stat.h>
 
@@ -11,22 +11,22 @@
 
 namespace es::layers {
 
-Result<TemporaryFolder> TemporaryFolder::make(const std::string& parent) {
+Result<TemporaryDirectory> TemporaryDirectory::make(const std::string& parent) {
   std::string path = parent + "/XXXXXX";
   if (mkdtemp(path.data()) == nullptr)
     return os::os_error("cannot create a directory in " + parent);
-  return TemporaryFolder(std::move(path));
+  return TemporaryDirectory(std::move(path));
 }
 
-TemporaryFolder::TemporaryFolder(TemporaryFolder&& other) noexcept
-    : path_(std::exchange(other.path_, {})), folders_(other.folders_) {}
+TemporaryDirectory::TemporaryDirectory(TemporaryDirectory&& other) noexcept
+    : path_(std::exchange(other.path_, {})), directories_(other.directories_) {}
 
-TemporaryFolder::~TemporaryFolder() {
+TemporaryDirectory::~TemporaryDirectory() {
   if (!path_.empty()) (void)os::remove_tree(path_);
 }
 
-Result<std::string> TemporaryFolder::add_folder() {
-  std::string path = path_ + "/" + std::to_string(folders_++);
+Result<std::string> TemporaryDirectory::add_directory() {
+  std::string path = path_ + "/" + std::to_string(directories_++);
   if (mkdir(path.c_str(), 0755) != 0) return os::os_error("cannot create " + path);
   return path;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// Firmware: a complete member of a cluster. It contains gossip and an agent. A manager also has a
+// LocalNode: a complete member of a cluster. It contains gossip and an agent. A manager also has a
 // replica with a desk, and a leader while it leads. A single function processes all events and
 // returns the effects:
 //
@@ -32,18 +32,18 @@ namespace es::node {
 // Pause before an unanswered certificate request is repeated.
 constexpr Duration kCertificateRetry = seconds(5);
 
-// Pause before a failed disk is checked again. It doubles after each check, up to kReopenPauseMax.
+// Pause before a failed disk is checked again. It doubles after each check, up to kMaxReopenPause.
 constexpr Duration kReopenPause = milliseconds(500);
-constexpr Duration kReopenPauseMax = seconds(4);
+constexpr Duration kMaxReopenPause = seconds(4);
 
 constexpr size_t kMaxEarlyRequests = 1'024;
 
 // After this time without a session, no known node answers. The managers may have new addresses, so
-// the node asks the LAN. It asks again after a pause that doubles from kSeekPauseMin to
-// kSeekPauseMax.
+// the node asks the LAN. It asks again after a pause that doubles from kMinSeekPause to
+// kMaxSeekPause.
 constexpr Duration kSeekAfter = seconds(5);
-constexpr Duration kSeekPauseMin = seconds(10);
-constexpr Duration kSeekPauseMax = seconds(30);
+constexpr Duration kMinSeekPause = seconds(10);
+constexpr Duration kMaxSeekPause = seconds(30);
 
 // Learned addresses of other nodes are written at most this often.
 constexpr Duration kMembershipPause = seconds(10);
@@ -58,7 +58,7 @@ constexpr Duration kRefusalLogPause = seconds(10);
 constexpr Duration kForsakenAfter = seconds(30);
 constexpr Duration kNewsPatience = seconds(2);
 
-struct FirmwareOptions {
+struct LocalNodeOptions {
   NodeDescription description;
   SocketAddress address;        // of the control port, as other nodes reach it
   uint16_t gossip_port = 7946;  // the same on every node
@@ -68,7 +68,7 @@ struct FirmwareOptions {
   ReplicaBounds bounds;
 };
 
-class Firmware {
+class LocalNode {
  public:
   // Returns what must be on disk before the first manager of a new cluster is created. `self` is
   // its node object, with a raft id. `advertise` and `listen` are the operator's settings (see
@@ -90,8 +90,8 @@ class Firmware {
   static Result<std::optional<wire::Membership>> membership_on(const ports::Loaded& loaded);
 
   // Errors: kCorrupt; kInvalid if the disk contains no membership.
-  static Result<std::unique_ptr<Firmware>> start(
-      FirmwareOptions options, Instant now, WallTime wall, const ports::Loaded& loaded,
+  static Result<std::unique_ptr<LocalNode>> start(
+      LocalNodeOptions options, Instant now, WallTime wall, const ports::Loaded& loaded,
       const std::vector<ports::AdoptedContainer>& containers);
 
   // Pre: event.now never decreases. Carry out the effects before the next step. A node that has
@@ -153,10 +153,10 @@ class Firmware {
   };
   static Result<Starts> starts_on(const ports::Loaded& loaded);
 
-  Firmware(FirmwareOptions options, wire::Membership membership, const Starts& earlier,
+  LocalNode(LocalNodeOptions options, wire::Membership membership, const Starts& earlier,
            Instant now);
 
-  // firmware.cpp
+  // local_node.cpp
   void settle(Step& step);
   void pump_replica(Step& step);
   void follow_leadership(Step& step);
@@ -301,7 +301,7 @@ class Firmware {
   Instant say_goodbye(Step& step);
   std::vector<SocketAddress> gossip_seeds() const;
 
-  FirmwareOptions options_;
+  LocalNodeOptions options_;
   wire::Membership membership_;
   Prng prng_;
   agent::Agent agent_;
@@ -345,7 +345,7 @@ class Firmware {
   bool membership_dirty_ = false;  // differs from the disk
   Instant next_membership_{0};
   Instant seek_at_ = kNever;
-  Duration seek_pause_ = kSeekPauseMin;
+  Duration seek_pause_ = kMinSeekPause;
   Starts starts_;               // including this one
   const uint64_t incarnation_;  // of this start
   bool starts_saved_ = false;

@@ -1,5 +1,5 @@
 #pragma once
-// FolderDisk: a Disk in a folder of the file system. Its errors begin with the reason that a person
+// DirectoryDisk: a Disk in a directory of the file system. Its errors begin with the reason that a person
 // can fix: "the data disk is full", "the data disk is read-only" or "the data disk fails".
 
 #include <map>
@@ -10,10 +10,10 @@
 
 namespace es::store {
 
-class FolderDisk final : public Disk {
+class DirectoryDisk final : public Disk {
  public:
-  // The folder must exist before the first write.
-  explicit FolderDisk(std::string path) : path_(std::move(path)) {}
+  // The directory must exist before the first write.
+  explicit DirectoryDisk(std::string path) : path_(std::move(path)) {}
 
   Result<uint64_t> size(const std::string& name) override;
   Result<std::string> read(const std::string& name, uint64_t offset, size_t length) override;

@@ -1,0 +1,32 @@
+#pragma once
+// TemporaryDirectory: a directory for unfinished files. It is removed with its content when the object
+// is destroyed.
+
+#include <cstdint>
+#include <string>
+
+#include "core/base/result.h"
+
+namespace es::layers {
+
+class TemporaryDirectory {
+ public:
+  // Creates a directory with a new name in `parent`. Errors: kIo.
+  static Result<TemporaryDirectory> make(const std::string& parent);
+
+  TemporaryDirectory(TemporaryDirectory&& other) noexcept;
+  TemporaryDirectory& operator=(TemporaryDirectory&& other) = delete;
+  // Files that cannot be removed stay until the store is opened the next time.
+  ~TemporaryDirectory();
+
+  // Adds an empty directory that everybody can read, like the root of an image. Errors: kIo.
+  Result<std::string> add_directory();
+
+ private:
+  explicit TemporaryDirectory(std::string path) : path_(std::move(path)) {}
+
+  std::string path_;  // empty: moved away
+  uint64_t directories_ = 0;
+};
+
+}  // namespace es::layers
