@@ -1,4 +1,4 @@
-# The firmware: pure, deterministic, standard library only.
+# The core: pure, deterministic, standard library only.
 es_layer(core)
 add_subdirectory(base)
 add_subdirectory(model)

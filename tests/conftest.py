@@ -12,8 +12,8 @@ import pytest
 
 pytest.register_assert_rewrite("lib", "guests")
 
-from lib.lab import CACHE, Lab, missing  # noqa: E402
-from lib.tidy import tidy  # noqa: E402
+from lib.lab import CACHE, Lab, missing_requirement  # noqa: E402
+from lib.cleanup import reset_cluster  # noqa: E402
 
 LOG_LINES = int(os.environ.get("ES_LOG_LINES", "10"))  # from each board, after a failed test
 LOG_SIZES = pytest.StashKey()  # of each board, when a test began
@@ -44,12 +44,12 @@ def docker_version(config):
 
 
 def pytest_collection_modifyitems(config, items):
-    said = docker_version(config)
-    found = re.search(r"version (\d+)\.", said)
+    version = docker_version(config)
+    found = re.search(r"version (\d+)\.", version)
     for item in items:
         for (needed,) in (mark.args for mark in item.iter_markers("docker")):
             if not found or int(found[1]) < needed:
-                item.add_marker(pytest.mark.skip(reason=f"needs Docker's client {needed} or later, not: {said}"))
+                item.add_marker(pytest.mark.skip(reason=f"needs Docker's client {needed} or later, not: {version}"))
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -67,7 +67,7 @@ def pytest_runtest_makereport(item, call):
 @pytest.fixture(scope="module")
 def lab():
     """A LAN without boards. If the binary has a sanitizer, each of its reports is a failure."""
-    if reason := missing():
+    if reason := missing_requirement():
         pytest.skip(reason)
     with Lab() as lab, pytest.MonkeyPatch.context() as patch:
         for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS"):
@@ -84,4 +84,4 @@ def lab():
 @pytest.fixture
 def empty_cluster(lab):
     """Removes the services of the tests before this one, and makes all nodes active."""
-    tidy(lab)
+    reset_cluster(lab)

@@ -68,14 +68,14 @@ file(GLOB units CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit
 list(TRANSFORM units REPLACE "/.*" "")
 set(threaded_units) # the core has no threads
 foreach(unit ${units})
-  if(NOT IS_DIRECTORY ${CMAKE_SOURCE_DIR}/core/${unit} AND NOT unit MATCHES "^(sim|judge|growth)$")
+  if(NOT IS_DIRECTORY ${CMAKE_SOURCE_DIR}/core/${unit} AND NOT unit MATCHES "^(sim|linearizability|growth)$")
     list(APPEND threaded_units ${unit})
   endif()
 endforeach()
 list(TRANSFORM units PREPEND unit_ OUTPUT_VARIABLE unit_programs)
 list(TRANSFORM threaded_units PREPEND unit_ OUTPUT_VARIABLE threaded_programs)
 
-es_build(daemon ${native} edgeswarm judge)
+es_build(daemon ${native} edgeswarm linearizability)
 es_build(simulator ${native} simulate scenario)
 es_build(units ${native} ${unit_programs} NEEDS build.simulator)
 foreach(preset x86_64 aarch64 armv7)
@@ -107,8 +107,8 @@ endforeach()
 
 # Each of these takes more than two seconds, and together they take twenty times as long as all others.
 set(slow_scenarios
-    ended_tasks_take_no_places forgotten_task_outlives_the_daemon full_nodes leader_down_mid_job_change leader_down_mid_restarts
-    restart_attempts_above_the_count rollback_past_the_bound small_beside_a_failing_service split_batch
+    ended_tasks_outside_task_limit forgotten_task_outlives_the_daemon full_nodes leader_down_mid_job_change leader_down_mid_restarts
+    restart_attempts_above_the_count rollback_past_replica_limit small_beside_a_failing_service split_batch
     update_completes_beside_small_boards update_twice_beside_a_dead_board)
 list(TRANSFORM slow_scenarios REPLACE ".+" "tests/scenario/cluster/\\0.txt")
 set(scenario NEEDS build.simulator TIMEOUT 1800 COMMAND ${background} ${programs}/scenario)
@@ -172,7 +172,7 @@ set(tsan_units ${threaded_units})
 foreach(preset asan tsan)
   # die_after_fork: the tests of adoption fork a daemon, which starts threads.
   set(options NEEDS build.${preset} tools.docker TIMEOUT 2400
-              ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/toolchains/tsan.supp:die_after_fork=0 ES_PATIENCE=3)
+              ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/toolchains/tsan.supp:die_after_fork=0 ES_TIMEOUT_SCALE=3)
   foreach(unit ${${preset}_units})
     es_test(${preset}.unit.${unit} ${options} COMMAND ${CMAKE_SOURCE_DIR}/build/${preset}/tests/unit_${unit} --test-case-exclude=slow:*)
   endforeach()

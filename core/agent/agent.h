@@ -2,7 +2,7 @@
 // Agent: manages the tasks on its node. It receives the tasks to run (assignments), accepts only as
 // many as the node's resources allow, and reports their states. Tasks keep running without a
 // manager. After a reboot without a manager, the agent starts its tasks again, except jobs and
-// tasks with the restart condition `none`. If it hears from a manager first, it reports these tasks
+// tasks with the restart condition `none`. If a manager contacts it first, it reports these tasks
 // as failed, and their restart policy decides.
 //
 // Pure: it receives the time and returns effects. Owned by core/node.
@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "core/agent/effects.h"
-#include "core/agent/fact_book.h"
-#include "core/agent/file_book.h"
+#include "core/agent/network_cache.h"
+#include "core/agent/secret_store.h"
 #include "core/agent/health_checks.h"
 #include "core/agent/local_task.h"
 #include "core/agent/spec_pool.h"
@@ -30,26 +30,31 @@
 namespace es::agent {
 
 // After a reboot, the agent waits this long for a leader before it starts its earlier tasks,
-// because they may run elsewhere by now.
+// because they may run elsewhere by now. It must exceed the time to open a session with a reachable
+// leader; without one, it adds to the downtime of every task.
 constexpr Duration kOfflineStartDelay = seconds(3);
-// If its tasks still run, so do the rules of their network. What is on disk may be a little older.
-constexpr Duration kOfflineRecallDelay = seconds(30);
+// After a daemon restart that left containers running, the agent waits this long for a leader
+// before it applies the saved network state. The kernel still has the earlier daemon's rules, which
+// may be newer than the disk, so this is far above kOfflineStartDelay.
+constexpr Duration kOfflineNetworkDelay = seconds(30);
 
-// How long a step before `running` may stay unreported.
+// How long a state before `running` may stay unreported, so that a quick start is one log entry
+// (docs/decisions/0001). Clients see these states later by at most this much.
 constexpr Duration kReportDelay = milliseconds(100);
 
-// A node refuses more tasks than this. A request for more is probably a mistake.
-constexpr size_t kMaxTasks = kMaxTasksOfNode;
+// The agent rejects tasks above this number. It must not be below the scheduler's limit.
+constexpr size_t kMaxTasks = kMaxTasksPerNode;
 
 // Limit for the tasks in one report, so that it fits into a frame even with the longest texts. A
 // node may know more tasks if most of them have ended.
 constexpr size_t kMaxObservations = 1'000;
 
 // Limit for the memory of a complete set that is still arriving. Above it, the tasks that have
-// arrived are accepted before the others.
+// arrived are accepted before the others. It is far above the dispatcher's window, so that ordinary
+// sets apply at once.
 constexpr size_t kMaxPartialSetBytes = 16u << 20;
-// A cluster has fewer tasks than this (core/state/bounds.h).
-constexpr size_t kMaxTasksNamed = 100'000;
+// A complete set with more tasks is malformed. Must exceed state::kMaxRows (core/state/bounds.h).
+constexpr size_t kMaxTasksInSet = 100'000;
 
 class Agent {
  public:
@@ -61,18 +66,20 @@ class Agent {
   // that were found.
   void restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
                const std::vector<ports::AdoptedContainer>& containers);
-  // The same for facts about networks.
-  void restore_network(Instant now, std::vector<FactRecord> records);
+  // Restores the saved network state. Call this once, after restore().
+  void restore_network(Instant now, std::vector<NetworkRecord> records);
+  // Restores the saved secrets and configs. Call this once, before the first tick().
   void restore_files(std::vector<StoredFile> records) { files_.restore(std::move(records)); }
 
-  void describe(NodeDescription node) { node_ = std::move(node); }
+  void set_description(NodeDescription node) { node_ = std::move(node); }
 
   // A leader opened a session. Everything that it has not acknowledged is reported again.
   void session_opened(uint64_t session);
   void session_closed();
 
-  // Returns false if an earlier message is missing, or if a set is impossibly large. The session
-  // must then be opened again.
+  // Applies a message of assignments; ignores those of other sessions. Returns false if an earlier
+  // message is missing, or if a complete set exceeds kMaxTasksInSet. The session must then be
+  // opened again.
   [[nodiscard]] bool assign(WallTime wall, const wire::Assignments& assignments);
   void acknowledged(const wire::StatusAck& ack);
   // Pre: a session is open.
@@ -81,12 +88,13 @@ class Agent {
   wire::SessionCheck session_check() const {
     return {session_, report_sequence_, assignment_sequence_};
   }
-  // Returns false if something was lost between the leader and this agent.
-  bool is_whole(const wire::SessionState& state) const {
+  // Returns false if the leader's view of the session shows that a message was lost.
+  bool is_in_sync(const wire::SessionState& state) const {
     return state.session == session_ && state.assignment_sequence <= assignment_sequence_ &&
            !state.reports_missing;
   }
 
+  // The results of MountImage, of StartContainer and StopContainer, and of ProbeContainer.
   void prepared(WallTime wall, TaskId task, Result<Prepared> outcome);
   void container_event(WallTime wall, TaskId task, const ports::ContainerEvent& event);
   void probed(Instant now, WallTime wall, TaskId task, Probe probe);
@@ -111,28 +119,29 @@ class Agent {
 
   const std::map<TaskId, LocalTask>& tasks() const { return tasks_; }
   const HealthChecks& health_checks() const { return health_; }
-  const FileBook& files() const { return files_; }
+  const SecretStore& files() const { return files_; }
 
  private:
   // A leader has opened a session, but has not sent all tasks of this node yet.
-  bool is_set_due() const { return session_ != 0 && !has_set_; }
-  bool gather(WallTime wall, const wire::Assignments& part);
-  void accept_gathered(WallTime wall);
-  void forget_unnamed();
+  bool awaits_complete_set() const { return session_ != 0 && !has_complete_set_; }
+  // Adds one message to the complete set. Returns false if the set is too large.
+  bool collect_set(WallTime wall, const wire::Assignments& part);
+  void accept_partial_set(WallTime wall);
+  void forget_unassigned();
   void drop_partial_set();
   void accept(WallTime wall, const Task& task);
-  static void learn_end(LocalTask& local, const TaskStatus& logged);
-  void fail_unseen(WallTime wall, LocalTask& local);
-  void follow(WallTime wall, LocalTask& local);
-  void want_stopped(WallTime wall, LocalTask& local);
+  static void adopt_terminal_status(LocalTask& local, const TaskStatus& logged);
+  void fail_after_reboot(WallTime wall, LocalTask& local);
+  void reconcile(WallTime wall, LocalTask& local);
+  void request_stop(WallTime wall, LocalTask& local);
   void forget(TaskId id);
-  void release(TaskId id);
+  void unmount_image(TaskId id);
   void start(WallTime wall, LocalTask& local);
-  void started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
-  void catch_up(WallTime wall, LocalTask& local);
-  void exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
-  std::optional<std::string> admission_refusal(const Task& task) const;
-  void observe(WallTime wall, LocalTask& local, TaskState state, std::string message,
+  void on_started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
+  void adopt_running_status(WallTime wall, LocalTask& local);
+  void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
+  std::optional<std::string> admission_error(const Task& task) const;
+  void update_status(WallTime wall, LocalTask& local, TaskState state, std::string message,
                std::string err = {});
   void save(const LocalTask& local);
 
@@ -142,23 +151,23 @@ class Agent {
   // Reservations of containers whose task was forgotten before they had ended; empty for a
   // container that was found without a record. They count against kMaxTasks together with tasks_.
   // At a start, there may be as many as the runtime can hold.
-  std::map<TaskId, Resources> ending_;
+  std::map<TaskId, Resources> terminating_;
   std::map<TaskId, Prepared> prepared_;  // root file systems of tasks that wait to start
   std::vector<Effect> effects_;
   uint64_t session_ = 0;  // 0: none is open
   uint64_t assignment_sequence_ = 0;
-  bool has_set_ = false;  // the session's complete set has arrived
-  // For a set that is still arriving: the tasks that it names, those of them that are not accepted
-  // yet, and their maximum size.
-  std::set<TaskId> named_;
-  std::vector<Task> gathered_;  // in order of arrival
-  size_t gathered_bytes_ = 0;
+  bool has_complete_set_ = false;  // the session's complete set has arrived
+  // For a complete set that is still arriving: the IDs of its tasks, the tasks that are not
+  // accepted yet, and an upper bound for their size.
+  std::set<TaskId> partial_set_ids_;
+  std::vector<Task> partial_set_;  // in order of arrival
+  size_t partial_set_bytes_ = 0;
   HealthChecks health_;
-  FileBook files_;
-  FactBook facts_;  // about networks
+  SecretStore files_;
+  NetworkCache network_;
   uint64_t report_sequence_ = 0;
-  Instant offline_start_ = kNever;   // of tasks
-  Instant offline_recall_ = kNever;  // of facts about networks
+  Instant offline_start_ = kNever;   // of the restored tasks
+  Instant offline_network_ = kNever;  // of the saved network state
   Instant report_due_ = kNever;
 };
 

@@ -19,12 +19,12 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
   for (const TaskId id : assignments.removed) {
     forget(id);
     if (ES_PLANTED(removed_from_no_set)) continue;
-    if (named_.erase(id) > 0)
-      std::erase_if(gathered_, [&](const Task& task) { return task.id == id; });
+    if (partial_set_ids_.erase(id) > 0)
+      std::erase_if(partial_set_, [&](const Task& task) { return task.id == id; });
   }
-  if (auto update = facts_.learn(assignments)) effects_.push_back(std::move(*update));
-  files_.learn(assignments, effects_);
-  if (assignments.complete) return gather(wall, assignments);
+  if (auto update = network_.apply(assignments)) effects_.push_back(std::move(*update));
+  files_.apply(assignments, effects_);
+  if (assignments.complete) return collect_set(wall, assignments);
   for (const Task& task : assignments.put) accept(wall, task);
   return true;
 }
@@ -32,47 +32,47 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
 // A set replaces the present tasks only when all of it has arrived. Before that, it is unknown
 // which tasks are missing in it, and these still have their reservations. If a task arrives twice,
 // the later version counts.
-bool Agent::gather(WallTime wall, const wire::Assignments& part) {
+bool Agent::collect_set(WallTime wall, const wire::Assignments& part) {
   for (const Task& task : part.put) {
-    const bool is_new = named_.insert(task.id).second;
+    const bool is_new = partial_set_ids_.insert(task.id).second;
     if (!is_new)
-      std::erase_if(gathered_, [&](const Task& earlier) { return earlier.id == task.id; });
-    const bool has_known_spec = specs_.share(gathered_.emplace_back(task));
-    gathered_bytes_ += sizeof(Task) + (has_known_spec ? 0 : wire::encoded_size(*task.spec));
+      std::erase_if(partial_set_, [&](const Task& earlier) { return earlier.id == task.id; });
+    const bool has_known_spec = specs_.share(partial_set_.emplace_back(task));
+    partial_set_bytes_ += sizeof(Task) + (has_known_spec ? 0 : wire::encoded_size(*task.spec));
   }
-  if (named_.size() > kMaxTasksNamed) return false;
+  if (partial_set_ids_.size() > kMaxTasksInSet) return false;
   if (part.more) {
-    if (gathered_bytes_ > kMaxPartialSetBytes) accept_gathered(wall);
+    if (partial_set_bytes_ > kMaxPartialSetBytes) accept_partial_set(wall);
     return true;
   }
-  has_set_ = true;
-  offline_start_ = offline_recall_ = kNever;
-  forget_unnamed();
-  accept_gathered(wall);
-  named_.clear();
+  has_complete_set_ = true;
+  offline_start_ = offline_network_ = kNever;
+  forget_unassigned();
+  accept_partial_set(wall);
+  partial_set_ids_.clear();
   specs_.prune();
   return true;
 }
 
-void Agent::accept_gathered(WallTime wall) {
-  gathered_bytes_ = 0;
-  for (const Task& task : std::exchange(gathered_, {})) accept(wall, task);
+void Agent::accept_partial_set(WallTime wall) {
+  partial_set_bytes_ = 0;
+  for (const Task& task : std::exchange(partial_set_, {})) accept(wall, task);
 }
 
-void Agent::forget_unnamed() {
-  std::vector<TaskId> unnamed;
+void Agent::forget_unassigned() {
+  std::vector<TaskId> unassigned;
   for (const auto& [id, local] : tasks_) {
-    if (!named_.contains(id)) unnamed.push_back(id);
+    if (!partial_set_ids_.contains(id)) unassigned.push_back(id);
   }
-  for (const TaskId id : unnamed) forget(id);
+  for (const TaskId id : unassigned) forget(id);
 }
 
 void Agent::drop_partial_set() {
-  named_.clear();
-  facts_.drop_partial_set();
+  partial_set_ids_.clear();
+  network_.drop_partial_set();
   files_.drop_partial_set();
-  gathered_.clear();
-  gathered_bytes_ = 0;
+  partial_set_.clear();
+  partial_set_bytes_ = 0;
   specs_.prune();
 }
 

@@ -12,53 +12,54 @@ void Agent::container_event(WallTime wall, TaskId id, const ports::ContainerEven
     if (std::holds_alternative<ports::ContainerStarted>(event)) {
       // No record says what it reserves. The leader may still assign its task before the container
       // has ended.
-      ending_.try_emplace(id);
+      terminating_.try_emplace(id);
       effects_.push_back(StopContainer{id});
     } else {
-      if (ending_.erase(id) > 0) effects_.push_back(SaveTask{id, std::nullopt});
+      if (terminating_.erase(id) > 0) effects_.push_back(SaveTask{id, std::nullopt});
       effects_.push_back(RemoveContainer{id});
-      release(id);
+      unmount_image(id);
     }
     return;
   }
   LocalTask& local = known->second;
-  if (local.of_earlier_run) local.report_again();  // now it is an observation
+  if (local.is_restored) local.mark_unreported();  // now it is an observation
   if (const auto* container = std::get_if<ports::ContainerStarted>(&event)) {
-    started(wall, local, *container);
+    on_started(wall, local, *container);
   } else if (const auto* failed = std::get_if<ports::ContainerStartFailed>(&event)) {
-    local.container = Container::kExited;
-    if (is_terminal(local.status.state)) return;  // as in exited()
-    observe(wall, local, TaskState::kFailed, "starting", failed->reason);
+    local.container = ContainerPhase::kExited;
+    if (is_terminal(local.status.state)) return;  // as in on_exited()
+    update_status(wall, local, TaskState::kFailed, "starting", failed->reason);
     save(local);
   } else {
-    exited(wall, local, std::get<ports::ContainerExited>(event));
+    on_exited(wall, local, std::get<ports::ContainerExited>(event));
   }
 }
 
-void Agent::started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container) {
-  // If the start crossed a stop, the stop was already sent, and the end will follow.
+void Agent::on_started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container) {
+  // If the task was stopped while it started, StopContainer was already sent, and the exit will
+  // follow.
   const bool runs = container.pid != 0;
-  if (local.container != Container::kStopping)
-    local.container = runs ? Container::kRunning : Container::kStarting;
+  if (local.container != ContainerPhase::kStopping)
+    local.container = runs ? ContainerPhase::kRunning : ContainerPhase::kStarting;
   // The container was starting when its task was reported as failed.
-  if (is_terminal(local.status.state)) return want_stopped(wall, local);
-  if (!runs) return follow(wall, local);
+  if (is_terminal(local.status.state)) return request_stop(wall, local);
+  if (!runs) return reconcile(wall, local);
   local.status.container.container_id = local.task.id.to_string();
   local.status.container.pid = container.pid;
   if (container.health_check) {
-    if (local.container == Container::kRunning)
+    if (local.container == ContainerPhase::kRunning)
       health_.watch(local.task.id, *container.health_check);
-    observe(wall, local, TaskState::kStarting, "waiting for the health check");
-    catch_up(wall, local);
+    update_status(wall, local, TaskState::kStarting, "waiting for the health check");
+    adopt_running_status(wall, local);
   } else {
-    observe(wall, local, TaskState::kRunning, "started");
+    update_status(wall, local, TaskState::kRunning, "started");
   }
-  follow(wall, local);
+  reconcile(wall, local);
 }
 
 // The log may say that the task was healthy under an earlier daemon. The leader then ignores
 // reports of earlier states, so the task is running, and only its health tells whether it serves.
-void Agent::catch_up(WallTime wall, LocalTask& local) {
+void Agent::adopt_running_status(WallTime wall, LocalTask& local) {
   const TaskStatus& logged = local.task.status;
   if (logged.state != TaskState::kRunning || !container_runs(local.status)) return;
   const Health* health = health_.find(local.task.id);
@@ -66,49 +67,49 @@ void Agent::catch_up(WallTime wall, LocalTask& local) {
       !is_unhealthy(local.status))
     local.status.container.health = HealthState::kStarting;
   if (local.status.state == TaskState::kStarting)
-    observe(wall, local, TaskState::kRunning, "started");
+    update_status(wall, local, TaskState::kRunning, "started");
 }
 
 void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
-  const std::optional<HealthState> state = health_.note(now, id, std::move(probe));
+  const std::optional<HealthState> state = health_.record_probe(now, id, std::move(probe));
   if (!state) return;
   effects_.emplace_back(AnnounceHealth{id, *state});
   LocalTask& local = tasks_.at(id);
-  if (std::exchange(local.status.container.health, *state) != *state) local.report_again();
-  if (state == HealthState::kHealthy) return observe(wall, local, TaskState::kRunning, "started");
+  if (std::exchange(local.status.container.health, *state) != *state) local.mark_unreported();
+  if (state == HealthState::kHealthy) return update_status(wall, local, TaskState::kRunning, "started");
   // The task gets no new connections from now on. It fails only when its processes have ended,
   // because it holds its slot and its reservations until then.
-  observe(wall, local, local.status.state, "stopping the unhealthy container");
+  update_status(wall, local, local.status.state, "stopping the unhealthy container");
   save(local);
-  want_stopped(wall, local);
+  request_stop(wall, local);
 }
 
-void Agent::exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit) {
+void Agent::on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit) {
   health_.stop(local.task.id);
   const bool was_stopped =
-      std::exchange(local.container, Container::kExited) == Container::kStopping;
+      std::exchange(local.container, ContainerPhase::kExited) == ContainerPhase::kStopping;
   // The reason for the end was already reported, and this is only how it was stopped
   if (is_terminal(local.status.state)) return;
   local.status.container.exit_code = exit.exit_code;
   local.status.container.oom_killed = exit.oom_killed;
   local.status.container.pid = 0;
   const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
-  if (is_unhealthy(local.status)) {  // even if a rollback has given it up meanwhile
-    observe(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
+  if (is_unhealthy(local.status)) {  // even if a rollback has shut it down meanwhile
+    update_status(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
   } else if (!wants_to_run(local.task)) {
-    observe(wall, local, TaskState::kShutdown, "shutdown");
+    update_status(wall, local, TaskState::kShutdown, "shutdown");
   } else if (was_stopped) {
-    // Forgotten, and assigned again before it ended; code 0 means no success
-    observe(wall, local, TaskState::kFailed, "started",
+    // Forgotten, and assigned again before it ended; exit code 0 is no success here
+    update_status(wall, local, TaskState::kFailed, "started",
             "task: stopped by the node, which had no record of it");
   } else if (exit.oom_killed && exit.exit_code != 0) {
     const int64_t limit = local.task.spec->resources.limits.memory_bytes;
     const std::string of = limit == 0 ? "" : " (limit " + std::to_string(limit) + " bytes)";
-    observe(wall, local, TaskState::kFailed, "started", "task: out of memory" + of + ": " + code);
+    update_status(wall, local, TaskState::kFailed, "started", "task: out of memory" + of + ": " + code);
   } else if (exit.exit_code != 0) {
-    observe(wall, local, TaskState::kFailed, "started", "task: " + code);
+    update_status(wall, local, TaskState::kFailed, "started", "task: " + code);
   } else {
-    observe(wall, local, TaskState::kComplete, "finished");
+    update_status(wall, local, TaskState::kComplete, "finished");
   }
   save(local);
 }

@@ -20,7 +20,7 @@ std::string_view variable_name(std::string_view assignment) {
   return assignment.substr(0, assignment.find('='));
 }
 
-// Valid as long as `env`.
+// The result refers to the strings of `env`.
 std::set<std::string_view> variable_names(const std::vector<std::string>& env) {
   std::set<std::string_view> names;
   for (const std::string& one : env) names.insert(variable_name(one));
@@ -32,9 +32,9 @@ std::vector<std::string> merge_env(const std::vector<std::string>& image,
                                    const std::vector<std::string>& spec,
                                    const std::string& hostname) {
   std::vector<std::string> env;
-  const std::set<std::string_view> said = variable_names(spec);
+  const std::set<std::string_view> overridden = variable_names(spec);
   for (const std::string& one : image) {
-    if (!said.contains(variable_name(one))) env.push_back(one);
+    if (!overridden.contains(variable_name(one))) env.push_back(one);
   }
   for (const std::string& one : spec) {
     if (one.find('=') != std::string::npos) env.push_back(one);
@@ -45,7 +45,7 @@ std::vector<std::string> merge_env(const std::vector<std::string>& image,
   return env;
 }
 
-// "DOCKER_RESOURCE_GPU=2": Docker, too, tells a task in this way what it has reserved.
+// Adds variables such as "DOCKER_RESOURCE_GPU=2" for the task's reservations, as Docker does.
 void add_generic_resources(const Resources& reservations, std::vector<std::string>& env) {
   for (const auto& [kind, count] : reservations.generic) {
     std::string name = "DOCKER_RESOURCE_" + kind;
@@ -58,9 +58,9 @@ std::vector<std::string> command_line(const ContainerSpec& spec, const ports::Im
   std::vector<std::string> line = spec.command.empty() ? image.entrypoint : spec.command;
   // `--entrypoint ""` removes that of the image.
   if (line == std::vector<std::string>{""}) line.clear();
-  const bool image_decides = spec.command.empty() && spec.args.empty();
-  const std::vector<std::string>& rest = image_decides ? image.command : spec.args;
-  line.insert(line.end(), rest.begin(), rest.end());
+  const bool uses_image_command = spec.command.empty() && spec.args.empty();
+  const std::vector<std::string>& args = uses_image_command ? image.command : spec.args;
+  line.insert(line.end(), args.begin(), args.end());
   return line;
 }
 
@@ -69,11 +69,11 @@ std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
                              const ports::ImageConfig& image) {
   std::vector<Mount> mounts = spec.mounts;
   std::set<std::string> targets{""};  // the root
-  for (const Mount& mount : mounts) targets.insert(plain_path(mount.target));
+  for (const Mount& mount : mounts) targets.insert(normalized_path(mount.target));
   for (const FileUse& use : files_of(spec))
-    targets.insert(plain_path(use.target.path_of(use.kind)));
+    targets.insert(normalized_path(use.target.path_of(use.kind)));
   for (const std::string& path : image.volumes) {
-    if (const auto [target, is_new] = targets.insert(plain_path(path)); is_new)
+    if (const auto [target, is_new] = targets.insert(normalized_path(path)); is_new)
       mounts.push_back({MountType::kVolume, {}, *target});
   }
   size_t count = 0;
@@ -85,18 +85,18 @@ std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
   return mounts;
 }
 
-ports::NetworkMode network_of(const TaskSpec& spec) {
-  if (is_in(spec, kHostNetwork)) return ports::NetworkMode::kHost;
+ports::NetworkMode network_mode_of(const TaskSpec& spec) {
+  if (is_attached_to(spec, kHostNetwork)) return ports::NetworkMode::kHost;
   return has_own_network(spec) ? ports::NetworkMode::kOwn : ports::NetworkMode::kNone;
 }
 
 std::string default_hostname(const Task& task, const NodeDescription& node) {
-  return network_of(*task.spec) == ports::NetworkMode::kHost
+  return network_mode_of(*task.spec) == ports::NetworkMode::kHost
              ? node.hostname
              : task.id.to_string().substr(0, kShortIdLength);
 }
 
-PlaceholderValues values_of(const Task& task, const NodeDescription& node) {
+PlaceholderValues placeholder_values(const Task& task, const NodeDescription& node) {
   PlaceholderValues values;
   values.service_id = task.service_id.to_string();
   values.service_name = task.service_name;
@@ -113,21 +113,21 @@ PlaceholderValues values_of(const Task& task, const NodeDescription& node) {
 
 }  // namespace
 
-Result<ports::Image> usable_image(const ports::Images& images, const std::string& reference,
+Result<ports::Image> find_usable_image(const ports::Images& images, const std::string& reference,
                                   const Platform& node) {
   std::optional<ports::Image> image = images.find(reference);
   if (!image) return not_found("No such image: " + reference);
-  const Platform& made_for = image->platform;
-  if (runs(node, made_for)) return std::move(*image);
-  return invalid("image " + reference + " is for " + made_for.os + "/" + made_for.architecture +
-                 made_for.variant + " and cannot run on this node");
+  const Platform& image_platform = image->platform;
+  if (runs(node, image_platform)) return std::move(*image);
+  return invalid("image " + reference + " is for " + image_platform.os + "/" + image_platform.architecture +
+                 image_platform.variant + " and cannot run on this node");
 }
 
-Result<ports::ContainerConfig> compose_container(const Task& task, const ports::ImageConfig& image,
+Result<ports::ContainerConfig> make_container_config(const Task& task, const ports::ImageConfig& image,
                                                  std::string rootfs, const NodeDescription& node,
-                                                 const FileBook& files) {
+                                                 const SecretStore& files) {
   ContainerSpec spec = task.spec->container;
-  const PlaceholderValues values = values_of(task, node);
+  const PlaceholderValues values = placeholder_values(task, node);
   ES_CHECK(replace_placeholders(spec, values));
   ports::ContainerConfig config;
   config.task = task.id;
@@ -149,7 +149,7 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
     return invalid("image " + spec.image + " declares more than " +
                    std::to_string(kMaxImageVolumes) + " volumes");
   config.mounts = mounts_of(task.id, spec, image);
-  ES_TRY(config.files, files.files_for(spec, values));
+  ES_TRY(config.files, files.mounts_for(spec, values));
   config.read_only = spec.read_only;
   config.tty = spec.tty;
   config.open_stdin = spec.open_stdin;
@@ -162,12 +162,12 @@ Result<ports::ContainerConfig> compose_container(const Task& task, const ports::
   config.ulimits = spec.ulimits;
   config.oom_score_adj = spec.oom_score_adj;
   config.resources = task.spec->resources;
-  config.network = network_of(*task.spec);
+  config.network = network_mode_of(*task.spec);
   config.addresses = task.addresses;
-  // Assigned by an older leader, which gives no addresses
+  // Assigned by an older leader, which allocates no addresses
   if (config.addresses.empty() && config.network == ports::NetworkMode::kOwn)
     config.network = ports::NetworkMode::kNone;
-  ES_TRY(config.log_bytes, wanted_log_bytes(task.spec->log_driver.value_or(LogDriver{})));
+  ES_TRY(config.log_bytes, requested_log_bytes(task.spec->log_driver.value_or(LogDriver{})));
   config.labels = spec.labels;
   config.health_check = effective_check(spec.health_check, image);
   return config;
@@ -177,7 +177,7 @@ std::vector<std::string> named_volumes(const Task& task, const NodeDescription& 
   ContainerSpec spec;
   spec.mounts = task.spec->container.mounts;
   std::vector<std::string> names;
-  if (!replace_placeholders(spec, values_of(task, node)).ok()) return names;
+  if (!replace_placeholders(spec, placeholder_values(task, node)).ok()) return names;
   for (Mount& mount : spec.mounts) {
     if (mount.is_volume() && !mount.source.empty()) names.push_back(std::move(mount.source));
   }

@@ -18,42 +18,45 @@ namespace es::agent {
 // What a task needs on its node is acquired before its container starts, and released after the
 // container is gone (docs/checklists/need.md).
 
-// Fetch the image and mount a root file system; answered by Agent::prepared.
+// Pull the image and mount a root file system. Result: Agent::prepared.
 struct MountImage {
   TaskId task;
   std::string image;
   RegistryLogin login;
 };
-// The task no longer needs its image. MountImage is still answered, but without waiting for a
-// download.
-struct GiveUpImage {
+// The task no longer needs its image. MountImage still has a result, but does not wait for the
+// pull.
+struct CancelImagePull {
   TaskId task;
 };
-// No answer, also if nothing is mounted.
+// Unmount the task's root file system, if it is mounted. No result.
 struct UnmountImage {
   TaskId task;
 };
+// The result of MountImage.
 struct Prepared {
   std::string rootfs;
   ports::ImageConfig image;
 };
-// Answered by Agent::container_event.
+// Create and start the container. Result: Agent::container_event.
 struct StartContainer {
   ports::ContainerConfig config;
 };
+// Send the stop signal, and kill the container after its grace period. Result:
+// Agent::container_event.
 struct StopContainer {
   TaskId task;
 };
-// Run its health check once; answered by Agent::probed.
+// Run the container's health check once. Result: Agent::probed.
 struct ProbeContainer {
   TaskId task;
 };
-// For clients that watch events; no answer.
+// Emit a health event for clients that watch events. No result.
 struct AnnounceHealth {
   TaskId task;
   HealthState state;
 };
-// Delete the container's files; no answer.
+// Delete the container's files. No result.
 struct RemoveContainer {
   TaskId task;
 };
@@ -63,33 +66,33 @@ struct SaveTask {
   std::optional<std::string> record;
 };
 
-// The same for a fact about networks.
-struct SaveFact {
-  wire::FactId fact;
+// Write the record of one item of network state, or delete it if `record` is empty.
+struct SaveNetworkState {
+  wire::NetworkStateId id;
   std::optional<std::string> record;
 };
 
-// The same for a secret or config.
+// Write the record of a secret or config, or delete it if `record` is empty.
 struct SaveFile {
   FileId file;
   std::optional<std::string> record;
 };
 
-// Tell the network of the containers what changed; no answer.
+// Apply changes of the network state to the data plane. No result.
 struct UpdateNetwork {
-  std::vector<wire::NetworkFact> facts;
-  std::vector<wire::FactId> removed;
-  wire::FactScope scope = wire::FactScope::kChanges;
+  std::vector<wire::NetworkState> put;  // new or changed
+  std::vector<wire::NetworkStateId> removed;
+  wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges;
 };
 
-// This node has lost the other one, or found it again. No answer.
+// Tell the data plane that a peer is unreachable, or reachable again. No result.
 struct MarkNode {
   NodeId node;
   bool is_lost = false;
 };
 
 using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
-                            RemoveContainer, SaveTask, SaveFact, SaveFile, ProbeContainer,
-                            AnnounceHealth, GiveUpImage>;
+                            RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
+                            AnnounceHealth, CancelImagePull>;
 
 }  // namespace es::agent

@@ -8,8 +8,8 @@ namespace es::agent {
 
 namespace {
 
-constexpr size_t kProbesKept = 5;
-constexpr int64_t kDefaultRetries = 3;
+constexpr size_t kMaxProbeLogEntries = 5;  // as in Docker
+constexpr int64_t kDefaultRetries = 3;  // as in Docker
 
 }  // namespace
 
@@ -23,11 +23,11 @@ std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_
         image.shell.empty() ? std::vector<std::string>{"/bin/sh", "-c"} : image.shell;
     check.test.insert(check.test.begin() + 1, shell.begin(), shell.end());
   }
-  // Nobody has validated the numbers of the image.
-  const auto fill = [&](Duration HealthCheck::* member, Duration usual) {
+  // The image's values are not validated, so clamp them.
+  const auto fill = [&](Duration HealthCheck::* member, Duration fallback) {
     Duration& value = check.*member;
-    if (value.ns == 0) value = std::min(image.health_check.*member, kLongestDuration);
-    if (value < milliseconds(1)) value = usual;
+    if (value.ns == 0) value = std::min(image.health_check.*member, kMaxDuration);
+    if (value < milliseconds(1)) value = fallback;
   };
   fill(&HealthCheck::interval, seconds(30));
   fill(&HealthCheck::timeout, seconds(30));
@@ -41,7 +41,7 @@ std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_
 void HealthChecks::watch(TaskId task, HealthCheck check) {
   forget(task);
   watched_.emplace(task, Watched{std::move(check)});
-  begun_.insert(task);
+  added_.insert(task);
 }
 
 void HealthChecks::stop(TaskId task) {
@@ -52,9 +52,9 @@ void HealthChecks::stop(TaskId task) {
 void HealthChecks::forget(TaskId task) {
   const auto watched = watched_.extract(task);
   if (!watched) return;
-  begun_.erase(task);
+  added_.erase(task);
   waiting_.erase({watched.mapped().due, task});
-  probed_.erase(task);
+  in_flight_.erase(task);
 }
 
 void HealthChecks::schedule(Instant now, TaskId task, Watched& watched) {
@@ -65,24 +65,24 @@ void HealthChecks::schedule(Instant now, TaskId task, Watched& watched) {
 }
 
 Instant HealthChecks::tick(Instant now, std::vector<Effect>& effects) {
-  for (const TaskId task : begun_) {
+  for (const TaskId task : added_) {
     Watched& watched = watched_.at(task);
     watched.start_period_end = now + watched.check.start_period;
     schedule(now, task, watched);
   }
-  begun_.clear();
+  added_.clear();
   while (!waiting_.empty()) {
     const auto [due, task] = *waiting_.begin();
     if (due > now) return due;
     waiting_.erase(waiting_.begin());
-    probed_.insert(task);
+    in_flight_.insert(task);
     effects.emplace_back(ProbeContainer{task});
   }
   return kNever;
 }
 
-std::optional<HealthState> HealthChecks::note(Instant now, TaskId task, Probe probe) {
-  if (probed_.erase(task) == 0) return std::nullopt;
+std::optional<HealthState> HealthChecks::record_probe(Instant now, TaskId task, Probe probe) {
+  if (in_flight_.erase(task) == 0) return std::nullopt;
   Watched& watched = watched_.at(task);
   Health& health = watched.health;
   const HealthState before = health.state;
@@ -92,7 +92,7 @@ std::optional<HealthState> HealthChecks::note(Instant now, TaskId task, Probe pr
   } else if (!watched.is_starting(watched.due)) {
     if (++health.failing_streak >= watched.check.retries) health.state = HealthState::kUnhealthy;
   }
-  if (health.log.size() == kProbesKept) health.log.erase(health.log.begin());
+  if (health.log.size() == kMaxProbeLogEntries) health.log.erase(health.log.begin());
   health.log.push_back(std::move(probe));
   if (health.state != HealthState::kUnhealthy) schedule(now, task, watched);
   return health.state == before ? std::nullopt : std::optional(health.state);

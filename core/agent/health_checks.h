@@ -24,14 +24,15 @@ class HealthChecks {
   void watch(TaskId task, HealthCheck check);
   // Requests no more probes. Keeps the log only if it explains why the task has failed.
   void stop(TaskId task);
+  // Drops the task's state and its log.
   void forget(TaskId task);
 
   // Requests the probes that are due. Returns when to call it again.
   Instant tick(Instant now, std::vector<Effect>& effects);
-  // Returns the new state if the probe changes it.
-  std::optional<HealthState> note(Instant now, TaskId task, Probe probe);
+  // Records the result of a ProbeContainer. Returns the new health state if it has changed.
+  std::optional<HealthState> record_probe(Instant now, TaskId task, Probe probe);
 
-  // Null without a check. Valid until the next change.
+  // Returns null if the task has no check. Valid until the next non-const call.
   const Health* find(TaskId task) const;
 
  private:
@@ -49,9 +50,9 @@ class HealthChecks {
   void schedule(Instant now, TaskId task, Watched& watched);
 
   std::map<TaskId, Watched> watched_;
-  std::set<TaskId> begun_;  // since the last tick
+  std::set<TaskId> added_;  // since the last tick
   std::set<std::pair<Instant, TaskId>> waiting_;
-  std::set<TaskId> probed_;  // whose results are missing
+  std::set<TaskId> in_flight_;  // probes without a result yet
 };
 
 }  // namespace es::agent

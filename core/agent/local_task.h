@@ -12,7 +12,7 @@ namespace es::agent {
 
 // State of the task's container. In all states except kNone and kGone, it owns something on the
 // node: a mount, a process, a bundle.
-enum class Container : uint8_t {
+enum class ContainerPhase : uint8_t {
   kNone,       // nothing exists yet
   kPreparing,  // the image is looked up, the root file system is being mounted
   kPrepared,   // can start at once
@@ -23,15 +23,15 @@ enum class Container : uint8_t {
   kGone,      // nothing is left
 };
 
-constexpr bool owns_process(Container container) {
-  return container == Container::kStarting || container == Container::kRunning ||
-         container == Container::kStopping;
+constexpr bool owns_process(ContainerPhase container) {
+  return container == ContainerPhase::kStarting || container == ContainerPhase::kRunning ||
+         container == ContainerPhase::kStopping;
 }
 
 // A job's task has the desired state `complete`, and runs until then.
 inline bool wants_to_run(const Task& task) { return task.desired_state <= TaskState::kComplete; }
 
-// On disk under the fact "task/<id>".
+// On disk under the key "task/<id>".
 struct TaskRecord {
   Task task;          // as last assigned
   TaskStatus status;  // as last observed
@@ -45,19 +45,19 @@ struct TaskRecord {
 struct LocalTask {
   Task task;
   TaskStatus status;
-  Container container = Container::kNone;
+  ContainerPhase container = ContainerPhase::kNone;
   bool reported = false;         // a leader acknowledged `status`
   uint64_t report_sequence = 0;  // of the unacknowledged report with `status`; 0: none
   // `status` was read from the disk, and the task has not been observed since. It is not reported,
   // because a state from before this boot is not an observation.
-  bool of_earlier_run = false;
+  bool is_restored = false;
   // Set if the log says that the task has ended, but this node did not know it. The task ends with
   // this status, whatever happens here.
-  std::optional<TaskStatus> logged_end;
+  std::optional<TaskStatus> logged_terminal_status;
 
-  // `status` is a new observation.
-  void report_again() {
-    of_earlier_run = false;
+  // Call this when `status` is a new observation.
+  void mark_unreported() {
+    is_restored = false;
     reported = false;
     report_sequence = 0;
   }

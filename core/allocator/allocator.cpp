@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/allocator/address_book.h"
+#include "core/allocator/address_pool.h"
 #include "core/allocator/ports.h"
 #include "core/allocator/subnet.h"
 
@@ -18,13 +18,13 @@ namespace {
 using state::Draft;
 using state::Ref;
 
-// A task that is older than this rule may already run without an address.
+// A task from before the feature level with networks may already run without an address.
 bool needs_address(const Task& task) {
   return task.status.state == TaskState::kAssigned && task.addresses.empty() &&
          has_own_network(*task.spec);
 }
 
-Ref<Network> ingress_of(Draft& draft, Prng& prng) {
+Ref<Network> ensure_ingress(Draft& draft, Prng& prng) {
   if (const auto known = draft.network_by_name(kIngressName)) return known;
   Network network;
   network.id = NetworkId::draw(prng);
@@ -39,7 +39,7 @@ Ref<Network> ingress_of(Draft& draft, Prng& prng) {
 }
 
 // Undoes the scheduler's choice. A task of a global service keeps its node.
-void pend(Draft& draft, const Task& task, const std::string& why, WallTime wall) {
+void mark_pending(Draft& draft, const Task& task, const std::string& why, WallTime wall) {
   Task waiting = task;
   if (task.slot != 0) waiting.node_id = {};
   waiting.status = TaskStatus{.timestamp = wall,
@@ -53,7 +53,8 @@ void pend(Draft& draft, const Task& task, const std::string& why, WallTime wall)
   draft.put(std::move(waiting));
 }
 
-// Without the predefined ones, and those that were removed in the meantime.
+// Returns the networks of `spec`, without predefined ones and those that were removed in the
+// meantime.
 std::vector<Ref<Network>> existing_networks(const Draft& draft, const TaskSpec& spec) {
   std::vector<Ref<Network>> networks;
   for (const NetworkId id : networks_of(spec)) {
@@ -63,26 +64,26 @@ std::vector<Ref<Network>> existing_networks(const Draft& draft, const TaskSpec& 
 }
 
 NetworkAddress address_in(const Network& network, uint32_t address) {
-  const uint32_t reach = network.spec.ingress ? 32 : network.subnet.prefix_bits;
+  const uint32_t prefix_bits = network.spec.ingress ? 32 : network.subnet.prefix_bits;
   return {network.id,
           address,
-          static_cast<uint16_t>(reach),
+          static_cast<uint16_t>(prefix_bits),
           network.spec.internal,
           network.spec.encrypted,
           network.ipv6_prefix};
 }
 
-bool wants_virtual_addresses(const Service& service) {
-  return !service.spec.endpoint || service.spec.endpoint->mode != kRoundRobinMode;
+bool wants_vips(const Service& service) {
+  return !service.spec.endpoint || service.spec.endpoint->mode != kDnsRoundRobinMode;
 }
 
-// A service that found a network full gets its address there before its next task does.
-void add_services_without_address(const Draft& draft, const std::vector<Ref<Task>>& tasks,
+// A service that got no VIP in a full network gets it before its next task gets an address.
+void add_services_without_vip(const Draft& draft, const std::vector<Ref<Task>>& tasks,
                                   std::vector<Ref<Service>>& services) {
   for (const Ref<Task>& task : tasks) {
     const Ref<Service> service = draft.service(task->service_id);
-    const bool lacks_one = service && wants_virtual_addresses(*service) &&
-                           service->endpoint.virtual_addresses.size() <
+    const bool lacks_one = service && wants_vips(*service) &&
+                           service->endpoint.vips.size() <
                                existing_networks(draft, *service->spec.task).size();
     if (lacks_one &&
         std::ranges::none_of(services, [&](const auto& one) { return one->id == service->id; }))
@@ -113,81 +114,82 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
       if (altered.after && needs_address(*altered.after)) tasks.push_back(altered.after);
     }
   });
-  if (!std::exchange(has_seen_all_, true)) {
+  if (!std::exchange(has_scanned_all_, true)) {
     nodes = draft.nodes();
     services = draft.services();
   }
-  add_services_without_address(draft, tasks, services);
+  add_services_without_vip(draft, tasks, services);
   std::erase_if(nodes, [](const Ref<Node>& node) { return node->network_address.address != 0; });
-  const Ref<Network> ingress = ingress_of(draft, prng);
+  const Ref<Network> ingress = ensure_ingress(draft, prng);
   if (nodes.empty() && services.empty() && tasks.empty()) return;
 
-  AddressBook book(draft);
+  AddressPool pool(draft);
   for (const Ref<Node>& node : nodes) {
-    const auto address = give_address(draft, book, *ingress);
-    if (!address) continue;  // its tasks then reach none on other nodes
-    Node reachable = *node;
-    reachable.network_address = address_in(*ingress, *address);
-    draft.put(std::move(reachable));
+    const auto address = allocate_address(draft, pool, *ingress);
+    if (!address) continue;  // its tasks cannot reach other nodes
+    Node updated = *node;
+    updated.network_address = address_in(*ingress, *address);
+    draft.put(std::move(updated));
   }
   for (const Ref<Service>& service : services) {
-    ServiceEndpoint endpoint = endpoint_for(draft, book, *service);
+    ServiceEndpoint endpoint = allocate_endpoint(draft, pool, *service);
     if (endpoint == service->endpoint) continue;
-    Service reachable = *service;
-    reachable.endpoint = std::move(endpoint);
-    draft.put(std::move(reachable));
+    Service updated = *service;
+    updated.endpoint = std::move(endpoint);
+    draft.put(std::move(updated));
   }
-  GivenPorts given;
+  AllocatedPorts allocated;
   for (const Ref<Task>& task : tasks) {
-    Task reachable = *task;
-    if (!choose_host_ports(draft, given, reachable)) {
-      pend(draft, *task, "no host-mode port left on the node", wall);
+    Task updated = *task;
+    if (!choose_host_ports(draft, allocated, updated)) {
+      mark_pending(draft, *task, "no host-mode port left on the node", wall);
       continue;
     }
-    const Ref<Network> full = give_addresses(draft, book, ingress, reachable);
+    const Ref<Network> full = allocate_addresses(draft, pool, ingress, updated);
     if (full)
-      pend(draft, *task, "no address left in network " + full->spec.name, wall);
+      mark_pending(draft, *task, "no address left in network " + full->spec.name, wall);
     else
-      draft.put(std::move(reachable));
+      draft.put(std::move(updated));
   }
 }
 
-// A service keeps what it has. In a network without a free address, clients find its tasks by name.
-ServiceEndpoint Allocator::endpoint_for(const Draft& draft, AddressBook& book,
+// A service keeps its VIPs. In a network without a free address, it has none, and its name resolves
+// to its tasks.
+ServiceEndpoint Allocator::allocate_endpoint(const Draft& draft, AddressPool& pool,
                                         const Service& service) {
   ServiceEndpoint endpoint{{}, choose_ports(draft, service)};
-  if (!wants_virtual_addresses(service)) return endpoint;
+  if (!wants_vips(service)) return endpoint;
   for (const Ref<Network>& network : existing_networks(draft, *service.spec.task)) {
-    const auto& before = service.endpoint.virtual_addresses;
+    const auto& before = service.endpoint.vips;
     const auto kept = std::ranges::find(before, network->id, &NetworkAddress::network);
     if (kept != before.end()) {
-      endpoint.virtual_addresses.push_back(*kept);
-    } else if (const auto address = give_address(draft, book, *network)) {
-      endpoint.virtual_addresses.push_back(address_in(*network, *address));
+      endpoint.vips.push_back(*kept);
+    } else if (const auto address = allocate_address(draft, pool, *network)) {
+      endpoint.vips.push_back(address_in(*network, *address));
     }
   }
   return endpoint;
 }
 
-// Returns the network that has none left, if there is one.
-Ref<Network> Allocator::give_addresses(const Draft& draft, AddressBook& book,
+// Returns the first network without a free address, or null on success.
+Ref<Network> Allocator::allocate_addresses(const Draft& draft, AddressPool& pool,
                                        const Ref<Network>& ingress, Task& task) {
   std::vector<Ref<Network>> networks = existing_networks(draft, *task.spec);
-  // Published ports reach the task there.
+  // Published ports reach the task through the ingress network.
   networks.push_back(ingress);
   for (const Ref<Network>& network : networks) {
-    const auto address = give_address(draft, book, *network);
+    const auto address = allocate_address(draft, pool, *network);
     if (!address) return network;
     task.addresses.push_back(address_in(*network, *address));
   }
   return nullptr;
 }
 
-std::optional<uint32_t> Allocator::give_address(const Draft& draft, AddressBook& book,
+std::optional<uint32_t> Allocator::allocate_address(const Draft& draft, AddressPool& pool,
                                                 const Network& network) {
   uint32_t& last =
-      last_given_.try_emplace(network.id, highest_in_use(draft, network)).first->second;
-  const auto address = book.take(network, last);
+      last_allocated_.try_emplace(network.id, highest_in_use(draft, network)).first->second;
+  const auto address = pool.allocate(network, last);
   if (address) last = *address;
   return address;
 }

@@ -1,7 +1,8 @@
 #pragma once
-// Allocator: gives nodes, services and tasks their addresses, and services their ports. Each leader
-// has its own. It only remembers where it looks next, so that an address that became free is not
-// used again soon: other nodes may still have connections to it.
+// Allocator: allocates the addresses of nodes, services (VIPs) and tasks, and published ports
+// (SwarmKit: manager/allocator). Each leader has its own. It only remembers the last address of
+// each network, so that a released address is not reused soon: other nodes may still have conntrack
+// entries for it.
 
 #include <cstdint>
 #include <map>
@@ -14,25 +15,25 @@
 
 namespace es::allocator {
 
-class AddressBook;
+class AddressPool;
 
 class Allocator {
  public:
   // Call this on the draft after the scheduler. A task that gets a node also gets its addresses. If
   // a network has none left, the task loses its node again and waits, with this reason. Without a
-  // change, a second run writes nothing. `wall` is for people only.
+  // change, a second run writes nothing. `wall` is only for timestamps.
   void run(state::Draft& draft, Prng& prng, WallTime wall);
 
  private:
-  ServiceEndpoint endpoint_for(const state::Draft& draft, AddressBook& book,
+  ServiceEndpoint allocate_endpoint(const state::Draft& draft, AddressPool& pool,
                                const Service& service);
-  state::Ref<Network> give_addresses(const state::Draft& draft, AddressBook& book,
+  state::Ref<Network> allocate_addresses(const state::Draft& draft, AddressPool& pool,
                                      const state::Ref<Network>& ingress, Task& task);
-  std::optional<uint32_t> give_address(const state::Draft& draft, AddressBook& book,
+  std::optional<uint32_t> allocate_address(const state::Draft& draft, AddressPool& pool,
                                        const Network& network);
 
-  bool has_seen_all_ = false;  // also nodes and services that are older than this leader
-  std::map<NetworkId, uint32_t> last_given_;
+  bool has_scanned_all_ = false;  // the first run also checks existing nodes and services
+  std::map<NetworkId, uint32_t> last_allocated_;
 };
 
 }  // namespace es::allocator

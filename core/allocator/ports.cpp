@@ -13,18 +13,18 @@ namespace {
 using state::Draft;
 using state::Ref;
 
-// As in Docker Swarm.
-constexpr uint32_t kFirstChosen = 30'000;
-constexpr uint32_t kLastChosen = 32'767;
+// The range for ingress ports that the user leaves open, as in SwarmKit (portallocator.go).
+constexpr uint32_t kFirstDynamicPort = 30'000;
+constexpr uint32_t kLastDynamicPort = 32'767;
 
-// The control ports, gossip and the tunnels between nodes. If a node uses others, it keeps them by
-// itself.
-bool is_used_by_nodes(const Draft& draft, const PortKey& key) {
+// Returns true for the control ports, gossip and the tunnels between nodes. A node that uses other
+// ports protects them itself.
+bool is_reserved_port(const Draft& draft, const PortKey& key) {
   constexpr uint32_t kGossipPort = 7'946;
   const uint32_t port = key.second;
   if (port == kGossipPort) return true;
   if (key.first == PortProtocol::kUdp)
-    return port == kEncryptedPort || port == plan_of(draft).data_port;
+    return port == kEncryptedPort || port == network_plan_of(draft).data_port;
   return std::ranges::any_of(draft.nodes(),
                              [&](const Ref<Node>& node) { return port == node->address.port; });
 }
@@ -39,7 +39,7 @@ bool publishes(const Service& service, const PortKey& key, PublishMode mode) {
 }
 
 // Another service that publishes the port on all nodes, after the draft.
-Ref<Service> owner_of(const Draft& draft, const PortKey& key, ServiceId except) {
+Ref<Service> ingress_owner_of(const Draft& draft, const PortKey& key, ServiceId except) {
   const auto known = draft.base().published_ports().find(key);
   if (known != draft.base().published_ports().end() && known->second != except) {
     const Ref<Service> owner = draft.service(known->second);
@@ -56,8 +56,8 @@ Ref<Service> owner_of(const Draft& draft, const PortKey& key, ServiceId except) 
   return owner;
 }
 
-// Another service whose tasks have the port on their nodes. This asks all services, but only when a
-// user publishes a port or the cluster chooses one.
+// Another service whose tasks have the port on their nodes. This scans all services, but only when
+// a user publishes a port or the cluster chooses one.
 Ref<Service> host_owner_of(const Draft& draft, const PortKey& key, ServiceId except) {
   for (const Ref<Service>& service : draft.services()) {
     if (service->id != except && publishes(*service, key, PublishMode::kHost)) return service;
@@ -70,7 +70,7 @@ Ref<Node> node_that_uses(const Draft& draft, const PublishedPort& port, ServiceI
   const bool is_chosen = port.published >= kFirstHostPort && port.published <= kLastHostPort;
   if (!is_chosen || port.mode == PublishMode::kHost) return nullptr;
   for (const Ref<Node>& node : draft.nodes()) {
-    if (draft.base().use_of(node->id).count_of(key_of(port)) == 0) continue;
+    if (draft.base().usage_of(node->id).count_of(key_of(port)) == 0) continue;
     for (const Ref<Task>& task : draft.base().tasks_of_node(node->id)) {
       if (task->service_id != except &&
           std::ranges::find(task->host_ports, key_of(port), key_of) != task->host_ports.end())
@@ -86,11 +86,11 @@ uint32_t choose_port(const Draft& draft, const Service& service, const Published
                      IsFree is_free) {
   for (const PublishedPort& kept : service.endpoint.ports) {
     const bool is_same = kept.protocol == port.protocol && kept.target == port.target;
-    if (is_same && kept.published >= kFirstChosen && is_free(key_of(kept))) return kept.published;
+    if (is_same && kept.published >= kFirstDynamicPort && is_free(key_of(kept))) return kept.published;
   }
-  for (uint32_t next = kFirstChosen; next <= kLastChosen; ++next) {
+  for (uint32_t next = kFirstDynamicPort; next <= kLastDynamicPort; ++next) {
     const PortKey key{port.protocol, next};
-    if (is_free(key) && !host_owner_of(draft, key, service.id) && !is_used_by_nodes(draft, key))
+    if (is_free(key) && !host_owner_of(draft, key, service.id) && !is_reserved_port(draft, key))
       return next;
   }
   return 0;
@@ -111,9 +111,9 @@ Status check_port_limit(const Draft& draft, ServiceId id, const EndpointSpec& sp
   for (const Ref<Service>& other : draft.services()) {
     if (other->id != id) total += count_ingress_ports(other);
   }
-  if (total <= kMaxPortsOfCluster) return {};
+  if (total <= kMaxPortsPerCluster) return {};
   return Error{Errc::kLimit, "the cluster would publish " + std::to_string(total) +
-                                 " ports, but its limit is " + std::to_string(kMaxPortsOfCluster) +
+                                 " ports, but its limit is " + std::to_string(kMaxPortsPerCluster) +
                                  "; use --network host for large ranges"};
 }
 
@@ -128,7 +128,7 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
       return invalid("port '" + number + "' is already in use by service '" + owner->spec.name +
                      "' (" + owner->id.to_string() + ") as " + as + " port");
     };
-    if (const auto owner = owner_of(draft, key_of(port), id)) return refuse(owner, "an ingress");
+    if (const auto owner = ingress_owner_of(draft, key_of(port), id)) return refuse(owner, "an ingress");
     if (port.mode == PublishMode::kIngress) {
       if (const auto owner = host_owner_of(draft, key_of(port), id))
         return refuse(owner, "a host-published");
@@ -136,7 +136,7 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
     if (const auto node = node_that_uses(draft, port, id))
       return invalid("port '" + number + "' is already in use by a task on node " +
                      node->description.hostname);
-    if (is_used_by_nodes(draft, key_of(port)))
+    if (is_reserved_port(draft, key_of(port)))
       return invalid("port '" + number + "' cannot be published: the nodes of the cluster use it");
   }
   return {};
@@ -147,7 +147,7 @@ std::vector<PublishedPort> choose_ports(const Draft& draft, const Service& servi
   if (!service.spec.endpoint) return chosen;
   const auto is_free = [&](const PortKey& key) {
     return std::ranges::find(chosen, key, key_of) == chosen.end() &&
-           !owner_of(draft, key, service.id);
+           !ingress_owner_of(draft, key, service.id);
   };
   // Those that the user has chosen first, because the others can use any.
   std::vector<PublishedPort> wanted = service.spec.endpoint->ports;
@@ -164,18 +164,18 @@ std::vector<PublishedPort> choose_ports(const Draft& draft, const Service& servi
   return chosen;
 }
 
-bool choose_host_ports(const Draft& draft, GivenPorts& given, Task& task) {
-  const state::NodeUse& use = draft.base().use_of(task.node_id);
+bool choose_host_ports(const Draft& draft, AllocatedPorts& allocated, Task& task) {
+  const state::NodeUsage& use = draft.base().usage_of(task.node_id);
   for (PublishedPort& port : task.host_ports) {
     for (uint32_t next = kFirstHostPort; port.published == 0 && next <= kLastHostPort; ++next) {
       const PortKey key{port.protocol, next};
-      const bool is_free = use.count_of(key) == 0 && !given.contains({task.node_id, key}) &&
-                           !owner_of(draft, key, {}) && !host_owner_of(draft, key, {}) &&
-                           !is_used_by_nodes(draft, key);
+      const bool is_free = use.count_of(key) == 0 && !allocated.contains({task.node_id, key}) &&
+                           !ingress_owner_of(draft, key, {}) && !host_owner_of(draft, key, {}) &&
+                           !is_reserved_port(draft, key);
       if (is_free) port.published = next;
     }
     if (port.published == 0) return false;
-    given.insert({task.node_id, key_of(port)});
+    allocated.insert({task.node_id, key_of(port)});
   }
   return true;
 }

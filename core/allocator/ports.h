@@ -12,8 +12,8 @@
 
 namespace es::allocator {
 
-// Whether the service can publish the ports of `spec`. `id`: empty for a new one. Errors: kInvalid,
-// kLimit (kMaxPortsOfCluster).
+// Checks that the service can publish the ports of `spec`. `id` is empty for a new service. Errors:
+// kInvalid if a port is in use, kLimit above kMaxPortsPerCluster.
 Status check_ports(const state::Draft& draft, ServiceId id, const EndpointSpec& spec);
 
 // Returns the ports that the service publishes, with a free one for each that the user left to the
@@ -21,11 +21,11 @@ Status check_ports(const state::Draft& draft, ServiceId id, const EndpointSpec& 
 // meantime is left out, which can only happen in an automatic rollback.
 std::vector<PublishedPort> choose_ports(const state::Draft& draft, const Service& service);
 
-// Ports of nodes that this run has given to tasks.
-using GivenPorts = std::set<std::pair<NodeId, PortKey>>;
+// The host-mode ports that one run of the allocator has chosen.
+using AllocatedPorts = std::set<std::pair<NodeId, PortKey>>;
 
 // Chooses a port of the task's node for each one in host mode that the user left to the cluster.
 // Returns false if none is left.
-bool choose_host_ports(const state::Draft& draft, GivenPorts& given, Task& task);
+bool choose_host_ports(const state::Draft& draft, AllocatedPorts& allocated, Task& task);
 
 }  // namespace es::allocator

@@ -12,17 +12,18 @@ namespace es::allocator {
 
 namespace {
 
+// Each new network may search all pools.
 constexpr size_t kMaxPools = 16;
-// A network has room for a gateway and two tasks.
+// A /29 is the smallest subnet with room for a gateway and two tasks.
 constexpr uint32_t kMinPrefixBits = 8;
 constexpr uint32_t kMaxPrefixBits = 29;
-constexpr uint32_t kLanPrefixBits = 16;  // usual ones are not larger
+constexpr uint32_t kLanPrefixBits = 16;  // typical LANs are not larger
 
 bool overlap(const Subnet& a, const Subnet& b) {
   return a.address <= b.last() && b.address <= a.last();
 }
 
-// Ranges with a meaning of their own (RFC 6890), and that of the tasks' gateway.
+// Special-purpose ranges (RFC 6890); the link-local one also has the tasks' gateway.
 constexpr Subnet kReserved[] = {
     {0, 8}, {127u << 24, 8}, {169u << 24 | 254u << 16, 16}, {224u << 24, 3}};
 
@@ -31,8 +32,8 @@ struct ConnectedRange {
   std::string hostname;
 };
 
-// A network of a node that overlaps with the subnet. Somebody who has a route to all of 10.0.0.0/8
-// uses only some of it.
+// Returns a connected range of a node that overlaps with the subnet. Ranges of /8 or more are
+// ignored: a route to all of 10.0.0.0/8 does not mean that all of it is in use.
 std::optional<ConnectedRange> connected_range(const state::Draft& draft, const Subnet& subnet) {
   for (const state::Ref<Node>& node : draft.nodes()) {
     for (const std::string& text : node->description.connected_ranges) {
@@ -44,8 +45,8 @@ std::optional<ConnectedRange> connected_range(const state::Draft& draft, const S
   return std::nullopt;
 }
 
-// What is in the way; empty: nothing.
-std::string obstacle(const state::Draft& draft, const Subnet& subnet) {
+// Describes what the subnet overlaps with; empty if it is free.
+std::string find_overlap(const state::Draft& draft, const Subnet& subnet) {
   for (const state::Ref<Network>& other : draft.all<Network>()) {
     if (overlap(subnet, other->subnet))
       return "network " + other->spec.name + " (" + other->subnet.to_string() + ")";
@@ -65,7 +66,7 @@ std::string obstacle(const state::Draft& draft, const Subnet& subnet) {
   return {};
 }
 
-// The other machines of a LAN have addresses like those of the nodes.
+// Returns true if the subnet is in the /16 of a node, where other machines of its LAN may be.
 bool is_near_node(const state::Draft& draft, const Subnet& subnet) {
   const Subnet around = Subnet::around(subnet.address, kLanPrefixBits);
   return std::ranges::any_of(draft.nodes(), [&](const state::Ref<Node>& node) {
@@ -84,11 +85,11 @@ Status check_unreserved(const Subnet& subnet) {
 }
 
 // Like Docker Swarm, this begins with the second range of the default pool.
-std::optional<Subnet> free_in(const state::Draft& draft, const NetworkPlan& plan,
+std::optional<Subnet> first_free_subnet(const state::Draft& draft, const NetworkPlan& plan,
                               const Subnet& pool) {
   const bool is_chosen = !plan.chosen_pools.empty();
   const uint32_t step = 1u << (32 - plan.prefix_bits);
-  // obstacle() looks at all networks, so skip the ranges that they have.
+  // find_overlap() looks at all networks, so skip the ranges that they have.
   std::map<uint32_t, Subnet> used;
   for (const state::Ref<Network>& other : draft.all<Network>())
     used[other->subnet.address] = other->subnet;
@@ -99,7 +100,7 @@ std::optional<Subnet> free_in(const state::Draft& draft, const NetworkPlan& plan
       address = Subnet::around(other->second.last(), plan.prefix_bits).address;
     else if (const auto range = connected_range(draft, candidate))
       address = Subnet::around(range->subnet.last(), plan.prefix_bits).address;
-    else if ((is_chosen || !is_near_node(draft, candidate)) && obstacle(draft, candidate).empty())
+    else if ((is_chosen || !is_near_node(draft, candidate)) && find_overlap(draft, candidate).empty())
       return candidate;
   }
   return std::nullopt;
@@ -107,7 +108,7 @@ std::optional<Subnet> free_in(const state::Draft& draft, const NetworkPlan& plan
 
 }  // namespace
 
-NetworkPlan plan_of(const state::Draft& draft) {
+NetworkPlan network_plan_of(const state::Draft& draft) {
   return draft.cluster() ? draft.cluster()->network_plan : NetworkPlan();
 }
 
@@ -132,7 +133,7 @@ Status check_plan(const NetworkPlan& plan) {
 
 // Every task has an address there, so it gets up to a quarter of the first pool.
 Subnet choose_ingress(const state::Draft& draft) {
-  const NetworkPlan plan = plan_of(draft);
+  const NetworkPlan plan = network_plan_of(draft);
   const Subnet pool = plan.pools().front();
   const uint32_t prefix_bits = std::max(kLanPrefixBits, pool.prefix_bits + 2);
   const Subnet last = Subnet::around(pool.last(), prefix_bits);
@@ -146,20 +147,20 @@ Subnet choose_ingress(const state::Draft& draft) {
   return routed.value_or(last);
 }
 
-Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& wished) {
-  if (wished) {
-    if (wished->prefix_bits < kMinPrefixBits || wished->prefix_bits > kMaxPrefixBits) {
-      return invalid("subnet " + wished->to_string() + ": the prefix must be between /" +
+Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& requested) {
+  if (requested) {
+    if (requested->prefix_bits < kMinPrefixBits || requested->prefix_bits > kMaxPrefixBits) {
+      return invalid("subnet " + requested->to_string() + ": the prefix must be between /" +
                      std::to_string(kMinPrefixBits) + " and /" + std::to_string(kMaxPrefixBits));
     }
-    ES_CHECK(check_unreserved(*wished));
-    const std::string taken = obstacle(draft, *wished);
-    if (taken.empty()) return *wished;
-    return Error{Errc::kConflict, "subnet " + wished->to_string() + " overlaps with " + taken};
+    ES_CHECK(check_unreserved(*requested));
+    const std::string conflict = find_overlap(draft, *requested);
+    if (conflict.empty()) return *requested;
+    return Error{Errc::kConflict, "subnet " + requested->to_string() + " overlaps with " + conflict};
   }
-  const NetworkPlan plan = plan_of(draft);
+  const NetworkPlan plan = network_plan_of(draft);
   for (const Subnet& pool : plan.pools()) {
-    if (const auto found = free_in(draft, plan, pool)) return *found;
+    if (const auto found = first_free_subnet(draft, plan, pool)) return *found;
   }
   return Error{Errc::kLimit, "no range is left for another network in " +
                                  plan.pools().back().to_string() + "; choose one with --subnet"};
@@ -168,23 +169,23 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
 // The ID of the network is random already. RFC 4193 §3.1 defines the first byte of such ranges.
 Result<uint64_t> choose_ipv6_prefix(const state::Draft& draft, const Network& network) {
   if (!network.spec.ipv6) return uint64_t{0};
-  const uint64_t wished = network.spec.ipv6_prefix;
-  if (wished == 0) return uint64_t{0xfd} << 56 | network.id.bits.high >> 8;
-  const std::string text = "subnet " + ipv6_range_text(wished);
-  const bool is_unique_local = wished >> 57 == 0xfc >> 1;
-  const bool is_global = wished >> 61 == 1;
+  const uint64_t requested = network.spec.ipv6_prefix;
+  if (requested == 0) return uint64_t{0xfd} << 56 | network.id.bits.high >> 8;
+  const std::string text = "subnet " + ipv6_range_text(requested);
+  const bool is_unique_local = requested >> 57 == 0xfc >> 1;
+  const bool is_global = requested >> 61 == 1;
   if (!is_unique_local && !is_global)
     return invalid(text + " is not for networks; choose a range that begins with fd");
   for (const state::Ref<Network>& other : draft.all<Network>()) {
-    if (other->ipv6_prefix == wished)
+    if (other->ipv6_prefix == requested)
       return Error{Errc::kConflict, text + " belongs to network " + other->spec.name};
   }
   for (const state::Ref<Node>& node : draft.nodes()) {
-    if (std::ranges::count(node->description.connected_ranges, ipv6_range_text(wished)) != 0)
-      return Error{Errc::kConflict, text + " overlaps with network " + ipv6_range_text(wished) +
+    if (std::ranges::count(node->description.connected_ranges, ipv6_range_text(requested)) != 0)
+      return Error{Errc::kConflict, text + " overlaps with network " + ipv6_range_text(requested) +
                                         " of node " + node->description.hostname};
   }
-  return wished;
+  return requested;
 }
 
 }  // namespace es::allocator

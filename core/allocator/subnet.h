@@ -1,6 +1,6 @@
 #pragma once
-// Chooses the ranges of networks. Packets are routed by their destination alone, so no two networks
-// may overlap.
+// Chooses the subnets of networks. Packets are routed by their destination alone, so no two
+// networks may overlap.
 
 #include <optional>
 
@@ -10,21 +10,22 @@
 
 namespace es::allocator {
 
-// Returns `wished` if it is free, or else the first free range. A range is free if it holds no
+// Returns `requested` if it is free, or else the first free range. A range is free if it holds no
 // address of another network, of a node, or of a task whose network was removed. Errors: kInvalid
 // (not a range that a network can use), kConflict, kLimit (no range is left).
-Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& wished);
+Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& requested);
 
-// Returns the first 64 bits of the network's IPv6 addresses: those that its user wants, or random
+// Returns the first 64 bits of the network's IPv6 addresses: the requested ones, or random
 // ones. 0: it has none. Errors: kInvalid (not a range for networks), kConflict.
 Result<uint64_t> choose_ipv6_prefix(const state::Draft& draft, const Network& network);
 
-// The range of the ingress network: the last one of 65,536 addresses that contains no node, and
-// nothing of the networks that nodes are connected to. Users choose the first ones.
+// Returns the subnet of the ingress network: the last /16 of the first pool (at most a quarter of
+// it) that overlaps with no node's LAN. Other networks are allocated from the start of the pool.
 Subnet choose_ingress(const state::Draft& draft);
 
-NetworkPlan plan_of(const state::Draft& draft);
-// Errors: kInvalid.
+// Returns the cluster's network plan, or the default one if there is no cluster object.
+NetworkPlan network_plan_of(const state::Draft& draft);
+// Checks the data path port and the address pools. Errors: kInvalid.
 Status check_plan(const NetworkPlan& plan);
 
 }  // namespace es::allocator

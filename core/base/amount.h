@@ -1,5 +1,6 @@
 #pragma once
-// Amounts as people write them: "0.25", "512m", "1.5GiB". Exact, without floating point.
+// Parses numbers, sizes and durations such as "0.25", "512m" and "1m30s", exactly and without
+// floating point.
 
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +14,7 @@ namespace es {
 
 struct Decimal {
   int64_t whole = 0;
-  int64_t fraction = 0;   // of `scale`
+  int64_t fraction = 0;   // in units of 1/scale
   int64_t scale = 1;      // 10^digits
   std::string_view rest;  // the text after the number
 };
@@ -22,17 +23,19 @@ struct Decimal {
 // range.
 std::optional<Decimal> read_decimal(std::string_view text, size_t max_fraction_digits);
 
-// Reads a user or group ID; an empty text is 0. Returns nothing for any other text.
+// Reads a numeric user or group ID, 0..2^32-2; an empty text is 0. Returns nothing for any other
+// text.
 std::optional<uint32_t> read_owner_id(std::string_view text);
 
 // Returns number * factor, rounded down, or nothing if that is above 2^63-1.
 std::optional<int64_t> multiply(const Decimal& number, int64_t factor);
 
-// "512m", "1GiB", "1.5g", "4096": powers of 1024, at most 6 digits after the point, rounded down to
-// a byte. Errors: kInvalid. The message describes a correct value.
+// Parses a size in bytes, such as "512m", "1GiB", "1.5g", "4096": powers of 1024, at most 6 digits
+// after the point, rounded down to a byte. Errors: kInvalid. The message describes a correct value.
 Result<int64_t> parse_size(std::string_view text);
 
-// "10s", "1m30s", "1.5h", "0": Go's notation; not negative. Errors: kInvalid.
+// Parses a non-negative duration in the notation of Go's time.ParseDuration: "10s", "1m30s",
+// "1.5h", "0". Errors: kInvalid.
 Result<Duration> parse_duration(std::string_view text);
 
 }  // namespace es

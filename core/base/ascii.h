@@ -20,7 +20,7 @@ inline std::string lowered(std::string_view text) {
   return out;
 }
 
-constexpr bool equal_in_any_case(std::string_view a, std::string_view b) {
+constexpr bool equal_ignoring_case(std::string_view a, std::string_view b) {
   return std::ranges::equal(a, b, {}, lower, lower);
 }
 

@@ -6,7 +6,7 @@
 namespace es {
 
 void assert_failed(const char* expression, const char* file, int line) {
-  std::fprintf(stderr, "edgeswarm: bug: %s:%d: %s does not hold\n", file, line, expression);
+  std::fprintf(stderr, "edgeswarm: %s:%d: assertion failed: %s\n", file, line, expression);
   std::abort();
 }
 

@@ -4,7 +4,7 @@
 
 namespace es {
 
-// Prints file, line and the broken expression to standard error and aborts.
+// Prints file, line and the failed expression to standard error and aborts.
 [[noreturn]] void assert_failed(const char* expression, const char* file, int line);
 
 }  // namespace es

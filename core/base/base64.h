@@ -1,5 +1,5 @@
 #pragma once
-// Base 64 encoding (RFC 4648 section 4).
+// Base64 with padding (RFC 4648 §4).
 
 #include <optional>
 #include <string>
@@ -8,7 +8,7 @@
 namespace es {
 
 std::string base64(std::string_view bytes);
-// Skips line breaks, as Go does. Returns nothing for any other invalid text.
+// Decodes `text`. Skips line breaks, as Go does. Returns nothing for invalid text.
 std::optional<std::string> from_base64(std::string_view text);
 
 }  // namespace es

@@ -1,5 +1,5 @@
 #pragma once
-// Numbers in network byte order: the first byte is the highest.
+// Numbers in network byte order: the most significant byte comes first.
 
 #include <cstddef>
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace es {
 
-// `size`: 1..8 bytes; higher ones are omitted.
+// Appends the lowest `size` bytes of `number`. Pre: 1 <= size <= 8.
 inline void append_big_endian(uint64_t number, size_t size, std::string& bytes) {
   while (size-- > 0) bytes.push_back(static_cast<char>(number >> (8 * size)));
 }

@@ -5,8 +5,8 @@
 //       std::string architecture;
 //       std::string os;
 //       static constexpr auto fields() {
-//             return field_list(field(1, "Architecture", &Platform::architecture),
-//                               field(2, "OS", &Platform::os));
+//         return field_list(field(1, "Architecture", &Platform::architecture),
+//                           field(2, "OS", &Platform::os));
 //       }
 //       bool operator==(const Platform&) const = default;
 //     };
@@ -90,7 +90,9 @@ constexpr void for_each_field(T& object, Visit&& visit) {
 
 // An enumeration lists its values with their names once, in a function found by argument-dependent
 // lookup:
-//     constexpr auto enum_names(NodeRole) { return std::array{EnumName{NodeRole::kWorker, "worker"}, …}; }
+//     constexpr auto enum_names(NodeRole) {
+//       return std::array{EnumName{NodeRole::kWorker, "worker"}, …};
+//     }
 template <class E>
 struct EnumName {
   E value;

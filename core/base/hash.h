@@ -1,6 +1,6 @@
 #pragma once
-// Hash64: FNV-1a, for trace hashes and hash tables. Do not use it for input that an attacker can
-// choose.
+// Hash64: 64-bit FNV-1a, for trace hashes and hash tables. Do not use it for input that an attacker
+// can choose.
 
 #include <cstdint>
 #include <string_view>

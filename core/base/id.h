@@ -20,6 +20,7 @@ struct Uint128 {
 
 constexpr int kIdLength = 25;  // 36^25 > 2^128
 
+// Returns the lowest `digits` digits of `value`, padded with zeros.
 std::string base36_encode(Uint128 value, int digits);
 // Returns nothing for a character outside [0-9a-z] or a value above 2^128-1.
 std::optional<Uint128> base36_decode(std::string_view text);
@@ -40,7 +41,7 @@ struct Id {
     return Id{*value};
   }
 
-  // Draws from anything with next(), for example a Prng.
+  // Returns a random ID. `source` needs a next() that returns 64 random bits, as Prng has.
   template <class Source>
   static Id draw(Source& source) {
     const uint64_t high = source.next();

@@ -6,8 +6,8 @@ namespace es {
 
 bool is_json_text(std::string_view text) {
   while (!text.empty()) {
-    const CodePoint first = first_character(text);
-    if (first.value == kNoCharacter || first.value == 0) return false;
+    const CodePoint first = first_code_point(text);
+    if (first.value == kInvalidCodePoint || first.value == 0) return false;
     text.remove_prefix(first.size);
   }
   return true;

@@ -1,7 +1,7 @@
 #pragma once
 // JsonWriter: writes JSON where services/json is not available. A text that is not UTF-8 or has a
-// zero byte makes the whole document invalid for programs written in C. The writer remembers such
-// texts.
+// zero byte makes the whole document invalid for programs written in C. invalid_text() returns the
+// first such text.
 
 #include <cstdint>
 #include <optional>

@@ -18,7 +18,7 @@ class Prng {
   // below 2^-32 for the small bounds used here.
   uint64_t below(uint64_t bound);
 
-  // True in `numerator` of `denominator` cases.
+  // Returns true with the probability numerator / denominator. Pre: denominator > 0.
   bool chance(uint64_t numerator, uint64_t denominator) { return below(denominator) < numerator; }
 
  private:

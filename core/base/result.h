@@ -15,15 +15,15 @@ namespace es {
 
 // What kind of failure it is; services/api maps it to an HTTP status.
 enum class Errc {
-  kInvalid,   // the request is wrong and stays wrong (400)
+  kInvalid,   // the request is invalid in any state (400)
   kNotFound,  // 404
   kConflict,  // the name is taken, or the object is in use (409)
   // The version is not the current one ("update out of sequence", 500 as in Swarm)
   kOutOfSequence,
-  kPrecondition,  // right request, wrong state of the cluster (400)
+  kPrecondition,  // the state of the cluster does not allow it (400)
   kUnauthorized,  // a certificate, token or role does not allow it (403)
   kUnavailable,   // no leader, no quorum, not a manager, peer gone (503)
-  kLimit,         // a bound was reached (429 or 413)
+  kLimit,         // a limit was reached (429 or 413)
   kUnsupported,   // (501)
   kCorrupt,       // invalid or damaged bytes
   kIo,            // the operating system reported an error

@@ -19,7 +19,7 @@ class Shared {
 
   const T& operator*() const { return value_ ? *value_ : unset(); }
   const T* operator->() const { return &**this; }
-  // Returns the value for changes. If other holders share it, this one gets its own copy first.
+  // Returns a mutable reference. Copies the value first if it is shared.
   T& own() {
     if (value_.use_count() != 1) value_ = std::make_shared<T>(**this);
     return *value_;

@@ -1,5 +1,5 @@
 #pragma once
-// Takes texts apart. Results point into the argument.
+// Trims, splits and joins strings. Returned views point into the argument.
 
 #include <string>
 #include <string_view>
@@ -8,13 +8,14 @@
 
 namespace es {
 
-// Without ASCII white space at both ends.
+// Removes ASCII white space from both ends.
 std::string_view trimmed(std::string_view text);
 
-// The parts between the separators, without empty ones.
-std::vector<std::string_view> parts_of(std::string_view text, char separator);
+// Returns the non-empty parts between the separators.
+std::vector<std::string_view> split_nonempty(std::string_view text, char separator);
 
-// The texts before and after the first separator. Without one, the second is empty.
+// Returns the parts before and after the first separator, like Go's strings.Cut. Without a
+// separator, the second part is empty.
 std::pair<std::string_view, std::string_view> cut_at(std::string_view text, char separator);
 
 std::string joined_with(const std::vector<std::string>& texts, std::string_view separator);

@@ -4,7 +4,7 @@
 
 namespace es {
 
-CodePoint first_character(std::string_view text) {
+CodePoint first_code_point(std::string_view text) {
   const auto byte = [&](size_t i) {
     return static_cast<uint32_t>(static_cast<unsigned char>(text[i]));
   };
@@ -17,19 +17,19 @@ CodePoint first_character(std::string_view text) {
     if ((byte(i) & 0xc0) != 0x80) return {};
     value = value << 6 | (byte(i) & 0x3f);
   }
-  constexpr std::array<uint32_t, 5> kLeast{0, 0, 0x80, 0x800, 0x10000};
+  constexpr std::array<uint32_t, 5> kMinValue{0, 0, 0x80, 0x800, 0x10000};
   const bool is_surrogate = value >= 0xd800 && value <= 0xdfff;
-  return value < kLeast[size] || value > 0x10ffff || is_surrogate ? CodePoint{}
+  return value < kMinValue[size] || value > 0x10ffff || is_surrogate ? CodePoint{}
                                                                   : CodePoint{value, size};
 }
 
-std::string shortened(std::string_view text, size_t most_bytes) {
-  if (text.size() <= most_bytes) return std::string(text);
-  const auto is_inside = [&](size_t i) {
+std::string shortened(std::string_view text, size_t max_bytes) {
+  if (text.size() <= max_bytes) return std::string(text);
+  const auto is_continuation = [&](size_t i) {
     return (static_cast<unsigned char>(text[i]) & 0xc0) == 0x80;
   };
-  while (most_bytes > 0 && is_inside(most_bytes)) --most_bytes;
-  return std::string(text.substr(0, most_bytes)) + "...";
+  while (max_bytes > 0 && is_continuation(max_bytes)) --max_bytes;
+  return std::string(text.substr(0, max_bytes)) + "...";
 }
 
 }  // namespace es

@@ -1,5 +1,5 @@
 #pragma once
-// Reads UTF-8 text character by character.
+// Decodes and truncates UTF-8 text.
 
 #include <cstddef>
 #include <cstdint>
@@ -8,17 +8,19 @@
 
 namespace es {
 
-constexpr uint32_t kNoCharacter = UINT32_MAX;
+constexpr uint32_t kInvalidCodePoint = UINT32_MAX;
 
 struct CodePoint {
-  uint32_t value = kNoCharacter;  // kNoCharacter: not a valid character
-  size_t size = 1;
+  uint32_t value = kInvalidCodePoint;  // kInvalidCodePoint: invalid UTF-8
+  size_t size = 1;  // of the encoding, in bytes
 };
 
-// The first character (RFC 3629: shortest form only, no surrogates). Pre: not empty.
-CodePoint first_character(std::string_view text);
+// Decodes the first code point (RFC 3629: shortest form only, no surrogates). Pre: `text` is not
+// empty.
+CodePoint first_code_point(std::string_view text);
 
-// Cuts a long text between two characters and adds "...", for an error message.
-std::string shortened(std::string_view text, size_t most_bytes = 128);
+// For error messages: truncates a text of more than `max_bytes` between two code points, and
+// appends "...".
+std::string shortened(std::string_view text, size_t max_bytes = 128);
 
 }  // namespace es

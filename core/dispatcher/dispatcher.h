@@ -27,62 +27,65 @@ class Dispatcher {
   // when the agent knows of it.
   uint64_t open(NodeId node);
   void close(NodeId node);
+  // Returns true if `session` is the node's open session.
   bool is_current(NodeId node, uint64_t session) const;
   // Returns false if this is not the next report: an earlier one was lost, and the session must be
   // opened again. Pre: is_current.
   bool received_report(NodeId node, uint64_t sequence);
   // The agent has all messages up to this one; 0: it is ready for the first. Pre: is_current.
   void acknowledged(Instant now, NodeId node, uint64_t sequence);
-  // Messages to the node may be lost. Nothing more is sent until they are acknowledged, or the
-  // session is opened again. Returns true if the agent should be asked what it has.
-  bool lost(NodeId node);
-  // Only counts messages as sent that must have arrived, because some may still be under way on a
-  // slow link. Pre: the node has a session.
+  // Call this when messages to the node may be lost. Nothing more is sent until they are
+  // acknowledged, or the session is opened again. Returns true if the agent should be sent state(),
+  // so that it can check for a gap.
+  bool on_connection_lost(NodeId node);
+  // Returns the reply to a SessionCheck. It counts only messages that must have arrived, because
+  // others may still be in flight on a slow link. Pre: the node has a session.
   wire::SessionState state(Instant now, NodeId node, const wire::SessionCheck& check) const;
   // The number of each open session.
   std::map<NodeId, uint64_t> sessions() const;
   // Number of sessions with more assignments than their windows allow.
-  size_t waiting() const;
+  size_t blocked_sessions() const;
 
-  // Something changed. The next flush() tells the nodes that are concerned.
-  void notice(const state::Event& event);
+  // Call this for each change of the tables. The next flush() sends it to the affected nodes.
+  void on_event(const state::Event& event);
 
+  // Returns the messages to send now, as far as the window of each session allows.
   std::vector<Outgoing> flush(Instant now, const state::Tables& tables);
 
  private:
   struct Change {
-    std::set<NetworkId> networks;  // that it concerns
-    ServiceId service;             // that it is about
-    NodeId host;                   // whose ports it is about
+    std::set<NetworkId> networks;  // whose subscribers are affected
+    ServiceId service;             // the service, or that of the task
+    NodeId host;                   // the node of a task with host-mode ports
   };
 
-  void note(const state::Altered<Task>& task);
-  void note(const state::Altered<Node>& node);
-  void note(const state::Altered<Network>& network);
-  void note(const state::Altered<Service>& service);
+  void track(const state::Altered<Task>& task);
+  void track(const state::Altered<Node>& node);
+  void track(const state::Altered<Network>& network);
+  void track(const state::Altered<Service>& service);
   template <class T>
-  void note(const state::Altered<T>&) {}
-  void spread_facts(const state::Tables& tables);
-  void spread(const state::Tables& tables, wire::FactId fact, const Change& change);
-  void follow_networks(const state::Tables& tables, NodeId node, Session& session);
-  void follow(NodeId node, Session& session, std::set<NetworkId> networks);
-  static bool send_facts(const state::Tables& tables, NodeId node, Session& session,
+  void track(const state::Altered<T>&) {}
+  void fan_out_changes(const state::Tables& tables);
+  void fan_out(const state::Tables& tables, wire::NetworkStateId id, const Change& change);
+  void update_subscriptions(const state::Tables& tables, NodeId node, Session& session);
+  void subscribe(NodeId node, Session& session, std::set<NetworkId> networks);
+  static bool send_network_state(const state::Tables& tables, NodeId node, Session& session,
                          SessionFlush& flush);
   void flush_session(Instant now, const state::Tables& tables, NodeId node, Session& session,
                      std::vector<Outgoing>& out);
 
   std::map<NodeId, Session> sessions_;
-  // The nodes that were told about each network, and must hear of its changes: perhaps later than
-  // the tables say, because messages to them wait
-  std::map<NetworkId, std::set<NodeId>> followers_;
-  // By fact, since the last flush
-  std::map<wire::FactId, Change> changed_facts_;
+  // The nodes that were sent the state of each network, and so need its changes. This may lag
+  // behind the tables while a session is blocked.
+  std::map<NetworkId, std::set<NodeId>> subscribers_;
+  // Changes of the network state since the last flush
+  std::map<wire::NetworkStateId, Change> network_changes_;
   std::set<NodeId> changed_kernels_;  // they have gained or lost IPv6 or VXLAN
-  // Services that have begun or ceased to publish ports since then
-  std::set<ServiceId> opened_or_closed_;
-  std::set<wire::FactId> moved_nodes_;  // all nodes with networks must know where these are
+  // Services that have started or stopped publishing ports since the last flush
+  std::set<ServiceId> publishing_changed_;
+  std::set<wire::NetworkStateId> changed_peers_;  // sent to all nodes that have a network
   std::set<NodeId> dirty_;              // may need new assignments, or can now get those that wait
-  std::set<NodeId> dirty_facts_;        // may need new facts only
+  std::set<NodeId> network_dirty_;        // may need new network state only
   uint64_t last_session_;
 };
 

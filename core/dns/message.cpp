@@ -12,44 +12,45 @@ namespace es::dns {
 
 namespace {
 
-constexpr size_t kMaxName = 255;
-constexpr size_t kMaxLabel = 63;
-constexpr uint16_t kInternetClass = 1;
-constexpr uint16_t kAnyClass = 255;
-constexpr uint16_t kFirstQueryOnlyType = 251;  // zone transfers, and "all mail records"
-// RFC 6891 §6.2.5. The kernel never splits datagrams between processes of one machine.
-constexpr size_t kMaxOurDatagram = 4'096;
+// RFC 1035 §2.3.4
+constexpr size_t kMaxNameBytes = 255;
+constexpr size_t kMaxLabelBytes = 63;
+constexpr uint16_t kClassIn = 1;
+constexpr uint16_t kClassAny = 255;
+constexpr uint16_t kTypeIxfr = 251;  // the first of IXFR, AXFR, MAILB, MAILA
+// The EDNS payload size that RFC 6891 §6.2.5 suggests. Loopback does not fragment it.
+constexpr size_t kMaxEdnsUdpBytes = 4'096;
 
-// The third and fourth byte of a message
-constexpr uint8_t kIsResponse = 0x80;
-constexpr uint8_t kOperation = 0x78;
-constexpr uint8_t kAuthoritative = 0x04;
-constexpr uint8_t kTruncated = 0x02;
-constexpr uint8_t kWantsRecursion = 0x01;
-constexpr uint8_t kOffersRecursion = 0x80;
+// Flags of the header (RFC 1035 §4.1.1). RA is in its fourth byte, the others in the third.
+constexpr uint8_t kFlagQr = 0x80;
+constexpr uint8_t kOpcodeMask = 0x78;
+constexpr uint8_t kFlagAa = 0x04;
+constexpr uint8_t kFlagTc = 0x02;
+constexpr uint8_t kFlagRd = 0x01;
+constexpr uint8_t kFlagRa = 0x80;
 
 uint8_t byte_at(std::string_view bytes, size_t at) { return static_cast<uint8_t>(bytes[at]); }
 
-void add_number(std::string& bytes, uint16_t number) {
+void append_u16(std::string& bytes, uint16_t number) {
   append_big_endian(number, sizeof number, bytes);
 }
 
-void add_long(std::string& bytes, uint32_t number) {
+void append_u32(std::string& bytes, uint32_t number) {
   append_big_endian(number, sizeof number, bytes);
 }
 
-// Moves `at` behind the name. The question of a query comes first, so it has nothing to point to.
+// Reads a QNAME and advances `at` past it. Rejects compression: no earlier name exists.
 std::optional<std::string> read_name(std::string_view message, size_t& at) {
   std::string name;
   const size_t start = at;
   while (at < message.size()) {
     const size_t size = byte_at(message, at++);
     if (size == 0) return lowered(name);
-    if (size > kMaxLabel || size >= message.size() - at || at + size - start >= kMaxName)
+    if (size > kMaxLabelBytes || size >= message.size() - at || at + size - start >= kMaxNameBytes)
       return std::nullopt;
     if (!name.empty()) name += '.';
     for (const char c : message.substr(at, size)) {
-      if (c == '.') name += '\\';  // it separates nothing
+      if (c == '.') name += '\\';  // a dot inside a label
       name += c;
     }
     at += size;
@@ -57,67 +58,67 @@ std::optional<std::string> read_name(std::string_view message, size_t& at) {
   return std::nullopt;
 }
 
-// Reads the records after the question. Returns false if they are not whole.
-bool read_extension(std::string_view message, Query& query) {
-  const int count = number_at(message, 6) + number_at(message, 8) + number_at(message, 10);
+// Finds the OPT record among the records after the question. Returns false if they are malformed.
+bool read_edns(std::string_view message, Query& query) {
+  const int count = u16_at(message, 6) + u16_at(message, 8) + u16_at(message, 10);
   size_t at = query.question_end;
   for (int i = 0; i < count; ++i) {
-    constexpr size_t kFixedPart = 10;
-    if (!skip_name(message, at) || message.size() - at < kFixedPart) return false;
-    if (number_at(message, at) == kExtensionType) {
-      if (std::exchange(query.is_extended, true)) return false;  // only one: RFC 6891 §6.1.1
-      query.extension_version = byte_at(message, at + 5);
-      query.max_datagram =
-          std::clamp<size_t>(number_at(message, at + 2), kMaxDatagram, kMaxOurDatagram);
+    constexpr size_t kRrFixedBytes = 10;
+    if (!skip_name(message, at) || message.size() - at < kRrFixedBytes) return false;
+    if (u16_at(message, at) == kTypeOpt) {
+      if (std::exchange(query.has_edns, true)) return false;  // only one: RFC 6891 §6.1.1
+      query.edns_version = byte_at(message, at + 5);
+      query.udp_payload_size =
+          std::clamp<size_t>(u16_at(message, at + 2), kMaxPlainUdpBytes, kMaxEdnsUdpBytes);
     }
-    const size_t size = number_at(message, at + 8);
-    at += kFixedPart;
+    const size_t size = u16_at(message, at + 8);
+    at += kRrFixedBytes;
     if (size > message.size() - at) return false;
     at += size;
   }
   return true;
 }
 
-// Returns nothing unless the message has one question, and all its records are whole.
+// Returns nothing unless the message has one question, and all its records are complete.
 std::optional<Query> read_question(std::string_view message) {
-  if (number_at(message, 4) != 1) return std::nullopt;
+  if (u16_at(message, 4) != 1) return std::nullopt;
   Query query;
   size_t at = kHeaderSize;
   auto name = read_name(message, at);
   if (!name || message.size() - at < 4) return std::nullopt;
   query.name = std::move(*name);
-  query.type = number_at(message, at);
-  query.record_class = number_at(message, at + 2);
+  query.type = u16_at(message, at);
+  query.qclass = u16_at(message, at + 2);
   query.question_end = at + 4;
-  if (!read_extension(message, query)) return std::nullopt;
+  if (!read_edns(message, query)) return std::nullopt;
   return query;
 }
 
-// What all our records have in common. The name is that of the question.
+// Appends a resource record (RFC 1035 §4.1.3) for the name in the question.
 void add_record(std::string& response, uint16_t type, std::string_view data) {
-  constexpr uint16_t kNameOfQuestion = 0xc000 | kHeaderSize;
-  add_number(response, kNameOfQuestion);
-  add_number(response, type);
-  add_number(response, kInternetClass);
-  // A task may end at any time, so nobody may remember the answer. RFC 2181 §8
-  add_long(response, 0);
-  add_number(response, static_cast<uint16_t>(data.size()));
+  constexpr uint16_t kPointerToQname = 0xc000 | kHeaderSize;
+  append_u16(response, kPointerToQname);
+  append_u16(response, type);
+  append_u16(response, kClassIn);
+  // TTL 0 forbids caching (RFC 1035 §3.2.1), because a task may end at any time.
+  append_u32(response, 0);
+  append_u16(response, static_cast<uint16_t>(data.size()));
   response += data;
 }
 
-std::vector<std::string> data_of(const Answer& answer) {
+std::vector<std::string> rdata_of(const Answer& answer) {
   std::vector<std::string> data;
   for (const uint32_t address : answer.addresses) {
     if (answer.ipv6_prefix != 0)
       data.push_back(ipv6_bytes(answer.ipv6_prefix, address));
     else
-      add_long(data.emplace_back(), address);
+      append_u32(data.emplace_back(), address);
   }
-  if (answer.pointer.empty()) return data;
+  if (answer.ptr_name.empty()) return data;
   std::string& name = data.emplace_back();
-  for (std::string_view rest = answer.pointer; !rest.empty();) {
+  for (std::string_view rest = answer.ptr_name; !rest.empty();) {
     const std::string_view label = rest.substr(0, rest.find('.'));
-    ES_ASSERT(!label.empty() && label.size() <= kMaxLabel);
+    ES_ASSERT(!label.empty() && label.size() <= kMaxLabelBytes);
     name += static_cast<char>(label.size());
     name += label;
     rest.remove_prefix(std::min(rest.size(), label.size() + 1));
@@ -126,11 +127,11 @@ std::vector<std::string> data_of(const Answer& answer) {
   return data;
 }
 
-std::string header_for(std::string_view message, Code code) {
+std::string header_for(std::string_view message, Rcode rcode) {
   std::string header(message.substr(0, 2));
-  const uint8_t asked = byte_at(message, 2);
-  header += static_cast<char>(kIsResponse | (asked & (kOperation | kWantsRecursion)));
-  header += static_cast<char>(kOffersRecursion | (static_cast<uint8_t>(code) & 0xf));
+  const uint8_t query_flags = byte_at(message, 2);
+  header += static_cast<char>(kFlagQr | (query_flags & (kOpcodeMask | kFlagRd)));
+  header += static_cast<char>(kFlagRa | (static_cast<uint8_t>(rcode) & 0xf));
   header.resize(kHeaderSize);
   return header;
 }
@@ -142,7 +143,7 @@ void set_count(std::string& response, size_t at, size_t count) {
 
 }  // namespace
 
-uint16_t number_at(std::string_view bytes, size_t at) {
+uint16_t u16_at(std::string_view bytes, size_t at) {
   return static_cast<uint16_t>(read_big_endian(bytes.substr(at, 2)));
 }
 
@@ -150,73 +151,73 @@ bool skip_name(std::string_view message, size_t& at) {
   while (at < message.size()) {
     const size_t size = byte_at(message, at++);
     if (size == 0) return true;
-    if (size > kMaxLabel) return ++at <= message.size();  // a pointer ends a name
+    if (size > kMaxLabelBytes) return ++at <= message.size();  // a pointer ends a name
     at += size;
   }
   return false;
 }
 
 bool is_query(std::string_view message) {
-  return message.size() >= kHeaderSize && (byte_at(message, 2) & kIsResponse) == 0;
+  return message.size() >= kHeaderSize && (byte_at(message, 2) & kFlagQr) == 0;
 }
 
-std::variant<Query, Code> read_query(std::string_view message) {
+std::variant<Query, Rcode> parse_query(std::string_view message) {
   ES_ASSERT(is_query(message));
-  if ((byte_at(message, 2) & kOperation) != 0) return Code::kNotImplemented;
+  if ((byte_at(message, 2) & kOpcodeMask) != 0) return Rcode::kNotImp;
   auto query = read_question(message);
-  if (!query) return Code::kFormatError;
-  if (query->extension_version != 0) return Code::kBadVersion;
-  if (query->record_class != kInternetClass && query->record_class != kAnyClass)
-    return Code::kRefused;
-  if (query->type >= kFirstQueryOnlyType && query->type < kAnyType) return Code::kNotImplemented;
+  if (!query) return Rcode::kFormErr;
+  if (query->edns_version != 0) return Rcode::kBadVers;
+  if (query->qclass != kClassIn && query->qclass != kClassAny)
+    return Rcode::kRefused;
+  if (query->type >= kTypeIxfr && query->type < kTypeAny) return Rcode::kNotImp;
   return std::move(*query);
 }
 
-std::string respond(std::string_view message, const Query& query, const Answer& answer,
+std::string make_response(std::string_view message, const Query& query, const Answer& answer,
                     size_t max_size) {
-  std::string response = header_for(message, answer.code);
-  if (answer.code == Code::kOk || answer.code == Code::kNoSuchName)
-    response[2] = static_cast<char>(response[2] | kAuthoritative);
+  std::string response = header_for(message, answer.rcode);
+  if (answer.rcode == Rcode::kNoError || answer.rcode == Rcode::kNxDomain)
+    response[2] = static_cast<char>(response[2] | kFlagAa);
   response += message.substr(kHeaderSize, query.question_end - kHeaderSize);
   set_count(response, 4, 1);
 
-  constexpr size_t kExtensionSize = 11;
-  const size_t room = max_size - (query.is_extended ? kExtensionSize : 0);
-  const uint16_t address_type = answer.ipv6_prefix != 0 ? kIpv6AddressType : kAddressType;
-  const uint16_t type = answer.pointer.empty() ? address_type : kPointerType;
+  constexpr size_t kOptRecordBytes = 11;
+  const size_t max_records_end = max_size - (query.has_edns ? kOptRecordBytes : 0);
+  const uint16_t address_type = answer.ipv6_prefix != 0 ? kTypeAaaa : kTypeA;
+  const uint16_t type = answer.ptr_name.empty() ? address_type : kTypePtr;
   size_t count = 0;
-  for (const std::string& data : data_of(answer)) {
+  for (const std::string& data : rdata_of(answer)) {
     const size_t before = response.size();
     add_record(response, type, data);
-    if (response.size() > room) {
+    if (response.size() > max_records_end) {
       response.resize(before);
-      response[2] = static_cast<char>(response[2] | kTruncated);
+      response[2] = static_cast<char>(response[2] | kFlagTc);
       break;
     }
     ++count;
   }
   set_count(response, 6, count);
 
-  if (query.is_extended) {
+  if (query.has_edns) {
     response += '\0';  // the root
-    add_number(response, kExtensionType);
-    add_number(response, kMaxOurDatagram);
-    add_long(response, static_cast<uint32_t>(answer.code) >> 4 << 24);  // RFC 6891 §6.1.3
-    add_number(response, 0);
+    append_u16(response, kTypeOpt);
+    append_u16(response, kMaxEdnsUdpBytes);
+    append_u32(response, static_cast<uint32_t>(answer.rcode) >> 4 << 24);  // RFC 6891 §6.1.3
+    append_u16(response, 0);
     set_count(response, 10, 1);
   }
   return response;
 }
 
-std::string refuse(std::string_view message, Code code) {
+std::string error_response(std::string_view message, Rcode rcode) {
   ES_ASSERT(is_query(message));
   const auto query = read_question(message);
-  if (!query) return header_for(message, code);
-  return respond(message, *query, Answer{code, {}, {}}, kMaxDatagram);
+  if (!query) return header_for(message, rcode);
+  return make_response(message, *query, Answer{rcode, {}, {}}, kMaxPlainUdpBytes);
 }
 
-bool has_code(std::string_view response, Code code) {
-  return response.size() >= kHeaderSize && (response[3] & 0xf) == static_cast<int>(code);
+bool has_rcode(std::string_view response, Rcode rcode) {
+  return response.size() >= kHeaderSize && (response[3] & 0xf) == static_cast<int>(rcode);
 }
 
 }  // namespace es::dns

@@ -1,6 +1,6 @@
 #pragma once
-// DNS messages, as far as a name server needs them that answers for a few names and passes on all
-// other queries. RFC 1035 §4; RFC 6891 for datagrams of more than 512 bytes.
+// The DNS wire format (RFC 1035 §4, with EDNS of RFC 6891), as far as a server needs it that is
+// authoritative for a few names and relays all other queries.
 
 #include <cstddef>
 #include <cstdint>
@@ -12,63 +12,67 @@
 
 namespace es::dns {
 
-constexpr size_t kMaxDatagram = 512;  // without the extension of RFC 6891
-constexpr size_t kMaxStreamMessage = 65'535;
+constexpr size_t kMaxPlainUdpBytes = 512;  // without EDNS: RFC 1035 §4.2.1
+// The length prefix has 16 bits (RFC 1035 §4.2.2).
+constexpr size_t kMaxTcpBytes = 65'535;
 constexpr size_t kHeaderSize = 12;
 
-enum class Code : uint8_t {
-  kOk = 0,
-  kFormatError = 1,
-  kServerFailure = 2,
-  kNoSuchName = 3,
-  kNotImplemented = 4,
+// RCODE (RFC 1035 §4.1.1): NOERROR, FORMERR, SERVFAIL, NXDOMAIN, NOTIMP, REFUSED.
+enum class Rcode : uint8_t {
+  kNoError = 0,
+  kFormErr = 1,
+  kServFail = 2,
+  kNxDomain = 3,
+  kNotImp = 4,
   kRefused = 5,
-  kBadVersion = 16,  // of the extension
+  kBadVers = 16,  // BADVERS, RFC 6891 §9: unsupported EDNS version
 };
 
-constexpr uint16_t kAddressType = 1;       // A
-constexpr uint16_t kPointerType = 12;      // PTR
-constexpr uint16_t kIpv6AddressType = 28;  // AAAA, RFC 3596
-constexpr uint16_t kExtensionType = 41;    // OPT
-constexpr uint16_t kAnyType = 255;
+// TYPE and QTYPE values (RFC 1035 §3.2.2, §3.2.3): A, PTR, AAAA, OPT, ANY.
+constexpr uint16_t kTypeA = 1;
+constexpr uint16_t kTypePtr = 12;
+constexpr uint16_t kTypeAaaa = 28;  // RFC 3596
+constexpr uint16_t kTypeOpt = 41;  // the pseudo-record of EDNS, RFC 6891 §6.1
+constexpr uint16_t kTypeAny = 255;
 
-// Pre: the message has both bytes.
-uint16_t number_at(std::string_view message, size_t at);
-// Moves `at` behind the name of a record. Returns false if the message ends in it.
+// Reads a big-endian number. Pre: the message has both bytes.
+uint16_t u16_at(std::string_view message, size_t at);
+// Advances `at` past a name, which may be compressed. Returns false if the message ends in it.
 bool skip_name(std::string_view message, size_t& at);
 
 struct Query {
   std::string name;  // in lower case, without the dot at its end
   uint16_t type = 0;
-  uint16_t record_class = 0;
-  size_t question_end = 0;             // in the message
-  size_t max_datagram = kMaxDatagram;  // that the asker can receive
-  bool is_extended = false;            // it knows RFC 6891
-  uint8_t extension_version = 0;
+  uint16_t qclass = 0;
+  size_t question_end = 0;  // offset in the message
+  size_t udp_payload_size = kMaxPlainUdpBytes;  // bytes that the client can receive
+  bool has_edns = false;  // the query has an OPT record
+  uint8_t edns_version = 0;
 };
 
-// Returns the reason if the message is no query that we understand. It has at least the size of a
-// header, see is_query().
-std::variant<Query, Code> read_query(std::string_view message);
+// Returns the query, or the RCODE with which to reject it. Pre: is_query(message).
+std::variant<Query, Rcode> parse_query(std::string_view message);
 
-// Nobody gets an answer to anything else. Otherwise, two servers could answer each other for ever.
+// True if the message has a header, and its QR bit is clear. Anything else must get no response, or
+// two servers could respond to each other forever.
 bool is_query(std::string_view message);
 
+// The RCODE and the answer section of a response.
 struct Answer {
-  Code code = Code::kOk;
+  Rcode rcode = Rcode::kNoError;
   std::vector<uint32_t> addresses;
-  std::string pointer;       // the name for an address; empty: none
-  uint64_t ipv6_prefix = 0;  // of all these addresses; 0: they are those of IPv4
+  std::string ptr_name;  // of a PTR record; empty: none
+  uint64_t ipv6_prefix = 0;  // for AAAA records of `addresses`; 0: A records
 };
 
-// `max_size`: at least kMaxDatagram. If not everything fits, the response says so, and the asker
-// tries again over TCP.
-std::string respond(std::string_view message, const Query& query, const Answer& answer,
+// Builds the response to `message`, of at most `max_size` bytes (at least kMaxPlainUdpBytes). If
+// not all records fit, sets the TC bit, so that the client retries over TCP. All TTLs are 0.
+std::string make_response(std::string_view message, const Query& query, const Answer& answer,
                     size_t max_size);
-// A response without records. It repeats the question if that can be read: the resolver of Go
-// ignores other responses, and waits until it times out. Pre: is_query.
-std::string refuse(std::string_view message, Code code);
-// Pre: `code` fits into the header, as all but kBadVersion do.
-bool has_code(std::string_view response, Code code);
+// Builds a response without records. It repeats the question if that can be read: the resolver of
+// Go ignores other responses, and waits until it times out. Pre: is_query.
+std::string error_response(std::string_view message, Rcode rcode);
+// True if the header of `response` has this RCODE. Pre: it is not the extended RCODE kBadVers.
+bool has_rcode(std::string_view response, Rcode rcode);
 
 }  // namespace es::dns

@@ -9,24 +9,24 @@ namespace es::dns {
 
 namespace {
 
-constexpr std::string_view kTasksOf = "tasks.";
-constexpr std::string_view kReverse = ".in-addr.arpa";
-constexpr std::string_view kIpv6Reverse = ".ip6.arpa";
+constexpr std::string_view kTasksPrefix = "tasks.";
+constexpr std::string_view kInAddrArpa = ".in-addr.arpa";
+constexpr std::string_view kIp6Arpa = ".ip6.arpa";
 constexpr int kShortIdLength = 12;
 
-bool looks_like_ours(std::string_view name) {
-  return name.find('.') == std::string_view::npos || name.starts_with(kTasksOf) ||
+bool may_be_cluster_name(std::string_view name) {
+  return name.find('.') == std::string_view::npos || name.starts_with(kTasksPrefix) ||
          TaskId::parse(name.substr(name.rfind('.') + 1)).has_value();
 }
 
-// Whose name is asked for
-struct Reversed {
+// The address in a PTR query.
+struct ReverseQuery {
   uint32_t address;
   uint64_t ipv6_prefix;  // 0: it is an IPv4 address
 };
 
 // A digit for each 4 bits, the last one first: "1.0.0.…0.0.d.f.ip6.arpa". RFC 3596 §2.5
-std::optional<Reversed> reversed_ipv6(std::string_view digits) {
+std::optional<ReverseQuery> parse_ip6_arpa(std::string_view digits) {
   constexpr size_t kDigits = 32;
   if (digits.size() != 2 * kDigits - 1) return std::nullopt;
   uint64_t halves[2] = {};  // the first one is the last of the address
@@ -37,20 +37,20 @@ std::optional<Reversed> reversed_ipv6(std::string_view digits) {
     halves[i / 16] |= uint64_t{digit} << (4 * (i % 16));
   }
   if (halves[0] >> 32 != 0 || halves[1] == 0) return std::nullopt;
-  return Reversed{static_cast<uint32_t>(halves[0]), halves[1]};
+  return ReverseQuery{static_cast<uint32_t>(halves[0]), halves[1]};
 }
 
 // "4.3.2.1.in-addr.arpa" is 1.2.3.4. RFC 1035 §3.5
-std::optional<Reversed> reversed_address(std::string_view name) {
-  if (name.ends_with(kIpv6Reverse))
-    return reversed_ipv6(name.substr(0, name.size() - kIpv6Reverse.size()));
-  if (!name.ends_with(kReverse)) return std::nullopt;
-  name.remove_suffix(kReverse.size());
+std::optional<ReverseQuery> parse_reverse_name(std::string_view name) {
+  if (name.ends_with(kIp6Arpa))
+    return parse_ip6_arpa(name.substr(0, name.size() - kIp6Arpa.size()));
+  if (!name.ends_with(kInAddrArpa)) return std::nullopt;
+  name.remove_suffix(kInAddrArpa.size());
   const auto found = parse_ipv4(name);
   if (!found) return std::nullopt;
   const uint32_t address =
       *found << 24 | (*found & 0xff00) << 8 | (*found >> 8 & 0xff00) | *found >> 24;
-  return Reversed{address, 0};
+  return ReverseQuery{address, 0};
 }
 
 const NetworkAddress* address_in(const std::vector<NetworkAddress>& addresses, NetworkId network) {
@@ -58,11 +58,11 @@ const NetworkAddress* address_in(const std::vector<NetworkAddress>& addresses, N
   return found == addresses.end() ? nullptr : &*found;
 }
 
-// The address at which somebody in `places` reaches it.
+// The endpoint's address in the first network that it shares with `attachments`; null: none.
 const NetworkAddress* common_address(const wire::Endpoint& endpoint,
-                                     const std::vector<NetworkAddress>& places) {
-  for (const NetworkAddress& place : places) {
-    const auto* found = address_in(endpoint.addresses, place.network);
+                                     const std::vector<NetworkAddress>& attachments) {
+  for (const NetworkAddress& attachment : attachments) {
+    const auto* found = address_in(endpoint.addresses, attachment.network);
     if (found != nullptr && is_shared(*found)) return found;
   }
   return nullptr;
@@ -70,49 +70,49 @@ const NetworkAddress* common_address(const wire::Endpoint& endpoint,
 
 }  // namespace
 
-std::vector<wire::Endpoint> NameTable::update(const std::vector<wire::NetworkFact>& facts,
-                                              const std::vector<wire::FactId>& removed,
-                                              wire::FactScope scope) {
-  is_ready_ = scope != wire::FactScope::kForNames;
+std::vector<wire::Endpoint> NameTable::update(const std::vector<wire::NetworkState>& state,
+                                              const std::vector<wire::NetworkStateId>& removed,
+                                              wire::NetworkStateScope scope) {
+  is_ready_ = scope != wire::NetworkStateScope::kDnsOnly;
   // An address may have moved from one task to another.
-  for (const wire::FactId fact : removed) remove(fact);
-  for (const wire::NetworkFact& fact : facts) {
-    std::visit([this](const auto& one) { add(one); }, fact);
+  for (const wire::NetworkStateId state_id : removed) remove(state_id);
+  for (const wire::NetworkState& item : state) {
+    std::visit([this](const auto& one) { add(one); }, item);
   }
   return std::exchange(replaced_, {});
 }
 
 void NameTable::add(wire::ServiceEntry entry) {
-  remove(wire::FactId{entry.id.bits});
-  for (const wire::ServicePlace& place : entry.places) {
-    names_.insert({place.network, lowered(entry.name), entry.id});
-    for (const std::string& alias : place.aliases)
-      names_.insert({place.network, lowered(alias), entry.id});
+  remove(wire::NetworkStateId{entry.id.bits});
+  for (const wire::ServiceVip& vip : entry.vips) {
+    names_.insert({vip.network, lowered(entry.name), entry.id});
+    for (const std::string& alias : vip.aliases)
+      names_.insert({vip.network, lowered(alias), entry.id});
   }
   const ServiceId id = entry.id;
   services_.insert_or_assign(id, std::move(entry));
 }
 
 void NameTable::add(const wire::Endpoint& endpoint) {
-  remove(wire::FactId{endpoint.id.bits});
+  remove(wire::NetworkStateId{endpoint.id.bits});
   const wire::Endpoint* const added =
-      endpoints_.insert(first_from(endpoint.id), std::make_unique<wire::Endpoint>(endpoint))->get();
+      endpoints_.insert(lower_bound_of(endpoint.id), std::make_unique<wire::Endpoint>(endpoint))->get();
   for (const NetworkAddress& one : added->addresses) {
-    const auto place = owner_of(one.address);
-    if (place != owners_.end() && place->first == one.address)
-      place->second = added;
+    const auto position = owner_of(one.address);
+    if (position != owners_.end() && position->first == one.address)
+      position->second = added;
     else
-      owners_.insert(place, {one.address, added});
+      owners_.insert(position, {one.address, added});
   }
   auto& tasks = tasks_[added->service];
   tasks.reserve(tasks.size() + 1);  // no more: there may be many services
   tasks.insert(std::ranges::lower_bound(tasks, added->id, {}, &wire::Endpoint::id), added);
 }
 
-void NameTable::remove(wire::FactId fact) {
-  ranges_.erase(NetworkId{fact.bits});
-  lost_nodes_.erase(NodeId{fact.bits});
-  if (const wire::Endpoint* const endpoint = task(TaskId{fact.bits})) {
+void NameTable::remove(wire::NetworkStateId state_id) {
+  ranges_.erase(NetworkId{state_id.bits});
+  lost_nodes_.erase(NodeId{state_id.bits});
+  if (const wire::Endpoint* const endpoint = task(TaskId{state_id.bits})) {
     const auto tasks = tasks_.find(endpoint->service);
     std::erase(tasks->second, endpoint);
     if (tasks->second.empty()) tasks_.erase(tasks);
@@ -121,13 +121,13 @@ void NameTable::remove(wire::FactId fact) {
       if (owner != owners_.end() && *owner == Owner(one.address, endpoint)) owners_.erase(owner);
     }
     replaced_.push_back(*endpoint);
-    endpoints_.erase(first_from(endpoint->id));
+    endpoints_.erase(lower_bound_of(endpoint->id));
   }
-  if (const auto service = services_.extract(ServiceId{fact.bits})) {
-    for (const wire::ServicePlace& place : service.mapped().places) {
-      names_.erase({place.network, lowered(service.mapped().name), service.key()});
-      for (const std::string& alias : place.aliases)
-        names_.erase({place.network, lowered(alias), service.key()});
+  if (const auto service = services_.extract(ServiceId{state_id.bits})) {
+    for (const wire::ServiceVip& vip : service.mapped().vips) {
+      names_.erase({vip.network, lowered(service.mapped().name), service.key()});
+      for (const std::string& alias : vip.aliases)
+        names_.erase({vip.network, lowered(alias), service.key()});
     }
   }
 }
@@ -146,12 +146,12 @@ const wire::ServiceEntry* NameTable::service(ServiceId id) const {
   return found == services_.end() ? nullptr : &found->second;
 }
 
-NameTable::Endpoints::const_iterator NameTable::first_from(TaskId id) const {
+NameTable::Endpoints::const_iterator NameTable::lower_bound_of(TaskId id) const {
   return std::ranges::lower_bound(endpoints_, id, {}, &wire::Endpoint::id);
 }
 
 const wire::Endpoint* NameTable::task(TaskId id) const {
-  const auto found = first_from(id);
+  const auto found = lower_bound_of(id);
   return found == endpoints_.end() || (*found)->id != id ? nullptr : found->get();
 }
 
@@ -166,9 +166,9 @@ std::vector<const wire::Endpoint*> NameTable::running_tasks(ServiceId id) const 
 }
 
 std::set<ServiceId> NameTable::mark_node(NodeId node, bool is_lost) {
-  const bool is_news = is_lost ? lost_nodes_.insert(node).second : lost_nodes_.erase(node) > 0;
+  const bool has_changed = is_lost ? lost_nodes_.insert(node).second : lost_nodes_.erase(node) > 0;
   std::set<ServiceId> services;
-  if (!is_news) return services;
+  if (!has_changed) return services;
   for (const wire::Endpoint* task : tasks_on(node)) services.insert(task->service);
   return services;
 }
@@ -181,7 +181,7 @@ std::vector<const wire::Endpoint*> NameTable::tasks_on(NodeId node) const {
   return tasks;
 }
 
-// The place of this address in the list, where it is or would be.
+// The position of this address in owners_, or where it would be inserted.
 std::vector<NameTable::Owner>::iterator NameTable::owner_of(uint32_t address) {
   return std::ranges::lower_bound(owners_, address, {}, &Owner::first);
 }
@@ -194,68 +194,68 @@ std::vector<ServiceId> NameTable::services_named(NetworkId network, std::string_
   return services;
 }
 
-ServiceId NameTable::service_of(wire::FactId fact) const {
-  if (services_.contains(ServiceId{fact.bits})) return ServiceId{fact.bits};
-  const wire::Endpoint* const endpoint = task(TaskId{fact.bits});
+ServiceId NameTable::service_of(wire::NetworkStateId state_id) const {
+  if (services_.contains(ServiceId{state_id.bits})) return ServiceId{state_id.bits};
+  const wire::Endpoint* const endpoint = task(TaskId{state_id.bits});
   return endpoint == nullptr ? ServiceId() : endpoint->service;
 }
 
-std::optional<std::string> NameTable::respond(TaskId asker, std::string_view message,
+std::optional<std::string> NameTable::respond(TaskId client, std::string_view message,
                                               size_t max_size) {
   if (!is_query(message)) return std::string();
-  const auto read = read_query(message);
-  if (const Code* code = std::get_if<Code>(&read)) return refuse(message, *code);
+  const auto read = parse_query(message);
+  if (const Rcode* rcode = std::get_if<Rcode>(&read)) return error_response(message, *rcode);
   const Query& query = std::get<Query>(read);
-  const auto found = answer(asker, query);
+  const auto found = resolve(client, query);
   if (!found) return std::nullopt;
-  return dns::respond(message, query, *found, std::max(max_size, query.max_datagram));
+  return make_response(message, query, *found, std::max(max_size, query.udp_payload_size));
 }
 
-std::optional<Answer> NameTable::answer(TaskId asker, const Query& query) {
+std::optional<Answer> NameTable::resolve(TaskId client, const Query& query) {
   std::optional<Answer> found;
-  if (const wire::Endpoint* known = task(asker)) found = find(known->addresses, query.name);
-  // The daemon has just started, and other servers would say that the name does not exist.
-  if (!found && !is_ready_ && looks_like_ours(query.name))
-    return Answer{Code::kServerFailure, {}, {}};
+  if (const wire::Endpoint* known = task(client)) found = find(known->addresses, query.name);
+  // The daemon has just started, and upstream servers would respond with NXDOMAIN.
+  if (!found && !is_ready_ && may_be_cluster_name(query.name))
+    return Answer{Rcode::kServFail, {}, {}};
   if (!found) return std::nullopt;
-  // The name exists, but has no record of another type.
-  const bool wants_ipv6 = query.type == kIpv6AddressType;
-  const bool has_them =
-      wants_ipv6 ? found->ipv6_prefix != 0 : query.type == kAddressType || query.type == kAnyType;
-  if (!has_them) found->addresses.clear();
+  // NODATA (RFC 2308 §2.2) if the name has no record of the requested type.
+  const bool wants_ipv6 = query.type == kTypeAaaa;
+  const bool has_address_records =
+      wants_ipv6 ? found->ipv6_prefix != 0 : query.type == kTypeA || query.type == kTypeAny;
+  if (!has_address_records) found->addresses.clear();
   if (!wants_ipv6) found->ipv6_prefix = 0;
-  if (query.type != kAnyType && query.type != kPointerType) found->pointer.clear();
+  if (query.type != kTypeAny && query.type != kTypePtr) found->ptr_name.clear();
   return found;
 }
 
-std::optional<Answer> NameTable::find(const std::vector<NetworkAddress>& places,
+std::optional<Answer> NameTable::find(const std::vector<NetworkAddress>& attachments,
                                       std::string_view name) {
-  for (const NetworkAddress& place : places) {
-    if (auto found = find_service(place.network, name)) return found;
+  for (const NetworkAddress& attachment : attachments) {
+    if (auto found = find_service(attachment.network, name)) return found;
   }
   const size_t dot = std::min(name.rfind('.'), name.size());
-  for (const NetworkAddress& place : places) {
-    const auto range = ranges_.find(place.network);
+  for (const NetworkAddress& attachment : attachments) {
+    const auto range = ranges_.find(attachment.network);
     if (dot == name.size() || range == ranges_.end()) continue;
     if (lowered(range->second.name) != name.substr(dot + 1)) continue;
-    if (auto found = find_service(place.network, name.substr(0, dot))) return found;
+    if (auto found = find_service(attachment.network, name.substr(0, dot))) return found;
   }
-  if (auto found = find_task(places, name)) return found;
-  return find_address(places, name);
+  if (auto found = find_task(attachments, name)) return found;
+  return find_ptr(attachments, name);
 }
 
 std::optional<Answer> NameTable::find_service(NetworkId network, std::string_view name) {
   std::vector<ServiceId> services = services_named(network, name);
-  const bool wants_tasks = services.empty() && name.starts_with(kTasksOf);
-  if (wants_tasks) services = services_named(network, name.substr(kTasksOf.size()));
+  const bool wants_tasks = services.empty() && name.starts_with(kTasksPrefix);
+  if (wants_tasks) services = services_named(network, name.substr(kTasksPrefix.size()));
   if (services.empty()) return std::nullopt;
   Answer answer;
   answer.ipv6_prefix = ipv6_prefix(network);
   for (const ServiceId service : services) {
-    const auto& places = services_.at(service).places;
-    const auto place = std::ranges::find(places, network, &wire::ServicePlace::network);
-    if (!wants_tasks && place->virtual_address != 0) {
-      answer.addresses.push_back(place->virtual_address);
+    const auto& vips = services_.at(service).vips;
+    const auto vip = std::ranges::find(vips, network, &wire::ServiceVip::network);
+    if (!wants_tasks && vip->address != 0) {
+      answer.addresses.push_back(vip->address);
       continue;
     }
     for (const wire::Endpoint* endpoint : running_tasks(service)) {
@@ -264,7 +264,7 @@ std::optional<Answer> NameTable::find_service(NetworkId network, std::string_vie
     }
   }
   if (!answer.addresses.empty()) {
-    const size_t first = turn_++ % answer.addresses.size();
+    const size_t first = rotation_++ % answer.addresses.size();
     std::rotate(answer.addresses.begin(),
                 answer.addresses.begin() + static_cast<std::ptrdiff_t>(first),
                 answer.addresses.end());
@@ -272,33 +272,34 @@ std::optional<Answer> NameTable::find_service(NetworkId network, std::string_vie
   return answer;
 }
 
-std::optional<Answer> NameTable::find_task(const std::vector<NetworkAddress>& places,
+std::optional<Answer> NameTable::find_task(const std::vector<NetworkAddress>& attachments,
                                            std::string_view name) {
   std::string id(name.substr(name.rfind('.') + 1));
   const bool is_short = id.size() == kShortIdLength && id.size() == name.size();
   if (is_short) id.resize(kIdLength, '0');
   const auto first = TaskId::parse(id);
-  const auto found = first ? first_from(*first) : endpoints_.cend();
+  const auto found = first ? lower_bound_of(*first) : endpoints_.cend();
   if (found == endpoints_.end()) return std::nullopt;
   const wire::Endpoint& endpoint = **found;
   const std::string full_id = endpoint.id.to_string();
-  const bool is_it =
+  const bool matches =
       is_short ? full_id.starts_with(name) : name == full_id || name == lowered(name_of(endpoint));
-  const auto* address = common_address(endpoint, places);
-  if (!is_it || address == nullptr) return std::nullopt;
+  const auto* address = common_address(endpoint, attachments);
+  if (!matches || address == nullptr) return std::nullopt;
   Answer answer;
   answer.ipv6_prefix = ipv6_prefix(address->network);
   if (endpoint.is_running) answer.addresses.push_back(address->address);
   return answer;
 }
 
-std::optional<Answer> NameTable::find_address(const std::vector<NetworkAddress>& places,
+std::optional<Answer> NameTable::find_ptr(const std::vector<NetworkAddress>& attachments,
                                               std::string_view name) {
-  const auto reversed = reversed_address(name);
+  const auto reversed = parse_reverse_name(name);
   if (!reversed) return std::nullopt;
   const uint32_t address = reversed->address;
   const uint64_t prefix = reversed->ipv6_prefix;
-  // Nobody else knows these addresses, and a program may ask for the name of each of its clients.
+  // Addresses of our subnets are not relayed: no upstream server knows them, and a program may look
+  // up each of its clients.
   const auto range = std::ranges::find_if(ranges_, [&](const auto& one) {
     return one.second.subnet.contains(address) && (prefix == 0 || prefix == one.second.ipv6_prefix);
   });
@@ -306,11 +307,11 @@ std::optional<Answer> NameTable::find_address(const std::vector<NetworkAddress>&
   if (owner != owners_.end() && owner->first == address &&
       (prefix == 0 || range != ranges_.end())) {
     const wire::Endpoint& endpoint = *owner->second;
-    if (common_address(endpoint, places) != nullptr)
-      return Answer{Code::kOk, {}, name_of(endpoint)};
+    if (common_address(endpoint, attachments) != nullptr)
+      return Answer{Rcode::kNoError, {}, name_of(endpoint)};
   }
   if (range == ranges_.end()) return std::nullopt;
-  return Answer{Code::kNoSuchName, {}, {}};
+  return Answer{Rcode::kNxDomain, {}, {}};
 }
 
 std::string NameTable::name_of(const wire::Endpoint& endpoint) const {

@@ -1,8 +1,8 @@
 #pragma once
 // NameTable: finds the tasks of services by name, as Docker Swarm does:
 //
-//   web                         the service, and the aliases that it has in a network: the virtual
-//                               address, or if it has none, each of its tasks
+//   web                         the service, and the aliases that it has in a network: its VIP, or
+//                               if it has none, each of its tasks
 //   tasks.web                   each of its tasks
 //   web.backend                 the service in this one of several networks
 //   web.1.<task ID>             one task; also <task ID>, or its first 12 characters
@@ -32,12 +32,13 @@ class NameTable {
   NameTable(NameTable&&) = default;
   NameTable(const NameTable&) = delete;  // its lists point into its sets
 
-  // Returns what was known of the tasks that these facts are about.
-  std::vector<wire::Endpoint> update(const std::vector<wire::NetworkFact>& facts,
-                                     const std::vector<wire::FactId>& removed,
-                                     wire::FactScope scope = wire::FactScope::kChanges);
+  // Applies changes of the network state. Returns the endpoints that were replaced or removed.
+  std::vector<wire::Endpoint> update(const std::vector<wire::NetworkState>& state,
+                                     const std::vector<wire::NetworkStateId>& removed,
+                                     wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges);
 
-  // This node has lost the other one, or found it again. Returns the services with tasks there.
+  // Records that gossip reports a node as lost, or as alive again. Returns the services with tasks
+  // there; none if nothing has changed.
   std::set<ServiceId> mark_node(NodeId node, bool is_lost);
 
   const std::map<NetworkId, wire::NetworkRange>& networks() const { return ranges_; }
@@ -45,19 +46,20 @@ class NameTable {
   size_t task_count() const { return endpoints_.size(); }
   // 0 if the network has no IPv6, or is not known.
   uint64_t ipv6_prefix(NetworkId id) const;
-  // Null if it is not known.
+  // These return null for an unknown ID.
   const wire::ServiceEntry* service(ServiceId id) const;
   const wire::Endpoint* task(TaskId id) const;
-  // Without those on lost nodes. If there are no others, it returns all of them, because this node
-  // may be the one that is cut off.
+  // Returns the running tasks, without those on lost nodes. If all are on lost nodes, returns all,
+  // because this node may be the one that is isolated.
   std::vector<const wire::Endpoint*> running_tasks(ServiceId id) const;
   std::vector<const wire::Endpoint*> tasks_on(NodeId node) const;
-  // The service that the fact is about; empty: none.
-  ServiceId service_of(wire::FactId fact) const;
+  // The service with this ID, or that of the task with this ID; empty: none.
+  ServiceId service_of(wire::NetworkStateId state_id) const;
 
-  // Returns the response to a message from the task; empty: there is none. Nothing: the name is not
-  // one of the cluster. `max_size`: for a message over TCP, kMaxStreamMessage; otherwise 0.
-  std::optional<std::string> respond(TaskId asker, std::string_view message, size_t max_size);
+  // Returns the response to a message from the task `client`; an empty string if the message gets
+  // no response; nothing if the query must be relayed upstream. `max_size`: kMaxTcpBytes over TCP,
+  // 0 over UDP.
+  std::optional<std::string> respond(TaskId client, std::string_view message, size_t max_size);
 
  private:
   // There may be thousands of tasks on a board with little memory, so nothing here is stored twice.
@@ -71,19 +73,19 @@ class NameTable {
   using Owner = std::pair<uint32_t, const wire::Endpoint*>;              // of an address
 
   void add(const wire::NetworkRange& range) { ranges_.insert_or_assign(range.id, range); }
-  void add(const wire::NodePlace&) {}
+  void add(const wire::PeerRecord&) {}
   void add(wire::ServiceEntry entry);
   void add(const wire::Endpoint& endpoint);
-  void remove(wire::FactId fact);
-  Endpoints::const_iterator first_from(TaskId id) const;
+  void remove(wire::NetworkStateId state_id);
+  Endpoints::const_iterator lower_bound_of(TaskId id) const;
   std::vector<Owner>::iterator owner_of(uint32_t address);
   std::vector<ServiceId> services_named(NetworkId network, std::string_view name) const;
 
-  std::optional<Answer> answer(TaskId asker, const Query& query);
-  std::optional<Answer> find(const std::vector<NetworkAddress>& places, std::string_view name);
+  std::optional<Answer> resolve(TaskId client, const Query& query);
+  std::optional<Answer> find(const std::vector<NetworkAddress>& attachments, std::string_view name);
   std::optional<Answer> find_service(NetworkId network, std::string_view name);
-  std::optional<Answer> find_task(const std::vector<NetworkAddress>& places, std::string_view name);
-  std::optional<Answer> find_address(const std::vector<NetworkAddress>& places,
+  std::optional<Answer> find_task(const std::vector<NetworkAddress>& attachments, std::string_view name);
+  std::optional<Answer> find_ptr(const std::vector<NetworkAddress>& attachments,
                                      std::string_view name);
   std::string name_of(const wire::Endpoint& endpoint) const;
 
@@ -95,7 +97,7 @@ class NameTable {
   std::vector<Owner> owners_;                                      // by address
   std::vector<wire::Endpoint> replaced_;                           // by the present update
   std::set<NodeId> lost_nodes_;
-  uint64_t turn_ = 0;      // each answer begins with another task
+  uint64_t rotation_ = 0;  // round robin: each answer starts with another task
   bool is_ready_ = false;  // no name is missing
 };
 

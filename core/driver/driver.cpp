@@ -22,7 +22,7 @@ Result<std::unique_ptr<Driver>> Driver::start(
 Driver::~Driver() {
   *alive_ = false;
   const Error gone = unavailable("this node left its cluster");
-  for (auto& [request, answer] : std::exchange(commands_, {})) answer(gone);
+  for (auto& [request, done] : std::exchange(commands_, {})) done(gone);
   for (auto& [request, done] : std::exchange(reads_, {})) done(gone);
 }
 
@@ -38,23 +38,23 @@ void Driver::handle(node::EventBody body) {
   while (!inbox_.empty()) {
     node::EventBody next = std::move(inbox_.front());
     inbox_.pop_front();
-    work(std::move(next));
+    process_event(std::move(next));
   }
   stepping_ = false;
-  answer_seekers();
-  arm();
+  update_discovery();
+  arm_timer();
 }
 
-void Driver::work(node::EventBody body) {
+void Driver::process_event(node::EventBody body) {
   const node::Event event{ports_.clock.now(), ports_.clock.wall(), std::move(body)};
-  ports_.host.working_on(event);
+  ports_.host.before_event(event);
   node::Effects effects;
   node_->step(event, effects);
-  carry_out(effects);
+  execute(effects);
   node_wakes_at_ = effects.wake_at;
 }
 
-void Driver::arm() {
+void Driver::arm_timer() {
   Instant next = earlier(node_wakes_at_, renewal_at_);
   for (const auto& [node, at] : to_disconnect_) next = earlier(next, at);
   ports_.clock.wake_at(next);
@@ -71,7 +71,7 @@ void Driver::wake() {
       handle(node::CertificateRenewalDue{});
   }
   if (now >= node_wakes_at_) handle(node::Tick{});
-  arm();
+  arm_timer();
 }
 
 void Driver::disconnect_due(Instant now) {
@@ -89,20 +89,20 @@ void Driver::disconnect_due(Instant now) {
 // (docs/principles.md). A clock that is behind the certificate is certainly wrong, for example in
 // 1970, and is checked again later.
 void Driver::arm_renewal(WallTime now) {
-  const ports::CertificateSpan span = ports_.signer.span();
-  const WallTime renew_at = identity::draw_renewal({span.not_before, span.not_after}, prng_);
-  clock_is_behind_ = now < span.not_before;
-  const Duration wait = clock_is_behind_ ? kClockLook : renew_at - now;
-  renewal_at_ = ports_.clock.now() + (wait < kMinRenewalPause ? kMinRenewalPause : wait);
+  const ports::CertificateValidity validity = ports_.signer.validity();
+  const WallTime renew_at = identity::draw_renewal({validity.not_before, validity.not_after}, prng_);
+  clock_is_behind_ = now < validity.not_before;
+  const Duration wait = clock_is_behind_ ? kClockCheckInterval : renew_at - now;
+  renewal_at_ = ports_.clock.now() + (wait < kMinRenewalDelay ? kMinRenewalDelay : wait);
 }
 
-// Only managers answer boards that search the LAN for their cluster.
-void Driver::answer_seekers() {
-  const bool is_manager = node_->tables() != nullptr && !node_->kept_out();
-  if (is_manager == answers_seekers_) return;
-  answers_seekers_ = is_manager;
-  if (!is_manager) return ports_.transport.answer_seekers(nullptr);
-  ports_.transport.answer_seekers([this] {
+// Only managers reply to discovery on the LAN.
+void Driver::update_discovery() {
+  const bool is_manager = node_->tables() != nullptr && !node_->fence_reason();
+  if (is_manager == serves_discovery_) return;
+  serves_discovery_ = is_manager;
+  if (!is_manager) return ports_.transport.serve_discovery(nullptr);
+  ports_.transport.serve_discovery([this] {
     // This node first, because only this one is certain to be there.
     std::vector<SocketAddress> addresses{node_->membership().address};
     for (const wire::ManagerAddress& manager : node_->managers()) {
@@ -123,45 +123,45 @@ SocketAddress Driver::address_of(NodeId node) const {
   return {};
 }
 
-Status Driver::send_aside(NodeId to, const Envelope& envelope, const SocketAddress& address) {
+Status Driver::send_out_of_band(NodeId to, const Envelope& envelope, const SocketAddress& address) {
   return ports_.transport.send(to, address.empty() ? address_of(to) : address,
                                ports::Channel::kBulk, encode(envelope));
 }
 
-void Driver::say_senseless(NodeId from, const Error& error) {
+void Driver::log_malformed(NodeId from, const Error& error) {
   const Instant now = ports_.clock.now();
-  if (now < next_senseless_) return;
-  next_senseless_ = now + node::kRefusalLogPause;
+  if (now < next_malformed_log_) return;
+  next_malformed_log_ = now + node::kRefusalLogInterval;
   ports_.host.log("invalid message from node " + from.to_string() + ": " + error.message);
 }
 
 // The first bytes decide whether the sender may send this message. Only then is the rest read.
 void Driver::on_message(const PeerIdentity& from, std::string_view bytes) {
   const auto kind = kind_of(bytes);
-  if (kind && !node_->may_say(from, *kind, ports_.clock.now())) {
+  if (kind && !node_->authorize(from, *kind, ports_.clock.now())) {
     return handle(node::PeerRefused{from});
   }
   auto envelope = kind ? decode_as(*kind, bytes) : Result<Envelope>(corrupt("it has no kind"));
-  if (!envelope.ok()) return say_senseless(from.node, envelope.error());
+  if (!envelope.ok()) return log_malformed(from.node, envelope.error());
   if (auto* message = std::get_if<node::Message>(&envelope->content)) {
     return handle(node::PeerMessage{from, {}, std::move(*message)});
   }
-  ports_.host.received_aside(from.node, std::move(*envelope));
+  ports_.host.received_out_of_band(from.node, std::move(*envelope));
 }
 
-void Driver::on_stranger(uint64_t connection, const SocketAddress& from, std::string_view bytes) {
+void Driver::on_unauthenticated_message(uint64_t connection, const SocketAddress& from, std::string_view bytes) {
   const auto kind = kind_of(bytes);
   const bool allowed =
-      kind && identity::may_say(identity::Sender::kStranger, *kind, identity::Receiver::kWorker);
+      kind && identity::authorize(identity::Sender::kUnauthenticated, *kind, identity::Receiver::kWorker);
   auto envelope =
       allowed ? decode_as(*kind, bytes)
               : Result<Envelope>(invalid("a board without a certificate may only ask to join"));
   if (!envelope.ok()) {
-    wire::JoinReply refusal;  // the connection ends with its answer
+    wire::JoinReply refusal;  // the connection ends with this reply
     refusal.error = envelope.error().message;
     return ports_.transport.reply(connection, encode(Envelope{node::Message{refusal}}));
   }
-  handle(node::StrangerMessage{connection, from.ip,
+  handle(node::UnauthenticatedMessage{connection, from.ip,
                                std::move(std::get<node::Message>(envelope->content))});
 }
 
@@ -181,9 +181,9 @@ void Driver::on_manager_found(NodeId node, const SocketAddress& address) {
   handle(node::ManagersFound{{{node, 0, address}}});
 }
 
-void Driver::submit(orchestrator::Command command, Answer answer) {
+void Driver::submit(orchestrator::Command command, CommandCallback done) {
   const uint64_t request = ++last_request_;
-  commands_.emplace(request, std::move(answer));
+  commands_.emplace(request, std::move(done));
   handle(node::ClientCommand{request, std::move(command)});
 }
 

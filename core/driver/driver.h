@@ -1,6 +1,6 @@
 #pragma once
 // Driver: runs a member. It converts results from the transport, store, runtime and clock into
-// events for core/node, and calls the ports to carry out the effects. The daemon and the simulator
+// events for core/node, and calls the ports to execute the effects. The daemon and the simulator
 // use the same driver with different ports. It exists for one membership; the ports live longer.
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 #include "core/driver/host.h"
 #include "core/node/local_node.h"
 #include "core/ports/clock.h"
-#include "core/ports/image_supply.h"
+#include "core/ports/image_distribution.h"
 #include "core/ports/images.h"
 #include "core/ports/runtime.h"
 #include "core/ports/signer.h"
@@ -25,12 +25,15 @@
 namespace es::driver {
 
 // How long a last message, for example that the node was removed, has time to leave before the
-// node's connections are closed.
-constexpr Duration kGoodbyeTime = milliseconds(100);
+// node's connections are closed. Must exceed a round trip on a LAN.
+constexpr Duration kDisconnectDelay = milliseconds(100);
 
 // A certificate is not renewed sooner than this after it was installed, whatever the clock says.
-constexpr Duration kMinRenewalPause = minutes(1);
-constexpr Duration kClockLook = hours(1);
+// Must exceed node::kCertificateInterval, and stay far below identity::kMinValidity.
+constexpr Duration kMinRenewalDelay = minutes(1);
+// How often a clock that is behind the certificate is checked again. A late renewal does no harm,
+// so this is rare.
+constexpr Duration kClockCheckInterval = hours(1);
 
 // All of them must outlive the driver.
 struct Ports {
@@ -41,25 +44,31 @@ struct Ports {
   ports::Images& images;
   ports::Runtime& runtime;
   Host& host;
-  ports::ImageSupply* supply = nullptr;  // null: only the images of this node
+  ports::ImageDistribution* distribution = nullptr;  // null: only the images of this node
 };
 
 class Driver final : public ports::Transport::Listener {
  public:
-  using Answer = std::function<void(Result<orchestrator::CommandAnswer>)>;
+  using CommandCallback = std::function<void(Result<orchestrator::CommandResult>)>;
 
   // Creates the node from the content of its disk. It does nothing before begin(). Errors:
   // kCorrupt; kInvalid if the disk contains no membership.
   static Result<std::unique_ptr<Driver>> start(
       Ports ports, node::LocalNodeOptions options, const ports::Loaded& loaded,
       const std::vector<ports::AdoptedContainer>& containers);
-  // Answers all waiting requests with "unavailable".
+  // Fails all waiting requests with kUnavailable.
   ~Driver() override;
 
   // Call this once, when the transport can send and receive.
   void begin();
 
-  void submit(orchestrator::Command command, Answer answer);
+  // Sends a command to the leader. Calls `done` once, possibly at once; after a success, this
+  // node's tables contain the write. Errors: those of the command; kUnavailable (not a manager, no
+  // leader, or timeout: the command may have been executed); kLimit; kIo; kPrecondition (version
+  // too old).
+  void submit(orchestrator::Command command, CommandCallback done);
+  // Calls `done` once, when this node's tables contain all writes that were acknowledged before
+  // (read index, Raft thesis §6.4). Errors: kUnavailable, kLimit, kIo, kPrecondition.
   void barrier(std::function<void(Status)> done);
   void leave() { handle(node::LeaveRequested{}); }
   void describe(const NodeDescription& description) {
@@ -71,64 +80,63 @@ class Driver final : public ports::Transport::Listener {
 
   // Sends a message about logs or images to a peer. `address`: only needed if this node does not
   // know it. Errors: those of Transport::send.
-  Status send_aside(NodeId to, const Envelope& envelope, const SocketAddress& address = {});
+  Status send_out_of_band(NodeId to, const Envelope& envelope, const SocketAddress& address = {});
 
   void on_message(const PeerIdentity& from, std::string_view bytes) override;
-  void on_stranger(uint64_t connection, const SocketAddress& from, std::string_view bytes) override;
+  void on_unauthenticated_message(uint64_t connection, const SocketAddress& from, std::string_view bytes) override;
   void on_peer_lost(NodeId peer, ports::Channel channel) override;
   void on_datagram(const SocketAddress& from, std::string_view bytes) override;
   void on_sync(std::string_view bytes) override;
   void on_manager_found(NodeId node, const SocketAddress& address) override;
 
   // Handles the event, and all events that follow from it at once. An event that arrives while
-  // another one is handled waits, because the effects of one step must be carried out before the
-  // next.
+  // another one is handled waits, because the effects of one step must be executed before the next.
   void handle(node::EventBody body);
 
   const node::LocalNode& node() const { return *node_; }
 
  private:
-  void say_senseless(NodeId from, const Error& error);
+  void log_malformed(NodeId from, const Error& error);
   Driver(Ports ports, uint64_t seed) : ports_(ports), prng_(seed) {}
 
-  void work(node::EventBody body);
-  void arm();
+  void process_event(node::EventBody body);
+  void arm_timer();
   void arm_renewal(WallTime now);
   void disconnect_due(Instant now);
-  void answer_seekers();
+  void update_discovery();
   SocketAddress address_of(NodeId node) const;
 
   // effects.cpp
-  void carry_out(node::Effects& effects);
-  void carry_out(node::SendMessage& effect);
-  void carry_out(node::AnswerStranger& effect);
-  void carry_out(node::SendDatagram& effect);
-  void carry_out(node::SendSync& effect);
-  void carry_out(node::Persist& effect);
-  void carry_out(node::ReopenStore& effect);
-  void carry_out(node::AnswerCommand& effect);
-  void carry_out(node::AnswerRead& effect);
-  void carry_out(node::SignCertificate& effect);
-  void carry_out(node::MakeSigningRequest& effect);
-  void carry_out(node::InstallCertificate& effect);
-  void carry_out(node::Disconnect& effect);
-  void carry_out(node::UseGossipKeys& effect);
-  void carry_out(node::ForgetCluster& effect);
-  void carry_out(node::Log& effect);
-  void carry_out(node::SeekManagers& effect);
-  void carry_out(node::DrawSecret& effect);
-  void carry_out(node::CloseTransport& effect);
-  void carry_out(agent::UpdateNetwork& effect);
-  void carry_out(agent::MarkNode& effect);
-  void carry_out(agent::MountImage& effect);
+  void execute(node::Effects& effects);
+  void execute(node::SendMessage& effect);
+  void execute(node::ReplyToJoiner& effect);
+  void execute(node::SendDatagram& effect);
+  void execute(node::SendSync& effect);
+  void execute(node::Persist& effect);
+  void execute(node::ReopenStore& effect);
+  void execute(node::CompleteCommand& effect);
+  void execute(node::CompleteRead& effect);
+  void execute(node::SignCertificate& effect);
+  void execute(node::MakeSigningRequest& effect);
+  void execute(node::InstallCertificate& effect);
+  void execute(node::Disconnect& effect);
+  void execute(node::UseGossipKeys& effect);
+  void execute(node::ForgetCluster& effect);
+  void execute(node::Log& effect);
+  void execute(node::DiscoverManagers& effect);
+  void execute(node::DrawSecret& effect);
+  void execute(node::CloseTransport& effect);
+  void execute(agent::UpdateNetwork& effect);
+  void execute(agent::MarkNode& effect);
+  void execute(agent::MountImage& effect);
   void mount(TaskId task, const std::string& reference);
-  void carry_out(agent::GiveUpImage& effect);
-  void carry_out(agent::UnmountImage& effect);
-  void carry_out(agent::StartContainer& effect);
-  void carry_out(agent::StopContainer& effect);
-  void carry_out(agent::RemoveContainer& effect);
-  void carry_out(agent::ProbeContainer& effect);
-  void carry_out(agent::AnnounceHealth&) {}  // the host sees every effect
+  void execute(agent::CancelImagePull& effect);
+  void execute(agent::UnmountImage& effect);
+  void execute(agent::StartContainer& effect);
+  void execute(agent::StopContainer& effect);
+  void execute(agent::RemoveContainer& effect);
+  void execute(agent::ProbeContainer& effect);
+  void execute(agent::AnnounceHealth&) {}  // the host sees every effect
 
   Ports ports_;
   Prng prng_;
@@ -136,10 +144,10 @@ class Driver final : public ports::Transport::Listener {
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   std::unique_ptr<node::LocalNode> node_;
   // At most the events that come back at once from the effects of one step, and those that
-  // receivers of answers cause.
+  // callbacks of requests cause.
   std::deque<node::EventBody> inbox_;
   bool stepping_ = false;
-  std::map<uint64_t, Answer> commands_;
+  std::map<uint64_t, CommandCallback> commands_;
   std::map<uint64_t, std::function<void(Status)>> reads_;
   uint64_t last_request_ = 0;
 
@@ -147,8 +155,8 @@ class Driver final : public ports::Transport::Listener {
   Instant renewal_at_ = kNever;
   bool clock_is_behind_ = false;  // renewal_at_ is then the next check of the clock
   Instant node_wakes_at_ = kNever;
-  Instant next_senseless_{0};
-  bool answers_seekers_ = false;
+  Instant next_malformed_log_{0};
+  bool serves_discovery_ = false;
   bool ended_ = false;
 };
 

@@ -6,10 +6,10 @@ namespace es::driver {
 
 namespace {
 
-constexpr uint8_t kFirstLogKind = static_cast<uint8_t>(identity::MessageKind::kLogAsk) - 1;
+constexpr uint8_t kFirstLogKind = static_cast<uint8_t>(identity::MessageKind::kLogSubscribe) - 1;
 
-identity::MessageKind log_kind(size_t place) {
-  return static_cast<identity::MessageKind>(kFirstLogKind + place);
+identity::MessageKind log_kind(size_t position) {
+  return static_cast<identity::MessageKind>(kFirstLogKind + position);
 }
 
 }  // namespace

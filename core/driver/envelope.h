@@ -18,9 +18,9 @@ namespace es::driver {
 
 // Add alternatives only at the end, because their numbers are their positions.
 struct Envelope {
-  std::variant<node::Message, wire::LogAsk, wire::LogCredit, wire::LogStop, wire::LogPiece,
+  std::variant<node::Message, wire::LogSubscribe, wire::LogCredit, wire::LogStop, wire::LogChunk,
                wire::ImageSearch, wire::ImagePoll, wire::ImageOffers, wire::BlobRequest,
-               wire::BlobPiece>
+               wire::BlobChunk>
       content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }

@@ -18,20 +18,20 @@ class Host {
   virtual void log(std::string line) = 0;
   // Something changed in this manager's tables.
   virtual void changed(const state::Event& change) = 0;
-  // This manager's beliefs about the nodes, or the leader, may have changed; or this node is no
-  // longer a manager.
-  virtual void beliefs_changed() {}
+  // The node statuses on this manager, or the leader, may have changed; or this node is no longer a
+  // manager.
+  virtual void node_statuses_changed() {}
   // A message about logs or images, from a peer that may send it; never a node::Message.
-  virtual void received_aside(NodeId from, Envelope envelope) = 0;
+  virtual void received_out_of_band(NodeId from, Envelope envelope) = 0;
   // The bulk connection with this peer is gone, and so are the streams over it.
   virtual void bulk_lost(NodeId peer) = 0;
   // The membership has ended. Called once. The driver is destroyed in a later turn.
   virtual void ended(std::string reason) = 0;
 
   // For traces, and for code that watches containers. Called right before the node handles an
-  // event, and before each effect is carried out.
-  virtual void working_on(const node::Event&) {}
-  virtual void carrying_out(const node::Effect&) {}
+  // event, and before each effect is executed.
+  virtual void before_event(const node::Event&) {}
+  virtual void before_effect(const node::Effect&) {}
 };
 
 }  // namespace es::driver

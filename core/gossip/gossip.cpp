@@ -9,7 +9,8 @@
 namespace es::gossip {
 
 namespace {
-constexpr size_t kFanout = 3;  // members that get rumours at each spread_interval
+// Members that get rumours at each spread_interval; the default of memberlist's GossipNodes.
+constexpr size_t kFanout = 3;
 }
 
 Gossip::Gossip(Options options, Instant now)
@@ -20,22 +21,22 @@ Gossip::Gossip(Options options, Instant now)
       now_(now),
       next_probe_(now),
       next_spread_(now),
-      next_reach_out_(now),
+      next_reconnect_(now),
       next_sync_(now),
-      next_reply_in_doubt_(now),
-      next_doubt_of_old_(now) {
+      next_rejected_sync_reply_(now),
+      next_stale_challenge_(now) {
   ES_ASSERT(!self_.node.empty() && !options_.cluster.empty());
   ES_ASSERT(is_numeric_ip(self_.address.ip) && self_.address.port != 0);
 }
 
 void Gossip::tick(Instant now) {
-  catch_up(now);
+  advance_clock(now);
   run_relay_timeouts(now_);
   run_probe_timeouts(now_);
   run_suspicions(now_);
   if (active() && !watched_.empty() && next_watch_ <= now_) probe_watched(now_);
   if (active() && probe_due() <= now_) start_probe(now_);
-  if (active() && next_reach_out_ <= now_) reach_out(now_);
+  if (active() && next_reconnect_ <= now_) reconnect(now_);
   if (next_spread_ <= now_) spread(now_);
 }
 
@@ -52,18 +53,18 @@ Instant Gossip::next_deadline() const {
   if (!is_alone) next = earlier(next, probe_due());
   if (!is_alone && !watched_.empty()) next = earlier(next, next_watch_);
   if (table_.dead_count() > 0 || (is_alone && !seeds_.empty()))
-    next = earlier(next, next_reach_out_);
+    next = earlier(next, next_reconnect_);
   return std::max(next, now_);
 }
 
-// Advances the time. If this node was paused, it postpones all timers: the answers of other nodes
-// may still be in the socket's buffer.
-void Gossip::catch_up(Instant now) {
+// Advances the time. If this node was paused, it postpones all timers: the acks of other nodes may
+// still be in the socket's buffer.
+void Gossip::advance_clock(Instant now) {
   now = std::max(now, now_);
   const Instant due = next_deadline();
   if (due != kNever && now - options_.timing.stall_tolerance > due) {
     postpone_all(now - due);
-    health_.worse(1);
+    health_.degrade(1);
     ++counters_.stalls;
   }
   now_ = now;
@@ -81,26 +82,26 @@ void Gossip::join(Instant now, std::vector<SocketAddress> seeds) {
   set_seeds(now, std::move(seeds));
   if (!active()) announce(now_);
   for (const SocketAddress& seed : seeds_) send_join(seed);
-  next_reach_out_ = now_ + options_.timing.reach_out_interval;
+  next_reconnect_ = now_ + options_.timing.reconnect_interval;
 }
 
-void Gossip::introduce(Instant now, const SocketAddress& to) {
-  catch_up(now);
+void Gossip::request_members(Instant now, const SocketAddress& to) {
+  advance_clock(now);
   if (active()) send_join(to);
 }
 
 void Gossip::set_seeds(Instant now, std::vector<SocketAddress> seeds) {
-  catch_up(now);
+  advance_clock(now);
   std::erase(seeds, self_.address);
   if (seeds.size() > kMaxSeeds) seeds.resize(kMaxSeeds);
   seeds_ = std::move(seeds);
 }
 
 void Gossip::leave(Instant now) {
-  catch_up(now);
+  advance_clock(now);
   self_.state = MemberState::kLeft;
   probes_.clear();
-  tell(now_, {self_, NodeId{}});
+  enqueue_rumour(now_, {self_, NodeId{}});
   next_spread_ = now_;  // this node may stop soon
 }
 
@@ -114,8 +115,8 @@ void Gossip::forget(NodeId node) {
   queue_.forget(node);
   std::erase_if(probes_, [&](const Probe& probe) { return probe.target == node; });
   std::erase_if(relays_, [&](const Relay& relay) { return relay.target == node; });
-  datagrams_.forget(node);
-  exchanges_.forget(node);
+  datagram_guard_.forget(node);
+  sync_guard_.forget(node);
   if (!forgotten_.insert(node).second) return;
   forgotten_order_.push_back(node);
   if (forgotten_order_.size() > kMaxForgotten) {
@@ -126,7 +127,7 @@ void Gossip::forget(NodeId node) {
 
 void Gossip::set_address(Instant now, SocketAddress address) {
   ES_ASSERT(is_numeric_ip(address.ip) && address.port != 0);
-  catch_up(now);
+  advance_clock(now);
   if (address == self_.address) return;
   self_.address = std::move(address);
   if (active()) announce(now_);
@@ -136,9 +137,9 @@ void Gossip::set_address(Instant now, SocketAddress address) {
 // reach all members in tenths of a second instead of probe intervals, and cost nothing when there
 // are no rumours.
 void Gossip::spread(Instant now) {
-  const std::vector<NodeId> listeners = table_.draw_live(kFanout, prng_);
-  if (listeners.empty()) queue_.clear();  // new members get the whole table
-  for (const NodeId node : listeners) {
+  const std::vector<NodeId> targets = table_.draw_live(kFanout, prng_);
+  if (targets.empty()) queue_.clear();  // new members get the whole table
+  for (const NodeId node : targets) {
     if (queue_.empty()) break;
     send(table_.find(node)->record.address, node, Spread{});
   }
@@ -151,8 +152,8 @@ void Gossip::send(const SocketAddress& to, NodeId recipient, Body body, std::vec
     ++counters_.overflow;
     return;
   }
-  // Lifeguard §IV-C, the buddy system: a suspect learns about the suspicion first, so that its
-  // answer can refute it.
+  // Lifeguard §IV-C, the buddy system: a suspect learns about the suspicion first, so that its ack
+  // can refute it.
   const Member* member = table_.find(recipient);
   if (first.empty() && member != nullptr && member->record.state == MemberState::kSuspect) {
     first.push_back({member->record, self_.node});
@@ -160,7 +161,7 @@ void Gossip::send(const SocketAddress& to, NodeId recipient, Body body, std::vec
   Packet packet{options_.cluster, self_.node, std::move(body), std::move(first), 0, 0};
   if (start_ != 0) {
     packet.start = start_;
-    packet.number = ++last_datagram_;
+    packet.number = ++last_datagram_number_;
   }
   std::string bytes = wire::encode(packet);
   if (!queue_.empty()) {

@@ -1,8 +1,8 @@
 #pragma once
 // Gossip: finds out which nodes are alive. It implements SWIM (Das, Gupta, Motivala, DSN 2002) with
 // Lifeguard (Dadgar, Phillips, Currey, 2018) as a pure state machine: calls bring in time and
-// bytes, and take_output() returns datagrams, table exchanges and verdicts. It has no socket and no
-// clock, and runs on one thread.
+// bytes, and take_output() returns datagrams, table exchanges and membership events. It has no
+// socket and no clock, and runs on one thread.
 //
 // Differences from the papers:
 // - The next member to probe is the one whose last contact is oldest, not the next one of a
@@ -10,15 +10,15 @@
 //   traffic, the 99.9th percentile of the time until a dead member of 7 is first probed falls from
 //   4.4 to 2.5 probe intervals. If even that contact is recent, the probe waits.
 // - A rumour of a death counts only if this node already suspects the member; otherwise, it is
-//   treated as a suspicion. What the other side of a healed partition believed about this side must
-//   not move tasks.
+//   treated as a suspicion. Stale records from the other side of a healed partition must not move
+//   tasks.
 // - Nodes exchange whole tables when their digests differ, not on a timer. A cluster in which
 //   nothing happens sends only probes.
-// - What others say about a member is believed only within limits. Beyond these limits, or if the
-//   member still sends messages, it is asked, and its own answer counts. No one can remove a member
-//   that answers.
-// - The same applies to message numbers. A forged message in a member's name can cost a datagram,
-//   but has no effect after the member's next answer.
+// - Rumours about a member are accepted only within limits. Beyond these limits, or if the member
+//   still sends messages, it gets a challenge: a ping with a random sequence number, whose ack
+//   overrides the rumour. So no one can remove a member that replies.
+// - Challenges also protect message numbers. A forged message in a member's name can cost a
+//   datagram, but has no effect after the member's next ack.
 // - A node that was paused (by a stalled SD card, or as a virtual machine) notices this because its
 //   own call comes late. It then moves its deadlines instead of declaring other nodes dead.
 
@@ -41,20 +41,30 @@
 
 namespace es::gossip {
 
+// Addresses that a joiner contacts. Limits the datagrams of each attempt; one live seed is enough.
 constexpr size_t kMaxSeeds = 8;
-constexpr size_t kMaxProbes = 8;            // open at the same time
-constexpr size_t kMaxRelays = 64;           // probes for other nodes at the same time
-constexpr size_t kMaxTablesAsked = 8;       // open requests; above it, the oldest is dropped
-constexpr size_t kMaxForgotten = 4'096;     // removed nodes; above it, the oldest is dropped
-constexpr size_t kMaxDatagramsOut = 4'096;  // above it, datagrams are dropped
+// Probes and challenges in progress. A probe lasts at most about one probe_interval, so there are
+// usually one or two, and challenges may take half.
+constexpr size_t kMaxProbes = 8;
+// Indirect probes in progress for other nodes. Each lasts at most relay_timeout, so only a burst of
+// requests reaches this; further ones are dropped.
+constexpr size_t kMaxRelays = 64;
+// Table requests that wait for a reply. They do not expire; above this, the oldest is dropped.
+constexpr size_t kMaxTableRequests = 8;
+// Removed nodes whose messages are ignored; above this, the oldest is dropped. Must be above
+// kMaxRemovedNodes (core/model/removed_nodes.h).
+constexpr size_t kMaxForgotten = 4'096;
+// Datagrams that wait for take_output(); further ones are dropped. Bounds their memory to about 5
+// MB, and is far above what one call produces.
+constexpr size_t kMaxDatagramsOut = 4'096;
 
 struct Datagram {
   SocketAddress to;
   std::string bytes;  // at most kMaxDatagramBytes, not encrypted yet
 };
 
-// Carry `bytes` to the gossip port of `to` over a reliable channel and hand them to its
-// receive_sync(). May fail silently.
+// A table to send to the gossip port of `to` over a reliable channel, for its receive_sync().
+// Delivery may fail silently.
 struct SyncTo {
   SocketAddress to;
   std::string bytes;  // at most kMaxSyncBytes
@@ -77,9 +87,9 @@ struct Counters {
   uint64_t malformed = 0;    // dropped: invalid
   uint64_t misdirected = 0;  // dropped: for another node, or from this node
   uint64_t forgotten = 0;    // dropped: from a node removed from the cluster
-  uint64_t overflow = 0;     // dropped: a bound was reached
+  uint64_t overflow = 0;     // dropped: a limit was reached
   uint64_t replayed = 0;     // dropped: received before
-  uint64_t doubted = 0;      // rumours not believed: the member itself was asked
+  uint64_t challenges = 0;      // implausible rumours or message numbers that needed a challenge
 };
 
 class Gossip {
@@ -96,12 +106,12 @@ class Gossip {
   Instant next_deadline() const;
   Output take_output();
 
-  // Asks the node at this address for its members, once.
-  void introduce(Instant now, const SocketAddress& to);
-  // Asks `seeds` (the first kMaxSeeds) for the members, now and repeatedly until one is alive.
-  // Undoes leave().
+  // Sends one Join to `to`, without retries, to exchange member tables with it.
+  void request_members(Instant now, const SocketAddress& to);
+  // Sends a Join to `seeds` (the first kMaxSeeds), now and every reconnect_interval until another
+  // member is alive. Undoes leave().
   void join(Instant now, std::vector<SocketAddress> seeds);
-  // Sets the addresses to ask when no other member is alive.
+  // Sets the addresses to send a Join to while no other member is alive.
   void set_seeds(Instant now, std::vector<SocketAddress> seeds);
   // Announces that this node leaves. Call tick() until next_deadline() is kNever.
   void leave(Instant now);
@@ -109,7 +119,8 @@ class Gossip {
   // `node` was removed from the cluster. Ignores all messages from it and about it. Creates no
   // event.
   void forget(NodeId node);
-  // `node` is a member again: the manager that removed it restarted with an older copy of its disk.
+  // Undoes forget(), for example after the manager that removed it restarted with an older copy of
+  // its disk.
   void remember(NodeId node);
 
   // This node has a new address, for example after a new DHCP lease.
@@ -119,11 +130,11 @@ class Gossip {
   // last call; empty: none.
   void watch(Instant now, NodeId node);
   // Whether `node` is alive, and has missed no probe of this node lately. This ends at the first
-  // late answer, long before a suspicion.
+  // late ack, long before a suspicion.
   bool is_steady(NodeId node) const;
 
-  // Raises this node's start counter to `start`, if that is higher. Another board with the same
-  // identity has counted that far, and its messages must not make this node's messages look old.
+  // Raises this node's start counter to `start`, if that is higher. A clone of this node has
+  // counted that far, and its messages must not make this node's messages look old.
   void raise_start(Instant now, uint64_t start);
   uint64_t start() const { return start_; }
 
@@ -141,25 +152,25 @@ class Gossip {
     uint64_t sequence = 0;
     NodeId target;
     Instant deadline;
-    bool indirect = false;   // the relays were asked
-    bool question = false;   // asks the member about a rumour; no answer means nothing
-    SocketAddress address;   // of a question
-    uint32_t nacks_due = 0;  // relays asked
+    bool indirect = false;   // the ping-reqs were sent
+    bool is_challenge = false;   // a missing ack causes no suspicion
+    SocketAddress address;   // of a challenge
+    uint32_t nacks_due = 0;  // ping-reqs sent
     uint32_t nacks = 0;
   };
   // A probe on behalf of another node.
   struct Relay {
     uint64_t sequence = 0;
-    uint64_t asked_sequence = 0;
+    uint64_t requester_sequence = 0;
     NodeId target;
-    SocketAddress asker;
+    SocketAddress requester;
     Instant deadline;
-    bool is_at_known_address = false;  // otherwise, no answer says nothing about the target
+    bool is_at_known_address = false;  // otherwise, a missing ack is not the target's fault
   };
   // A table that this node asked for.
-  struct TableAsked {
+  struct TableRequest {
     uint64_t sequence = 0;
-    SocketAddress of;
+    SocketAddress address;
   };
 
   // probe.cpp
@@ -167,20 +178,20 @@ class Gossip {
   void probe_watched(Instant now);
   void send_probe(Instant now, Member& member);
   bool is_being_probed(NodeId node) const;
-  void note_contact(Instant now, Member& member);
-  void note_miss(Instant now, NodeId node);
+  void record_contact(Instant now, Member& member);
+  void record_missed_ack(Instant now, NodeId node);
   Instant probe_due() const;
   Member* next_to_probe();
   uint64_t draw_sequence();
-  uint64_t await_word(Instant now, NodeId node, const SocketAddress& address);
-  bool question(Instant now, NodeId node, const SocketAddress& address);
-  void own_word(Instant now, const Probe& probe, uint64_t incarnation);
+  uint64_t register_challenge(Instant now, NodeId node, const SocketAddress& address);
+  bool challenge(Instant now, NodeId node, const SocketAddress& address);
+  void apply_acked_incarnation(Instant now, const Probe& probe, uint64_t incarnation);
   void run_probe_timeouts(Instant now);
-  void ask_relays(Instant now, Probe& probe);
+  void send_indirect_probes(Instant now, Probe& probe);
   void probe_failed(Instant now, const Probe& probe);
   void run_relay_timeouts(Instant now);
   Instant draw_next_probe(Instant now);
-  Instant draw_first_turn(Instant now);
+  Instant draw_initial_contact(Instant now);
 
   // receive.cpp
   void handle(Instant now, const SocketAddress& from, NodeId sender, const Ping& ping);
@@ -189,36 +200,36 @@ class Gossip {
   void handle(Instant now, const SocketAddress& from, NodeId sender, const Nack& nack);
   void handle(Instant now, const SocketAddress& from, NodeId sender, const Join& join);
   void handle(Instant now, const SocketAddress& from, NodeId sender, const Spread& spread);
-  bool is_answer(const Packet& packet) const;
-  void ask_sender(Instant now, const SocketAddress& from, const Packet& packet);
+  bool is_awaited_ack(const Packet& packet) const;
+  void challenge_sender(Instant now, const SocketAddress& from, const Packet& packet);
   void acknowledge(const SocketAddress& to, NodeId sender, const Ping& ping);
   void correct_sender(Instant now, const SocketAddress& from, const Packet& packet);
 
   // rumours.cpp
-  void hear(Instant now, Rumour rumour);
-  bool is_believable(const MemberRecord& record, const Member* member) const;
+  void apply_rumour(Instant now, Rumour rumour);
+  bool is_plausible(const MemberRecord& record, const Member* member) const;
   bool may_confirm(const Rumour& rumour) const;
   bool is_expected_death(Instant now, const Member& member, const MemberRecord& record) const;
   static uint64_t first_incarnation(uint64_t start);
-  void hear_of_self(Instant now, const MemberRecord& record);
-  void adopt(Instant now, Member& member, Rumour rumour);
+  void refute(Instant now, const MemberRecord& record);
+  void update_member(Instant now, Member& member, Rumour rumour);
   void suspect(Instant now, Member& member, NodeId reporter);
   void run_suspicions(Instant now);
   void announce(Instant now);
-  void tell(Instant now, Rumour rumour);
+  void enqueue_rumour(Instant now, Rumour rumour);
 
   // sync.cpp
   void send_table(const SocketAddress& to, bool reply_wanted, uint64_t sequence);
-  void ask_for_table(const SocketAddress& of);
-  bool take_answer(const TableSync& sync);
-  void reply_in_doubt(Instant now, const TableSync& sync);
+  void request_table(const SocketAddress& address);
+  bool take_table_request(const TableSync& sync);
+  void reply_to_rejected_sync(Instant now, const TableSync& sync);
   void compare_digest(Instant now, const SocketAddress& from, uint64_t theirs);
   uint64_t digest() const { return table_.live_digest() + digest_of(self_); }
-  void reach_out(Instant now);
+  void reconnect(Instant now);
   void send_join(const SocketAddress& seed);
 
   // gossip.cpp
-  void catch_up(Instant now);
+  void advance_clock(Instant now);
   void postpone_all(Duration by);
   void spread(Instant now);
   bool active() const { return self_.state == MemberState::kAlive; }
@@ -234,27 +245,27 @@ class Gossip {
   LocalHealth health_;
   std::vector<Probe> probes_;
   std::vector<Relay> relays_;
-  std::deque<TableAsked> tables_asked_;
+  std::deque<TableRequest> table_requests_;
   std::vector<SocketAddress> seeds_;
   std::set<NodeId> forgotten_;
   std::deque<NodeId> forgotten_order_;
   NodeId watched_;
-  uint64_t asked_so_far_ = 0;
-  bool skips_strangers_ = false;  // at the next turn
-  ReplayGuard datagrams_;
-  ReplayGuard exchanges_;
-  uint64_t last_datagram_ = 0;
-  uint64_t last_exchange_ = 0;
+  uint64_t sequence_counter_ = 0;
+  bool prefers_acked_ = false;  // for the next probe
+  ReplayGuard datagram_guard_;
+  ReplayGuard sync_guard_;
+  uint64_t last_datagram_number_ = 0;
+  uint64_t last_sync_number_ = 0;
 
   Instant now_;
   Instant next_probe_;
   Instant contacts_expire_{0};  // until then, the contact with every live member is recent
   Instant next_watch_{0};
   Instant next_spread_;
-  Instant next_reach_out_;
+  Instant next_reconnect_;
   Instant next_sync_;            // earliest
-  Instant next_reply_in_doubt_;  // earliest
-  Instant next_doubt_of_old_;    // earliest
+  Instant next_rejected_sync_reply_;  // earliest
+  Instant next_stale_challenge_;    // earliest
   Output output_;
   Counters counters_;
 };

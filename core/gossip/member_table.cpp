@@ -18,17 +18,17 @@ const Member* MemberTable::find(NodeId node) const {
   return it == members_.end() ? nullptr : &it->second;
 }
 
-Member* MemberTable::insert(MemberRecord record, Instant last_turn) {
+Member* MemberTable::insert(MemberRecord record, Instant last_contact) {
   if (members_.size() == kMaxMembers) {
-    const auto gone = std::find_if(members_.begin(), members_.end(),
+    const auto evicted = std::find_if(members_.begin(), members_.end(),
                                    [](const auto& entry) { return !entry.second.record.live(); });
-    if (gone == members_.end()) return nullptr;
-    erase(NodeId(gone->first));
+    if (evicted == members_.end()) return nullptr;
+    erase(NodeId(evicted->first));
   }
   const NodeId node = record.node;
   ES_ASSERT(!members_.contains(node));
   count(record);
-  return &members_.insert_or_assign(node, Member{std::move(record), last_turn, {}, {}, false})
+  return &members_.insert_or_assign(node, Member{std::move(record), last_contact, {}, {}, false})
               .first->second;
 }
 
@@ -74,7 +74,7 @@ void MemberTable::erase(NodeId node) {
 namespace {
 std::vector<NodeId> draw(std::vector<NodeId> from, size_t count, Prng& prng) {
   count = std::min(count, from.size());
-  for (size_t i = 0; i < count; ++i) {  // Fisher and Yates, stopped when enough are drawn
+  for (size_t i = 0; i < count; ++i) {  // a partial Fisher-Yates shuffle
     std::swap(from[i], from[i + prng.below(from.size() - i)]);
   }
   from.resize(count);
@@ -92,13 +92,13 @@ std::vector<NodeId> MemberTable::draw_live(size_t count, Prng& prng) const {
 
 std::vector<NodeId> MemberTable::draw_relays(size_t count, NodeId target, Prng& prng) const {
   std::vector<NodeId> live;
-  std::vector<NodeId> answered;
+  std::vector<NodeId> acked;
   for (const auto& [node, member] : members_) {
     if (!member.record.live() || node == target) continue;
     live.push_back(node);
-    if (member.answered) answered.push_back(node);
+    if (member.has_acked) acked.push_back(node);
   }
-  return draw(std::move(answered.empty() ? live : answered), count, prng);
+  return draw(std::move(acked.empty() ? live : acked), count, prng);
 }
 
 const Member* MemberTable::draw_dead(Prng& prng) const {

@@ -1,6 +1,6 @@
 #pragma once
-// MemberTable: what this node believes about all other members. It has at most kMaxMembers entries.
-// Iteration is by ID, so the order is the same on every machine.
+// MemberTable: this node's view of all other members. It has at most kMaxMembers entries. Iteration
+// is by ID, so the order is the same on every machine.
 
 #include <cstddef>
 #include <map>
@@ -18,10 +18,10 @@ namespace es::gossip {
 
 struct Member {
   MemberRecord record;
-  Instant last_turn;  // when this node last probed the member, or got a probe from it
+  Instant last_contact;  // when this node last probed the member, or got a probe from it
   Instant since;      // when the member entered its current state
   std::optional<Suspicion> suspicion;  // set while record.state is kSuspect
-  bool answered = false;               // has ever answered a probe by this node
+  bool has_acked = false;               // has ever acked a probe by this node
   Instant steady_from{0};              // see Gossip::is_steady()
 };
 
@@ -31,9 +31,9 @@ class MemberTable {
   Member* find(NodeId node);
   const Member* find(NodeId node) const;
 
-  // The new member, or null when the table is full of live members. A full table drops a dead
-  // member first.
-  Member* insert(MemberRecord record, Instant last_turn);
+  // Returns the new member, or null when the table is full of live members. A full table drops a
+  // dead member first.
+  Member* insert(MemberRecord record, Instant last_contact);
   void erase(NodeId node);
   // The only way to change a record, because it also updates the counts below.
   void set_record(Member& member, MemberRecord record);
@@ -48,11 +48,11 @@ class MemberTable {
 
   // At most `count` distinct live members, chosen at random.
   std::vector<NodeId> draw_live(size_t count, Prng& prng) const;
-  // The same without `target`. Draws from the members that have ever answered this node, if there
-  // are any: a silent relay makes this node doubt itself (Lifeguard §IV-A), so a relay must really
-  // exist.
+  // At most `count` distinct live members other than `target`, chosen at random. Prefers members
+  // that have ever acked a probe by this node: a silent relay degrades the local health
+  // (Lifeguard §IV-A), so a relay must really exist.
   std::vector<NodeId> draw_relays(size_t count, NodeId target, Prng& prng) const;
-  // A dead member chosen at random.
+  // A dead member chosen at random; null if there is none.
   const Member* draw_dead(Prng& prng) const;
 
   std::map<NodeId, Member>& all() { return members_; }

@@ -21,15 +21,19 @@ namespace es::gossip {
 
 // Before encryption. The encrypted datagram fits the smallest IPv6 path MTU of 1,280.
 constexpr size_t kMaxDatagramBytes = 1'200;
+// Must be above the largest cluster (1,000 nodes in the simulator), with room for dead members.
 constexpr size_t kMaxMembers = 1'500;
+// For an encoded TableSync. Must hold kMaxMembers records with IPv6 addresses.
 constexpr size_t kMaxSyncBytes = 256 * 1'024;
+// Leaves room for 2^27 starts in the lower half of the range; higher values are malformed.
 constexpr uint64_t kMaxIncarnation = uint64_t{1} << 48;
 // At each start, a node begins with an incarnation that is this much higher than at the last start.
-// So it is above the one that other members remember.
+// Must be above the number of refutations in one run, so that it supersedes the one that other
+// members remember.
 constexpr uint64_t kIncarnationsPerStart = uint64_t{1} << 20;
-// How far a rumour may raise the known incarnation of a member. Above that, a node asks the member
-// itself.
-constexpr uint64_t kMaxJump = 16 * kIncarnationsPerStart;
+// How far a rumour may raise the known incarnation of a member: enough for 16 restarts that this
+// node has missed. Above that, the member gets a challenge.
+constexpr uint64_t kMaxIncarnationJump = 16 * kIncarnationsPerStart;
 
 // The order is the precedence at equal incarnation: see MemberRecord::supersedes.
 enum class MemberState : uint8_t { kAlive = 0, kSuspect = 1, kDead = 2, kLeft = 3 };
@@ -73,7 +77,7 @@ struct Rumour {
   bool operator==(const Rumour&) const = default;
 };
 
-// "Are you there?"
+// A direct probe (SWIM §3.1), or a challenge.
 struct Ping {
   uint64_t sequence = 0;
   NodeId target;        // another node may have this address now
@@ -86,7 +90,7 @@ struct Ping {
   bool operator==(const Ping&) const = default;
 };
 
-// "Ask it for me": SWIM's ping-req.
+// Asks the receiver to probe `target` for the sender: SWIM's ping-req (§3.1).
 struct PingRequest {
   uint64_t sequence = 0;
   NodeId target;
@@ -100,10 +104,11 @@ struct PingRequest {
   bool operator==(const PingRequest&) const = default;
 };
 
+// The reply to a Ping, directly or through a relay.
 struct Ack {
   uint64_t sequence = 0;
-  NodeId node;               // the node that answered; empty: the sender
-  uint64_t digest = 0;       // as in Ping; 0 if it is the same, and in a relayed answer
+  NodeId node;               // the node that was probed; empty: the sender
+  uint64_t digest = 0;       // of the sender's live members; 0 if equal to the ping's, or relayed
   uint64_t incarnation = 0;  // of the sender; 0: none sent
 
   static constexpr auto fields() {
@@ -113,7 +118,8 @@ struct Ack {
   bool operator==(const Ack&) const = default;
 };
 
-// "It did not answer me either, but you see that I am here": Lifeguard's nack.
+// A relay's reply that the target sent no ack. It shows that the requester's own link works
+// (Lifeguard §IV-A).
 struct Nack {
   uint64_t sequence = 0;
 
@@ -121,13 +127,13 @@ struct Nack {
   bool operator==(const Nack&) const = default;
 };
 
-// "I am new here; who is there?" The newcomer's own record is among the rumours.
+// Requests the member table. The joiner's own record is among the rumours.
 struct Join {
   static constexpr auto fields() { return field_list(); }
   bool operator==(const Join&) const = default;
 };
 
-// Only rumours.
+// An empty body, for a packet that only carries rumours.
 struct Spread {
   static constexpr auto fields() { return field_list(); }
   bool operator==(const Spread&) const = default;
@@ -156,7 +162,8 @@ struct TableSync {
   NodeId from;
   bool reply_wanted = false;
   std::vector<MemberRecord> members;  // the sender first
-  // As in Packet, but counted separately, because the two channels can overtake each other.
+  // For the ReplayGuard. Tables are numbered separately from datagrams, because the two channels
+  // can overtake each other.
   uint64_t start = 0;
   uint64_t number = 0;
   // Identifies a request; the reply repeats it. 0: none, as from older versions.

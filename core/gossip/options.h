@@ -18,29 +18,35 @@ struct Timing {
   // A node sends no probe while it has had contact with every member within this time, plus up to
   // a seventh. This halves the traffic of three nodes; in larger clusters, it rarely applies.
   Duration contact_interval = milliseconds(800);
-  // Between the probes of a watched member. Below contact_interval, so that it need not probe back.
+  // Between the probes of a watched member. Below contact_interval, so that the member need not
+  // probe back.
   Duration watch_interval = milliseconds(700);
-  // How long Gossip::is_steady() remembers a probe that got no direct answer in time.
-  Duration steady_after = seconds(10);
+  // How long Gossip::is_steady() stays false after a probe without a timely direct ack. Spans many
+  // probes, so that a lossy link does not count as steady between two losses.
+  Duration steady_delay = seconds(10);
   // How long a direct probe waits; above the round trip of a Wi-Fi in power-saving mode. A member
   // becomes suspect after both timeouts.
   Duration probe_timeout = milliseconds(200);
   Duration indirect_timeout = milliseconds(200);
-  // How long a relay waits before it reports that it got no answer either; below indirect_timeout.
+  // How long a relay waits before it sends a nack; below indirect_timeout, so that the nack arrives
+  // in time.
   Duration relay_timeout = milliseconds(150);
   // From suspicion to death: max when one node suspects, min when several do (Lifeguard §IV-B). A
   // node that stalls for at most min + both probe timeouts is never declared dead.
-  Duration min_suspicion = milliseconds(1'200);
-  Duration max_suspicion = milliseconds(2'400);
+  Duration min_suspicion_timeout = milliseconds(1'200);
+  Duration max_suspicion_timeout = milliseconds(2'400);
   // A node sends a new rumour at once, and then every interval until it was sent often enough.
-  // Without rumours, it sends nothing.
+  // Without rumours, it sends nothing. Must be far below min_suspicion_timeout, so that a
+  // refutation spreads in time.
   Duration spread_interval = milliseconds(100);
   // Every interval, a node contacts one dead member, and the seeds if no member is alive. This
-  // heals partitions.
-  Duration reach_out_interval = seconds(2);
+  // heals partitions, at the cost of one datagram per interval while a member is dead.
+  Duration reconnect_interval = seconds(2);
   // A node starts at most one exchange of whole tables per interval, and only if the tables differ.
+  // Far above spread_interval, because rumours remove most differences at a lower cost.
   Duration sync_interval = seconds(2);
   // If a call comes later than this after next_deadline(), this node was paused, not its peers.
+  // Must be above the usual delay of the event loop, and far below min_suspicion_timeout.
   Duration stall_tolerance = milliseconds(200);
 };
 

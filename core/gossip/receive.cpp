@@ -8,12 +8,13 @@
 namespace es::gossip {
 
 namespace {
-// How long messages from a member may still arrive after it left.
-constexpr Duration kFarewell = seconds(2);
+// How long messages from a member may still arrive after it left. Must be above the time in which
+// it spreads its leave announcement: a few spread intervals.
+constexpr Duration kLeaveGracePeriod = seconds(2);
 }  // namespace
 
 void Gossip::receive(Instant now, const SocketAddress& from, std::string_view datagram) {
-  catch_up(now);
+  advance_clock(now);
   Result<Packet> decoded = decode_datagram(datagram);
   if (!decoded) {
     ++counters_.malformed;
@@ -33,48 +34,47 @@ void Gossip::receive(Instant now, const SocketAddress& from, std::string_view da
     return;
   }
   if (!active()) return;
-  if (is_answer(packet)) {
-    datagrams_.answered(now_, packet.from, packet.start, packet.number);
-  } else if (!datagrams_.accept(now_, packet.from, packet.start, packet.number)) {
+  if (is_awaited_ack(packet)) {
+    datagram_guard_.resynchronize(now_, packet.from, packet.start, packet.number);
+  } else if (!datagram_guard_.accept(now_, packet.from, packet.start, packet.number)) {
     ++counters_.replayed;
-    ask_sender(now_, from, packet);
+    challenge_sender(now_, from, packet);
     return;
   }
-  // Rumours first: if a probe brings a suspicion of this node, the answer then carries the
-  // refutation.
-  for (const Rumour& rumour : packet.rumours) hear(now_, rumour);
+  // Rumours first: if a probe brings a suspicion of this node, the ack then carries the refutation.
+  for (const Rumour& rumour : packet.rumours) apply_rumour(now_, rumour);
   correct_sender(now_, from, packet);
   std::visit([&](const auto& body) { handle(now_, from, packet.from, body); }, packet.body);
 }
 
-// Whether this packet answers a question of this node to the sender: see ReplayGuard. Any node with
-// the key can make this node ask any address, with a rumour or a relay request. So the answer of a
-// live member counts only if the question went to its known address.
-bool Gossip::is_answer(const Packet& packet) const {
+// Whether this packet is the sender's ack for a probe or challenge by this node: see ReplayGuard.
+// Any node with the key can make this node ping any address, with a rumour or a ping-req. So the
+// ack of a live member counts only if the challenge went to its known address.
+bool Gossip::is_awaited_ack(const Packet& packet) const {
   const auto* ack = std::get_if<Ack>(&packet.body);
   if (ack == nullptr || !ack->node.empty()) return false;
   const Member* member = table_.find(packet.from);
   return std::any_of(probes_.begin(), probes_.end(), [&](const Probe& probe) {
     if (probe.sequence != ack->sequence || probe.target != packet.from) return false;
-    return !probe.question || member == nullptr || !member->record.live() ||
+    return !probe.is_challenge || member == nullptr || !member->record.live() ||
            probe.address == member->record.address;
   });
 }
 
-// The number of this packet was used before or is too old, because of a copy or a forged packet. An
-// answer from the sender ends the effect of a forged packet, and is newer than all copies. A packet
-// that is older than the last answer is most likely a copy, unless the answer was forged. In this
-// case, ask the sender only once per probe_interval, so that copies cannot cause endless questions.
-// If the packet is a probe and the sender is asked, answer the probe, too. This changes nothing
-// here, and the victim of a forged packet does not see all other nodes as silent.
-void Gossip::ask_sender(Instant now, const SocketAddress& from, const Packet& packet) {
-  if (!datagrams_.is_doubtful(packet.from, packet.start, packet.number)) {
-    if (now < next_doubt_of_old_) return;
-    next_doubt_of_old_ = now + options_.timing.probe_interval;
+// The number of this packet was used before or is too old, because of a replayed or forged packet.
+// An ack from the sender ends the effect of a forged packet, and is newer than all replays. A
+// packet that is older than the last ack is most likely a replay, unless the ack was forged. In
+// this case, send only one challenge per probe_interval, so that replays cannot cause endless
+// challenges. If the packet is a probe and a challenge is sent, ack the probe, too. This changes
+// nothing here, and the victim of a forged packet does not see all other nodes as silent.
+void Gossip::challenge_sender(Instant now, const SocketAddress& from, const Packet& packet) {
+  if (!datagram_guard_.may_be_genuine(packet.from, packet.start, packet.number)) {
+    if (now < next_stale_challenge_) return;
+    next_stale_challenge_ = now + options_.timing.probe_interval;
   }
   const Member* member = table_.find(packet.from);
   const bool alive = member != nullptr && member->record.live();
-  if (!question(now, packet.from, alive ? member->record.address : from)) return;
+  if (!challenge(now, packet.from, alive ? member->record.address : from)) return;
   const auto* ping = std::get_if<Ping>(&packet.body);
   if (ping != nullptr && ping->target == self_.node) acknowledge(from, packet.from, *ping);
 }
@@ -85,7 +85,7 @@ void Gossip::acknowledge(const SocketAddress& to, NodeId sender, const Ping& pin
 }
 
 // If this node considers the sender dead, or knows a newer record than the sender uses (after a
-// restart, for example), it sends this record at once. The sender answers with a higher
+// restart, for example), it sends this record at once. The sender refutes it with a higher
 // incarnation.
 void Gossip::correct_sender(Instant now, const SocketAddress& from, const Packet& packet) {
   const Member* member = table_.find(packet.from);
@@ -96,14 +96,14 @@ void Gossip::correct_sender(Instant now, const SocketAddress& from, const Packet
         return rumour.record.node == packet.from && rumour.record.state == MemberState::kAlive &&
                rumour.record != held && !rumour.record.supersedes(held);
       });
-  // Messages of a node that is leaving need no answer. A node that continues to send has not left,
+  // Messages of a node that is leaving need no reply. A node that continues to send has not left,
   // whatever other nodes say.
   const bool leaving =
-      held.state == MemberState::kLeft && !outdated && now - member->since < kFarewell;
+      held.state == MemberState::kLeft && !outdated && now - member->since < kLeaveGracePeriod;
   if (leaving || (held.live() && !outdated)) return;
   send(from, packet.from, Spread{}, {{held, self_.node}});
-  // At the end of the range, it has no higher incarnation to announce, so ask it directly.
-  if (!held.live() && held.incarnation == kMaxIncarnation) question(now, packet.from, from);
+  // At the end of the range, it has no higher incarnation to announce, so challenge it.
+  if (!held.live() && held.incarnation == kMaxIncarnation) challenge(now, packet.from, from);
 }
 
 void Gossip::handle(Instant now, const SocketAddress& from, NodeId sender, const Ping& ping) {
@@ -116,7 +116,7 @@ void Gossip::handle(Instant now, const SocketAddress& from, NodeId sender, const
   // A probe from a member shows as much as a probe to it. This node still probes a member that
   // sends but receives nothing: Lifeguard slows down the probes of that member, so it soon has the
   // oldest contact.
-  if (member != nullptr) note_contact(now, *member);
+  if (member != nullptr) record_contact(now, *member);
   compare_digest(now, from, ping.digest);
 }
 
@@ -134,24 +134,24 @@ void Gossip::handle(Instant now, const SocketAddress& from, NodeId, const PingRe
 }
 
 void Gossip::handle(Instant now, const SocketAddress& from, NodeId sender, const Ack& ack) {
-  const NodeId answered = ack.node.empty() ? sender : ack.node;
+  const NodeId target = ack.node.empty() ? sender : ack.node;
   const auto relay = std::find_if(relays_.begin(), relays_.end(), [&](const Relay& one) {
     return one.sequence == ack.sequence && one.target == sender;
   });
   if (relay != relays_.end()) {
-    send(relay->asker, NodeId{}, Ack{relay->asked_sequence, sender, 0, 0});
+    send(relay->requester, NodeId{}, Ack{relay->requester_sequence, sender, 0, 0});
     relays_.erase(relay);
   }
   const auto probe = std::find_if(probes_.begin(), probes_.end(), [&](const Probe& one) {
-    return one.sequence == ack.sequence && one.target == answered;
+    return one.sequence == ack.sequence && one.target == target;
   });
   if (probe != probes_.end()) {
-    const Probe answered_probe = *probe;
+    const Probe acked_probe = *probe;
     probes_.erase(probe);
-    if (!answered_probe.question) health_.better();
-    if (ack.node.empty()) own_word(now, answered_probe, ack.incarnation);
+    if (!acked_probe.is_challenge) health_.improve();
+    if (ack.node.empty()) apply_acked_incarnation(now, acked_probe, ack.incarnation);
     Member* member = ack.node.empty() ? table_.find(sender) : nullptr;
-    if (member != nullptr && !std::exchange(member->answered, true)) skips_strangers_ = false;
+    if (member != nullptr && !std::exchange(member->has_acked, true)) prefers_acked_ = false;
   }
   compare_digest(now, from, ack.digest);
 }
@@ -165,7 +165,7 @@ void Gossip::handle(Instant, const SocketAddress&, NodeId, const Nack& nack) {
 // A new member gets one datagram of rumours at once, and the whole table over the reliable channel.
 void Gossip::handle(Instant, const SocketAddress& from, NodeId sender, const Join&) {
   send(from, sender, Spread{}, {{self_, NodeId{}}});
-  ask_for_table(from);
+  request_table(from);
 }
 
 void Gossip::handle(Instant, const SocketAddress&, NodeId, const Spread&) {}

@@ -8,13 +8,13 @@ bool ReplayGuard::accept(Instant now, NodeId sender, uint64_t start, uint64_t nu
   const auto found = senders_.find(sender);
   if (number == 0) return found == senders_.end();
   if (found == senders_.end()) {
-    make_room();
+    evict_if_full();
     senders_[sender] = {start, number, 1, now, {}};
     return true;
   }
   Sender& held = found->second;
   if (start > held.start) {
-    held = {start, number, 1, now, held.answer};
+    held = {start, number, 1, now, held.last_reply};
     return true;
   }
   if (start < held.start) return false;
@@ -32,20 +32,20 @@ bool ReplayGuard::accept(Instant now, NodeId sender, uint64_t start, uint64_t nu
   return true;
 }
 
-void ReplayGuard::answered(Instant now, NodeId sender, uint64_t start, uint64_t number) {
+void ReplayGuard::resynchronize(Instant now, NodeId sender, uint64_t start, uint64_t number) {
   if (number == 0) return forget(sender);
   // It is unknown which of the earlier numbers were accepted, so refuse them all.
   if (!accept(now, sender, start, number))
     senders_[sender] = {start, number, ~uint64_t{0}, now, {}};
-  senders_[sender].answer = {start, number};
+  senders_[sender].last_reply = {start, number};
 }
 
-bool ReplayGuard::is_doubtful(NodeId sender, uint64_t start, uint64_t number) const {
+bool ReplayGuard::may_be_genuine(NodeId sender, uint64_t start, uint64_t number) const {
   const auto found = senders_.find(sender);
-  return found != senders_.end() && std::pair(start, number) > found->second.answer;
+  return found != senders_.end() && std::pair(start, number) > found->second.last_reply;
 }
 
-void ReplayGuard::make_room() {
+void ReplayGuard::evict_if_full() {
   if (senders_.size() < kMaxSenders) return;
   senders_.erase(
       std::min_element(senders_.begin(), senders_.end(),

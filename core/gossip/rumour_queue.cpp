@@ -6,11 +6,12 @@
 namespace es::gossip {
 
 namespace {
-constexpr size_t kLambda = 3;
+// λ of SWIM §4.1. A higher value reaches all members more reliably, and costs more traffic.
+constexpr size_t kRetransmitMultiplier = 3;
 }
 
-size_t RumourQueue::times_to_tell(size_t live_members) {
-  return kLambda * static_cast<size_t>(std::bit_width(live_members));  // ⌈log2(n+1)⌉
+size_t RumourQueue::retransmit_limit(size_t live_members) {
+  return kRetransmitMultiplier * static_cast<size_t>(std::bit_width(live_members));  // ⌈log2(n+1)⌉
 }
 
 void RumourQueue::push(Rumour rumour) {
@@ -19,9 +20,9 @@ void RumourQueue::push(Rumour rumour) {
     if (it->first.first != node) break;
     it = rumour.record.supersedes(it->second.rumour.record) ? entries_.erase(it) : std::next(it);
   }
-  if (entries_.size() == kCapacity) {
+  if (entries_.size() == kMaxRumours) {
     entries_.erase(std::max_element(entries_.begin(), entries_.end(), [](auto& a, auto& b) {
-      return a.second.told < b.second.told;
+      return a.second.transmits < b.second.transmits;
     }));
   }
   const Key key{node, rumour.reporter};
@@ -37,7 +38,7 @@ std::vector<Rumour> RumourQueue::take(size_t budget_bytes, size_t live_members) 
   std::vector<std::map<Key, Entry>::iterator> order;
   for (auto it = entries_.begin(); it != entries_.end(); ++it) order.push_back(it);
   std::stable_sort(order.begin(), order.end(),
-                   [](auto a, auto b) { return a->second.told < b->second.told; });
+                   [](auto a, auto b) { return a->second.transmits < b->second.transmits; });
 
   std::vector<Rumour> taken;
   for (const auto it : order) {
@@ -45,7 +46,7 @@ std::vector<Rumour> RumourQueue::take(size_t budget_bytes, size_t live_members) 
     if (entry.bytes > budget_bytes) continue;
     budget_bytes -= entry.bytes;
     taken.push_back(entry.rumour);
-    if (++entry.told >= times_to_tell(live_members)) entries_.erase(it);
+    if (++entry.transmits >= retransmit_limit(live_members)) entries_.erase(it);
   }
   return taken;
 }

@@ -1,7 +1,7 @@
 #pragma once
 // RumourQueue: rumours to send. Each one is sent a limited number of times (SWIM §4.1: λ log n is
 // enough to reach all nodes with high probability). Rumours that were sent least often come first.
-// News about a member replaces older news.
+// A rumour replaces those about the same member that it supersedes.
 
 #include <cstddef>
 #include <map>
@@ -15,7 +15,8 @@ namespace es::gossip {
 
 class RumourQueue {
  public:
-  static constexpr size_t kCapacity = 1'024;
+  // Bounds memory, and the sorting for each datagram. Table exchanges repair what is dropped.
+  static constexpr size_t kMaxRumours = 1'024;
 
   // At capacity, drops the rumour that was sent most often.
   void push(Rumour rumour);
@@ -29,7 +30,8 @@ class RumourQueue {
   bool empty() const { return entries_.empty(); }
   size_t size() const { return entries_.size(); }
 
-  static size_t times_to_tell(size_t live_members);
+  // How often each rumour is sent: λ⌈log2(n+1)⌉.
+  static size_t retransmit_limit(size_t live_members);
 
  private:
   // Each reporter of a suspicion counts separately (Lifeguard §IV-B), so there can be several
@@ -38,7 +40,7 @@ class RumourQueue {
   struct Entry {
     Rumour rumour;
     size_t bytes = 0;
-    size_t told = 0;
+    size_t transmits = 0;
   };
 
   std::map<Key, Entry> entries_;

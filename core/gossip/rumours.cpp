@@ -7,26 +7,26 @@
 
 namespace es::gossip {
 
-void Gossip::hear(Instant now, Rumour rumour) {
+void Gossip::apply_rumour(Instant now, Rumour rumour) {
   const NodeId node = rumour.record.node;
   if (is_forgotten(node)) return;
   if (node == self_.node) {
-    hear_of_self(now, rumour.record);
+    refute(now, rumour.record);
     return;
   }
   Member* member = table_.find(node);
-  if (!is_believable(rumour.record, member)) {
-    question(now, node, rumour.record.address);
+  if (!is_plausible(rumour.record, member)) {
+    challenge(now, node, rumour.record.address);
     return;
   }
   if (!may_confirm(rumour)) rumour.reporter = NodeId{};
   if (member == nullptr) {
-    member = table_.insert(rumour.record, draw_first_turn(now));
+    member = table_.insert(rumour.record, draw_initial_contact(now));
     if (member == nullptr) {
       ++counters_.overflow;
       return;
     }
-    adopt(now, *member, std::move(rumour));
+    update_member(now, *member, std::move(rumour));
     return;
   }
   const MemberRecord& held = member->record;
@@ -35,7 +35,7 @@ void Gossip::hear(Instant now, Rumour rumour) {
     rumour.record.state = MemberState::kSuspect;  // why: see gossip.h
   }
   if (rumour.record.supersedes(held)) {
-    adopt(now, *member, std::move(rumour));
+    update_member(now, *member, std::move(rumour));
   } else if (member->suspicion && rumour.record.state == MemberState::kSuspect &&
              rumour.record.incarnation == held.incarnation && !rumour.reporter.empty()) {
     suspect(now, *member, rumour.reporter);
@@ -44,14 +44,14 @@ void Gossip::hear(Instant now, Rumour rumour) {
 
 // A member raises its incarnation in small steps. A large step is forged, or this node missed the
 // steps between. At the end of the range, a member cannot refute an accusation with a higher
-// incarnation, so this node does not believe any there.
-bool Gossip::is_believable(const MemberRecord& record, const Member* member) const {
+// incarnation, so this node accepts none there.
+bool Gossip::is_plausible(const MemberRecord& record, const Member* member) const {
   if (member != nullptr && record.incarnation == kMaxIncarnation &&
       member->record.incarnation == kMaxIncarnation) {
     return record.state <= member->record.state;
   }
   const uint64_t held = member == nullptr ? kMaxIncarnation / 2 : member->record.incarnation;
-  return record.incarnation <= held || record.incarnation - held <= kMaxJump;
+  return record.incarnation <= held || record.incarnation - held <= kMaxIncarnationJump;
 }
 
 // Only the suspicions of live members shorten the time to refute. Rumours without a reporter do
@@ -68,15 +68,15 @@ bool Gossip::is_expected_death(Instant now, const Member& member,
                                const MemberRecord& record) const {
   if (!member.suspicion || record.incarnation != member.record.incarnation) return false;
   return member.suspicion->reported_by(self_.node) ||
-         now - member.since >= options_.timing.min_suspicion / 2;
+         now - member.since >= options_.timing.min_suspicion_timeout / 2;
 }
 
 // SWIM §4.2: only the member itself raises its incarnation, to show that it is alive. It also does
 // so when another node remembers it from before a restart.
-void Gossip::hear_of_self(Instant now, const MemberRecord& record) {
+void Gossip::refute(Instant now, const MemberRecord& record) {
   if (record.incarnation < self_.incarnation || record == self_) return;
   if (record.state == MemberState::kSuspect || record.state == MemberState::kDead) {
-    health_.worse(1);  // Lifeguard §IV-A: this node may be slow
+    health_.degrade(1);  // Lifeguard §IV-A: this node may be slow
     ++counters_.refutations;
   }
   if (ES_PLANTED(suspicion_without_refutation)) return;
@@ -99,11 +99,11 @@ void Gossip::raise_start(Instant now, uint64_t start) {
 void Gossip::announce(Instant now) {
   self_.state = MemberState::kAlive;
   if (self_.incarnation < kMaxIncarnation) ++self_.incarnation;
-  tell(now, {self_, NodeId{}});
+  enqueue_rumour(now, {self_, NodeId{}});
 }
 
 // Pre: the rumour is about `member` and supersedes the known record, or `member` is new.
-void Gossip::adopt(Instant now, Member& member, Rumour rumour) {
+void Gossip::update_member(Instant now, Member& member, Rumour rumour) {
   if (member.record.state != rumour.record.state || member.since == Instant{}) member.since = now;
   table_.set_record(member, rumour.record);
   member.suspicion.reset();
@@ -111,7 +111,7 @@ void Gossip::adopt(Instant now, Member& member, Rumour rumour) {
     member.suspicion.emplace(options_.timing, now, live_members(), rumour.reporter);
   }
   output_.events.push_back(rumour.record);
-  tell(now, std::move(rumour));
+  enqueue_rumour(now, std::move(rumour));
 }
 
 // `reporter` suspects a live member.
@@ -119,9 +119,9 @@ void Gossip::suspect(Instant now, Member& member, NodeId reporter) {
   if (!member.suspicion) {
     MemberRecord record = member.record;
     record.state = MemberState::kSuspect;
-    adopt(now, member, {std::move(record), reporter});
+    update_member(now, member, {std::move(record), reporter});
   } else if (member.suspicion->confirm(reporter)) {
-    tell(now, {member.record, reporter});
+    enqueue_rumour(now, {member.record, reporter});
   }
 }
 
@@ -133,11 +133,11 @@ void Gossip::run_suspicions(Instant now) {
     if (member.suspicion->deadline() > now) continue;
     MemberRecord record = member.record;
     record.state = MemberState::kDead;
-    adopt(now, member, {std::move(record), self_.node});
+    update_member(now, member, {std::move(record), self_.node});
   }
 }
 
-void Gossip::tell(Instant now, Rumour rumour) {
+void Gossip::enqueue_rumour(Instant now, Rumour rumour) {
   if (queue_.empty() && next_spread_ < now) next_spread_ = now;
   queue_.push(std::move(rumour));
 }

@@ -8,11 +8,12 @@ namespace es::gossip {
 
 namespace {
 
+// Lifeguard's K (§IV-B). The table below has one row and one column for each value up to it.
 constexpr size_t kMaxConfirmations = 3;
 
 // log(C+1) / log(K+1) of Lifeguard's formula in thousandths, [K][C]. A table, because libm's
 // logarithms differ between machines.
-constexpr std::array<std::array<int64_t, kMaxConfirmations + 1>, kMaxConfirmations + 1> kShare = {{
+constexpr std::array<std::array<int64_t, kMaxConfirmations + 1>, kMaxConfirmations + 1> kReductionPerMille = {{
     {1'000, 1'000, 1'000, 1'000},
     {0, 1'000, 1'000, 1'000},
     {0, 631, 1'000, 1'000},
@@ -38,8 +39,8 @@ Duration scaled(Duration base, size_t live_members) {
 
 Suspicion::Suspicion(const Timing& timing, Instant now, size_t live_members, NodeId reporter)
     : start_(now),
-      min_(scaled(timing.min_suspicion, live_members)),
-      max_(scaled(timing.max_suspicion, live_members)),
+      min_(scaled(timing.min_suspicion_timeout, live_members)),
+      max_(scaled(timing.max_suspicion_timeout, live_members)),
       confirmations_wanted_(confirmations_wanted(live_members)),
       reporters_(reporter.empty() ? 0 : 1, reporter) {}
 
@@ -54,8 +55,8 @@ bool Suspicion::reported_by(NodeId reporter) const {
 }
 
 Instant Suspicion::deadline() const {
-  const int64_t share = kShare[confirmations_wanted_][std::max<size_t>(reporters_.size(), 1) - 1];
-  return start_ + (max_ - (max_ - min_) * share / 1'000);
+  const int64_t reduction = kReductionPerMille[confirmations_wanted_][std::max<size_t>(reporters_.size(), 1) - 1];
+  return start_ + (max_ - (max_ - min_) * reduction / 1'000);
 }
 
 }  // namespace es::gossip

@@ -1,7 +1,7 @@
 #pragma once
 // Authorization: which node may send which message to which node. One table contains all rules.
-// core/node checks it in one place (LocalNode::may_say) for every message from another node, after
-// the first bytes and before the rest is decoded.
+// core/node checks it in one place (LocalNode::authorize) for every message from another node,
+// after the first bytes and before the rest is decoded.
 //
 // A certificate proves a node's cluster, and its role at the time the certificate was issued. Its
 // current role comes from what the receiver knows: the list of removed nodes, the tables, and the
@@ -37,28 +37,28 @@ enum class MessageKind : uint8_t {
   kLeaving = 16,
   kSessionCheck = 17,
   kSessionState = 18,
-  kIdentityQuestion = 19,
-  kIdentityAnswer = 20,
-  kDuplicate = 21,
-  kHistoryNote = 22,
-  kAnotherStart = 23,
+  kIdentityChallenge = 19,
+  kIdentityReply = 20,
+  kFenceClone = 21,
+  kStateHashCheck = 22,
+  kIdentityConflict = 23,
   kAssignmentsAck = 24,
   // Messages for logs and images, which the core does not process (core/driver/envelope.h): the
   // position there, plus 64.
-  kLogAsk = 66,
+  kLogSubscribe = 66,
   kLogCredit = 67,
   kLogStop = 68,
-  kLogPiece = 69,
+  kLogChunk = 69,
   kImageSearch = 70,
   kImagePoll = 71,
   kImageOffers = 72,
   kBlobRequest = 73,
-  kBlobPiece = 74,
+  kBlobChunk = 74,
 };
 
 // How the receiver classifies a sender.
 enum class Sender : uint8_t {
-  kStranger,  // no certificate: a board that wants to join
+  kUnauthenticated,  // no certificate: a board that wants to join
   kForeign,   // from another cluster
   kRemoved,   // was removed, whatever its certificate says
   kWorker,    // a worker, or a former manager with an old certificate
@@ -67,7 +67,7 @@ enum class Sender : uint8_t {
   kManager,
   kLeader,  // the manager with which the receiver's session is open, in that session's term
 };
-constexpr Sender kSenders[] = {Sender::kStranger, Sender::kForeign,     Sender::kRemoved,
+constexpr Sender kSenders[] = {Sender::kUnauthenticated, Sender::kForeign,     Sender::kRemoved,
                                Sender::kWorker,   Sender::kUnconfirmed, Sender::kManager,
                                Sender::kLeader};
 
@@ -75,7 +75,7 @@ enum class Receiver : uint8_t { kWorker, kManager, kLeader };
 constexpr Receiver kReceivers[] = {Receiver::kWorker, Receiver::kManager, Receiver::kLeader};
 
 // What the receiver knows about a member, besides its certificate.
-enum class Standing : uint8_t { kUnknown, kRemoved, kNoManager, kManager, kLeader };
+enum class PeerRole : uint8_t { kUnknown, kRemoved, kNoManager, kManager, kLeader };
 
 struct Rule {
   MessageKind kind;
@@ -99,10 +99,11 @@ RuleList rules();
 // Null for a kind that this version does not know, and that no node may send.
 const Rule* rule_of(MessageKind kind);
 
-// `peer` is empty for a peer without a certificate.
-Sender sender_of(const std::optional<PeerIdentity>& peer, ClusterId own_cluster, Standing standing);
+// Classifies a sender. `peer` is empty for a peer without a certificate.
+Sender sender_of(const std::optional<PeerIdentity>& peer, ClusterId own_cluster, PeerRole role);
 
-bool may_say(Sender sender, MessageKind kind, Receiver receiver);
+// Returns true if the rules allow this message; false for an unknown kind.
+bool authorize(Sender sender, MessageKind kind, Receiver receiver);
 
 // How much memory the decoded message may use, including texts and containers. Pre: rule_of(kind).
 size_t memory_budget(MessageKind kind, size_t message_bytes);

@@ -15,7 +15,7 @@ std::string base32_encode(std::string_view bytes);
 // zero.
 std::optional<std::string> base32_decode(std::string_view text);
 
-// 0..31, or -1.
+// Returns the value of a character, 0 to 31; -1 if it is not in the alphabet.
 int base32_value(char c);
 
 constexpr size_t base32_length(size_t bytes) { return (bytes * 8 + 4) / 5; }

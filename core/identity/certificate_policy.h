@@ -9,6 +9,7 @@
 
 namespace es::identity {
 
+// The default, the minimum and the backdating are those of SwarmKit.
 constexpr Duration kDefaultValidity = hours(90 * 24);
 constexpr Duration kMinValidity = hours(1);
 constexpr Duration kBackdating = hours(1);  // for programs that check the dates with a slow clock
@@ -21,7 +22,7 @@ struct CertificateDates {
 };
 
 // The dates of a certificate that the leader issues at `now`. Limits `validity` to
-// kMinValidity..kLongestDuration, because an earlier version accepted longer ones.
+// kMinValidity..kMaxDuration, because an earlier version accepted longer ones.
 CertificateDates issue_dates(WallTime now, Duration validity);
 
 // When to request the next certificate: a random time at 50–80 % of its validity, as in Swarm, so

@@ -5,7 +5,7 @@
 
 #include "core/identity/constant_time.h"
 #include "core/identity/join_token.h"
-#include "core/identity/node_words.h"
+#include "core/identity/node_validation.h"
 #include "core/identity/packed_address.h"
 
 namespace es::identity {
@@ -13,9 +13,9 @@ namespace es::identity {
 namespace {
 
 // Attempts count per address, not per network. A board can choose from 2^64 IPv6 addresses, but its
-// network is the whole LAN (RFC 4291 §2.5.4), and one stranger must not lock out all others. More
-// attempts do not help to guess 16 random bytes. A socket that listens to both families shows IPv4
-// peers as ::ffff:a.b.c.d.
+// network is the whole LAN (RFC 4291 §2.5.4), and one unauthenticated peer must not lock out all
+// others. More attempts do not help to guess 16 random bytes. A socket that listens to both
+// families shows IPv4 peers as ::ffff:a.b.c.d.
 std::string key_of(const std::string& remote_ip) {
   constexpr std::string_view kMapped = "::ffff:";
   std::string ip = remote_ip;
@@ -56,12 +56,12 @@ Result<NodeRole> JoinGate::decide(Instant now, const wire::JoinRequest& request,
                                   const JoinSecrets& secrets) {
   const std::string key = key_of(request.remote_ip);
   const auto known = attempts_.find(key);
-  if (known != attempts_.end() && known->second.wrong >= kWrongTries && now < known->second.until) {
+  if (known != attempts_.end() && known->second.failures >= kMaxFailures && now < known->second.until) {
     return Error{Errc::kLimit, "too many wrong tokens from this address; try again in a minute"};
   }
   const std::optional<NodeRole> role = role_of(request.secret, secrets);
   if (!role) {
-    note_wrong(now, key);
+    record_failure(now, key);
     return Error{Errc::kUnauthorized,
                  "the cluster rejected this token, which may have been replaced; run "
                  "`edgeswarm join-token` on a manager to get the current one"};
@@ -70,7 +70,7 @@ Result<NodeRole> JoinGate::decide(Instant now, const wire::JoinRequest& request,
   return *role;
 }
 
-void JoinGate::note_wrong(Instant now, const std::string& key) {
+void JoinGate::record_failure(Instant now, const std::string& key) {
   std::erase_if(attempts_, [&](const auto& entry) { return entry.second.until <= now; });
   if (attempts_.size() == kMaxAddresses && !attempts_.contains(key)) {
     attempts_.erase(std::min_element(
@@ -78,8 +78,8 @@ void JoinGate::note_wrong(Instant now, const std::string& key) {
         [](const auto& a, const auto& b) { return a.second.until < b.second.until; }));
   }
   Attempts& attempts = attempts_[key];
-  ++attempts.wrong;
-  attempts.until = now + kWindow;
+  ++attempts.failures;
+  attempts.until = now + kFailureTtl;
 }
 
 }  // namespace es::identity

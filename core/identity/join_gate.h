@@ -17,11 +17,13 @@ namespace es::identity {
 
 class JoinGate {
  public:
-  // After this many wrong secrets from one address, each within kWindow of the previous one, the
-  // gate refuses the address for kWindow.
-  static constexpr int kWrongTries = 5;
-  static constexpr Duration kWindow = minutes(1);
+  // After this many wrong secrets from one address, each within kFailureTtl of the previous one,
+  // the gate refuses the address for kFailureTtl. This allows a few typing errors; the size of the
+  // secret prevents guessing.
+  static constexpr int kMaxFailures = 5;
+  static constexpr Duration kFailureTtl = minutes(1);
   static constexpr size_t kMaxAddresses = 1'024;  // above it, the oldest is dropped
+  // Must stay below the limit for a whole JoinRequest (authorization.cpp).
   static constexpr size_t kMaxSigningRequestBytes = 4'096;
 
   // Returns the role for the secret. The error for a wrong secret is always the same. It does not
@@ -35,11 +37,11 @@ class JoinGate {
 
  private:
   struct Attempts {
-    int wrong = 0;
+    int failures = 0;
     Instant until;  // then the wrong secrets no longer count
   };
 
-  void note_wrong(Instant now, const std::string& key);
+  void record_failure(Instant now, const std::string& key);
 
   std::map<std::string, Attempts> attempts_;
 };

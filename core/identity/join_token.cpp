@@ -63,7 +63,7 @@ Error not_a_token(std::string_view text) {
                  "); run `edgeswarm join-token worker` on a manager to get one");
 }
 
-Error cut_short() { return invalid("the token is incomplete; copy all of it"); }
+Error incomplete() { return invalid("the token is incomplete; copy all of it"); }
 Error mistyped(const std::string& where) {
   return invalid("the token is mistyped" + where + "; copy it again");
 }
@@ -75,11 +75,11 @@ Result<std::string> unwrap(std::string_view text) {
       return mistyped(": character " + std::to_string(kPrefix.size() + i + 1) + " is invalid");
     }
   }
-  if (text.size() < base32_length(1)) return cut_short();
+  if (text.size() < base32_length(1)) return incomplete();
   const auto body_bytes =
       static_cast<size_t>(base32_value(text[0]) << 3 | base32_value(text[1]) >> 2);
   const size_t expected = base32_length(1 + body_bytes + kChecksumBytes);
-  if (text.size() < expected) return cut_short();
+  if (text.size() < expected) return incomplete();
   if (text.size() > expected)
     return invalid("the token is too long; copy the token and nothing else");
   const auto bytes = base32_decode(text);
@@ -106,23 +106,23 @@ std::string JoinToken::to_string() const {
 
 Result<JoinToken> JoinToken::parse(std::string_view text) {
   text = trimmed(text);
-  if (!text.empty() && kPrefix.starts_with(text)) return cut_short();
+  if (!text.empty() && kPrefix.starts_with(text)) return incomplete();
   if (!text.starts_with(kPrefix)) return not_a_token(text);
   ES_TRY(const std::string bytes, unwrap(text.substr(kPrefix.size())));
 
   // The checksum is correct, so this is not a typing error. The token was created with different
   // rules.
-  const Error odd =
+  const Error unreadable =
       invalid("this version of edgeswarm cannot read the token, although it is complete");
   const auto body = wire::decode<TokenBody>(bytes);
   if (!body || body->role > NodeRole::kManager || body->ca_digest.size() != kDigestBytes ||
       body->secret.size() != kSecretBytes || body->managers.size() > kMaxTokenAddresses) {
-    return odd;
+    return unreadable;
   }
   JoinToken token{body->role, body->ca_digest, body->secret, {}};
   for (const std::string& packed : body->managers) {
     auto address = unpack_address(packed);
-    if (!address) return odd;
+    if (!address) return unreadable;
     token.managers.push_back(*std::move(address));
   }
   return token;

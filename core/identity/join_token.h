@@ -1,6 +1,6 @@
 #pragma once
 // JoinToken: everything that a board needs to join, in one word: its role, the digest of the
-// cluster's authority, the join secret, and the addresses of the managers when the token was
+// cluster's CA certificate, the join secret, and the addresses of the managers when the token was
 // created.
 //
 //     ESWTKN-1-<base 32 of: size of the body (1 byte), body, CRC-32 of all before>
@@ -23,11 +23,12 @@ namespace es::identity {
 
 constexpr size_t kDigestBytes = 32;
 constexpr size_t kSecretBytes = 16;
+// The body with this many IPv6 addresses must fit into 255 bytes.
 constexpr size_t kMaxTokenAddresses = 5;
 
 struct JoinToken {
   NodeRole role = NodeRole::kWorker;
-  std::string ca_digest;  // SHA-256 of the authority's certificate (DER)
+  std::string ca_digest;  // SHA-256 of the CA certificate (DER)
   std::string secret;
   // Control ports. May be empty or outdated: then the board searches the LAN.
   std::vector<SocketAddress> managers;

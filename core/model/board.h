@@ -1,5 +1,5 @@
 #pragma once
-// What a node knows about its hardware. The description is in the log, so it has only facts that
+// What a node knows about its hardware. The description is in the log, so it has only values that
 // change a few times between two boots at most. Readings change all the time, and stay on the node.
 
 #include <array>
@@ -21,8 +21,8 @@ constexpr auto enum_names(SpareBlocks) {
 
 struct Card {
   std::string kind;  // "SD" or "eMMC"; empty: the board has no card
-  std::string name;  // from its maker: "SC32G"
-  std::string made;  // "03/2021"
+  std::string name;  // from its manufacturer: "SC32G"
+  std::string made;  // date of manufacture: "03/2021"
   int64_t size_bytes = 0;
   // At most this much of its rated life is used: 10, 20 … 100, or 110 beyond it. 0: unknown.
   uint32_t wear_percent = 0;
@@ -52,8 +52,8 @@ struct BoardDescription {
   int64_t page_bytes = 0;
   WatchdogState watchdog = WatchdogState::kNone;
   Card card;
-  bool had_undervoltage = false;  // both: now, or at some time since the last boot
-  bool was_throttled = false;
+  bool had_undervoltage = false;  // at any time since the last boot
+  bool was_throttled = false;  // at any time since the last boot
 
   static constexpr auto fields() {
     using B = BoardDescription;

@@ -17,11 +17,13 @@
 
 namespace es {
 
+// Docker Swarm's defaults.
 constexpr int64_t kDefaultTaskHistory = 5;
-constexpr Duration kDefaultHeartbeat = seconds(5);
-constexpr size_t kUnlockKeyBytes = 32;
-constexpr uint32_t kTrustLevel = 4;  // the feature level of nodes that can change their authority
-constexpr uint32_t kNetworkPlanLevel = 4;  // and of those that know NetworkPlan
+constexpr Duration kDefaultHeartbeatInterval = seconds(5);
+
+constexpr size_t kUnlockKeyBytes = 32;  // as in Docker Swarm
+constexpr uint32_t kCaRotationLevel = 4;  // the first feature level with CA rotation
+constexpr uint32_t kNetworkPlanLevel = 4;  // the first feature level with NetworkPlan
 
 struct ClusterSpec {
   std::string name = "default";
@@ -29,9 +31,9 @@ struct ClusterSpec {
   int64_t task_history = kDefaultTaskHistory;  // ended tasks kept per slot; negative: all
   Duration node_certificate_validity = hours(90 * 24);
   // If this is longer than the default, a silent node keeps its tasks for three such periods.
-  Duration heartbeat = kDefaultHeartbeat;
+  Duration heartbeat = kDefaultHeartbeatInterval;
   bool auto_lock = false;     // managers need the unlock key to start
-  uint64_t force_rotate = 0;  // each change replaces the certificate authority
+  uint64_t force_rotate = 0;  // each change starts a CA rotation
 
   static constexpr auto fields() {
     using C = ClusterSpec;
@@ -110,21 +112,21 @@ struct Cluster {
   std::vector<std::string> gossip_keys;  // 16 bytes each; the first encrypts, all decrypt
   // The highest time that a leader has stamped (docs/principles.md)
   WallTime time_floor;
-  std::vector<NodeId> removed_nodes;  // bounded; their certificates are refused
+  std::vector<NodeId> removed_nodes;  // at most kMaxRemovedNodes; their certificates are refused
   uint64_t next_raft_id = 1;
   GossipKeyStep gossip_key_step = GossipKeyStep::kSteady;
-  bool gossip_keys_known = false;               // a removed node knows the newest key
+  bool gossip_keys_compromised = false;               // a removed node knows the newest key
   WallTime gossip_key_since;                    // when the first key came into use
   uint32_t feature_level = kFirstFeatureLevel;  // the lowest of all managers
   NetworkPlan network_plan;
   std::string unlock_key;  // only with spec.auto_lock
-  // While the authority is being replaced (core/node/authority_rotation.h): the next one, or the
-  // previous one without its key
+  // During a CA rotation (core/node/ca_rotation.h): the next CA, or the previous one without its
+  // key
   RootCa other_ca;
   bool is_rotating_ca = false;
 
-  // The certificates that nodes must trust; the first one signs.
-  std::vector<std::string> authorities() const {
+  // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
+  std::vector<std::string> ca_certificates() const {
     if (other_ca.certificate.empty()) return {root_ca.certificate};
     return {root_ca.certificate, other_ca.certificate};
   }
@@ -137,7 +139,7 @@ struct Cluster {
         field(6, "GossipKeys", &C::gossip_keys), field(7, "TimeFloor", &C::time_floor),
         field(8, "RemovedNodes", &C::removed_nodes), field(9, "NextRaftID", &C::next_raft_id),
         field(20, "GossipKeyStep", &C::gossip_key_step),
-        field(21, "GossipKeysKnown", &C::gossip_keys_known),
+        field(21, "GossipKeysKnown", &C::gossip_keys_compromised),
         field(22, "GossipKeySince", &C::gossip_key_since),
         field(23, "FeatureLevel", &C::feature_level),
         field(24, "NetworkPlan", &C::network_plan, since(4)),
@@ -148,10 +150,11 @@ struct Cluster {
   bool operator==(const Cluster&) const = default;
 };
 
-// Tells lists of authorities apart. It only shows how far a node is, so it need not be secure.
-inline uint64_t trust_mark(const std::vector<std::string>& authorities) {
+// Identifies a trust bundle. It only tracks the progress of a CA rotation, so it need not be a
+// cryptographic hash.
+inline uint64_t trust_bundle_hash(const std::vector<std::string>& ca_certificates) {
   Hash64 hash;
-  for (const std::string& one : authorities) hash.add(one);
+  for (const std::string& one : ca_certificates) hash.add(one);
   return hash.value();
 }
 

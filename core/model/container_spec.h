@@ -110,8 +110,9 @@ inline bool has_files(const ContainerSpec& container) {
   return !container.secrets.empty() || !container.configs.empty();
 }
 
-// A node with a lower feature level would ignore settings of the container.
-inline uint32_t level_to_run(const ContainerSpec& container) {
+// The feature level that a node needs to run the container. With a lower one, it would ignore some
+// settings.
+inline uint32_t required_feature_level(const ContainerSpec& container) {
   const bool is_checked = container.health_check && container.health_check->has_command();
   const bool has_volumes = std::ranges::any_of(container.mounts, &Mount::is_volume);
   return is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel;

@@ -1,5 +1,5 @@
 #pragma once
-// How clients reach a service: by its name, by a virtual address in each of its networks, and by
+// How clients reach a service: by its name, by a virtual IP (VIP) in each of its networks, and by
 // published ports of the nodes.
 
 #include <array>
@@ -20,7 +20,7 @@ constexpr auto enum_names(PortProtocol) {
 
 enum class PublishMode : uint8_t {
   kIngress = 0,  // every node passes connections on to the tasks
-  kHost = 1,     // only the nodes of the tasks, each to its own one
+  kHost = 1,     // only nodes that run a task, to that task
 };
 constexpr auto enum_names(PublishMode) {
   return std::array{EnumName{PublishMode::kIngress, "ingress"},
@@ -28,10 +28,10 @@ constexpr auto enum_names(PublishMode) {
 }
 
 struct PublishedPort {
-  std::string name;  // for people only
+  std::string name;  // for display only
   PortProtocol protocol = PortProtocol::kTcp;
   uint32_t target = 0;  // at which the tasks listen
-  // Of the nodes; 0: the cluster chooses one, in host mode another one for each task.
+  // The port on the nodes; 0: the cluster chooses one, in host mode a different one for each task.
   uint32_t published = 0;
   PublishMode mode = PublishMode::kIngress;
   // Only at the nodes' addresses in this IPv4 range, such as "192.168.1.0/24"; empty: at all.
@@ -49,7 +49,8 @@ struct PublishedPort {
   bool operator==(const PublishedPort&) const = default;
 };
 
-// The ports that the cluster chooses for tasks in host mode.
+// The ports that the cluster chooses for tasks in host mode. They lie above those that it chooses
+// in ingress mode (30000..32767), and must outnumber kMaxTasksPerNode.
 constexpr uint32_t kFirstHostPort = 32'768;
 constexpr uint32_t kLastHostPort = 40'767;
 
@@ -57,11 +58,11 @@ constexpr uint32_t kLastHostPort = 40'767;
 using PortKey = std::pair<PortProtocol, uint32_t>;
 inline PortKey key_of(const PublishedPort& port) { return {port.protocol, port.published}; }
 
-constexpr const char* kVirtualMode = "vip";  // the name of the service gives its virtual address
-constexpr const char* kRoundRobinMode = "dnsrr";  // it gives the addresses of the tasks
+constexpr const char* kVipMode = "vip";  // the service's name resolves to its VIP
+constexpr const char* kDnsRoundRobinMode = "dnsrr";  // it resolves to the tasks' addresses
 
 struct EndpointSpec {
-  std::string mode;  // empty: kVirtualMode
+  std::string mode;  // empty: kVipMode
   std::vector<PublishedPort> ports;
 
   static constexpr auto fields() {
@@ -73,12 +74,12 @@ struct EndpointSpec {
 
 // What the cluster has chosen for a service.
 struct ServiceEndpoint {
-  std::vector<NetworkAddress> virtual_addresses;  // at most one in each network
+  std::vector<NetworkAddress> vips;  // at most one in each network
   std::vector<PublishedPort> ports;               // none is 0
 
   static constexpr auto fields() {
     using S = ServiceEndpoint;
-    return field_list(field(1, "VirtualIPs", &S::virtual_addresses), field(2, "Ports", &S::ports));
+    return field_list(field(1, "VirtualIPs", &S::vips), field(2, "Ports", &S::ports));
   }
   bool operator==(const ServiceEndpoint&) const = default;
 };

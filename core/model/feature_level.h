@@ -13,7 +13,7 @@ namespace es {
 
 constexpr uint32_t kFirstFeatureLevel = 1;
 // Of this version. 2: networks; 3: health checks, secrets, configs and volumes; 4: registries,
-// images from other nodes, autolock and a new certificate authority; 5: boards
+// images from other nodes, autolock and CA rotation; 5: boards
 constexpr uint32_t kFeatureLevel = 5;
 
 }  // namespace es

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::string_view kAlgorithm = "sha256:";
 constexpr size_t kHexDigits = 64;
+// The limits of Docker's grammar.
 constexpr size_t kMaxNameBytes = 255;
 constexpr size_t kMaxTagBytes = 128;
 
@@ -104,9 +105,9 @@ std::optional<ImageReference> ImageReference::parse(std::string_view text) {
     parts.domain = rest.substr(0, slash);
     parts.path = rest.substr(slash + 1);
   }
-  const bool sound = rest.size() <= kMaxNameBytes && is_path(parts.path) &&
+  const bool is_valid = rest.size() <= kMaxNameBytes && is_path(parts.path) &&
                      (parts.domain.empty() || is_domain(parts.domain));
-  return sound ? std::optional(parts) : std::nullopt;
+  return is_valid ? std::optional(parts) : std::nullopt;
 }
 
 }  // namespace es

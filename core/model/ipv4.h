@@ -1,6 +1,6 @@
 #pragma once
 // IPv4 addresses as numbers, so that ranges can be searched and compared. The first byte is the
-// highest: 10.0.0.1 is 0x0a000001.
+// most significant: 10.0.0.1 is 0x0a000001.
 
 #include <cstdint>
 #include <optional>
@@ -43,7 +43,8 @@ struct Subnet {
   std::string to_string() const;  // "10.0.1.0/24"
 };
 
-// Returns nothing unless `text` is a range such as "10.0.1.0/24".
+// Parses CIDR notation such as "10.0.1.0/24". Returns nothing for other texts, or if host bits are
+// set.
 std::optional<Subnet> parse_subnet(std::string_view text);
 
 }  // namespace es

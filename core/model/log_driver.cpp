@@ -20,7 +20,7 @@ std::string in_quotes(const std::string& text) { return "\"" + shortened(text, 6
 
 bool is_log_option_ignored(std::string_view name) { return std::ranges::count(kIgnored, name) > 0; }
 
-Result<int64_t> wanted_log_bytes(const LogDriver& driver) {
+Result<int64_t> requested_log_bytes(const LogDriver& driver) {
   if (driver.name == kNoLog) return 0;
   if (!driver.name.empty() && driver.name != kJsonFile && driver.name != kMemoryLog) {
     return invalid("there is no log driver " + in_quotes(driver.name) +

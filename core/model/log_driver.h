@@ -13,7 +13,7 @@
 namespace es {
 
 constexpr std::string_view kJsonFile = "json-file";  // the default: `service logs` can read it
-constexpr std::string_view kMemoryLog = "memory";    // the same, by a name that says where it is
+constexpr std::string_view kMemoryLog = "memory";    // an alias of json-file
 constexpr std::string_view kNoLog = "none";
 inline constexpr std::array kLogDrivers{kJsonFile, kMemoryLog, kNoLog};
 
@@ -33,7 +33,7 @@ struct LogDriver {
 
 // How many bytes of a task's output the service wants to keep; 0: none. Default: kMaxLogBytes.
 // Errors: kInvalid.
-Result<int64_t> wanted_log_bytes(const LogDriver& driver);
+Result<int64_t> requested_log_bytes(const LogDriver& driver);
 
 // True for options without an effect: edgeswarm does not store Docker's tags and attributes of
 // lines, and does not compress logs.

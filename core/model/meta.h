@@ -1,5 +1,6 @@
 #pragma once
-// Common data of all replicated objects: a version for optimistic writes, and two times for people.
+// Common data of all replicated objects: a version for optimistic writes, and timestamps for
+// display.
 
 #include <cstdint>
 #include <map>
@@ -23,7 +24,7 @@ struct Version {
 
 struct Meta {
   Version version;
-  WallTime created_at;  // the leader's clock; for people only
+  WallTime created_at;  // the leader's clock; for display only
   WallTime updated_at;
   // The entry that created the object. Shows the order of creation, even if clocks were wrong.
   uint64_t created_index = 0;

@@ -85,8 +85,8 @@ struct Mount {
   bool is_volume() const { return type == MountType::kVolume; }
 };
 
-// "/a/b" for "a//b/./".
-inline std::string plain_path(const std::string& path) {
+// Makes the path absolute, and removes empty and "." components: "/a/b" for "a//b/./". Keeps "..".
+inline std::string normalized_path(const std::string& path) {
   std::string plain;
   for (const char c : "/" + path + "/") {
     if (c == '/' && plain.ends_with("/.")) plain.pop_back();

@@ -15,7 +15,7 @@ namespace es {
 
 // UDP ports of the tunnels between nodes
 constexpr uint16_t kDefaultDataPort = 4789;  // RFC 7348 §5
-constexpr uint16_t kEncryptedPort = 4790;
+constexpr uint16_t kEncryptedPort = 4790;  // WireGuard
 
 // The network of all nodes, and of all tasks that have a network interface of their own. Nodes pass
 // connections to published ports on to tasks there. Tasks cannot reach one another in it.
@@ -25,7 +25,7 @@ struct NetworkSpec {
   std::string name;
   Labels labels;
   bool ingress = false;
-  bool attachable = false;       // for containers that are no tasks; edgeswarm has none
+  bool attachable = false;       // for standalone containers; edgeswarm has none
   std::optional<Subnet> subnet;  // empty: any free one
   // Addresses come from this part of the subnet; empty: from all of it.
   std::optional<Subnet> ip_range = {};
@@ -71,7 +71,7 @@ struct NetworkAddress {
   uint32_t address = 0;
   // The range that it can reach there; 32: only itself, as in the ingress network.
   uint16_t prefix_bits = 32;
-  bool is_internal = false;   // the network has no way out
+  bool is_internal = false;   // the network has no external connectivity
   bool is_encrypted = false;  // packets leave the node only in the encrypted tunnel
   uint64_t ipv6_prefix = 0;   // of the network
 

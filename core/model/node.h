@@ -69,8 +69,7 @@ struct NodeDescription {
   // The kernel can give tasks a network interface of their own, and connect them with other nodes.
   bool task_networks = true;
   bool overlay_networks = true;
-  // With this public key, others send it the packets of encrypted networks. Empty: its kernel has
-  // no WireGuard.
+  // The WireGuard public key, for encrypted networks. Empty: its kernel has no WireGuard.
   std::string tunnel_key;
   bool ipv6_networks = true;  // it uses IPv6, and can give tasks such addresses
   // Published ports that another program of the node uses, such as "8080/tcp".
@@ -78,8 +77,9 @@ struct NodeDescription {
   // The networks that it has routes to, such as "192.168.1.0/24" and "2001:db8::/64".
   std::vector<std::string> connected_ranges;
   std::string data_ip;      // for the traffic of tasks; empty: that of its control port
-  uint64_t trust_mark = 0;  // of the authorities that it has on disk (core/model/cluster.h)
-  // Those of its interfaces. A published port does not keep the address of a client that is a node.
+  uint64_t trust_bundle_hash = 0;  // of its stored CA certificates (core/model/cluster.h)
+  // The addresses of its interfaces. A published port does not keep the address of a client that is
+  // a node.
   std::vector<std::string> own_addresses;
   BoardDescription board;
 
@@ -99,7 +99,7 @@ struct NodeDescription {
                       field(13, "RefusedPorts", &NodeDescription::refused_ports, since(2)),
                       field(14, "ConnectedRanges", &NodeDescription::connected_ranges, since(2)),
                       field(15, "DataPathAddr", &NodeDescription::data_ip, since(4)),
-                      field(16, "TrustMark", &NodeDescription::trust_mark, since(4)),
+                      field(16, "TrustMark", &NodeDescription::trust_bundle_hash, since(4)),
                       field(17, "OwnAddresses", &NodeDescription::own_addresses, since(4)),
                       field(18, "Board", &NodeDescription::board, since(5)));
   }
@@ -123,11 +123,11 @@ struct Node {
   std::optional<ManagerInfo> manager;
   NodeRole certificate_role = NodeRole::kWorker;  // the role in its certificate; follows spec.role
   // The incarnations of the last two starts of its daemon that were admitted
-  // (core/node/doorkeeper.h). 0: none yet.
+  // (core/node/clone_detector.h). 0: none yet.
   uint64_t incarnation = 0;
   uint64_t earlier_incarnation = 0;
   uint32_t feature_level = kFirstFeatureLevel;  // of the version that it runs
-  NetworkAddress network_address;               // its own one in the ingress network
+  NetworkAddress network_address;               // in the ingress network
 
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;

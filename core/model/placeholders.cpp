@@ -174,7 +174,7 @@ Result<std::string> Replacement::field() {
   const std::string key(name.substr(kLabels.size() + 1));
   // Go would look for a field in the label's text.
   if (key.empty() || key.find('.') != std::string::npos) return unknown();
-  if (values_.has_any_label) return std::string();
+  if (values_.allows_any_label) return std::string();
   const auto found = values_.service_labels.find(key);
   if (found == values_.service_labels.end())
     return invalid(shown() + ": the service does not have this label");
@@ -278,7 +278,7 @@ Result<std::string> expand_template(std::string_view text, const PlaceholderValu
 
 Status check_template(std::string_view text) {
   PlaceholderValues values;
-  values.has_any_label = true;
+  values.allows_any_label = true;
   const auto expanded = expand_template(
       text, values, [](std::string_view, const std::string&) { return std::string(); });
   return expanded.ok() ? Status() : expanded.error();

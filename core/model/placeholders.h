@@ -3,15 +3,15 @@
 // '{{.Service.Name}}-{{.Task.Slot}}'`. Each task replaces them with its own values. They are the
 // part of Go's template language that is useful here:
 //
-//   {{.Node.Hostname}}                                 a field, see PlaceholderValues
-//   {{index .Service.Labels "com.example.rack"}}       a label of the service, empty if it has none
-//   {{join "-" .Service.Name .Task.Slot}}              the words after the first, with the first between them
-//   {{"{{"}}  {{- .Task.Slot -}}                       text, and without the white space around it
+//   {{.Node.Hostname}}                            a field, see PlaceholderValues
+//   {{index .Service.Labels "com.example.rack"}}  a label of the service, empty if it has none
+//   {{join "-" .Service.Name .Task.Slot}}         the other arguments, separated by the first
+//   {{"{{"}}  {{- .Task.Slot -}}                  literal text; trimming of white space
 //
 // Docker Swarm replaces them in the same settings: environment, host name, sources and targets of
 // mounts, labels and options of volumes. Secrets and configs that are templates also have
 //
-//   {{secret "target"}}  {{config "target"}}  {{env "NAME"}}   another file or a variable of the task
+//   {{secret "target"}}  {{config "target"}}  {{env "NAME"}}   a file or a variable of the task
 
 #include <cstddef>
 #include <functional>
@@ -24,10 +24,12 @@
 
 namespace es {
 
-// Limits the total size of a container's settings with placeholders, after their replacement.
+// Limits the total size of a container's settings with placeholders, after their replacement, and
+// that of one file. Otherwise, a short template that repeats a long label or file could exhaust the
+// memory of a node.
 constexpr size_t kMaxExpandedBytes = 512 << 10;
 constexpr size_t kMaxExpandedFileBytes = 2 << 20;
-constexpr int kMaxPlaceholderDepth = 8;  // nested parentheses
+constexpr int kMaxPlaceholderDepth = 8;  // nested parentheses; bounds the parser's recursion
 
 struct PlaceholderValues {
   std::string service_id;         // .Service.ID
@@ -40,13 +42,15 @@ struct PlaceholderValues {
   std::string task_id;            // .Task.ID
   std::string task_name;          // .Task.Name: "web.1.<id>"
   std::string task_slot;          // .Task.Slot; the node's id for tasks of a global service
-  bool has_any_label = false;     // the service is not known yet
+  bool allows_any_label = false;     // the service is not known yet; missing labels are empty
 };
 
-// Errors: kInvalid, in one sentence that names the setting and the placeholder.
+// Expands the placeholders in the container's settings. Errors: kInvalid, in one sentence that
+// names the setting and the placeholder.
 Status replace_placeholders(ContainerSpec& container, const PlaceholderValues& values);
 
-// Returns the value of `secret`, `config` or `env` with this argument.
+// Returns the value of `secret`, `config` or `env` with this argument. An error ends the expansion
+// and is returned unchanged.
 using TemplateFunction =
     std::function<Result<std::string>(std::string_view name, const std::string& argument)>;
 
@@ -54,7 +58,7 @@ using TemplateFunction =
 // placeholder; those of `call`.
 Result<std::string> expand_template(std::string_view text, const PlaceholderValues& values,
                                     const TemplateFunction& call);
-// Finds the errors that every task would have.
+// Checks a secret or config for errors that would occur in every task. Errors: kInvalid.
 Status check_template(std::string_view text);
 
 // Returns false if the container or the file does not need `service_labels`.

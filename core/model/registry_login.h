@@ -1,5 +1,5 @@
 #pragma once
-// RegistryLogin: what a user has given to pull private images. The API never returns it.
+// RegistryLogin: a user's credentials for pulling private images. The API never returns them.
 
 #include <string>
 
@@ -8,7 +8,7 @@
 namespace es {
 
 struct RegistryLogin {
-  std::string registry;  // "docker.io", "registry.lan:5000"; no other one gets to see the rest
+  std::string registry;  // "docker.io", "registry.lan:5000"; credentials go only there
   std::string user;
   std::string password;
   std::string identity_token;  // exchanged for a token with OAuth 2

@@ -2,7 +2,7 @@
 // The nodes whose certificates are no longer valid: Cluster::removed_nodes, and the copy that every
 // node keeps (wire::Membership). The list is in the order of removal and has a maximum length. If
 // it is full, the oldest entry is dropped. Then no node knows the dropped node any longer, and its
-// certificate counts as a stranger's.
+// certificate counts as that of an unknown node.
 
 #include <cstddef>
 #include <vector>
@@ -11,7 +11,7 @@
 
 namespace es {
 
-// Every SessionInfo contains the list, with 18 bytes per node.
+// Every SessionInfo contains the list, with 18 bytes per node, so a full list adds 18 KB to each.
 constexpr size_t kMaxRemovedNodes = 1'000;
 
 // Moves a node to the end if it is already in the list.

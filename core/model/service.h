@@ -186,7 +186,7 @@ struct Service {
   bool operator==(const Service&) const = default;
 };
 
-// Each task gets these.
+// The ports in host mode, which each task publishes on its node.
 inline std::vector<PublishedPort> host_ports_of(const ServiceSpec& spec) {
   std::vector<PublishedPort> ports;
   if (spec.endpoint) ports = spec.endpoint->ports;
@@ -197,7 +197,7 @@ inline std::vector<PublishedPort> host_ports_of(const ServiceSpec& spec) {
 inline bool is_in_state(const Service& service, UpdateState update) {
   return service.update_status && service.update_status->state == update;
 }
-inline bool is_update_under_way(const Service& service) {
+inline bool is_update_in_progress(const Service& service) {
   return is_in_state(service, UpdateState::kUpdating) ||
          is_in_state(service, UpdateState::kRollbackStarted);
 }

@@ -40,12 +40,12 @@ std::optional<int> parse_number(std::string_view text, int base) {
 std::optional<int> signal_number(std::string_view name) {
   if (name.empty()) return kTerm;
   if (const auto number = parse_number(name, 0)) return number;
-  if (equal_in_any_case(name.substr(0, 3), "SIG")) name.remove_prefix(3);
+  if (equal_ignoring_case(name.substr(0, 3), "SIG")) name.remove_prefix(3);
   for (const Name& one : kNames) {
-    if (equal_in_any_case(one.text, name)) return one.number;
+    if (equal_ignoring_case(one.text, name)) return one.number;
   }
   constexpr std::string_view kRealTime = "RTMIN";
-  if (!equal_in_any_case(name.substr(0, kRealTime.size()), kRealTime)) return std::nullopt;
+  if (!equal_ignoring_case(name.substr(0, kRealTime.size()), kRealTime)) return std::nullopt;
   name.remove_prefix(kRealTime.size());
   if (name.empty()) return kMinRealTime;
   if (name.starts_with('+')) return parse_number(name.substr(1), kMinRealTime);

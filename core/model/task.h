@@ -96,7 +96,7 @@ inline bool container_runs(const TaskStatus& status) {
          (status.state == TaskState::kStarting && status.container.pid != 0);
 }
 
-// Its node stops it.
+// The health check has failed, so the agent stops the task.
 inline bool is_unhealthy(const TaskStatus& status) {
   return status.container.health == HealthState::kUnhealthy;
 }
@@ -121,7 +121,7 @@ struct Task {
   uint64_t attempt = 0;  // restarts so far in its slot and spec version, without drains
   Duration start_delay;  // with desired state ready: how long to wait before it may run
   std::vector<NetworkAddress> addresses;  // set together with the node
-  std::vector<PublishedPort> host_ports;  // of its node, which it alone uses
+  std::vector<PublishedPort> host_ports;  // published on its node, exclusively
   // Only in assignments, and only if placeholders of the spec read them (core/model/placeholders.h)
   Labels service_labels;
 

@@ -115,7 +115,7 @@ struct TaskSpec {
   bool operator==(const TaskSpec&) const = default;
 };
 
-inline bool is_in(const TaskSpec& spec, std::string_view network) {
+inline bool is_attached_to(const TaskSpec& spec, std::string_view network) {
   for (const NetworkAttachmentConfig& one : spec.networks) {
     if (one.target == network) return true;
   }
@@ -133,7 +133,7 @@ inline std::vector<NetworkId> networks_of(const TaskSpec& spec) {
 
 // The tasks have a network interface of their own, with addresses of the cluster.
 inline bool has_own_network(const TaskSpec& spec) {
-  return !is_in(spec, kHostNetwork) && !is_in(spec, kNoNetwork);
+  return !is_attached_to(spec, kHostNetwork) && !is_attached_to(spec, kNoNetwork);
 }
 
 }  // namespace es

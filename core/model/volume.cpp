@@ -38,7 +38,7 @@ bool Volume::has_flag(const std::string& flag) const {
 
 std::string Volume::flag_value(const std::string& flag) const {
   const std::string flags = option("o");
-  for (const std::string_view one : parts_of(flags, ',')) {
+  for (const std::string_view one : split_nonempty(flags, ',')) {
     if (one.starts_with(flag + "=")) return std::string(one.substr(flag.size() + 1));
   }
   return {};

@@ -1,6 +1,6 @@
 #pragma once
-// Volume: a directory with a name, on one node, that outlives the tasks that mount it. The cluster's
-// log knows nothing of it (docs/decisions/0016).
+// Volume: a directory with a name, on one node, that outlives the tasks that mount it. It is not
+// part of the replicated state (docs/decisions/0016).
 
 #include <cstddef>
 #include <string>
@@ -13,8 +13,7 @@
 namespace es {
 
 constexpr const char* kVolumeDriver = "local";
-// Of a volume that nobody has given a name. `volume prune` removes only these, unless it is told
-// otherwise.
+// Marks an anonymous volume. By default, `volume prune` removes only these.
 constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
 
 struct Volume {
@@ -45,7 +44,8 @@ inline std::string anonymous_volume(TaskId task, size_t number) {
   return task.to_string() + "-" + std::to_string(number);
 }
 
-// Errors: kInvalid, kUnsupported.
+// Validation of user input. Errors: kInvalid; kUnsupported for drivers, types and mount flags that
+// edgeswarm does not implement.
 Status check_volume_name(const std::string& name);
 Status check_volume_driver(const std::string& driver);
 Status check_volume(const Volume& volume);

@@ -18,7 +18,7 @@ state::ObjectId id_of(const state::TaskOfService& made) {
   return state::ObjectId{made.task.id.bits};
 }
 
-bool is_of_task(const state::Action& action) {
+bool is_task_action(const state::Action& action) {
   if (const auto* removal = std::get_if<state::Removal>(&action))
     return removal->kind == state::kKind<Task>;
   return std::holds_alternative<Task>(action) ||
@@ -31,7 +31,7 @@ bool is_of_task(const state::Action& action) {
 Batch::Batch(std::vector<state::Action> actions) {
   for (std::vector<state::Action>& run : state::split(std::move(actions))) {
     for (const state::Action& action : run) {
-      if (is_of_task(action)) continue;
+      if (is_task_action(action)) continue;
       part_of_[std::visit([](const auto& one) { return id_of(one); }, action)] = parts_.size();
     }
     parts_.emplace_back().change.actions = std::move(run);
@@ -44,25 +44,25 @@ state::Change* Batch::next() {
 
 void Batch::proposed() {
   parts_[proposed_++].change.actions = {};
-  has_news_ = true;
+  progressed_ = true;
 }
 
 bool Batch::drop_next(const Error& error) {
   if (ended_ != proposed_) return false;
   parts_[proposed_++] = {{}, error};
   ++ended_;
-  has_news_ = true;
+  progressed_ = true;
   return true;
 }
 
 bool Batch::applied(uint64_t sequence, const std::optional<Error>& refused) {
   if (ended_ == proposed_ || parts_[ended_].change.id.sequence != sequence) return false;
   parts_[ended_++].refused = refused;
-  has_news_ = true;
+  progressed_ = true;
   return true;
 }
 
-std::optional<Status> Batch::fate(const std::vector<state::ObjectId>& objects) const {
+std::optional<Status> Batch::outcome(const std::vector<state::ObjectId>& objects) const {
   size_t first = parts_.size();
   size_t last = 0;
   for (const state::ObjectId& object : objects) {
@@ -72,12 +72,12 @@ std::optional<Status> Batch::fate(const std::vector<state::ObjectId>& objects) c
     last = std::max(last, part->second + 1);
   }
   if (last == 0) {
-    if (!is_over()) return std::nullopt;
+    if (!is_finished()) return std::nullopt;
     first = 0;
     last = parts_.size();
   }
-  const size_t settled = ES_PLANTED(answered_when_proposed) ? proposed_ : ended_;
-  if (settled < last) return std::nullopt;
+  const size_t finished = ES_PLANTED(answered_when_proposed) ? proposed_ : ended_;
+  if (finished < last) return std::nullopt;
   for (size_t i = first; i < last; ++i) {
     if (parts_[i].refused && !ES_PLANTED(refused_part_acknowledged)) {
       return Status(*parts_[i].refused);

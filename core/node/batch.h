@@ -23,7 +23,7 @@ class Batch {
   // Returns true if there is nothing to write to the log. Results that depend only on the tables
   // are valid after confirm(), which says that these tables are the newest.
   bool is_empty() const { return parts_.empty(); }
-  void confirm() { confirmed_ = has_news_ = true; }
+  void confirm() { confirmed_ = progressed_ = true; }
 
   // Returns the next part to propose, or null if all are proposed. The proposer sets its id and
   // time. It keeps its actions until proposed().
@@ -38,14 +38,15 @@ class Batch {
   bool applied(uint64_t sequence, const std::optional<Error>& refused);
 
   // Returns true if every part was applied, refused or dropped. An empty batch must be confirmed.
-  bool is_over() const { return ended_ == parts_.size() && (!is_empty() || confirmed_); }
+  bool is_finished() const { return ended_ == parts_.size() && (!is_empty() || confirmed_); }
 
   // Returns the result of work that wrote these objects: nothing while one of their parts is open,
   // otherwise the first error of these parts. Work that wrote nothing depends on all parts, because
   // it saw the whole draft.
-  std::optional<Status> fate(const std::vector<state::ObjectId>& objects) const;
-  // Returns true if the batch has made progress since the last call; otherwise no fate has changed.
-  bool take_news() { return std::exchange(has_news_, false); }
+  std::optional<Status> outcome(const std::vector<state::ObjectId>& objects) const;
+  // Returns true if the batch has made progress since the last call; otherwise no outcome has
+  // changed.
+  bool take_progress() { return std::exchange(progressed_, false); }
 
  private:
   struct Part {
@@ -60,7 +61,7 @@ class Batch {
   size_t ended_ = 0;
   std::map<state::ObjectId, size_t> part_of_;  // all objects except tasks
   bool confirmed_ = false;
-  bool has_news_ = false;
+  bool progressed_ = false;
 };
 
 }  // namespace es::node

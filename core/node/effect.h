@@ -1,6 +1,6 @@
 #pragma once
-// Effect: an action that a node requests. Effects are carried out in order. If an action takes
-// time, its result comes back as an event.
+// Effect: an action that a node requests. Effects are executed in order. If an action takes time,
+// its result comes back as an event.
 
 #include <cstdint>
 #include <string>
@@ -24,9 +24,10 @@ struct SendMessage {
   NodeId to;
   SocketAddress address;  // empty: the last known address
   Message message;
-  bool everywhere = false;  // over all connections with the node, not only the best one
+  bool on_all_connections = false;  // over all connections with the node, not only the best one
 };
-struct AnswerStranger {
+// Replies on the connection of an UnauthenticatedMessage.
+struct ReplyToJoiner {
   uint64_t connection = 0;
   Message message;
 };
@@ -38,22 +39,24 @@ struct SendSync {
   SocketAddress to;
   std::string bytes;
 };
-// Answered by Persisted.
+// Result: Persisted.
 struct Persist {
   uint64_t id = 0;
   ports::Batch batch;
 };
-// Check whether a failed disk works again. Answered by StoreReopened.
+// Check whether a failed disk works again. Result: StoreReopened.
 struct ReopenStore {};
-struct AnswerCommand {
+// The result of a ClientCommand.
+struct CompleteCommand {
   uint64_t request = 0;
-  Result<orchestrator::CommandAnswer> outcome;
+  Result<orchestrator::CommandResult> outcome;
 };
-struct AnswerRead {
+// The result of a ClientRead.
+struct CompleteRead {
   uint64_t request = 0;
   Status status;
 };
-// Answered by CertificateSigned.
+// Result: CertificateSigned.
 struct SignCertificate {
   uint64_t request = 0;
   std::string signing_request;
@@ -61,14 +64,14 @@ struct SignCertificate {
   identity::CertificateDates dates;
   RootCa root_ca;
 };
-// Answered by SigningRequestMade.
+// Result: SigningRequestMade.
 struct MakeSigningRequest {};
 // Present this certificate from now on. It must be readable, and match this node, the key of the
-// last signing request, and `role`. Answered by CertificateInstalled.
+// last signing request, and `role`. Result: CertificateInstalled.
 struct InstallCertificate {
   NodeRole role = NodeRole::kWorker;
   std::string certificate;
-  std::vector<std::string> authorities;  // as in CertificateReply
+  std::vector<std::string> ca_certificates;  // as in CertificateReply
 };
 // Close all connections with the node, and accept none from it.
 struct Disconnect {
@@ -88,8 +91,8 @@ struct Log {
 };
 
 // Ask the LAN where the cluster's managers are. Verified managers come back in ManagersFound.
-struct SeekManagers {};
-// Draw unpredictable bytes for a key. Answered by SecretDrawn.
+struct DiscoverManagers {};
+// Draw unpredictable bytes for a key. Result: SecretDrawn.
 struct DrawSecret {
   size_t bytes = 0;
 };
@@ -98,12 +101,12 @@ struct DrawSecret {
 struct CloseTransport {};
 
 using Effect =
-    std::variant<SendMessage, AnswerStranger, SendDatagram, SendSync, Persist, AnswerCommand,
-                 AnswerRead, SignCertificate, MakeSigningRequest, InstallCertificate, Disconnect,
+    std::variant<SendMessage, ReplyToJoiner, SendDatagram, SendSync, Persist, CompleteCommand,
+                 CompleteRead, SignCertificate, MakeSigningRequest, InstallCertificate, Disconnect,
                  UseGossipKeys, ForgetCluster, Log, agent::UpdateNetwork, agent::MarkNode,
-                 agent::MountImage, agent::GiveUpImage, agent::UnmountImage, agent::StartContainer,
+                 agent::MountImage, agent::CancelImagePull, agent::UnmountImage, agent::StartContainer,
                  agent::StopContainer, agent::RemoveContainer, agent::ProbeContainer,
-                 agent::AnnounceHealth, ReopenStore, SeekManagers, DrawSecret, CloseTransport>;
+                 agent::AnnounceHealth, ReopenStore, DiscoverManagers, DrawSecret, CloseTransport>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.
@@ -111,8 +114,8 @@ struct Effects {
   std::vector<Effect> list;
   // Changes of this manager's tables, for watchers
   std::vector<state::Event> changes;
-  // The beliefs about the nodes changed, or the leader, or this node is no longer a manager
-  bool beliefs_changed = false;
+  // The node statuses changed, or the leader, or this node is no longer a manager
+  bool node_statuses_changed = false;
   Instant wake_at = kNever;  // call step(Tick) then, if no event comes earlier
 
   Effects();

@@ -25,13 +25,13 @@ struct PeerMessage {
   SocketAddress address;  // the sender's address
   Message message;
 };
-// A member sent a message that it may not send (LocalNode::may_say). The message was not read.
+// A member sent a message that it may not send (LocalNode::authorize). The message was not read.
 struct PeerRefused {
   PeerIdentity from;
 };
 // A peer without a certificate sent a message. Only a JoinRequest is accepted.
-struct StrangerMessage {
-  uint64_t connection = 0;  // for the answer
+struct UnauthenticatedMessage {
+  uint64_t connection = 0;  // for ReplyToJoiner
   std::string remote_ip;
   Message message;
 };
@@ -40,7 +40,8 @@ struct PeerLost {
   NodeId node;
 };
 
-// The bulk channel to a peer broke. Messages on it may be lost, but the peer may still be well.
+// The bulk channel to a peer broke. Messages on it may be lost, but the peer may still be
+// reachable.
 struct BulkLost {
   NodeId node;
 };
@@ -64,7 +65,7 @@ struct GossipSync {
 };
 
 // A Persist effect is done. Completions come in order. After kLimit, the node writes the same data
-// again; any other error is final.
+// again; any other error is final until StoreReopened.
 struct Persisted {
   uint64_t id = 0;
   Status status;
@@ -93,7 +94,7 @@ struct ClientCommand {
   uint64_t request = 0;
   orchestrator::Command command;
 };
-// A client wants to read. It is answered when the local tables contain all writes that were
+// A client wants to read. The read completes when the local tables contain all writes that were
 // acknowledged before.
 struct ClientRead {
   uint64_t request = 0;
@@ -103,11 +104,11 @@ struct CertificateSigned {
   uint64_t request = 0;
   Result<std::string> certificate;  // DER
 };
-// The answer to MakeSigningRequest.
+// The result of MakeSigningRequest.
 struct SigningRequestMade {
   std::string signing_request;  // DER
 };
-// The answer to InstallCertificate. After an error, the node keeps its old certificate.
+// The result of InstallCertificate. After an error, the node keeps its old certificate.
 struct CertificateInstalled {
   Status status;
 };
@@ -118,7 +119,7 @@ struct DescriptionChanged {
   NodeDescription description;
 };
 struct LeaveRequested {};
-// Members with a manager's certificate answered at these addresses.
+// Members with a manager's certificate replied at these addresses.
 struct ManagersFound {
   std::vector<wire::ManagerAddress> managers;
 };
@@ -126,6 +127,7 @@ struct ManagersFound {
 struct AddressChanged {
   SocketAddress address;
 };
+// The result of DrawSecret.
 struct SecretDrawn {
   std::string secret;
 };
@@ -133,7 +135,7 @@ struct SecretDrawn {
 struct Tick {};
 
 using EventBody =
-    std::variant<PeerMessage, StrangerMessage, PeerLost, GossipDatagram, GossipSync, Persisted,
+    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, Persisted,
                  TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
                  SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested,
                  Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,

@@ -12,7 +12,7 @@ namespace es::node {
 
 namespace {
 
-// The other managers become workers. This node gets a new raft id, so that late messages of the old
+// The other managers become workers. This node gets a new Raft ID, so that late messages of the old
 // group do not fit it.
 state::Change only_manager(const state::Tables& tables, NodeId self, const SocketAddress& address,
                            WallTime wall) {
@@ -68,7 +68,7 @@ Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
   membership->managers = {{self->id, self->manager->raft_id, self->address}};
   membership->gossip_keys = tables.cluster()->gossip_keys;
   ports::Batch batch = Replica::only_member_batch(membership->raft_id, tables, loaded);
-  batch.facts[kMembershipFact] = wire::encode(*membership);
+  batch.records[kMembershipRecord] = wire::encode(*membership);
   return batch;
 }
 

@@ -2,9 +2,10 @@
 // GossipKeys: decides when to replace the gossip keys, like SwarmKit's key manager. A rotation has
 // three steps: introduce a new key, which all nodes accept but do not use yet; encrypt with the new
 // key; drop the old key. Each step is a log entry, so a new leader can continue the rotation.
-// Between the steps, the leader waits for kKeySpread. By then, all nodes with a session have the
-// new keys, so no node loses contact. Nodes receive keys only through their session, which a
-// removed node no longer has. Therefore, its keys are useless 2 × kKeySpread after its removal.
+// Between the steps, the leader waits for kKeyPropagationDelay. By then, all nodes with a session
+// have the new keys, so no node loses contact. Nodes receive keys only through their session, which
+// a removed node no longer has. Therefore, its keys are useless 2 × kKeyPropagationDelay after its
+// removal.
 
 #include <optional>
 #include <string>
@@ -17,10 +18,12 @@
 namespace es::node {
 
 constexpr size_t kGossipKeyBytes = 16;
-constexpr Duration kKeySpread = kSessionCheck + kSessionAnswer + seconds(2);
+// Time between the steps of a rotation. Must exceed a session check and its timeout, so that a node
+// that missed the new keys has opened a new session by then.
+constexpr Duration kKeyPropagationDelay = kSessionCheckInterval + kSessionReplyTimeout + seconds(2);
 // In this time, 512 nodes seal fewer than 2^32 datagrams, the limit for random nonces (NIST SP
 // 800-38D §8.3).
-constexpr Duration kKeyAge = hours(7 * 24);
+constexpr Duration kKeyRotationInterval = hours(7 * 24);
 
 class GossipKeys {
  public:
@@ -29,7 +32,7 @@ class GossipKeys {
 
   // Takes the next step if it is due. Returns true if it changed `cluster`. Requests a secret if it
   // needs one.
-  bool work(Step& step, Cluster& cluster);
+  bool advance(Step& step, Cluster& cluster);
   void secret_drawn(Instant now, std::string secret);
   Instant next_deadline() const { return next_step_; }
   // A node that knows the keys was removed. The next rotation starts now, or when the current one

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/planted_bug.h"
-#include "core/node/authority_rotation.h"
+#include "core/node/ca_rotation.h"
 #include "core/node/versions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/state/bounds.h"
@@ -19,7 +19,7 @@ Leader::Leader(Step& step, Replica& replica, NodeLiveness liveness, uint16_t gos
       liveness_(std::move(liveness)),
       gossip_port_(gossip_port),
       gossip_keys_(step.now, step.wall, *replica.tables().cluster()) {
-  say_hello(step);
+  send_hellos(step);
 }
 
 void Leader::command(Step& step, NodeId from, CommandRequest request) {
@@ -34,44 +34,44 @@ void Leader::command(Step& step, NodeId from, CommandRequest request) {
 
 bool Leader::report(Step& step, NodeId from, const wire::StatusReport& report) {
   if (!dispatcher_.is_current(from, report.session)) return false;
-  liveness_.heard(step.now, from);
+  liveness_.record_contact(step.now, from);
   // An acknowledgement also covers all earlier reports.
   if (!dispatcher_.received_report(from, report.sequence)) {
     step.send(from, {}, dispatcher_.state(step.now, from, {report.session, report.sequence}));
     return true;
   }
-  Report heard{report.session, report.sequence, {}};
+  Report received{report.session, report.sequence, {}};
   for (const wire::TaskObservation& seen : report.observations) {
     // Deleted in the meantime, or not a task of this node.
     const auto task = replica_.tables().task(seen.task);
     if (!task || task->node_id != from) continue;
-    TaskStatus& status = heard.seen[seen.task];
+    TaskStatus& status = received.seen[seen.task];
     status = seen.status;
     for (std::string* text : {&status.message, &status.err, &status.container.container_id}) {
       if (text->size() > kMaxObservedTextBytes) text->resize(kMaxObservedTextBytes);
     }
   }
-  take_report(from, std::move(heard));
+  queue_report(from, std::move(received));
   return true;
 }
 
-bool Leader::assignments_arrived(Step& step, NodeId from, const wire::AssignmentsAck& ack) {
+bool Leader::assignments_acknowledged(Step& step, NodeId from, const wire::AssignmentsAck& ack) {
   if (!dispatcher_.is_current(from, ack.session)) return false;
-  liveness_.heard(step.now, from);
+  liveness_.record_contact(step.now, from);
   dispatcher_.acknowledged(step.now, from, ack.sequence);
   return true;
 }
 
 void Leader::bulk_lost(Step& step, NodeId node) {
-  if (dispatcher_.lost(node)) step.send(node, {}, dispatcher_.state(step.now, node, {}));
+  if (dispatcher_.on_connection_lost(node)) step.send(node, {}, dispatcher_.state(step.now, node, {}));
 }
 
 bool Leader::session_check(Step& step, NodeId from, NodeRole certificate,
                            const wire::SessionCheck& check) {
-  // An answer for another session makes the agent open a new one.
+  // A reply for another session makes the agent open a new one.
   const bool current = dispatcher_.is_current(from, check.session);
   if (current) {
-    liveness_.heard(step.now, from);
+    liveness_.record_contact(step.now, from);
     dispatcher_.acknowledged(step.now, from, check.assignment_sequence);
   }
   step.send(from, {}, current ? dispatcher_.state(step.now, from, check) : wire::SessionState{});
@@ -94,31 +94,31 @@ void Leader::leaving(NodeId from, const Leaving& message) {
     never_started_.insert(from);
     dirty_ = true;
   }
-  liveness_.said_goodbye(from);
+  liveness_.record_leave(from);
 }
 
-void Leader::judge_nodes(Step& step) {
+void Leader::update_liveness(Step& step) {
   liveness_.set_heartbeat(replica_.tables().cluster()->spec.heartbeat);
   if (liveness_.refresh(step.now)) {
     dirty_ = true;
-    hello_pause_ = kMinHelloPause;
-    next_hello_ = earlier(next_hello_, step.now + hello_pause_);
+    hello_backoff_ = kMinHelloBackoff;
+    next_hello_ = earlier(next_hello_, step.now + hello_backoff_);
   }
-  if (liveness_.take_news_of_beliefs()) {
-    beliefs_dirty_ = true;
-    step.out.beliefs_changed = true;
+  if (liveness_.take_statuses_changed()) {
+    statuses_dirty_ = true;
+    step.out.node_statuses_changed = true;
   }
   for (const NodeId id : liveness_.take_unconfirmed()) {
     const auto node = replica_.tables().node(id);
     if (node)
       step.log("node " + node->description.hostname + " (" + id.to_string() +
-               "): " + to_sentence(wire::LivenessDoubt::kGossipSilent, gossip_port_));
+               "): " + reason_text(wire::NodeStatusReason::kGossipSilent, gossip_port_));
   }
 }
 
 // The tables do not have those fields of the nodes' descriptions that are new in this feature
 // level.
-void Leader::register_again(Step& step) {
+void Leader::force_reregistration(Step& step) {
   for (const auto& [node, session] : dispatcher_.sessions()) {
     dispatcher_.close(node);
     step.send(node, {}, wire::SessionState{});
@@ -127,12 +127,12 @@ void Leader::register_again(Step& step) {
 
 void Leader::applied(Step& step, const ReplicaOutput& output) {
   // There may be room now for tasks that were held back
-  if (told_full_ && !output.events.empty()) loop_.review();
+  if (task_limit_logged_ && !output.events.empty()) loop_.resync();
   for (const state::Event& event : output.events) {
     dirty_ = true;
-    loop_.notice(event);
-    scheduler_.notice(event);
-    dispatcher_.notice(event);
+    loop_.on_event(event);
+    scheduler_.on_event(event);
+    dispatcher_.on_event(event);
     const auto* node = std::get_if<state::Altered<Node>>(&event);
     // Sessions are told of managers, keys and removed nodes.
     infos_dirty_ = infos_dirty_ || std::holds_alternative<state::Altered<Cluster>>(event) ||
@@ -141,7 +141,7 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
     const auto* cluster = std::get_if<state::Altered<Cluster>>(&event);
     if (cluster != nullptr && cluster->before && cluster->after &&
         cluster->before->feature_level < cluster->after->feature_level)
-      register_again(step);
+      force_reregistration(step);
     if (node != nullptr && !node->removed()) liveness_.admit(step.now, node->after->id);
     if (node != nullptr && node->removed()) {
       liveness_.forget(node->before->id);
@@ -149,7 +149,7 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
       sent_infos_.erase(node->before->id);
       held_registrations_.erase(node->before->id);
       never_started_.erase(node->before->id);
-      for (Allowance* one : {&certificates_, &registrations_allowed_, &sessions_, &rewordings_})
+      for (RateLimiter* one : {&certificate_limiter_, &registration_limiter_, &session_limiter_, &status_message_limiter_})
         one->forget(node->before->id);
       dispatcher_.close(node->before->id);
       step.send(node->before->id, node->before->address, Removed{});
@@ -161,7 +161,7 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
       continue;
     if (entry.refused) {
       step.log("a change was refused: " + entry.refused->message);
-      refused(step.now);
+      on_part_refused(step.now);
     }
   }
   for (const raft::ReadResult& read : output.reads) {
@@ -173,13 +173,13 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
 }
 
 // A batch starts only if the log has room for it, so that accepted work can also be written.
-bool Leader::may_begin() const { return !batch_ && pause_ends_ == kNever && replica_.has_room(); }
+bool Leader::can_begin_batch() const { return !batch_ && delayed_until_ == kNever && replica_.has_room(); }
 
-void Leader::refused(Instant now) {
+void Leader::on_part_refused(Instant now) {
   dirty_ = true;
-  loop_.review();
-  scheduler_.review();
-  pause_ends_ = now + kRefusalPause;
+  loop_.resync();
+  scheduler_.resync();
+  delayed_until_ = now + kRefusalDelay;
 }
 
 bool Leader::has_work(Instant now) const {
@@ -189,16 +189,16 @@ bool Leader::has_work(Instant now) const {
 }
 
 void Leader::advance(Step& step) {
-  judge_nodes(step);
-  say_hello(step);
-  say_history(step);
-  watch_peers(step.now);
-  // A committed change of raft's members changes no table, but appoint_managers() and the next
+  update_liveness(step);
+  send_hellos(step);
+  send_state_hash(step);
+  track_peer_activity(step.now);
+  // A committed change of Raft's members changes no table, but appoint_managers() and the next
   // change wait for it.
   if (std::exchange(members_changing_, replica_.raft().change_pending()) && !members_changing_)
     dirty_ = true;
-  if (step.now >= pause_ends_) pause_ends_ = kNever;
-  if (may_begin() && has_work(step.now)) begin_batch(step);
+  if (step.now >= delayed_until_) delayed_until_ = kNever;
+  if (can_begin_batch() && has_work(step.now)) begin_batch(step);
   if (batch_) {
     propose_parts(step);
     confirm_batch(step);
@@ -212,14 +212,14 @@ void Leader::advance(Step& step) {
 
 void Leader::begin_batch(Step& step) {
   state::Draft draft(replica_.tables());
-  work_reports(step, draft);
-  work_registrations(step, draft);
-  work_departures(draft);
-  work_tickets(step, draft);
-  work_seen_roles(draft);
-  work_commands(step, draft);
+  process_reports(step, draft);
+  process_registrations(step, draft);
+  process_departures(draft);
+  process_tickets(step, draft);
+  process_seen_roles(draft);
+  process_commands(step, draft);
   remove_never_started(step, draft);
-  work_gossip_keys(step, draft);
+  process_gossip_keys(step, draft);
   advance_rotation(draft);
   appoint_managers(draft);
   raise_feature_level(draft, replica_.feature_level());
@@ -231,7 +231,7 @@ void Leader::begin_batch(Step& step) {
   }
   std::vector<state::Action> actions = draft.take_actions();
   hold_back_surplus_tasks(step, actions);
-  if (!actions.empty() || !answers_.empty()) batch_.emplace(std::move(actions));
+  if (!actions.empty() || !pending_replies_.empty()) batch_.emplace(std::move(actions));
 }
 
 // If the tables are full, new tasks wait until others are removed. The control loop creates them
@@ -239,7 +239,7 @@ void Leader::begin_batch(Step& step) {
 void Leader::hold_back_surplus_tasks(Step& step, std::vector<state::Action>& actions) {
   const auto& rows = replica_.tables().rows<Task>();
   if (rows.size() + actions.size() <= state::kMaxRows) {
-    told_full_ = false;
+    task_limit_logged_ = false;
     return;
   }
   size_t room = state::kMaxRows - std::min(state::kMaxRows, rows.size());
@@ -252,14 +252,14 @@ void Leader::hold_back_surplus_tasks(Step& step, std::vector<state::Action>& act
     --room;
     return false;
   });
-  if (held_back > 0 && !std::exchange(told_full_, true)) {
+  if (held_back > 0 && !std::exchange(task_limit_logged_, true)) {
     step.log("the cluster has reached its limit of tasks (" + std::to_string(rows.size()) +
              ", with history); " + std::to_string(held_back) +
              " more wait until others are removed");
   }
 }
 
-// If there is no room, or leadership is being handed over, which may fail, the next step tries
+// If there is no room, or leadership is being transferred, which may fail, the next step tries
 // again.
 void Leader::propose_parts(Step& step) {
   while (state::Change* change = batch_->next()) {
@@ -275,14 +275,14 @@ void Leader::propose_parts(Step& step) {
     }
     if (proposed.error().code != Errc::kInvalid || !batch_->drop_next(proposed.error())) return;
     step.log("dropped a change: " + proposed.error().message);
-    refused(step.now);
+    on_part_refused(step.now);
   }
 }
 
-// Answers that needed no write are true if this node still leads. A quorum is asked once for all of
+// Results that needed no write are true if this node still leads. A quorum is asked once for all of
 // them (thesis §6.4).
 void Leader::confirm_batch(Step& step) {
-  if (confirmation_ || !batch_->is_empty() || batch_->is_over()) return;
+  if (confirmation_ || !batch_->is_empty() || batch_->is_finished()) return;
   if (ES_PLANTED(no_op_answered_without_quorum)) return batch_->confirm();
   const uint64_t context = step.prng.next();
   if (replica_.raft().read(context).ok()) confirmation_ = context;
@@ -296,9 +296,9 @@ void Leader::dispatch(Step& step) {
 }
 
 Instant Leader::next_deadline() const {
-  Instant next = earlier(earlier(liveness_.next_deadline(), next_hello_), pause_ends_);
-  if (history_said_at_ != replica_.tables().index()) next = earlier(next, next_history_);
-  return may_begin() ? earlier(earlier(loop_deadline_, held_until_),
+  Instant next = earlier(earlier(liveness_.next_deadline(), next_hello_), delayed_until_);
+  if (state_hash_sent_index_ != replica_.tables().index()) next = earlier(next, next_state_hash_);
+  return can_begin_batch() ? earlier(earlier(loop_deadline_, held_until_),
                                earlier(gossip_keys_.next_deadline(), next))
                      : next;
 }

@@ -9,9 +9,9 @@ bool LeaderLink::hinted(Instant now, uint64_t term, const wire::ManagerAddress& 
   if (leader.node.empty() || (session_ != 0 && term <= this->term())) return false;
   if (hint_ && hint_->node == leader.node) return false;
   hint_ = leader;
-  hint_asks_ = 0;
-  next_ask_ = std::max(now, hint_asked_ + kHintPause);
-  retry_ = kRegisterRetry;
+  hint_attempts_ = 0;
+  next_ask_ = std::max(now, hint_asked_ + kHintInterval);
+  backoff_ = kMinRegisterBackoff;
   return true;
 }
 
@@ -27,28 +27,28 @@ bool LeaderLink::opened(Instant now, uint64_t session, const wire::ManagerAddres
   if (session == last_session_) return false;
   if (last_session_ != 0 && session > last_session_ && (session >> 32) - term() > kMaxTermsMissed)
     return false;
-  const bool waited_long = session_ == 0 && now - closed_at_ >= kTermPatience;
-  if (last_session_ != 0 && is_older(session, from.node) && !waited_long) return false;
+  const bool accepts_older = session_ == 0 && now - closed_at_ >= kOlderTermTimeout;
+  if (last_session_ != 0 && is_older(session, from.node) && !accepts_older) return false;
   leader_ = from;
   term_leader_ = from.node;
   session_ = session;
   last_session_ = session;
   hint_.reset();
-  retry_ = kRegisterRetry;
-  next_check_ = now + kSessionCheck;
-  answer_due_ = kNever;
+  backoff_ = kMinRegisterBackoff;
+  next_check_ = now + kSessionCheckInterval;
+  reply_deadline_ = kNever;
   return true;
 }
 
 bool LeaderLink::check_due(Instant now) {
   if (session_ == 0 || now + kTimerSlack < next_check_) return false;
-  next_check_ = now + kSessionCheck;
-  answer_due_ = earlier(answer_due_, now + kSessionAnswer);
+  next_check_ = now + kSessionCheckInterval;
+  reply_deadline_ = earlier(reply_deadline_, now + kSessionReplyTimeout);
   return true;
 }
 
-bool LeaderLink::silent(Instant now) {
-  if (session_ == 0 || now < answer_due_) return false;
+bool LeaderLink::close_if_timed_out(Instant now) {
+  if (session_ == 0 || now < reply_deadline_) return false;
   close(now);
   leader_.reset();
   next_ask_ = now;
@@ -62,7 +62,7 @@ bool LeaderLink::lost(Instant now, NodeId node) {
   const bool was_open = session_ != 0;
   close(now);
   // Not at once: the other managers are still electing a leader, which will send a hello.
-  next_ask_ = now + kRegisterRetry;
+  next_ask_ = now + kMinRegisterBackoff;
   return was_open;
 }
 
@@ -73,18 +73,18 @@ void LeaderLink::reopen(Instant now) {
 
 std::optional<wire::ManagerAddress> LeaderLink::next_to_ask(Instant now) {
   if ((session_ != 0 && !hint_) || now < next_ask_) return std::nullopt;
-  next_ask_ = now + retry_;
-  retry_ = std::min(retry_ * 2, kMaxRegisterRetry);
+  next_ask_ = now + backoff_;
+  backoff_ = std::min(backoff_ * 2, kMaxRegisterBackoff);
   if (hint_) {
     const wire::ManagerAddress asked = *hint_;
     hint_asked_ = now;
-    if (++hint_asks_ == kHintAsks) hint_.reset();
+    if (++hint_attempts_ == kMaxHintAttempts) hint_.reset();
     return asked;
   }
   if (leader_) {
     const wire::ManagerAddress asked = *leader_;
-    // It does not answer, so ask the others from now on
-    if (retry_ > kRegisterRetry * 4) leader_.reset();
+    // It does not reply, so ask the others from now on
+    if (backoff_ > kMinRegisterBackoff * 4) leader_.reset();
     return asked;
   }
   if (managers_.empty()) return std::nullopt;

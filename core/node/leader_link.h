@@ -11,22 +11,27 @@
 
 namespace es::node {
 
-// Without a session, the agent asks the next manager after this time.
-constexpr Duration kRegisterRetry = milliseconds(500);
-// Longest pause if no manager answers. Asking more often does not help a cluster without a quorum.
-constexpr Duration kMaxRegisterRetry = seconds(4);
+// Without a session, the agent asks the next manager after this time. By then, the other managers
+// have usually replaced a leader whose connections broke.
+constexpr Duration kMinRegisterBackoff = milliseconds(500);
+// Upper limit of the backoff if no manager replies. Asking more often does not help a cluster
+// without a quorum.
+constexpr Duration kMaxRegisterBackoff = seconds(4);
 
-// How often an agent checks that its session is intact, and how long the leader may take to answer.
-constexpr Duration kSessionCheck = seconds(5);
-constexpr Duration kSessionAnswer = seconds(3);
+// How often an agent checks that its session is intact, and how long the leader may take to reply.
+// The interval sets the idle traffic of each node. Their sum is kSessionLateTimeout, which bounds
+// failure detection without gossip.
+constexpr Duration kSessionCheckInterval = seconds(5);
+constexpr Duration kSessionReplyTimeout = seconds(3);
 // Routine work is done this much early if the node is awake anyway, as it is for each probe. Waking
-// up is most of what an idle node costs.
+// up is most of what an idle node costs. Must exceed the time between two probes, and stay well
+// below kSessionCheckInterval.
 constexpr Duration kTimerSlack = milliseconds(800);
 
-// How often a hint is followed before it is dropped, and the pause before the next hint is
-// followed: two managers may name each other for a while.
-constexpr int kHintAsks = 5;
-constexpr Duration kHintPause = milliseconds(100);
+// How often a hint is followed before it is dropped, and the minimum interval before the next hint
+// is followed: two managers may name each other for a while.
+constexpr int kMaxHintAttempts = 5;
+constexpr Duration kHintInterval = milliseconds(100);
 
 // How many terms a node can miss. Each election raises the term and takes half a second, so this
 // many take three months.
@@ -37,8 +42,8 @@ static_assert(kMaxTermsMissed > raft::kMaxTermJump);
 // restored from older copies of their disks, or one of them as a new cluster, so their terms are
 // lower than the one that this node remembers. An old leader that does not know yet that its term
 // has ended steps down within an election timeout of its next request. Until then, it only assigns
-// what was already decided.
-constexpr Duration kTermPatience = seconds(8);
+// what was already decided. Must exceed that election timeout by far (docs/decisions/0006).
+constexpr Duration kOlderTermTimeout = seconds(8);
 
 class LeaderLink {
  public:
@@ -56,27 +61,28 @@ class LeaderLink {
   // that the cluster cannot have reached since the last session. Also returns false for a session
   // that was closed: its report numbers would start with 1 again, and a late acknowledgement could
   // be mistaken for that of a lost report. The first session after a start is always accepted.
-  // After kTermPatience, only the last session itself and a term out of reach are refused.
+  // After kOlderTermTimeout, only the last session itself and a term out of reach are refused.
   bool opened(Instant now, uint64_t session, const wire::ManagerAddress& from);
   // The connection with this node broke, or the node is dead. Returns true if it had the session.
   bool lost(Instant now, NodeId node);
   // Something is missing in the session, so it must be opened again.
   void reopen(Instant now);
 
-  // There is reason to doubt the session.
+  // Schedules a session check at once, because the session may be broken.
   void check_now(Instant now) { next_check_ = earlier(next_check_, now); }
-  // Returns true if it is time to check the session. answered() must follow within kSessionAnswer.
+  // Returns true if it is time to check the session. reply_received() must follow within
+  // kSessionReplyTimeout.
   bool check_due(Instant now);
-  void answered() { answer_due_ = kNever; }
-  // Returns true if the leader did not answer in time. The session is closed then.
-  bool silent(Instant now);
+  void reply_received() { reply_deadline_ = kNever; }
+  // Returns true if the leader did not reply in time. The session is closed then.
+  bool close_if_timed_out(Instant now);
 
   // Returns the manager to ask now, at most one per call. While a session is open, only a hint is
   // followed.
   std::optional<wire::ManagerAddress> next_to_ask(Instant now);
   Instant next_deadline() const {
     if (session_ == 0) return next_ask_;
-    return earlier(hint_ ? next_ask_ : kNever, earlier(next_check_, answer_due_));
+    return earlier(hint_ ? next_ask_ : kNever, earlier(next_check_, reply_deadline_));
   }
 
   uint64_t session() const { return session_; }
@@ -94,15 +100,15 @@ class LeaderLink {
   NodeId term_leader_;  // the leader that opened the last session
   // Asked even while a session is open, because there may be a newer leader
   std::optional<wire::ManagerAddress> hint_;
-  int hint_asks_ = 0;
-  Instant hint_asked_ = Instant{} - kHintPause;
+  int hint_attempts_ = 0;
+  Instant hint_asked_ = Instant{} - kHintInterval;
   uint64_t session_ = 0;
   uint64_t last_session_ = 0;  // the last session that was open; 0: there was none
   Instant closed_at_{0};       // when the last session was closed
   Instant next_ask_{0};
-  Duration retry_ = kRegisterRetry;
+  Duration backoff_ = kMinRegisterBackoff;
   Instant next_check_ = kNever;
-  Instant answer_due_ = kNever;
+  Instant reply_deadline_ = kNever;
 };
 
 }  // namespace es::node

@@ -1,4 +1,4 @@
-// Members of raft: the tables say which nodes should be managers, and the leader changes the
+// Members of Raft: the tables say which nodes should be managers, and the leader changes the
 // configuration accordingly, one change at a time (thesis §4.1). A new manager starts as a learner
 // and is promoted when it has caught up (thesis §4.2.1), so that it never delays a commit while it
 // copies the log.
@@ -13,23 +13,23 @@ namespace es::node {
 
 // The node needs its certificate first: a member that the others refuse to talk to would only
 // weaken the quorum.
-bool Leader::wants_in(const Node& node) const {
+bool Leader::should_be_member(const Node& node) const {
   return node.manager && node.spec.role == NodeRole::kManager &&
          node.certificate_role == NodeRole::kManager;
 }
 
-// Gives a raft id to each node that should be a manager. A demoted node loses its id after raft has
+// Gives a Raft ID to each node that should be a manager. A demoted node loses its id after Raft has
 // removed it.
 void Leader::appoint_managers(state::Draft& draft) const {
   for (const auto& known : draft.managers()) {
-    const bool shall_be = known->spec.role == NodeRole::kManager;
-    if (shall_be && !known->manager) {
+    const bool is_wanted = known->spec.role == NodeRole::kManager;
+    if (is_wanted && !known->manager) {
       Cluster cluster = *draft.cluster();
       Node node = *known;
       node.manager = ManagerInfo{cluster.next_raft_id++};
       draft.put(std::move(cluster));
       draft.put(std::move(node));
-    } else if (!shall_be && known->manager &&
+    } else if (!is_wanted && known->manager &&
                !raft::is_member(replica_.raft().config(), known->manager->raft_id) &&
                !replica_.raft().change_pending()) {
       Node node = *known;
@@ -39,28 +39,28 @@ void Leader::appoint_managers(state::Draft& draft) const {
   }
 }
 
-// A peer answers if raft has heard from it since the last check, or shortly before.
-void Leader::watch_peers(Instant now) {
+// A peer is active if Raft has received a message from it since the last check, or shortly before.
+void Leader::track_peer_activity(Instant now) {
   const auto watch = [&](const std::vector<raft::PeerId>& peers) {
     for (const raft::PeerId peer : peers) {
       const auto status = replica_.raft().progress(peer);
-      if (status && status->recent_active) answered_at_[peer] = now;
+      if (status && status->recent_active) last_active_[peer] = now;
     }
   };
   watch(replica_.raft().config().voters);
   watch(replica_.raft().config().learners);
 }
 
-bool Leader::answers(Instant now, raft::PeerId peer) const {
+bool Leader::is_active(Instant now, raft::PeerId peer) const {
   if (peer == replica_.raft().id()) return true;
-  const auto at = answered_at_.find(peer);
-  return at != answered_at_.end() && now < at->second + kAnswering;
+  const auto at = last_active_.find(peer);
+  return at != last_active_.end() && now < at->second + kPeerActivityTimeout;
 }
 
-// Like Swarm, refuses a demotion that would leave the managers without a majority that answers.
-// Only voters that the draft still wants as managers count: earlier demotions in this batch, and
-// those that raft has not carried out yet, are treated as done.
-std::optional<Error> Leader::quorum_objection(Instant now, const state::Draft& draft,
+// Like Swarm, refuses a demotion that would leave the managers without an active majority. Only
+// voters that the draft still wants as managers count: earlier demotions in this batch, and those
+// that Raft has not carried out yet, are treated as done.
+std::optional<Error> Leader::quorum_error(Instant now, const state::Draft& draft,
                                               const orchestrator::Command& command) const {
   const auto* update = std::get_if<orchestrator::UpdateNode>(&command);
   if (update == nullptr || update->spec.role == NodeRole::kManager) return std::nullopt;
@@ -70,16 +70,16 @@ std::optional<Error> Leader::quorum_objection(Instant now, const state::Draft& d
   if (!raft::is_voter(config, node->manager->raft_id)) return std::nullopt;
   size_t managers = 0;
   size_t staying = 0;
-  size_t answering = 0;
+  size_t active = 0;
   for (const auto& other : draft.managers()) {
     if (other->spec.role != NodeRole::kManager || other->id == node->id) continue;
     ++managers;
     if (!other->manager || !raft::is_voter(config, other->manager->raft_id)) continue;
     ++staying;
-    if (answers(now, other->manager->raft_id)) ++answering;
+    if (is_active(now, other->manager->raft_id)) ++active;
   }
   if (managers == 0) return std::nullopt;  // the last manager: execute() refuses this
-  if (staying > 0 && answering >= raft::quorum_of(staying)) return std::nullopt;
+  if (staying > 0 && active >= raft::quorum_of(staying)) return std::nullopt;
   return Error{Errc::kPrecondition,
                "can't remove member from the raft: this would result in a loss of quorum"};
 }
@@ -91,9 +91,10 @@ void Leader::change_members(Step& step) {
   std::set<raft::PeerId> wanted;
   for (const NodeId id : replica_.tables().managers()) {
     const auto node = replica_.tables().node(id);
-    if (wants_in(*node)) wanted.insert(node->manager->raft_id);
+    if (should_be_member(*node)) wanted.insert(node->manager->raft_id);
   }
-  // Raft refuses this at a limit, or while leadership is handed over. The next step tries again.
+  // Raft refuses this at a limit, or while leadership is being transferred. The next step tries
+  // again.
   const auto change = [&](raft::ChangeKind kind, raft::PeerId peer) {
     if (raft.propose_change({kind, peer}).ok()) dirty_ = true;
   };
@@ -110,7 +111,7 @@ void Leader::change_members(Step& step) {
                  [&](raft::PeerId peer) { return !wanted.contains(peer); });
   }
   if (unwanted.empty())
-    told_waiting_ = false;
+    removal_wait_logged_ = false;
   else
     remove_member(step, unwanted);
 }
@@ -120,18 +121,18 @@ bool Leader::keeps_quorum_without(raft::PeerId peer) const {
   const raft::Raft& raft = replica_.raft();
   if (raft::is_learner(raft.config(), peer)) return true;
   size_t staying = 0;
-  size_t answering = 0;
+  size_t active = 0;
   for (const raft::PeerId voter : raft.config().voters) {
     if (voter == peer) continue;
     ++staying;
     const auto status = raft.progress(voter);
-    answering += voter == raft.id() || (status && status->recent_active);
+    active += voter == raft.id() || (status && status->recent_active);
   }
-  return staying > 0 && answering >= raft::quorum_of(staying);
+  return staying > 0 && active >= raft::quorum_of(staying);
 }
 
-// Removes one member at a time. Members that do not answer go first, because this never costs the
-// others their majority.
+// Removes one member at a time. Inactive members go first, because this never costs the others
+// their majority.
 void Leader::remove_member(Step& step, const std::vector<raft::PeerId>& unwanted) {
   raft::Raft& raft = replica_.raft();
   std::vector<raft::PeerId> candidates = unwanted;
@@ -143,11 +144,11 @@ void Leader::remove_member(Step& step, const std::vector<raft::PeerId>& unwanted
   for (const raft::PeerId peer : candidates) {
     if (!keeps_quorum_without(peer)) continue;
     if (raft.propose_change({raft::ChangeKind::kRemove, peer}).ok()) dirty_ = true;
-    told_waiting_ = false;
+    removal_wait_logged_ = false;
     return;
   }
   if (!candidates.empty()) {
-    if (std::exchange(told_waiting_, true)) return;
+    if (std::exchange(removal_wait_logged_, true)) return;
     const auto waiting = replica_.address_of(candidates.front());
     step.log("manager " +
              (waiting ? waiting->node.to_string() : std::to_string(candidates.front())) +
@@ -155,36 +156,36 @@ void Leader::remove_member(Step& step, const std::vector<raft::PeerId>& unwanted
     return;
   }
   // Only this node is left to remove. Thesis §4.2.2 allows a leader to remove itself, but it is
-  // faster to hand over first.
+  // faster to transfer leadership first.
   if (keeps_quorum_without(raft.id()))
-    hand_over(step, unwanted, "this node is being demoted or removed");
+    transfer_leadership(step, unwanted, "this node is being demoted or removed");
 }
 
-// Chooses a voter that answers and has all committed entries. Any other one would make everybody
-// wait for its log, or could not win.
-void Leader::hand_over(Step& step, const std::vector<raft::PeerId>& unwanted, const char* reason) {
+// Chooses an active voter that has all committed entries. Any other one would make everybody wait
+// for its log, or could not win.
+void Leader::transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted, const char* reason) {
   raft::Raft& raft = replica_.raft();
   for (const raft::PeerId other : raft.config().voters) {
     const auto status = raft.progress(other);
     if (std::find(unwanted.begin(), unwanted.end(), other) != unwanted.end()) continue;
     if (!status || !status->recent_active || !status->caught_up || !raft.transfer(other).ok())
       continue;
-    if (!std::exchange(handing_over_, true)) {
+    if (!std::exchange(transfer_logged_, true)) {
       step.log(std::string("handing leadership to another manager: ") + reason);
     }
     return;
   }
 }
 
-// This node cannot vote until its disk answers, so the other voters must be a quorum.
+// This node cannot vote until its disk responds, so the other voters must be a quorum.
 void Leader::disk_hangs(Step& step) {
   const raft::Raft& raft = replica_.raft();
   const auto& voters = raft.config().voters;
   const auto others = std::count_if(voters.begin(), voters.end(), [&](raft::PeerId voter) {
-    return voter != raft.id() && answers(step.now, voter);
+    return voter != raft.id() && is_active(step.now, voter);
   });
   if (static_cast<size_t>(others) < raft::quorum_of(voters.size())) return;
-  hand_over(step, {}, "the disk of this node is not responding");
+  transfer_leadership(step, {}, "the disk of this node is not responding");
 }
 
 }  // namespace es::node

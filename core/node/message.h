@@ -21,7 +21,7 @@
 
 namespace es::node {
 
-// A follower forwards a client's command to the leader, and gets the answer back.
+// A follower forwards a client's command to the leader, and gets a CommandReply.
 struct CommandRequest {
   uint64_t request = 0;  // the sender's number for it
   orchestrator::Command command;
@@ -38,19 +38,20 @@ struct CommandReply {
   uint64_t applied_index = 0;  // the client can read its own write once this is applied
   uint8_t error_code = 0;      // Errc + 1; 0: no error
   std::string error_message;
-  orchestrator::CommandAnswer answer;
+  orchestrator::CommandResult result;
   bool not_leader = false;  // nothing was done; another manager may be asked
 
   static constexpr auto fields() {
     using C = CommandReply;
     return field_list(field(1, "Request", &C::request), field(2, "AppliedIndex", &C::applied_index),
                       field(3, "ErrorCode", &C::error_code),
-                      field(4, "ErrorMessage", &C::error_message), field(5, "Answer", &C::answer),
+                      field(4, "ErrorMessage", &C::error_message), field(5, "Answer", &C::result),
                       field(6, "NotLeader", &C::not_leader));
   }
   bool operator==(const CommandReply&) const = default;
 };
 
+// Returns the reply that fails `request` with `error`.
 CommandReply refusal_of(uint64_t request, const Error& error);
 
 // A new leader sends this to every node. The agents then open their sessions with it.
@@ -65,7 +66,7 @@ struct LeaderHello {
   bool operator==(const LeaderHello&) const = default;
 };
 
-// A manager that does not lead answers a Register with this. An empty leader means that it knows
+// A manager that does not lead replies to a Register with this. An empty leader means that it knows
 // none.
 struct NotLeader {
   uint64_t term = 0;
@@ -94,68 +95,70 @@ struct Leaving {
   bool operator==(const Leaving&) const = default;
 };
 
-// Two boards claim to be this node. Each one answers with the incarnation of its own start
-// (core/node/doorkeeper.h).
-struct IdentityQuestion {
-  // A random number: an answer proves that the node was alive after the question was sent
-  uint64_t question = 0;
+// Two boards claim to be this node. Each one replies with the incarnation of its own start
+// (core/node/clone_detector.h).
+struct IdentityChallenge {
+  // A random number: a reply proves that the node was alive after the challenge was sent
+  uint64_t nonce = 0;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Question", &IdentityQuestion::question));
+    return field_list(field(1, "Question", &IdentityChallenge::nonce));
   }
-  bool operator==(const IdentityQuestion&) const = default;
+  bool operator==(const IdentityChallenge&) const = default;
 };
 
-struct IdentityAnswer {
-  uint64_t question = 0;
+// The reply to an IdentityChallenge. Clones of an only manager also send it to each other, with
+// nonce 0.
+struct IdentityReply {
+  uint64_t nonce = 0;
   uint64_t incarnation = 0;
   // Time since the start of an only manager; the maximum for a member of a group. Sent only to a
   // board with the same identity
   Duration age;
-  uint64_t term = 0;  // raft's term; sent like `age`
+  uint64_t term = 0;  // Raft's term; sent like `age`
 
   static constexpr auto fields() {
-    return field_list(field(1, "Question", &IdentityAnswer::question),
-                      field(2, "Incarnation", &IdentityAnswer::incarnation),
-                      field(3, "Age", &IdentityAnswer::age),
-                      field(4, "Term", &IdentityAnswer::term));
+    return field_list(field(1, "Question", &IdentityReply::nonce),
+                      field(2, "Incarnation", &IdentityReply::incarnation),
+                      field(3, "Age", &IdentityReply::age),
+                      field(4, "Term", &IdentityReply::term));
   }
-  bool operator==(const IdentityAnswer&) const = default;
+  bool operator==(const IdentityReply&) const = default;
 };
 
-// Of two boards with one identity, the board with this incarnation is kept out. Both are told.
-struct Duplicate {
+// Of two boards with one identity, the board with this incarnation is fenced. Sent to both.
+struct FenceClone {
   uint64_t incarnation = 0;
   uint64_t starts = 0;  // the start count of that board
 
   static constexpr auto fields() {
-    return field_list(field(1, "Incarnation", &Duplicate::incarnation),
-                      field(2, "Starts", &Duplicate::starts));
+    return field_list(field(1, "Incarnation", &FenceClone::incarnation),
+                      field(2, "Starts", &FenceClone::starts));
   }
-  bool operator==(const Duplicate&) const = default;
+  bool operator==(const FenceClone&) const = default;
 };
 
-// The leader's tables have this history at this index (core/node/history.h). Managers whose history
-// differs drop their tables.
-struct HistoryNote {
+// The leader's tables have this state hash at this index (core/node/state_hash_log.h). Managers
+// whose state hash differs drop their tables.
+struct StateHashCheck {
   uint64_t term = 0;
   uint64_t index = 0;
-  uint64_t history = 0;
+  uint64_t state_hash = 0;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Term", &HistoryNote::term), field(2, "Index", &HistoryNote::index),
-                      field(3, "History", &HistoryNote::history));
+    return field_list(field(1, "Term", &StateHashCheck::term), field(2, "Index", &StateHashCheck::index),
+                      field(3, "History", &StateHashCheck::state_hash));
   }
-  bool operator==(const HistoryNote&) const = default;
+  bool operator==(const StateHashCheck&) const = default;
 };
 
 // Sent to the leader that has the sender's session: another board with the same identity claims to
 // lead, from `address`.
-struct AnotherStart {
+struct IdentityConflict {
   SocketAddress address;
 
-  static constexpr auto fields() { return field_list(field(1, "Address", &AnotherStart::address)); }
-  bool operator==(const AnotherStart&) const = default;
+  static constexpr auto fields() { return field_list(field(1, "Address", &IdentityConflict::address)); }
+  bool operator==(const IdentityConflict&) const = default;
 };
 
 // Add alternatives only at the end, because their numbers are their positions.
@@ -163,12 +166,12 @@ using Body = std::variant<raft::Message, wire::JoinRequest, wire::JoinReply,
                           wire::CertificateRequest, wire::CertificateReply, wire::Register,
                           wire::SessionInfo, wire::Assignments, wire::StatusReport, wire::StatusAck,
                           CommandRequest, CommandReply, LeaderHello, NotLeader, Removed, Leaving,
-                          wire::SessionCheck, wire::SessionState, IdentityQuestion, IdentityAnswer,
-                          Duplicate, HistoryNote, AnotherStart, wire::AssignmentsAck>;
+                          wire::SessionCheck, wire::SessionState, IdentityChallenge, IdentityReply,
+                          FenceClone, StateHashCheck, IdentityConflict, wire::AssignmentsAck>;
 
 struct Message {
   Body body;
-  uint64_t incarnation = 0;  // of the sender's start (core/node/doorkeeper.h); 0: unknown
+  uint64_t incarnation = 0;  // of the sender's start (core/node/clone_detector.h); 0: unknown
 
   static constexpr auto fields() {
     return field_list(field(1, "Body", &Message::body),

@@ -9,7 +9,7 @@ namespace es::node {
 
 namespace {
 
-// What raft must remember besides term and vote: entries that were corrupt on disk (see
+// What Raft must remember besides term and vote: entries that were corrupt on disk (see
 // raft::HardState).
 struct Lost {
   uint64_t index = 0;
@@ -26,7 +26,7 @@ Result<raft::Restored> restored_from(const ports::Loaded& loaded) {
   raft::Restored restored;
   restored.hard_state.term = loaded.hard_state.term;
   restored.hard_state.vote = loaded.hard_state.vote;
-  if (const auto lost = loaded.facts.find(kLostFact); lost != loaded.facts.end()) {
+  if (const auto lost = loaded.records.find(kLostRecord); lost != loaded.records.end()) {
     ES_TRY(const Lost decoded, wire::decode<Lost>(lost->second));
     restored.hard_state.lost_index = decoded.index;
     restored.hard_state.lost_term = decoded.term;
@@ -78,7 +78,7 @@ Result<std::unique_ptr<Replica>> Replica::start(uint64_t raft_id, uint64_t seed,
   if (index > 0) {
     ES_CHECK(replica->restore_tables(state_bytes));
     if (replica->halted_) return replica;
-    replica->history_.follow(replica->tables_);
+    replica->state_hashes_.record(replica->tables_);
     replica->applied_ = index;
     replica->snapshot_bytes_ = state_bytes.size();
   }
@@ -110,7 +110,7 @@ Result<state::Tables> Replica::tables_on(const ports::Loaded& loaded) {
     if (static_cast<raft::EntryType>(entry.type) != raft::EntryType::kData) continue;
     ES_TRY(const state::Change change, state::read_change(entry.data, kFeatureLevel));
     if (entry.index <= tables.index()) return corrupt("the log does not follow its snapshot");
-    static_cast<void>(tables.apply(entry.index, change));  // a refusal was answered as such
+    static_cast<void>(tables.apply(entry.index, change));  // its client got any refusal
   }
   return tables;
 }
@@ -132,7 +132,7 @@ ports::Batch Replica::only_member_batch(uint64_t raft_id, const state::Tables& t
   batch.reset_log = true;
   batch.snapshot = stored(snapshot);
   batch.hard_state = ports::StoredHardState{term + kMissedElections, 0};
-  batch.facts[kLostFact] = std::nullopt;
+  batch.records[kLostRecord] = std::nullopt;
   return batch;
 }
 
@@ -147,17 +147,17 @@ Result<raft::Index> Replica::propose(const state::Change& change) {
 }
 
 void Replica::receive(NodeId from, const SocketAddress& address, const raft::Message& message) {
-  // The sender's certificate proves which node it is, but not its raft id. So the sender must not
+  // The sender's certificate proves which node it is, but not its Raft ID. So the sender must not
   // use the id of another node.
   const auto known = address_of(message.from);
   if (known && known->node != from) return;
-  if (!known) learn(from, address, message.from);
+  if (!known) learn_address(from, address, message.from);
   raft_.step(message);
 }
 
-// A node can have one raft id besides the one in the tables. If it claims several, the last one
+// A node can have one Raft ID besides the one in the tables. If it claims several, the last one
 // counts.
-void Replica::learn(NodeId node, const SocketAddress& address, uint64_t raft_id) {
+void Replica::learn_address(NodeId node, const SocketAddress& address, uint64_t raft_id) {
   std::erase_if(addresses_, [&](const auto& learned) { return learned.second.node == node; });
   addresses_[raft_id] = {node, raft_id, address};
 }
@@ -178,28 +178,28 @@ void Replica::write_done(uint64_t raft_batch, const Status& status) {
 }
 
 void Replica::tick(Instant now) {
-  if (quiet()) last_tick_ = now;
+  if (is_sole_member()) last_tick_ = now;
   // Followers often wake for the same reason. If they ticked in step, they would split the vote.
-  if (was_resting_ && !raft_.is_resting())
-    last_tick_ = now - nanoseconds((now - last_tick_).ns % kRaftTick.ns);
+  if (was_quiescent_ && !raft_.is_quiescent())
+    last_tick_ = now - nanoseconds((now - last_tick_).ns % kRaftTickInterval.ns);
   if (now >= next_deadline()) {
     raft_.tick();
     // Do not catch up on ticks after a stall: messages that arrived in the meantime wait in the
     // socket and must be read first.
     last_tick_ = now;
   }
-  was_resting_ = raft_.is_resting();
+  was_quiescent_ = raft_.is_quiescent();
 }
 
 Instant Replica::next_deadline() const {
-  if (halted_ || quiet()) return kNever;
-  return last_tick_ + (raft_.is_resting() ? kRaftTickAtRest : kRaftTick);
+  if (halted_ || is_sole_member()) return kNever;
+  return last_tick_ + (raft_.is_quiescent() ? kQuiescentTickInterval : kRaftTickInterval);
 }
 
-// At rest, raft has no other output than these messages.
-void Replica::wake_group(Step& step) {
-  if (halted_ || !raft_.is_resting()) return;
-  raft_.allow_rest(false);
+// While quiescent, Raft has no other output than these messages.
+void Replica::unquiesce(Step& step) {
+  if (halted_ || !raft_.is_quiescent()) return;
+  raft_.allow_quiescence(false);
   raft::Output output = raft_.take_output();
   send(step, output.messages);
 }
@@ -210,7 +210,7 @@ void Replica::send(Step& step, std::vector<raft::Message>& messages) const {
   }
 }
 
-bool Replica::quiet() const {
+bool Replica::is_sole_member() const {
   // If the only voter is another node, this leader was removed, and that voter may not know it yet
   // (thesis §4.2.2).
   return leads() && raft_.config().learners.empty() &&
@@ -222,15 +222,15 @@ ReplicaOutput Replica::pump(Step& step, WriteQueue& writes) {
   while (raft_.has_output()) {
     raft::Output raft_out = raft_.take_output();
     if (raft_out.persist) persist(std::move(*raft_out.persist), writes);
-    say_what_was_lost(step, raft_out);
+    log_raft_anomalies(step, raft_out);
     send(step, raft_out.messages);
     if (raft_out.restore) {
-      begin_count(raft_out.restore->data.size());
+      reset_snapshot_counters(raft_out.restore->data.size());
       const Status restored = restore_tables(raft_out.restore->data);
       // The leader made it from its own tables, and it came over an authenticated connection
       ES_ASSERT(restored.ok());
       if (halted_) return out;
-      history_.follow(tables_, true);
+      state_hashes_.record(tables_, true);
       applied_ = raft_out.restore->meta.index;
       out.restored = true;
       out.events.clear();
@@ -240,7 +240,7 @@ ReplicaOutput Replica::pump(Step& step, WriteQueue& writes) {
     }
     out.reads.insert(out.reads.end(), raft_out.reads.begin(), raft_out.reads.end());
     out.diverged = std::max(out.diverged, raft_out.diverged);
-    out.standing_changed = out.standing_changed || raft_out.standing.has_value();
+    out.soft_state_changed = out.soft_state_changed || raft_out.soft_state.has_value();
     compact_if_long(step, writes);
   }
   // A snapshot that had to wait for the disk is due even if nothing new was applied, because a full
@@ -251,7 +251,7 @@ ReplicaOutput Replica::pump(Step& step, WriteQueue& writes) {
 }
 
 // Losing an acknowledged entry is the worst failure of a disk. An operator must check that board.
-void Replica::say_what_was_lost(Step& step, const raft::Output& raft_out) const {
+void Replica::log_raft_anomalies(Step& step, const raft::Output& raft_out) const {
   for (const raft::LostEntries& lost : raft_out.lost) {
     const std::string what =
         " lost log entries that it had acknowledged (up to " + std::to_string(lost.acknowledged) +
@@ -265,7 +265,7 @@ void Replica::say_what_was_lost(Step& step, const raft::Output& raft_out) const 
       step.log("manager " + (manager ? manager->node.to_string() : std::to_string(lost.peer)) +
                what);
   }
-  for (const raft::PeerId rival : raft_out.rivals) {
+  for (const raft::PeerId rival : raft_out.conflicting_leaders) {
     const auto manager = address_of(rival);
     step.log("manager " + (manager ? manager->node.to_string() : std::to_string(rival)) +
              " leads in a term that already has a leader: two managers share one identity (a "
@@ -282,7 +282,7 @@ ports::Loaded Replica::without_log() const {
   if (raft_.is_healing())
     lost = {std::max(hard.lost_index, lost.index), std::max(hard.lost_term, lost.term),
             hard.vote_kept};
-  loaded.facts[kLostFact] = wire::encode(lost);
+  loaded.records[kLostRecord] = wire::encode(lost);
   return loaded;
 }
 
@@ -293,9 +293,9 @@ void Replica::persist(raft::Persist batch, WriteQueue& writes) {
     const Lost lost{batch.hard_state->lost_index, batch.hard_state->lost_term,
                     batch.hard_state->vote_kept};
     if (lost.index != 0)
-      write.facts[kLostFact] = wire::encode(lost);
+      write.records[kLostRecord] = wire::encode(lost);
     else
-      write.facts[kLostFact] = std::nullopt;
+      write.records[kLostRecord] = std::nullopt;
   }
   // A snapshot replaces all entries up to its own index. Do not drop or write them one by one.
   const raft::Index covered = batch.snapshot ? batch.snapshot->meta.index : 0;
@@ -312,15 +312,15 @@ void Replica::persist(raft::Persist batch, WriteQueue& writes) {
   writes.add(std::move(write), batch.id);
 }
 
-// Errors: kCorrupt. Data from a newer version is not an error: this copy is halted then.
+// Errors: kCorrupt. Data from a newer version is not an error: this replica is halted then.
 Status Replica::restore_tables(std::string_view snapshot) {
   const Status restored = tables_.restore(snapshot, bounds_.feature_level);
   if (restored.ok() || restored.error().code != Errc::kUnsupported) return restored;
-  stop_before_newer();
+  halt_outdated();
   return {};
 }
 
-void Replica::stop_before_newer() {
+void Replica::halt_outdated() {
   outdated_ = true;
   halt();
 }
@@ -330,7 +330,7 @@ bool Replica::apply(const raft::Entry& entry, ReplicaOutput& out) {
   if (entry.type == raft::EntryType::kData) {
     auto change = state::read_change(entry.data, bounds_.feature_level);
     if (!change.ok() && change.error().code == Errc::kUnsupported) {
-      stop_before_newer();
+      halt_outdated();
       return false;
     }
     // The log is sealed and authenticated, so bytes that are not a change are a bug in a manager
@@ -345,7 +345,7 @@ bool Replica::apply(const raft::Entry& entry, ReplicaOutput& out) {
 
 void Replica::apply(raft::Index index, const state::Change& change, ReplicaOutput& out) {
   state::Applied applied = tables_.apply(index, change);
-  history_.follow(tables_);
+  state_hashes_.record(tables_);
   out.applied.push_back({index, change.id, applied.refused});
   for (state::Event& event : applied.events) {
     grown_bytes_ += state::growth_bytes(tables_, event);
@@ -353,7 +353,7 @@ void Replica::apply(raft::Index index, const state::Change& change, ReplicaOutpu
   }
 }
 
-void Replica::begin_count(size_t snapshot_bytes) {
+void Replica::reset_snapshot_counters(size_t snapshot_bytes) {
   snapshot_bytes_ = snapshot_bytes;
   applied_entries_ = 0;
   applied_bytes_ = 0;
@@ -361,16 +361,16 @@ void Replica::begin_count(size_t snapshot_bytes) {
 }
 
 void Replica::compact_if_long(Step& step, const WriteQueue& writes) {
-  const size_t times =
-      std::clamp<size_t>(snapshot_bytes_ / bounds_.snapshot_bytes, 1, kSnapshotPatience);
-  if (applied_entries_ < times * bounds_.snapshot_entries &&
-      applied_bytes_ < times * bounds_.snapshot_bytes)
+  const size_t factor =
+      std::clamp<size_t>(snapshot_bytes_ / bounds_.snapshot_bytes, 1, kMaxSnapshotFactor);
+  if (applied_entries_ < factor * bounds_.snapshot_entries &&
+      applied_bytes_ < factor * bounds_.snapshot_bytes)
     return;
   // If the card stalls, the log grows up to its limit and then refuses entries. Snapshots that wait
   // in memory would have no limit.
   if (writes.holds_snapshot()) return;
   std::string state = tables_.snapshot();
-  begin_count(state.size());
+  reset_snapshot_counters(state.size());
   if (state.size() > kMaxSnapshotBytes) {
     step.log("the cluster's state has " + std::to_string(state.size()) +
              " bytes, but a new manager can receive at most " + std::to_string(kMaxSnapshotBytes) +
@@ -382,7 +382,7 @@ void Replica::compact_if_long(Step& step, const WriteQueue& writes) {
 }
 
 std::optional<wire::ManagerAddress> Replica::address_of(uint64_t raft_id) const {
-  // The tables say which node has this raft id. The last learned address says where that node is.
+  // The tables say which node has this Raft ID. The last learned address says where that node is.
   const auto learned = addresses_.find(raft_id);
   for (const NodeId id : tables_.managers()) {
     const auto node = tables_.node(id);
@@ -412,7 +412,7 @@ std::vector<wire::ManagerAddress> Replica::managers() const {
 }
 
 std::optional<wire::ManagerAddress> Replica::leader() const {
-  if (halted_ || raft_.leader() == raft::kNobody) return std::nullopt;
+  if (halted_ || raft_.leader() == raft::kNoPeer) return std::nullopt;
   return address_of(raft_.leader());
 }
 

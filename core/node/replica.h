@@ -1,6 +1,6 @@
 #pragma once
 // Replica: a manager's copy of the replicated tables, and its part in keeping all copies equal. It
-// connects raft, the tables and the disk. It makes no decisions about the cluster; the leader does
+// connects Raft, the tables and the disk. It makes no decisions about the cluster; the leader does
 // (leader.h).
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/base/result.h"
-#include "core/node/history.h"
+#include "core/node/state_hash_log.h"
 #include "core/node/step.h"
 #include "core/node/write_queue.h"
 #include "core/ports/store.h"
@@ -24,18 +24,20 @@
 namespace es::node {
 
 // A tick of Raft. The timeouts below replace a silent leader within 0.75 to 1.5 s. An idle group
-// rests after three seconds, and then relies on gossip (firmware_rest.cpp).
-constexpr Duration kRaftTick = milliseconds(150);
+// quiesces after three seconds, and then relies on gossip (local_node_quiescence.cpp).
+constexpr Duration kRaftTickInterval = milliseconds(150);
 constexpr int kElectionTicks = 5;
 constexpr int kHeartbeatTicks = 2;
-constexpr Duration kRaftTickAtRest = seconds(10);
+// The tick while Raft is quiescent. It sets the idle traffic of Raft; gossip and sessions detect
+// failures meanwhile (docs/decisions/0023).
+constexpr Duration kQuiescentTickInterval = seconds(10);
 
 // Limits for the log in memory since the last snapshot, and for one entry (a whole change).
 constexpr size_t kMaxLogBytes = 8u << 20;
 constexpr size_t kMaxEntryBytes = state::kMaxChangeBytes + 1024;
 
 // Limit for a snapshot: the tables with everything that results from commands. A larger one is not
-// sent.
+// sent. Must exceed state::kMaxStateBytes, up to which commands are accepted.
 constexpr size_t kMaxSnapshotBytes = 4 * state::kMaxStateBytes;
 
 // A snapshot is taken when the log since the last one exceeds either limit. This bounds memory,
@@ -44,8 +46,8 @@ constexpr size_t kSnapshotEntries = 1'000;
 constexpr size_t kSnapshotBytes = 1u << 20;
 // A large state is written less often, because a busy cluster would write little else: the limits
 // grow with the last snapshot, up to this factor.
-constexpr size_t kSnapshotPatience = 4;
-static_assert(kSnapshotPatience * kSnapshotBytes < kMaxLogBytes);
+constexpr size_t kMaxSnapshotFactor = 4;
+static_assert(kMaxSnapshotFactor * kSnapshotBytes < kMaxLogBytes);
 // How much of the log stays in memory behind a snapshot, so that a manager that is a little behind
 // needs no snapshot.
 constexpr size_t kTrailingEntries = 1'000;
@@ -64,7 +66,7 @@ struct ReplicaOutput {
   bool restored = false;             // the tables were replaced as a whole
   std::vector<raft::ReadResult> reads;
   raft::Index diverged = 0;  // see raft::Output
-  bool standing_changed = false;
+  bool soft_state_changed = false;
 };
 
 // The simulator uses small limits, so that rare cases become common.
@@ -109,7 +111,7 @@ class Replica {
   raft::Raft& raft() { return raft_; }
   const raft::Raft& raft() const { return raft_; }
   const state::Tables& tables() const { return tables_; }
-  const History& history() const { return history_; }
+  const StateHashLog& state_hashes() const { return state_hashes_; }
   raft::Index applied_index() const { return applied_; }
   // Approximate size of a snapshot taken now.
   size_t state_bytes() const {
@@ -117,15 +119,16 @@ class Replica {
         std::max<int64_t>(0, static_cast<int64_t>(snapshot_bytes_) + grown_bytes_));
   }
 
-  // Carries out what raft requests, until it requests nothing more.
+  // Executes what Raft requests, until it requests nothing more.
   ReplicaOutput pump(Step& step, WriteQueue& writes);
 
-  // Ends a rest and tells the other managers. Call it before this copy is halted or replaced.
-  void wake_group(Step& step);
+  // Ends quiescence and notifies the other managers. Call it before this replica is halted or
+  // replaced.
+  void unquiesce(Step& step);
 
   Instant next_deadline() const;
 
-  // Where a member of raft can be reached. Addresses that this node has learned are newer than
+  // Where a member of Raft can be reached. Addresses that this node has learned are newer than
   // those in the tables.
   std::optional<wire::ManagerAddress> address_of(uint64_t raft_id) const;
   std::optional<uint64_t> raft_id_of(NodeId node) const;
@@ -136,19 +139,19 @@ class Replica {
 
   bool leads() const { return !halted_ && raft_.role() == raft::Role::kLeader; }
   std::optional<wire::ManagerAddress> leader() const;
-  // The disk failed. This copy no longer receives, sends or writes anything, and knows no leader.
-  // When the disk works again, a new copy is created from its content.
+  // The disk failed. This replica no longer receives, sends or writes anything, and knows no
+  // leader. When the disk works again, a new replica is created from its content.
   void halt() { halted_ = true; }
   // Returns what a disk would contain that lost all of this replica's log and tables.
   ports::Loaded without_log() const;
   bool is_halted() const { return halted_; }
-  // The log or the snapshot contains something that only a newer version can read. This copy is
+  // The log or the snapshot contains something that only a newer version can read. This replica is
   // halted right before it, and continues from there after the node was updated.
   bool is_outdated() const { return outdated_; }
   uint32_t feature_level() const { return bounds_.feature_level; }
   // So much waits for the disk that the leader starts nothing new.
   bool is_backed_up() const { return backed_up_; }
-  // The disk has answered the raft batch with this number.
+  // The disk has finished the Raft batch with this number.
   void write_done(uint64_t raft_batch, const Status& status);
 
  private:
@@ -159,35 +162,35 @@ class Replica {
   Status restore_tables(std::string_view snapshot);
   bool apply(const raft::Entry& entry, ReplicaOutput& out);
   void apply(raft::Index index, const state::Change& change, ReplicaOutput& out);
-  void stop_before_newer();
-  void say_what_was_lost(Step& step, const raft::Output& raft_out) const;
-  void begin_count(size_t snapshot_bytes);
+  void halt_outdated();
+  void log_raft_anomalies(Step& step, const raft::Output& raft_out) const;
+  void reset_snapshot_counters(size_t snapshot_bytes);
   void compact_if_long(Step& step, const WriteQueue& writes);
   // This node is the only voter, leads, and has no learners. Raft then needs no ticks, so the board
   // may sleep.
-  bool quiet() const;
+  bool is_sole_member() const;
 
   raft::Raft raft_;
   ReplicaBounds bounds_;
   state::Tables tables_;
-  History history_;
+  StateHashLog state_hashes_;
   raft::Index applied_ = 0;
   size_t applied_bytes_ = 0;  // since the last snapshot
   size_t applied_entries_ = 0;
   size_t snapshot_bytes_ = 0;  // of the last one
   int64_t grown_bytes_ = 0;    // how much the tables have grown since, roughly
-  void learn(NodeId node, const SocketAddress& address, uint64_t raft_id);
+  void learn_address(NodeId node, const SocketAddress& address, uint64_t raft_id);
 
   std::map<uint64_t, wire::ManagerAddress> addresses_;  // not from the tables
-  Instant last_tick_ = Instant{} - kRaftTick;
-  bool was_resting_ = false;  // after the last call of tick()
+  Instant last_tick_ = Instant{} - kRaftTickInterval;
+  bool was_quiescent_ = false;  // after the last call of tick()
   bool backed_up_ = false;
   bool halted_ = false;
   bool outdated_ = false;
 };
 
-// Names of facts on disk.
-constexpr const char* kMembershipFact = "membership";
-constexpr const char* kLostFact = "raft/lost";
+// Names of records on disk.
+constexpr const char* kMembershipRecord = "membership";
+constexpr const char* kLostRecord = "raft/lost";
 
 }  // namespace es::node

@@ -13,7 +13,7 @@ void Step::send(NodeId to, const SocketAddress& address, Body body) {
     out.add(SendMessage{to, address, {std::move(body), incarnation}});
 }
 
-void Step::send_everywhere(NodeId to, const SocketAddress& address, Body body) {
+void Step::send_on_all_connections(NodeId to, const SocketAddress& address, Body body) {
   out.add(SendMessage{to, address, {std::move(body), incarnation}, true});
 }
 

@@ -24,7 +24,7 @@ struct Step {
   // Sends over every open connection with this identity, because two boards may have it. Dials
   // `address` if there is none. If `to` is this node, only other boards with its identity get the
   // message.
-  void send_everywhere(NodeId to, const SocketAddress& address, Body body);
+  void send_on_all_connections(NodeId to, const SocketAddress& address, Body body);
   void log(std::string text);
 };
 

@@ -29,7 +29,7 @@ Error needs_update(const Node& node, const char* what_for) {
 uint32_t level_of(const orchestrator::Command& command) {
   const auto level_of_tasks = [](const auto& one) {
     if constexpr (requires { one.spec.task; })
-      return level_to_run(one.spec.task->container);
+      return required_feature_level(one.spec.task->container);
     else
       return kFirstFeatureLevel;
   };
@@ -38,7 +38,7 @@ uint32_t level_of(const orchestrator::Command& command) {
 
 }  // namespace
 
-std::optional<Error> version_objection(const state::Tables& tables, uint32_t own_level,
+std::optional<Error> version_error(const state::Tables& tables, uint32_t own_level,
                                        const orchestrator::Command& command) {
   const auto cluster = tables.cluster();
   if (!cluster) return std::nullopt;

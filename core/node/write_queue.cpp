@@ -7,8 +7,8 @@ namespace es::node {
 
 namespace {
 
-// Facts of raft. After a disk failure, only their values on the disk count.
-constexpr std::string_view kRaftFacts = "raft/";
+// Records of Raft. After a disk failure, only their values on the disk count.
+constexpr std::string_view kRaftRecordPrefix = "raft/";
 
 bool is_final(const Status& status) { return !status.ok() && status.error().code != Errc::kLimit; }
 
@@ -16,32 +16,33 @@ size_t size_bytes(const ports::Batch& batch) {
   size_t bytes = 0;
   if (batch.snapshot) bytes += batch.snapshot->configuration.size() + batch.snapshot->data.size();
   for (const ports::StoredEntry& entry : batch.entries) bytes += entry.data.size();
-  for (const auto& [name, value] : batch.facts) bytes += name.size() + (value ? value->size() : 0);
+  for (const auto& [name, value] : batch.records) bytes += name.size() + (value ? value->size() : 0);
   return bytes;
 }
 
 }  // namespace
 
-// A batch is applied in the order reset, snapshot, truncate, append, compact, hard state, facts
-// (ports/store.h). `next` may join `last` only if none of its steps comes before a step of `last`.
-bool WriteQueue::joins(const Write& last, const ports::Batch& next, size_t next_bytes) {
+// A batch is applied in the order reset, snapshot, truncate, append, compact, hard state, records
+// (ports/store.h). `next` may be merged into `last` only if none of its steps comes before a step
+// of `last`.
+bool WriteQueue::can_merge(const Write& last, const ports::Batch& next, size_t next_bytes) {
   if (next.reset_log || next.snapshot || next.truncate_from || next.compact_to) return false;
   if (last.batch.compact_to && !next.entries.empty()) return false;
-  return last.bytes + next_bytes <= kJoinedWriteBytes;
+  return last.bytes + next_bytes <= kMaxMergedWriteBytes;
 }
 
 void WriteQueue::add(ports::Batch batch, uint64_t raft_batch) {
-  if (suspended_) return owe(batch);
+  if (suspended_) return defer(batch);
   const size_t bytes = size_bytes(batch);
   waiting_bytes_ += bytes;
   // The first write may be about to be sent again, so it must not change.
-  if (waiting_.empty() || retry_at_ != kNever || !joins(waiting_.back(), batch, bytes)) {
+  if (waiting_.empty() || retry_at_ != kNever || !can_merge(waiting_.back(), batch, bytes)) {
     waiting_.push_back({std::move(batch), {}, bytes, 0, {}, {}});
   } else {
     Write& last = waiting_.back();
     std::move(batch.entries.begin(), batch.entries.end(), std::back_inserter(last.batch.entries));
     if (batch.hard_state) last.batch.hard_state = batch.hard_state;
-    for (auto& [name, value] : batch.facts) last.batch.facts[name] = std::move(value);
+    for (auto& [name, value] : batch.records) last.batch.records[name] = std::move(value);
     last.bytes += bytes;
   }
   if (raft_batch != 0) waiting_.back().raft_batches.push_back(raft_batch);
@@ -49,59 +50,59 @@ void WriteQueue::add(ports::Batch batch, uint64_t raft_batch) {
 
 void WriteQueue::forget_raft() {
   for (Write& write : waiting_) write.raft_batches.clear();
-  for (Write& write : under_way_) write.raft_batches.clear();
+  for (Write& write : in_flight_) write.raft_batches.clear();
 }
 
-// Drops raft's writes, because raft starts again from the content of the disk.
+// Drops Raft's writes, because Raft starts again from the content of the disk.
 void WriteQueue::suspend() {
   suspended_ = true;
-  owed_ = {};
-  for (Write& write : under_way_) owe(write.batch);
-  for (Write& write : waiting_) owe(write.batch);
-  under_way_.clear();
+  deferred_ = {};
+  for (Write& write : in_flight_) defer(write.batch);
+  for (Write& write : waiting_) defer(write.batch);
+  in_flight_.clear();
   waiting_.clear();
   waiting_bytes_ = 0;
   retry_at_ = kNever;
 }
 
-void WriteQueue::owe(ports::Batch& batch) {
-  if (batch.reset_log) owed_.hard_state = batch.hard_state;
-  owed_.reset_log = owed_.reset_log || batch.reset_log;
-  for (auto& [name, value] : batch.facts) {
-    if (!name.starts_with(kRaftFacts) || batch.reset_log) owed_.facts[name] = std::move(value);
+void WriteQueue::defer(ports::Batch& batch) {
+  if (batch.reset_log) deferred_.hard_state = batch.hard_state;
+  deferred_.reset_log = deferred_.reset_log || batch.reset_log;
+  for (auto& [name, value] : batch.records) {
+    if (!name.starts_with(kRaftRecordPrefix) || batch.reset_log) deferred_.records[name] = std::move(value);
   }
 }
 
-ports::Loaded WriteQueue::owed_log() const {
+ports::Loaded WriteQueue::deferred_log() const {
   ports::Loaded loaded;
-  loaded.hard_state = owed_.hard_state.value_or(ports::StoredHardState{});
-  for (const auto& [name, value] : owed_.facts) {
-    if (value && name.starts_with(kRaftFacts)) loaded.facts[name] = *value;
+  loaded.hard_state = deferred_.hard_state.value_or(ports::StoredHardState{});
+  for (const auto& [name, value] : deferred_.records) {
+    if (value && name.starts_with(kRaftRecordPrefix)) loaded.records[name] = *value;
   }
   return loaded;
 }
 
 void WriteQueue::resume() {
   suspended_ = false;
-  if (!owed_.empty()) add(std::exchange(owed_, {}));
+  if (!deferred_.empty()) add(std::exchange(deferred_, {}));
 }
 
-bool WriteQueue::fits_under_way(const Write& next) const {
-  if (under_way_.empty()) return true;
+bool WriteQueue::fits_in_flight(const Write& next) const {
+  if (in_flight_.empty()) return true;
   size_t bytes = next.bytes;
-  for (const Write& write : under_way_) bytes += write.bytes;
-  return refusals_ < 2 && under_way_.size() < kWritesUnderWay && bytes <= kWriteBytesUnderWay;
+  for (const Write& write : in_flight_) bytes += write.bytes;
+  return refusals_ < 2 && in_flight_.size() < kMaxWritesInFlight && bytes <= kMaxWriteBytesInFlight;
 }
 
 void WriteQueue::advance(Step& step) {
   if (suspended_ || (step.now < retry_at_ && retry_at_ != kNever)) return;
   retry_at_ = kNever;
-  while (!waiting_.empty() && fits_under_way(waiting_.front())) {
-    Write& next = under_way_.emplace_back(std::move(waiting_.front()));
+  while (!waiting_.empty() && fits_in_flight(waiting_.front())) {
+    Write& next = in_flight_.emplace_back(std::move(waiting_.front()));
     waiting_.pop_front();
     waiting_bytes_ -= next.bytes;
     next.id = ++last_id_;
-    next.handed_over = step.now;
+    next.submitted_at = step.now;
     step.out.add(Persist{next.id, next.batch});
   }
   if (waiting_.empty()) refusals_ = 0;
@@ -109,35 +110,35 @@ void WriteQueue::advance(Step& step) {
 
 std::vector<WriteQueue::Done> WriteQueue::done(Instant now, uint64_t id, const Status& status) {
   const auto refused = [](const Write& write) {
-    return !write.answer->ok() && write.answer->error().code == Errc::kLimit;
+    return !write.result->ok() && write.result->error().code == Errc::kLimit;
   };
   // The store begins a write when it has finished the one before, so its time counts from there.
-  // Not so after a late answer: both may have shared one sync, and the second would look quick.
-  bool follows_timely_answer = false;
-  for (Write& write : under_way_) {
-    if (follows_timely_answer) write.handed_over = now;
+  // Not so after a late completion: both may have shared one sync, and the second would look quick.
+  bool follows_timely_result = false;
+  for (Write& write : in_flight_) {
+    if (follows_timely_result) write.submitted_at = now;
     if (write.id != id) continue;
-    write.answer = status;
-    follows_timely_answer = now - write.handed_over < kDiskPatience;
+    write.result = status;
+    follows_timely_result = now - write.submitted_at < kDiskTimeout;
   }
   std::vector<Done> done;
-  const auto failed = [](const Write& write) { return write.answer && is_final(*write.answer); };
-  if (std::any_of(under_way_.begin(), under_way_.end(), failed)) {
-    while (under_way_.front().answer && under_way_.front().answer->ok()) {
-      done.push_back({std::move(under_way_.front().raft_batches), {}});
-      under_way_.pop_front();
+  const auto failed = [](const Write& write) { return write.result && is_final(*write.result); };
+  if (std::any_of(in_flight_.begin(), in_flight_.end(), failed)) {
+    while (in_flight_.front().result && in_flight_.front().result->ok()) {
+      done.push_back({std::move(in_flight_.front().raft_batches), {}});
+      in_flight_.pop_front();
     }
     // Completions come in order, so nothing after the first failure is durable.
-    done.push_back({under_way_.front().raft_batches, status});
+    done.push_back({in_flight_.front().raft_batches, status});
     suspend();
     return done;
   }
-  while (!under_way_.empty() && under_way_.front().answer && !refused(under_way_.front())) {
-    done.push_back({std::move(under_way_.front().raft_batches), *under_way_.front().answer});
-    under_way_.pop_front();
+  while (!in_flight_.empty() && in_flight_.front().result && !refused(in_flight_.front())) {
+    done.push_back({std::move(in_flight_.front().raft_batches), *in_flight_.front().result});
+    in_flight_.pop_front();
   }
-  const auto answered = [](const Write& write) { return write.answer.has_value(); };
-  if (!under_way_.empty() && std::all_of(under_way_.begin(), under_way_.end(), answered))
+  const auto completed = [](const Write& write) { return write.result.has_value(); };
+  if (!in_flight_.empty() && std::all_of(in_flight_.begin(), in_flight_.end(), completed))
     retry(now);
   return done;
 }
@@ -145,31 +146,31 @@ std::vector<WriteQueue::Done> WriteQueue::done(Instant now, uint64_t id, const S
 // Sends the refused write and all later ones again, to keep their order. If a later batch was
 // written although an earlier one was not, it first truncates its own entries.
 void WriteQueue::retry(Instant now) {
-  for (; !under_way_.empty(); under_way_.pop_back()) {
-    Write& write = under_way_.back();
-    counters_.retried += !write.answer->ok();
+  for (; !in_flight_.empty(); in_flight_.pop_back()) {
+    Write& write = in_flight_.back();
+    counters_.retried += !write.result->ok();
     waiting_bytes_ += write.bytes;
     write.id = 0;
-    write.answer.reset();
+    write.result.reset();
     ports::Batch& batch = write.batch;
     if (!batch.entries.empty() && !batch.truncate_from)
       batch.truncate_from = batch.entries.front().index;
     waiting_.push_front(std::move(write));
   }
   ++refusals_;
-  retry_at_ = now + kWriteRetry;
+  retry_at_ = now + kWriteRetryDelay;
 }
 
-bool WriteQueue::holds_fact(const std::string& name) const {
-  const auto has = [&name](const Write& write) { return write.batch.facts.contains(name); };
-  return owed_.facts.contains(name) || std::any_of(waiting_.begin(), waiting_.end(), has) ||
-         std::any_of(under_way_.begin(), under_way_.end(), has);
+bool WriteQueue::holds_record(const std::string& name) const {
+  const auto has = [&name](const Write& write) { return write.batch.records.contains(name); };
+  return deferred_.records.contains(name) || std::any_of(waiting_.begin(), waiting_.end(), has) ||
+         std::any_of(in_flight_.begin(), in_flight_.end(), has);
 }
 
 bool WriteQueue::holds_snapshot() const {
   const auto has = [](const Write& write) { return write.batch.snapshot.has_value(); };
   return std::any_of(waiting_.begin(), waiting_.end(), has) ||
-         std::any_of(under_way_.begin(), under_way_.end(), has);
+         std::any_of(in_flight_.begin(), in_flight_.end(), has);
 }
 
 }  // namespace es::node

@@ -4,9 +4,9 @@
 #include <variant>
 
 #include "core/base/planted_bug.h"
-#include "core/orchestrator/agenda.h"
+#include "core/orchestrator/work_queue.h"
 #include "core/orchestrator/enforcer.h"
-#include "core/orchestrator/lost.h"
+#include "core/orchestrator/orphans.h"
 #include "core/orchestrator/reaper.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/orchestrator/restart.h"
@@ -15,31 +15,31 @@
 
 namespace es::orchestrator {
 
-struct ControlLoop::Parts {
+struct ControlLoop::Impl {
   Prng prng;
-  Restarts restarts;
-  Updates updates;
-  LostTasks lost;
+  RestartSupervisor restarts;
+  UpdateSupervisor updates;
+  OrphanTracker orphans;
 
-  Agenda<ServiceId> services;
-  Agenda<NodeId> nodes;
-  std::set<ServiceId> on_every_node;  // services that depend on every node
+  WorkQueue<ServiceId> services;
+  WorkQueue<NodeId> nodes;
+  std::set<ServiceId> global_services;  // they depend on every node
   bool started = false;
-  bool review = true;
-  bool crowded = false;
-  uint64_t seen_beliefs = 0;
+  bool needs_resync = true;
+  bool above_high_water = false;
+  uint64_t seen_liveness_changes = 0;
 
-  explicit Parts(uint64_t seed) : prng(seed) {}
+  explicit Impl(uint64_t seed) : prng(seed) {}
 
-  void note(const state::Altered<Cluster>& cluster) {
-    review = review || cluster.created() || cluster.removed() ||
+  void track(const state::Altered<Cluster>& cluster) {
+    needs_resync = needs_resync || cluster.created() || cluster.removed() ||
              cluster.before->spec.task_history != cluster.after->spec.task_history;
   }
-  void note(const state::Altered<Node>& node) { nodes.add(node.object().id); }
-  void note(const state::Altered<Service>& service) { services.add(service.object().id); }
-  void note(const state::Altered<Task>& task) { services.add(task.object().service_id); }
+  void track(const state::Altered<Node>& node) { nodes.add(node.object().id); }
+  void track(const state::Altered<Service>& service) { services.add(service.object().id); }
+  void track(const state::Altered<Task>& task) { services.add(task.object().service_id); }
   template <class T>
-  void note(const state::Altered<T>&) {}
+  void track(const state::Altered<T>&) {}
 
   void add_everything(const state::Draft& draft) {
     for (const state::Ref<Node>& node : draft.nodes()) nodes.add(node->id);
@@ -50,34 +50,34 @@ struct ControlLoop::Parts {
     }
   }
 
-  void look_at_node(Round& round, NodeId id) {
+  void reconcile_node(Round& round, NodeId id) {
     round.wake = kNever;
-    lost.orphan(round, id);
+    orphans.orphan(round, id);
     enforce_on_node(round, restarts, id);
-    nodes.set_alarm(id, round.wake);
+    nodes.set_deadline(id, round.wake);
     if (ES_PLANTED(services_of_a_node_forgotten)) return;
     for (const state::Ref<Task>& task : round.draft.tasks_of_node(id))
       services.add(task->service_id);
   }
 
-  void look_at_service(Round& round, ServiceId id) {
+  void reconcile_service(Round& round, ServiceId id) {
     round.wake = kNever;
     const state::Ref<Service> service = round.draft.service(id);
     if (service) {
       enforce_on_service(round, restarts, id);
-      reconcile(round, *service);
+      reconcile_mode(round, *service);
     }
     if (service && is_global(*service))
-      on_every_node.insert(id);
+      global_services.insert(id);
     else
-      on_every_node.erase(id);
-    reap(round, id, crowded);
-    restarts.forget_gone(round, id);
-    updates.forget_gone(round, id);
-    services.set_alarm(id, round.wake);
+      global_services.erase(id);
+    reap(round, id, above_high_water);
+    restarts.prune(round, id);
+    updates.prune(round, id);
+    services.set_deadline(id, round.wake);
   }
 
-  void reconcile(Round& round, const Service& service) {
+  void reconcile_mode(Round& round, const Service& service) {
     const ServiceMode& mode = service.spec.mode;
     if (mode.replicated) {
       reconcile_replicated(round, restarts, updates, service.id);
@@ -94,39 +94,39 @@ struct ControlLoop::Parts {
   }
 };
 
-ControlLoop::ControlLoop(uint64_t seed) : parts_(std::make_unique<Parts>(seed)) {}
+ControlLoop::ControlLoop(uint64_t seed) : impl_(std::make_unique<Impl>(seed)) {}
 ControlLoop::~ControlLoop() = default;
 
-const state::Successors& ControlLoop::successors() const { return parts_->updates.successors(); }
+const state::Successors& ControlLoop::successors() const { return impl_->updates.successors(); }
 
-void ControlLoop::notice(const state::Event& event) {
-  std::visit([&](const auto& altered) { parts_->note(altered); }, event);
+void ControlLoop::on_event(const state::Event& event) {
+  std::visit([&](const auto& altered) { impl_->track(altered); }, event);
 }
 
-void ControlLoop::review() { parts_->review = true; }
+void ControlLoop::resync() { impl_->needs_resync = true; }
 
 Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, Instant now,
                          WallTime wall) {
-  Parts& parts = *parts_;
-  Round round{draft, liveness, now, wall, parts.prng};
-  if (!std::exchange(parts.started, true)) parts.restarts.learn(round);
-  draft.each_change([&](const auto& altered) { parts.note(altered); });
+  Impl& impl = *impl_;
+  Round round{draft, liveness, now, wall, impl.prng};
+  if (!std::exchange(impl.started, true)) impl.restarts.restore(round);
+  draft.each_change([&](const auto& altered) { impl.track(altered); });
   for (const NodeId id :
-       liveness.changed_since(std::exchange(parts.seen_beliefs, liveness.changes())))
-    parts.nodes.add(id);
-  const bool crowded = draft.base().rows<Task>().size() > kCrowdedTasks;
-  if (std::exchange(parts.crowded, crowded) != crowded) parts.review = true;
-  if (std::exchange(parts.review, false)) parts.add_everything(draft);
+       liveness.changed_since(std::exchange(impl.seen_liveness_changes, liveness.changes())))
+    impl.nodes.add(id);
+  const bool above_high_water = draft.base().rows<Task>().size() > kHighWaterTasks;
+  if (std::exchange(impl.above_high_water, above_high_water) != above_high_water) impl.needs_resync = true;
+  if (std::exchange(impl.needs_resync, false)) impl.add_everything(draft);
 
-  // Observations first, so that the services see them.
-  const std::set<NodeId> nodes = parts.nodes.take(now);
-  for (const NodeId id : nodes) parts.look_at_node(round, id);
+  // Nodes first, so that the services see their orphaned and evicted tasks.
+  const std::set<NodeId> nodes = impl.nodes.take(now);
+  for (const NodeId id : nodes) impl.reconcile_node(round, id);
   if (!nodes.empty()) {
-    for (const ServiceId id : parts.on_every_node) parts.services.add(id);
-    for (const ServiceId id : parts.updates.under_way()) parts.services.add(id);
+    for (const ServiceId id : impl.global_services) impl.services.add(id);
+    for (const ServiceId id : impl.updates.in_progress()) impl.services.add(id);
   }
-  for (const ServiceId id : parts.services.take(now)) parts.look_at_service(round, id);
-  return earlier(parts.nodes.next_alarm(), parts.services.next_alarm());
+  for (const ServiceId id : impl.services.take(now)) impl.reconcile_service(round, id);
+  return earlier(impl.nodes.next_deadline(), impl.services.next_deadline());
 }
 
 }  // namespace es::orchestrator

@@ -33,13 +33,13 @@ class ControlLoop {
   explicit ControlLoop(uint64_t seed);
   ~ControlLoop();
 
-  // The tables have changed. Changes of a draft need no notice, because run() sees them.
-  void notice(const state::Event& event);
-  // The next run checks everything, like the first one. Used after a change was refused.
-  void review();
+  // Call this for each change of the tables, but not for changes of a draft, which run() sees.
+  void on_event(const state::Event& event);
+  // Makes the next run check everything, like the first one. Call this after a change was refused.
+  void resync();
 
-  // Returns when the next run is due if nothing changes before; kNever: never. `wall` is only shown
-  // to people.
+  // Reconciles the objects that are due, and writes to `draft`. Returns when the next run is due if
+  // nothing changes before, or kNever. `wall` is only for timestamps.
   Instant run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall);
 
   // Tasks that an update created to replace others, and that have no node yet. They may use the
@@ -47,8 +47,8 @@ class ControlLoop {
   const state::Successors& successors() const;
 
  private:
-  struct Parts;
-  std::unique_ptr<Parts> parts_;
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace es::orchestrator

@@ -17,32 +17,32 @@ constexpr const char* kReason = "assigned node no longer meets constraints";
 
 // Returns true if this draft changed the node so that it no longer satisfies the constraints, or
 // made it active again.
-bool has_just_broken(const Round& round, const std::vector<std::string>& constraints, NodeId id) {
+bool newly_violates(const Round& round, const std::vector<std::string>& constraints, NodeId id) {
   const Ref<Node> before = round.draft.base().node(id);
   return before && (before->spec.availability != NodeAvailability::kActive ||
                     state::meets_constraints(constraints, *before));
 }
 
-// If the node breaks only the service's new constraints, the task is out of date, and the update
-// replaces it at its own pace. If it breaks only the task's old constraints, the task is as good as
-// a new one. After a change of the node, only the new constraints count (SwarmKit:
+// If the node violates only the service's new constraints, the task is out of date, and the update
+// replaces it at its own pace. If it violates only the task's old constraints, the task is as good
+// as a new one. After a change of the node, only the new constraints count (SwarmKit:
 // constraint_enforcer.go), because an update that the node satisfied has left its tasks as they
 // were.
-bool breaks_constraints(const Round& round, const Task& task, const Node& node) {
-  const bool breaks_old = !state::meets_constraints(task.spec->placement.constraints, node);
+bool violates_constraints(const Round& round, const Task& task, const Node& node) {
+  const bool violates_old = !state::meets_constraints(task.spec->placement.constraints, node);
   const Ref<Service> service = round.draft.service(task.service_id);
-  if (!service) return breaks_old;
-  const std::vector<std::string>& present = service->spec.task->placement.constraints;
-  return !state::meets_constraints(present, node) &&
-         (breaks_old || has_just_broken(round, present, node.id));
+  if (!service) return violates_old;
+  const std::vector<std::string>& current = service->spec.task->placement.constraints;
+  return !state::meets_constraints(current, node) &&
+         (violates_old || newly_violates(round, current, node.id));
 }
 
 // A task that is being stopped will release its resources.
-bool is_in_place(const Task& task) {
+bool keeps_reservation(const Task& task) {
   return state::holds_reservation(task) && task.desired_state <= TaskState::kComplete;
 }
 
-void evict(Round& round, Restarts& restarts, const Task& task) {
+void evict(Round& round, RestartSupervisor& restarts, const Task& task) {
   Task evicted = task;
   evicted.status.timestamp = round.wall;
   evicted.status.message = kMessage;
@@ -57,36 +57,36 @@ void evict(Round& round, Restarts& restarts, const Task& task) {
 
 }  // namespace
 
-void enforce_on_node(Round& round, Restarts& restarts, NodeId id) {
+void enforce_on_node(Round& round, RestartSupervisor& restarts, NodeId id) {
   const Ref<Node> node = round.draft.node(id);
   if (!node || node->spec.availability != NodeAvailability::kActive) return;
   std::vector<Ref<Task>> tasks = round.draft.tasks_of_node(id);
   std::sort(tasks.begin(), tasks.end(),
             [](const Ref<Task>& a, const Ref<Task>& b) { return is_older(*a, *b); });
-  const Resources offer = state::offered(*node);
+  const Resources offer = state::allocatable(*node);
   Resources taken;
   for (const Ref<Task>& task : tasks) {
-    if (!is_in_place(*task)) continue;
+    if (!keeps_reservation(*task)) continue;
     const Resources& wanted = task->spec->resources.reservations;
-    if (breaks_constraints(round, *task, *node) || !state::fits(offer, taken, wanted))
+    if (violates_constraints(round, *task, *node) || !state::fits(offer, taken, wanted))
       evict(round, restarts, *task);
     else
       state::add(taken, wanted);
   }
 }
 
-void enforce_on_service(Round& round, Restarts& restarts, ServiceId id) {
+void enforce_on_service(Round& round, RestartSupervisor& restarts, ServiceId id) {
   const Ref<Service> service = round.draft.service(id);
   if (!service || service->spec.task->placement.constraints.empty()) return;
   for (const Ref<Task>& task : round.draft.tasks_of_service(id)) {
-    if (!is_in_place(*task)) continue;
+    if (!keeps_reservation(*task)) continue;
     const Ref<Node> node = round.draft.node(task->node_id);
     if (!node || node->spec.availability != NodeAvailability::kActive) continue;
-    if (breaks_constraints(round, *task, *node)) evict(round, restarts, *task);
+    if (violates_constraints(round, *task, *node)) evict(round, restarts, *task);
   }
 }
 
-TaskStatus as_recorded(const Task& task, TaskStatus seen) {
+TaskStatus status_to_record(const Task& task, TaskStatus seen) {
   if (task.status.err != kReason || is_terminal(task.status.state)) return seen;
   seen.message = kMessage;
   seen.err = kReason;

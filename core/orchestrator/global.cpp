@@ -16,20 +16,20 @@ void shut_down(Round& round, const Slot& slot) {
 }
 
 bool is_wanted_on(const Round& round, const Service& service, const Node& node) {
-  return state::runs_tasks(node) && !gives_up_tasks(round, &node) &&
+  return state::runs_tasks(node) && !is_invalid_node(round, &node) &&
          state::meets_constraints(service.spec.task->placement.constraints, node);
 }
 
 // Tasks on a paused node are left alone, whatever happens to the service or to the node's labels.
-bool is_left_alone(const Round& round, const Node& node) {
-  return node.spec.availability == NodeAvailability::kPause && !gives_up_tasks(round, &node);
+bool is_paused_node(const Round& round, const Node& node) {
+  return node.spec.availability == NodeAvailability::kPause && !is_invalid_node(round, &node);
 }
 
-void restart_on_nodes(Round& round, Restarts& restarts, const Service& service) {
+void restart_on_nodes(Round& round, RestartSupervisor& restarts, const Service& service) {
   for (const Ref<Task>& task : round.draft.tasks_of_service(service.id)) {
     if (task->desired_state > TaskState::kRunning || !is_terminal(task->status.state)) continue;
     const Ref<Node> node = round.draft.node(task->node_id);
-    if (node && is_left_alone(round, *node))
+    if (node && is_paused_node(round, *node))
       round.set_desired(*task, TaskState::kShutdown);
     else if (node && is_wanted_on(round, service, *node))
       restarts.restart(round, service, *task);
@@ -38,8 +38,8 @@ void restart_on_nodes(Round& round, Restarts& restarts, const Service& service) 
 
 }  // namespace
 
-void reconcile_global(Round& round, Restarts& restarts, Updates& updates, ServiceId id) {
-  updates.watch_failures(round, *round.draft.service(id));
+void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id) {
+  updates.monitor_failures(round, *round.draft.service(id));
   const Ref<Service> service = round.draft.service(id);
   restart_on_nodes(round, restarts, *service);
 
@@ -48,27 +48,27 @@ void reconcile_global(Round& round, Restarts& restarts, Updates& updates, Servic
     const NodeId node = slot.key.node;
     slots.emplace(node, std::move(slot));
   }
-  std::vector<Slot> standing;
+  std::vector<Slot> occupied;
   for (const Ref<Node>& node : round.draft.nodes()) {
     const auto it = slots.find(node->id);
-    if (is_left_alone(round, *node)) {
+    if (is_paused_node(round, *node)) {
       slots.erase(node->id);
       continue;
     }
     if (!is_wanted_on(round, *service, *node)) continue;
     Slot slot = it == slots.end() ? Slot{{id, 0, node->id}, {}} : std::move(it->second);
     if (it != slots.end()) slots.erase(it);
-    if (!slot.tasks.empty()) slot.tasks = restarts.standing(round, *service, slot);
+    if (!slot.tasks.empty()) slot.tasks = restarts.updatable_tasks(round, *service, slot);
     if (slot.tasks.empty()) {
       // Ready, not running: on a node that has come back, the previous task may still be stopping.
       round.draft.put(new_task(round, *service, slot.key, TaskState::kReady));
     } else {
-      standing.push_back(std::move(slot));
+      occupied.push_back(std::move(slot));
     }
   }
   // Nodes that are gone, down or drained, or no longer satisfy the constraints.
   for (const auto& [node, slot] : slots) shut_down(round, slot);
-  updates.advance(round, *service, standing);
+  updates.advance(round, *service, occupied);
 }
 
 }  // namespace es::orchestrator

@@ -28,17 +28,17 @@ bool has_completed(const Slot& slot) {
 // Restarts failed tasks. Shuts down only tasks that would do the work twice: the slot has
 // completed, maybe on a node that was drained or cut off, or a later task continues it (a leader
 // was lost before it had written all of a large change).
-void settle_slot(Round& round, Restarts& restarts, const Service& service, const Slot& slot) {
+void reconcile_job_slot(Round& round, RestartSupervisor& restarts, const Service& service, const Slot& slot) {
   const Task& last = *slot.tasks.back();
   for (const Ref<Task>& task : slot.tasks) {
     if (!may_still_complete(*task)) continue;
-    const bool given_up = is_given_up(round, *task);
-    const bool goes_on = task->id != last.id && may_still_complete(last);
+    const bool on_invalid_node = is_on_invalid_node(round, *task);
+    const bool has_successor = task->id != last.id && may_still_complete(last);
     if (has_completed(slot)) {
       round.set_desired(*task, TaskState::kShutdown);
-    } else if (!given_up && !is_terminal(task->status.state)) {
+    } else if (!on_invalid_node && !is_terminal(task->status.state)) {
       continue;
-    } else if (goes_on || (given_up && is_global(service))) {
+    } else if (has_successor || (on_invalid_node && is_global(service))) {
       round.set_desired(*task, TaskState::kShutdown);
     } else {
       restarts.restart(round, service, *task);
@@ -46,8 +46,8 @@ void settle_slot(Round& round, Restarts& restarts, const Service& service, const
   }
 }
 
-// Settles the slots of this run and returns them. Removes the tasks of earlier runs.
-std::vector<Slot> settled_slots(Round& round, Restarts& restarts, const Service& service) {
+// Reconciles the slots of this iteration and returns them. Removes the tasks of earlier iterations.
+std::vector<Slot> reconcile_job_slots(Round& round, RestartSupervisor& restarts, const Service& service) {
   const auto slots_now = [&] {
     std::vector<Ref<Task>> tasks = round.draft.tasks_of_service(service.id);
     std::erase_if(tasks, [&](const Ref<Task>& task) {
@@ -59,11 +59,11 @@ std::vector<Slot> settled_slots(Round& round, Restarts& restarts, const Service&
     if (task->job_iteration.value_or(0) != iteration_of(service))
       round.set_desired(*task, TaskState::kRemove);
   }
-  for (const Slot& slot : slots_now()) settle_slot(round, restarts, service, slot);
+  for (const Slot& slot : slots_now()) reconcile_job_slot(round, restarts, service, slot);
   return slots_now();
 }
 
-bool is_under_way(const Slot& slot) {
+bool is_in_progress(const Slot& slot) {
   return std::any_of(slot.tasks.begin(), slot.tasks.end(),
                      [](const Ref<Task>& task) { return may_still_complete(*task); });
 }
@@ -71,8 +71,8 @@ bool is_under_way(const Slot& slot) {
 // A slot is tried again until it has completed or its last task has failed for good. Earlier
 // failures do not matter, because the task that followed may have ended with a node that was
 // drained or down.
-bool is_free(const Round& round, Restarts& restarts, const Service& service, const Slot& slot) {
-  if (is_under_way(slot) || has_completed(slot)) return false;
+bool is_free(const Round& round, RestartSupervisor& restarts, const Service& service, const Slot& slot) {
+  if (is_in_progress(slot) || has_completed(slot)) return false;
   const Task& last = *slot.tasks.back();
   const bool failed =
       last.status.state == TaskState::kFailed || last.status.state == TaskState::kRejected;
@@ -86,31 +86,31 @@ void begin_slot(Round& round, const Service& service, const SlotKey& key) {
 
 }  // namespace
 
-void reconcile_replicated_job(Round& round, Restarts& restarts, ServiceId id) {
+void reconcile_replicated_job(Round& round, RestartSupervisor& restarts, ServiceId id) {
   const Ref<Service> service = round.draft.service(id);
   const ReplicatedJobMode& mode = *service->spec.mode.replicated_job;
   const uint64_t max_concurrent = mode.max_concurrent.value_or(1);
   const uint64_t total = mode.total_completions.value_or(max_concurrent);
   std::set<uint64_t> taken;
-  uint64_t under_way = 0;
-  for (const Slot& slot : settled_slots(round, restarts, *service)) {
+  uint64_t in_progress = 0;
+  for (const Slot& slot : reconcile_job_slots(round, restarts, *service)) {
     if (!is_free(round, restarts, *service, slot)) taken.insert(slot.key.number);
-    if (is_under_way(slot)) ++under_way;
+    if (is_in_progress(slot)) ++in_progress;
   }
-  for (uint64_t number = 0; number < total && under_way < max_concurrent; ++number) {
+  for (uint64_t number = 0; number < total && in_progress < max_concurrent; ++number) {
     if (taken.contains(number)) continue;
     begin_slot(round, *service, {id, number, NodeId()});
-    ++under_way;
+    ++in_progress;
   }
 }
 
-void reconcile_global_job(Round& round, Restarts& restarts, ServiceId id) {
+void reconcile_global_job(Round& round, RestartSupervisor& restarts, ServiceId id) {
   const Ref<Service> service = round.draft.service(id);
-  // A run covers the nodes that existed when it started, so those that are older than its oldest
-  // task.
+  // An iteration covers the nodes that existed when it started, so those that are older than its
+  // oldest task.
   uint64_t began = 0;  // index; 0: now
   std::set<NodeId> taken;
-  for (const Slot& slot : settled_slots(round, restarts, *service)) {
+  for (const Slot& slot : reconcile_job_slots(round, restarts, *service)) {
     const uint64_t index = slot.tasks.front()->meta.created_index;
     if (began == 0 || (index != 0 && index < began)) began = index;
     if (!is_free(round, restarts, *service, slot)) taken.insert(slot.key.node);

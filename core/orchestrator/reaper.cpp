@@ -15,7 +15,7 @@ using state::Ref;
 // No agent knows the task, so none will report its end.
 bool never_had_node(const Task& task) { return task.status.state < TaskState::kAssigned; }
 
-void settle(Round& round, const Task& task, bool service_is_gone) {
+void finalize_task(Round& round, const Task& task, bool service_is_gone) {
   if (service_is_gone)
     round.set_desired(task, TaskState::kRemove);
   else if (task.desired_state <= TaskState::kComplete)
@@ -32,9 +32,9 @@ void settle(Round& round, const Task& task, bool service_is_gone) {
 
 // Returns nothing if all tasks are kept.
 std::optional<uint64_t> history_limit(const Cluster& cluster, const Service& service,
-                                      bool crowded) {
-  const uint64_t bound = crowded ? kDefaultTaskHistory : std::numeric_limits<uint64_t>::max();
-  if (cluster.spec.task_history < 0) return crowded ? std::optional(bound) : std::nullopt;
+                                      bool above_high_water) {
+  const uint64_t bound = above_high_water ? kDefaultTaskHistory : std::numeric_limits<uint64_t>::max();
+  if (cluster.spec.task_history < 0) return above_high_water ? std::optional(bound) : std::nullopt;
   // Keep the first task and all its restarts, so that people can see them.
   const uint64_t attempts = service.spec.task->restart.max_attempts;
   if (attempts > 0 && attempts < std::numeric_limits<uint64_t>::max())
@@ -44,17 +44,17 @@ std::optional<uint64_t> history_limit(const Cluster& cluster, const Service& ser
 
 // The last task of a slot shows that the slot is done or given up. Without it, the slot would be
 // free and get a new task.
-bool stands_for_slot(const Slot& slot, const Ref<Task>& task) {
+bool is_slot_marker(const Slot& slot, const Ref<Task>& task) {
   return task == slot.tasks.back() && task->desired_state != TaskState::kRemove;
 }
 
-void trim(Round& round, const Slot& slot, uint64_t limit, bool keeps_last) {
+void trim_history(Round& round, const Slot& slot, uint64_t limit, bool keeps_last) {
   uint64_t count = slot.tasks.size();
   if (ES_PLANTED(history_reaped_too_early)) ++count;
   for (const Ref<Task>& task : slot.tasks) {
     if (count <= limit) return;
     if (!is_terminal(task->status.state) || task->desired_state <= TaskState::kRunning) continue;
-    if (keeps_last && stands_for_slot(slot, task)) continue;
+    if (keeps_last && is_slot_marker(slot, task)) continue;
     round.draft.remove(task->id);
     --count;
   }
@@ -62,17 +62,17 @@ void trim(Round& round, const Slot& slot, uint64_t limit, bool keeps_last) {
 
 }  // namespace
 
-void reap(Round& round, ServiceId id, bool crowded) {
+void reap(Round& round, ServiceId id, bool above_high_water) {
   const Ref<Service> service = round.draft.service(id);
-  for (const Ref<Task>& task : round.draft.tasks_of_service(id)) settle(round, *task, !service);
+  for (const Ref<Task>& task : round.draft.tasks_of_service(id)) finalize_task(round, *task, !service);
   const Ref<Cluster> cluster = round.draft.cluster();
   if (!cluster || !service) return;
-  const std::optional<uint64_t> limit = history_limit(*cluster, *service, crowded);
+  const std::optional<uint64_t> limit = history_limit(*cluster, *service, above_high_water);
   if (!limit) return;
   for (const Slot& slot : slots_of(*service, round.draft.tasks_of_service(id))) {
     // The history of a node ends with the node, but a job that was done there stays done.
     const bool node_is_gone = is_global(*service) && !round.draft.node(slot.key.node);
-    trim(round, slot, node_is_gone ? 0 : *limit, !node_is_gone || is_job(*service));
+    trim_history(round, slot, node_is_gone ? 0 : *limit, !node_is_gone || is_job(*service));
   }
 }
 

@@ -8,17 +8,17 @@
 
 namespace es::orchestrator {
 
-// Slots are numbered from 1; the lowest free one is filled first.
-void reconcile_replicated(Round& round, Restarts& restarts, Updates& updates, ServiceId id);
+// Keeps one task in each slot. Slots are numbered from 1; the lowest free one is filled first.
+void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id);
 
-// One task on every node that satisfies the constraints and is neither drained nor down. Paused
-// nodes are left as they are.
-void reconcile_global(Round& round, Restarts& restarts, Updates& updates, ServiceId id);
+// Keeps one task on every node that satisfies the constraints and is neither drained nor down.
+// Paused nodes are left as they are.
+void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id);
 
-// Slots are numbered from 0; each completes once.
-void reconcile_replicated_job(Round& round, Restarts& restarts, ServiceId id);
+// Runs a task to completion in each slot. Slots are numbered from 0.
+void reconcile_replicated_job(Round& round, RestartSupervisor& restarts, ServiceId id);
 
-// Completes once on every node that existed when the run started.
-void reconcile_global_job(Round& round, Restarts& restarts, ServiceId id);
+// Runs a task to completion on every node that existed when the iteration started.
+void reconcile_global_job(Round& round, RestartSupervisor& restarts, ServiceId id);
 
 }  // namespace es::orchestrator

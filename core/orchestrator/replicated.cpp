@@ -12,7 +12,7 @@ namespace {
 using state::Ref;
 
 bool has_ended(const Round& round, const Task& task) {
-  return is_terminal(task.status.state) || is_given_up(round, task);
+  return is_terminal(task.status.state) || is_on_invalid_node(round, task);
 }
 
 // Returns true if the slot continues without a successor: with a later task, or with the earlier
@@ -25,7 +25,7 @@ bool is_superfluous(const Round& round, const Service& service, const Slot& slot
   });
 }
 
-void restart_in_slots(Round& round, Restarts& restarts, const Service& service) {
+void restart_in_slots(Round& round, RestartSupervisor& restarts, const Service& service) {
   for (const Slot& slot : slots_of(service, round.draft.tasks_of_service(service.id))) {
     for (const Ref<Task>& task : slot.tasks) {
       if (task->desired_state > TaskState::kRunning || !has_ended(round, *task)) continue;
@@ -37,7 +37,7 @@ void restart_in_slots(Round& round, Restarts& restarts, const Service& service) 
   }
 }
 
-bool has_running(const Slot& slot) {
+bool has_serving_task(const Slot& slot) {
   return std::any_of(slot.tasks.begin(), slot.tasks.end(),
                      [](const Ref<Task>& task) { return is_serving(task->status); });
 }
@@ -45,10 +45,10 @@ bool has_running(const Slot& slot) {
 // Sorts the slots: those that stay longest come first. The second task on a node comes after the
 // first one of every node, so that scaling down balances the nodes. Slots without exactly one node
 // are removed first (SwarmKit: replicated/slot.go).
-std::vector<Slot> in_order_of_staying(std::vector<Slot> slots) {
+std::vector<Slot> sorted_for_scale_down(std::vector<Slot> slots) {
   std::sort(slots.begin(), slots.end(), [](const Slot& a, const Slot& b) {
-    const bool runs_a = has_running(a);
-    const bool runs_b = has_running(b);
+    const bool runs_a = has_serving_task(a);
+    const bool runs_b = has_serving_task(b);
     return runs_a != runs_b ? runs_a : a.key.number < b.key.number;
   });
   constexpr uint64_t kNoNode = std::numeric_limits<uint64_t>::max();
@@ -85,29 +85,29 @@ std::set<uint64_t> fill_free_slots(Round& round, const Service& service,
 
 }  // namespace
 
-void reconcile_replicated(Round& round, Restarts& restarts, Updates& updates, ServiceId id) {
-  updates.watch_failures(round, *round.draft.service(id));
+void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id) {
+  updates.monitor_failures(round, *round.draft.service(id));
   const Ref<Service> service = round.draft.service(id);
   restart_in_slots(round, restarts, *service);
 
   const uint64_t wanted = service->spec.mode.replicated->replicas.value_or(1);
-  std::vector<Slot> standing;
+  std::vector<Slot> occupied;
   std::vector<Slot> free;
   for (Slot& slot : slots_of(*service, round.draft.tasks_of_service(id))) {
-    std::vector<Ref<Task>> tasks = restarts.standing(round, *service, slot);
+    std::vector<Ref<Task>> tasks = restarts.updatable_tasks(round, *service, slot);
     if (tasks.empty()) {
       free.push_back(std::move(slot));
     } else {
-      standing.push_back({slot.key, std::move(tasks)});
+      occupied.push_back({slot.key, std::move(tasks)});
     }
   }
-  if (standing.size() > wanted) {
-    standing = in_order_of_staying(std::move(standing));
-    for (size_t i = wanted; i < standing.size(); ++i) remove_all(round, standing[i]);
-    standing.resize(wanted);
+  if (occupied.size() > wanted) {
+    occupied = sorted_for_scale_down(std::move(occupied));
+    for (size_t i = wanted; i < occupied.size(); ++i) remove_all(round, occupied[i]);
+    occupied.resize(wanted);
   }
-  updates.advance(round, *service, standing);
-  const std::set<uint64_t> in_use = fill_free_slots(round, *service, standing, wanted);
+  updates.advance(round, *service, occupied);
+  const std::set<uint64_t> in_use = fill_free_slots(round, *service, occupied, wanted);
   // The history of a slot is removed with the slot.
   for (const Slot& slot : free) {
     if (!in_use.contains(slot.key.number)) remove_all(round, slot);

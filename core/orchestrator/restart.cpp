@@ -9,8 +9,9 @@ namespace es::orchestrator {
 
 namespace {
 
-// Boards without a clock of their own save the time once an hour.
-constexpr Duration kClockSlack = hours(2);
+// How far a correct clock may be behind the time floor. Must exceed one hour, the interval at which
+// boards without a real-time clock save the time.
+constexpr Duration kMaxClockLag = hours(2);
 
 RestartCondition condition_of(const Service& service, const Task& task) {
   const RestartCondition condition = task.spec->restart.condition;
@@ -29,13 +30,13 @@ bool is_stopping(const Task& task) {
 // Returns nothing if this node's clock is far behind the cluster's time, for example in 1970.
 std::optional<Duration> age_of(const Round& round, const Task& task) {
   const state::Ref<Cluster> cluster = round.draft.cluster();
-  if (cluster && round.wall + kClockSlack < cluster->time_floor) return std::nullopt;
+  if (cluster && round.wall + kMaxClockLag < cluster->time_floor) return std::nullopt;
   return std::max(round.wall - task.meta.created_at, Duration{});
 }
 
 // The task's node is drained: the task has not failed, and this is not an attempt. If the node is
 // gone, the task may have killed it.
-bool is_moved(const Round& round, const Task& task) {
+bool is_being_drained(const Round& round, const Task& task) {
   const state::Ref<Node> node = round.draft.node(task.node_id);
   const bool is_drained = node && node->spec.availability == NodeAvailability::kDrain &&
                           round.liveness.of(node->id) != NodeState::kDown;
@@ -53,7 +54,7 @@ bool ended_by_itself(const Task& task) {
 
 }  // namespace
 
-void Restarts::learn(const Round& round) {
+void RestartSupervisor::restore(const Round& round) {
   for (const state::Ref<Service>& service : round.draft.services()) {
     const std::vector<state::Ref<Task>> tasks = round.draft.tasks_of_service(service->id);
     // If the last task has no successor, the previous leader refused one. If there are attempts
@@ -67,67 +68,67 @@ void Restarts::learn(const Round& round) {
       }
       const Task& last = *slot.tasks.back();
       if (ended_by_itself(last) && last.attempt >= last.spec->restart.max_attempts)
-        memories_[service->id].refused.insert(last.id);
+        histories_[service->id].refused.insert(last.id);
     }
   }
 }
 
-void Restarts::record(const Service& service, const Task& successor, Instant at) {
+void RestartSupervisor::record(const Service& service, const Task& successor, Instant at) {
   if (successor.spec->restart.max_attempts == 0 || window_of(successor.spec->restart).ns == 0)
     return;
   std::deque<Instant>& times =
-      memories_[service.id].restarts[{slot_of(service, successor), successor.spec_version}];
+      histories_[service.id].restarts[{slot_of(service, successor), successor.spec_version}];
   times.push_back(at);
   if (times.size() > kMaxCountedRestarts) times.pop_front();
 }
 
-bool Restarts::should_restart(const Round& round, const Service& service, const Task& task) {
+bool RestartSupervisor::should_restart(const Round& round, const Service& service, const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
   const RestartCondition condition = condition_of(service, task);
   if (condition == RestartCondition::kNone) return false;
   if (condition == RestartCondition::kOnFailure && task.status.state == TaskState::kComplete)
     return false;
-  if (policy.max_attempts == 0 || is_moved(round, task) || ES_PLANTED(restart_ignores_max_attempts))
+  if (policy.max_attempts == 0 || is_being_drained(round, task) || ES_PLANTED(restart_ignores_max_attempts))
     return true;
   const Duration window = window_of(policy);
   if (window.ns == 0) return task.attempt < policy.max_attempts;
-  const Memory& memory = memories_[service.id];
-  if (memory.refused.contains(task.id)) return false;
+  const ServiceHistory& history = histories_[service.id];
+  if (history.refused.contains(task.id)) return false;
 
-  const auto it = memory.restarts.find({slot_of(service, task), task.spec_version});
-  if (it == memory.restarts.end()) return true;
+  const auto it = history.restarts.find({slot_of(service, task), task.spec_version});
+  if (it == history.restarts.end()) return true;
   const auto recent = std::count_if(it->second.begin(), it->second.end(),
                                     [&](Instant at) { return at + window > round.now; });
   return static_cast<uint64_t>(recent) <
          std::min<uint64_t>(policy.max_attempts, kMaxCountedRestarts);
 }
 
-void Restarts::restart(Round& round, const Service& service, const Task& task) {
+void RestartSupervisor::restart(Round& round, const Service& service, const Task& task) {
   if (task.desired_state == TaskState::kReady && is_terminal(task.status.state) &&
       in_delay(round, task))
     return;
   const bool replace = should_restart(round, service, task);
   round.set_desired(task, TaskState::kShutdown);
   if (!replace) {
-    memories_[service.id].refused.insert(task.id);
+    histories_[service.id].refused.insert(task.id);
     return;
   }
 
   Task successor = new_task(round, service, slot_of(service, task), TaskState::kReady);
-  const bool moves = is_moved(round, task);
+  const bool is_drain = is_being_drained(round, task);
   successor.attempt =
-      (task.spec_version == successor.spec_version ? task.attempt : 0) + (moves ? 0 : 1);
+      (task.spec_version == successor.spec_version ? task.attempt : 0) + (is_drain ? 0 : 1);
   // The delay slows down repeated failures. A task whose node was drained or died did not fail.
-  if (!is_given_up(round, task)) {
+  if (!is_on_invalid_node(round, task)) {
     successor.start_delay = task.spec->restart.delay.value_or(kDefaultRestartDelay);
-    if (successor.attempt > kQuickRestarts)
-      successor.start_delay = std::max(successor.start_delay, kRestartPause);
+    if (successor.attempt > kMaxQuickRestarts)
+      successor.start_delay = std::max(successor.start_delay, kMinRestartDelay);
   }
-  if (!moves) record(service, successor, round.now);
+  if (!is_drain) record(service, successor, round.now);
   round.draft.put(std::move(successor));
 }
 
-std::vector<state::Ref<Task>> Restarts::standing(const Round& round, const Service& service,
+std::vector<state::Ref<Task>> RestartSupervisor::updatable_tasks(const Round& round, const Service& service,
                                                  const Slot& slot) {
   std::vector<state::Ref<Task>> working;
   for (const state::Ref<Task>& task : slot.tasks) {
@@ -145,27 +146,27 @@ std::vector<state::Ref<Task>> Restarts::standing(const Round& round, const Servi
   return {last};
 }
 
-bool Restarts::in_delay(Round& round, const Task& task) {
+bool RestartSupervisor::in_delay(Round& round, const Task& task) {
   const Instant since =
-      memories_[task.service_id].ready_since.emplace(task.id, round.now).first->second;
+      histories_[task.service_id].ready_since.emplace(task.id, round.now).first->second;
   if (round.now >= since + task.start_delay) return false;
   round.wake_at(since + task.start_delay);
   return true;
 }
 
-bool Restarts::may_start(Round& round, const Slot& slot, const Task& task) {
+bool RestartSupervisor::may_start(Round& round, const Slot& slot, const Task& task) {
   if (in_delay(round, task)) return false;
-  const Instant since = memories_[task.service_id].ready_since.at(task.id);
+  const Instant since = histories_[task.service_id].ready_since.at(task.id);
   const bool occupied =
       std::any_of(slot.tasks.begin(), slot.tasks.end(), [&](const state::Ref<Task>& other) {
-        return other->id != task.id && is_stopping(*other) && !is_lost(round, other->node_id);
+        return other->id != task.id && is_stopping(*other) && !is_node_lost(round, other->node_id);
       });
-  if (!occupied || round.now >= since + kOldTaskPatience) return true;
-  round.wake_at(since + kOldTaskPatience);
+  if (!occupied || round.now >= since + kOldTaskTimeout) return true;
+  round.wake_at(since + kOldTaskTimeout);
   return false;
 }
 
-void Restarts::start_ready(Round& round, const Service& service, const std::vector<Slot>& slots) {
+void RestartSupervisor::start_ready(Round& round, const Service& service, const std::vector<Slot>& slots) {
   for (const Slot& slot : slots) {
     for (const state::Ref<Task>& task : slot.tasks) {
       if (task->desired_state != TaskState::kReady || is_terminal(task->status.state)) continue;
@@ -174,11 +175,11 @@ void Restarts::start_ready(Round& round, const Service& service, const std::vect
   }
 }
 
-void Restarts::forget_gone(const Round& round, ServiceId id) {
-  const auto it = memories_.find(id);
-  if (it == memories_.end()) return;
+void RestartSupervisor::prune(const Round& round, ServiceId id) {
+  const auto it = histories_.find(id);
+  if (it == histories_.end()) return;
   if (!round.draft.service(id)) {
-    memories_.erase(it);
+    histories_.erase(it);
     return;
   }
   std::erase_if(it->second.refused, [&](TaskId task) { return !round.draft.task(task); });
@@ -186,9 +187,9 @@ void Restarts::forget_gone(const Round& round, ServiceId id) {
     const state::Ref<Task> task = round.draft.task(entry.first);
     return !task || task->desired_state != TaskState::kReady;
   });
-  const Memory& left = it->second;
-  if (left.restarts.empty() && left.refused.empty() && left.ready_since.empty())
-    memories_.erase(it);
+  const ServiceHistory& remaining = it->second;
+  if (remaining.restarts.empty() && remaining.refused.empty() && remaining.ready_since.empty())
+    histories_.erase(it);
 }
 
 }  // namespace es::orchestrator

@@ -1,5 +1,6 @@
 #pragma once
-// Restarts: decides what happens to a slot whose task has ended, and when the next task can start.
+// RestartSupervisor: decides what happens to a slot whose task has ended, and when the next task
+// can start.
 //
 // The next task is created immediately, with the desired state `ready`, so that its node can
 // prepare the image. Its desired state changes to `running` when the delay is over and the previous
@@ -17,26 +18,28 @@ namespace es::orchestrator {
 
 // A task that does not stop delays its successor for at most this long (SwarmKit: restart.go,
 // defaultOldTaskTimeout).
-constexpr Duration kOldTaskPatience = minutes(1);
+constexpr Duration kOldTaskTimeout = minutes(1);
 
-// Every restart is written to the SD cards of all managers. So after kQuickRestarts, a task waits
-// at least kRestartPause before each restart, even if its delay is 0.
-constexpr uint64_t kQuickRestarts = 20;
-constexpr Duration kRestartPause = seconds(1);
+// Every restart is written to the SD cards of all managers. So after kMaxQuickRestarts, a task
+// waits at least kMinRestartDelay before each restart, even if its delay is 0. The minimum must
+// stay below kDefaultRestartDelay, so that it does not change the default policy.
+constexpr uint64_t kMaxQuickRestarts = 20;
+constexpr Duration kMinRestartDelay = seconds(1);
 
-// At most this many restarts are counted within a window. A higher max_attempts has the same effect
-// as this number.
+// At most this many restarts are counted within a window, which bounds the memory of a slot. A
+// higher max_attempts has the same effect as this number.
 constexpr size_t kMaxCountedRestarts = 1'000;
 
-class Restarts {
+class RestartSupervisor {
  public:
-  // A new leader calls this first. Restarts of earlier terms count by the age of the tasks that
-  // they created. Tasks that were given up stay given up.
-  void learn(const Round& round);
+  // Restores the restart history from the tables; a new leader calls this first. Restarts of
+  // earlier terms count by the age of the tasks that they created. Tasks that were not replaced
+  // stay so.
+  void restore(const Round& round);
 
-  // The task has ended, or its node gives it up. Shuts it down and, if the policy allows it,
-  // creates a successor. A task that ended during its own delay (its image could not be prepared)
-  // is left alone until the delay is over.
+  // Call this when the task has ended, or its node is gone, down or drained. Shuts it down and, if
+  // the policy allows it, creates a successor. A task that ended during its own delay (its image
+  // could not be prepared) is left alone until the delay is over.
   void restart(Round& round, const Service& service, const Task& task);
 
   // Returns true if the policy wants the task to be replaced.
@@ -44,17 +47,17 @@ class Restarts {
 
   // Returns the tasks that represent the slot: those that should work, or the last one if it ended
   // and is not replaced. Empty: the slot is free (SwarmKit: restart.go, UpdatableTasksInSlot).
-  std::vector<state::Ref<Task>> standing(const Round& round, const Service& service,
+  std::vector<state::Ref<Task>> updatable_tasks(const Round& round, const Service& service,
                                          const Slot& slot);
 
   // Starts those ready tasks of the service that may start.
   void start_ready(Round& round, const Service& service, const std::vector<Slot>& slots);
 
   // Forgets deleted tasks of the service, or the whole service if it is gone.
-  void forget_gone(const Round& round, ServiceId id);
+  void prune(const Round& round, ServiceId id);
 
  private:
-  struct Memory {
+  struct ServiceHistory {
     // For policies with a window
     std::map<std::pair<SlotKey, Version>, std::deque<Instant>> restarts;
     std::set<TaskId> refused;  // ended and not replaced, even if the window has moved on since
@@ -65,7 +68,7 @@ class Restarts {
   bool in_delay(Round& round, const Task& task);
   bool may_start(Round& round, const Slot& slot, const Task& task);
 
-  std::map<ServiceId, Memory> memories_;
+  std::map<ServiceId, ServiceHistory> histories_;
 };
 
 }  // namespace es::orchestrator

@@ -12,13 +12,13 @@ struct Round {
   state::Draft& draft;
   const state::Liveness& liveness;
   Instant now;
-  WallTime wall;  // for people only
+  WallTime wall;  // only for timestamps
   Prng& prng;
   Instant wake = kNever;
 
   void wake_at(Instant at) { wake = earlier(wake, at); }
 
-  // Both functions change the task as it is in the draft now; the caller's copy may be older.
+  // Raises the desired state of the task as it is in the draft now; `task` may be an older copy.
   void set_desired(const Task& task, TaskState desired) {
     const state::Ref<Task> current = draft.task(task.id);
     if (!current || current->desired_state >= desired) return;
@@ -27,7 +27,8 @@ struct Round {
     draft.put(std::move(changed));
   }
 
-  // The orchestrator's own observation, of a task that no agent will report on any more.
+  // Raises the observed state of a task that no agent will report on any more; `task` may be an
+  // older copy.
   void set_observed(const Task& task, TaskState observed, const char* message, const char* err) {
     const state::Ref<Task> current = draft.task(task.id);
     if (!current || current->status.state >= observed) return;
@@ -40,19 +41,20 @@ struct Round {
   }
 };
 
-// Returns true if the node's tasks are replaced: it is gone, down or drained. A node whose state is
-// unknown keeps them.
-inline bool gives_up_tasks(const Round& round, const Node* node) {
+// Returns true if the node's tasks must be replaced: it is gone (null), down or drained. A node
+// whose state is unknown keeps them (SwarmKit: orchestrator.InvalidNode).
+inline bool is_invalid_node(const Round& round, const Node* node) {
   return !node || round.liveness.of(node->id) == NodeState::kDown ||
          node->spec.availability == NodeAvailability::kDrain;
 }
 
-inline bool is_given_up(const Round& round, const Task& task) {
-  return !task.node_id.empty() && gives_up_tasks(round, round.draft.node(task.node_id).get());
+// Returns true if the task has a node, and that node is gone, down or drained.
+inline bool is_on_invalid_node(const Round& round, const Task& task) {
+  return !task.node_id.empty() && is_invalid_node(round, round.draft.node(task.node_id).get());
 }
 
-// Down or gone: the node will not report that a task stopped.
-inline bool is_lost(const Round& round, NodeId id) {
+// Returns true if the node is down or gone, and so will not report that a task has stopped.
+inline bool is_node_lost(const Round& round, NodeId id) {
   return !round.draft.node(id) || round.liveness.of(id) == NodeState::kDown;
 }
 

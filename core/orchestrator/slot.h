@@ -29,7 +29,7 @@ struct Slot {
   std::vector<state::Ref<Task>> tasks;  // oldest first
 };
 
-// Sorted by key.
+// Groups the tasks into slots, sorted by key.
 std::vector<Slot> slots_of(const Service& service, std::vector<state::Ref<Task>> tasks);
 
 // Compares the entries that created the tasks. Tasks created by this draft are the newest.

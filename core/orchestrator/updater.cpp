@@ -31,13 +31,14 @@ bool may_serve_later(const Task& task) {
   return !is_terminal(task.status.state) && !is_serving(task.status);
 }
 
-// Its newest task waits for its health check. No slot that serves is taken down before this one.
-bool is_unproven(const Slot& slot) {
+// Returns true if the slot's newest task waits for its health check. No slot that serves is taken
+// down before this one.
+bool awaits_health_check(const Slot& slot) {
   const TaskStatus& status = slot.tasks.back()->status;
   return container_runs(status) && !is_serving(status);
 }
 
-bool finds_no_node(const Round& round, TaskId id) {
+bool is_unschedulable(const Round& round, TaskId id) {
   const Ref<Task> task = round.draft.task(id);
   return task && task->status.state == TaskState::kPending && !task->status.err.empty();
 }
@@ -77,7 +78,7 @@ bool was_made_by_update(const Service& service, const Task& task) {
 
 }  // namespace
 
-const UpdateConfig& Updates::config_of(const Service& service) {
+const UpdateConfig& UpdateSupervisor::config_of(const Service& service) {
   static const UpdateConfig kDefaults;
   const auto& config = is_in_state(service, UpdateState::kRollbackStarted) ? service.spec.rollback
                                                                            : service.spec.update;
@@ -85,24 +86,24 @@ const UpdateConfig& Updates::config_of(const Service& service) {
 }
 
 // If a new task was stopped, the next one in its slot shows whether the new spec works.
-void Updates::follow_tasks(const Round& round, const Service& service, Progress& progress) {
+void UpdateSupervisor::refresh_monitored(const Round& round, const Service& service, Progress& progress) {
   for (const Slot& slot : slots_of(service, round.draft.tasks_of_service(service.id))) {
-    const auto it = progress.watched.find(slot.key);
-    if (it == progress.watched.end()) continue;
-    Watched& watched = it->second;
-    Ref<Task> task = round.draft.task(watched.task);
+    const auto it = progress.monitored.find(slot.key);
+    if (it == progress.monitored.end()) continue;
+    Monitored& monitored = it->second;
+    Ref<Task> task = round.draft.task(monitored.task);
     if (!task || was_stopped(service, *task)) {
       task = slot.tasks.back();
       if (task->spec_version != service.spec_version || was_stopped(service, *task)) continue;
-      watched = {task->id, {}};
+      monitored = {task->id, {}};
     }
-    if (!watched.running_since && task->status.state == TaskState::kRunning) {
-      watched.running_since = round.now;
+    if (!monitored.running_since && task->status.state == TaskState::kRunning) {
+      monitored.running_since = round.now;
     }
   }
 }
 
-void Updates::watch_failures(Round& round, const Service& service) {
+void UpdateSupervisor::monitor_failures(Round& round, const Service& service) {
   const auto it = progress_.find(service.id);
   if (it == progress_.end() || it->second.spec_version != service.spec_version ||
       is_update_paused(service))
@@ -110,17 +111,17 @@ void Updates::watch_failures(Round& round, const Service& service) {
   const UpdateConfig& config = config_of(service);
   if (config.failure_action == FailureAction::kContinue) return;
   Progress& progress = it->second;
-  follow_tasks(round, service, progress);
+  refresh_monitored(round, service, progress);
 
-  const Duration monitor = config.monitor.value_or(kDefaultMonitor);
-  for (auto next = progress.watched.begin(); next != progress.watched.end();) {
+  const Duration monitor = config.monitor.value_or(kDefaultMonitorPeriod);
+  for (auto next = progress.monitored.begin(); next != progress.monitored.end();) {
     const auto [task_id, since] = next->second;
     const Ref<Task> task = round.draft.task(task_id);
     if (!task || !has_failed(service, *task)) {
       ++next;
       continue;
     }
-    next = progress.watched.erase(next);
+    next = progress.monitored.erase(next);
     if (since && round.now > *since + monitor) continue;
     ++progress.failure_count;
     // failures / slots > ratio, without floating point
@@ -132,10 +133,10 @@ void Updates::watch_failures(Round& round, const Service& service) {
   }
 }
 
-void Updates::fail(Round& round, const Service& service, TaskId culprit) {
+void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_task) {
   const bool rolling_back = is_in_state(service, UpdateState::kRollbackStarted);
   const bool roll_back = config_of(service).failure_action == FailureAction::kRollback;
-  const std::string because = " due to failure or early termination of task " + culprit.to_string();
+  const std::string because = " due to failure or early termination of task " + failed_task.to_string();
   Service changed = service;
   UpdateStatus& status =
       changed.update_status ? *changed.update_status : changed.update_status.emplace();
@@ -156,8 +157,8 @@ void Updates::fail(Round& round, const Service& service, TaskId culprit) {
 }
 
 // Finds slots that are out of date, and slots that an earlier leader has updated. It is unknown how
-// long that leader has watched them.
-Updates::Progress Updates::survey(const Round& round, const Service& service,
+// long that leader has monitored them.
+UpdateSupervisor::Progress UpdateSupervisor::scan_slots(const Round& round, const Service& service,
                                   const std::vector<Slot>& slots) {
   Progress progress;
   progress.spec_version = service.spec_version;
@@ -167,25 +168,25 @@ Updates::Progress Updates::survey(const Round& round, const Service& service,
     const bool is_old = is_slot_dirty(round, service, slot);
     const bool is_new = was_made_by_update(service, last);
     const bool runs = last.status.state == TaskState::kRunning;
-    if ((is_old || is_new) && is_unproven(slot))
+    if ((is_old || is_new) && awaits_health_check(slot))
       progress.queue.push_front(slot.key);
     else if (is_old && !has_running_task(slot))
       progress.idle.push_back(slot.key);
     else if (is_old)
       progress.queue.push_back(slot.key);
-    else if (is_new && !runs && state::holds_reservation(last) && !is_lost(round, last.node_id))
-      progress.at_work[slot.key] = {last.id, {}, {}};
+    else if (is_new && !runs && state::holds_reservation(last) && !is_node_lost(round, last.node_id))
+      progress.active[slot.key] = {last.id, {}, {}};
     else if (is_new && !runs)
       to_wait_for.push_back(slot.key);
     if (is_new)
-      progress.watched[slot.key] = {last.id, runs ? std::optional(round.now) : std::nullopt};
+      progress.monitored[slot.key] = {last.id, runs ? std::optional(round.now) : std::nullopt};
     if (is_old || is_new) ++progress.slot_count;
   }
   progress.idle.insert(progress.idle.end(), to_wait_for.begin(), to_wait_for.end());
   return progress;
 }
 
-void Updates::announce(Round& round, const Service& service) {
+void UpdateSupervisor::mark_updating(Round& round, const Service& service) {
   if (service.update_status) return;
   Service changed = service;
   changed.update_status = UpdateStatus{.state = UpdateState::kUpdating,
@@ -195,7 +196,7 @@ void Updates::announce(Round& round, const Service& service) {
   round.draft.put(std::move(changed));
 }
 
-void Updates::complete(Round& round, const Service& service) {
+void UpdateSupervisor::complete(Round& round, const Service& service) {
   progress_.erase(service.id);
   if (!service.update_status) return;
   Service changed = service;
@@ -207,7 +208,7 @@ void Updates::complete(Round& round, const Service& service) {
   round.draft.put(std::move(changed));
 }
 
-void Updates::advance(Round& round, const Service& service, const std::vector<Slot>& slots) {
+void UpdateSupervisor::advance(Round& round, const Service& service, const std::vector<Slot>& slots) {
   auto it = progress_.find(service.id);
   const bool paused = is_update_paused(service);
   // Failures are then counted from 0 again
@@ -218,25 +219,25 @@ void Updates::advance(Round& round, const Service& service, const std::vector<Sl
   }
   if (it == progress_.end()) {
     if (paused) return;
-    Progress found = survey(round, service, slots);
+    Progress found = scan_slots(round, service, slots);
     if (found.slot_count == 0) {
-      if (is_update_under_way(service)) complete(round, service);
+      if (is_update_in_progress(service)) complete(round, service);
       return;
     }
     it = progress_.emplace(service.id, std::move(found)).first;
-    announce(round, service);
+    mark_updating(round, service);
   }
-  // announce() may have changed the service.
+  // mark_updating() may have changed the service.
   const Ref<Service> current = round.draft.service(service.id);
   Progress& progress = it->second;
   progress.is_paused = paused;
-  work(round, *current, progress, slots, paused);
-  if (paused || !progress.queue.empty() || !progress.idle.empty() || !progress.at_work.empty())
+  run_workers(round, *current, progress, slots, paused);
+  if (paused || !progress.queue.empty() || !progress.idle.empty() || !progress.active.empty())
     return;
 
   // Monitor once more after the last slot.
   if (!progress.monitor_until) {
-    progress.monitor_until = round.now + config_of(*current).monitor.value_or(kDefaultMonitor);
+    progress.monitor_until = round.now + config_of(*current).monitor.value_or(kDefaultMonitorPeriod);
   }
   if (round.now >= *progress.monitor_until) {
     complete(round, *current);
@@ -245,26 +246,26 @@ void Updates::advance(Round& round, const Service& service, const std::vector<Sl
   }
 }
 
-void Updates::work(Round& round, const Service& service, Progress& progress,
+void UpdateSupervisor::run_workers(Round& round, const Service& service, Progress& progress,
                    const std::vector<Slot>& slots, bool paused) {
   const UpdateConfig& config = config_of(service);
   const uint64_t workers = config.parallelism == 0 ? progress.slot_count : config.parallelism;
-  const bool holds = std::any_of(slots.begin(), slots.end(), [&](const Slot& slot) {
+  const bool spec_works = std::any_of(slots.begin(), slots.end(), [&](const Slot& slot) {
     return has_running_task(slot) && !is_slot_dirty(round, service, slot);
   });
   while (true) {
-    // A slot that is done makes room for the next one at once.
-    for (auto it = progress.at_work.begin(); it != progress.at_work.end();) {
-      const bool done = is_done(round, service, find_slot(slots, it->first), it->second, holds);
-      it = done ? progress.at_work.erase(it) : std::next(it);
+    // A slot that is done frees its worker for the next one at once.
+    for (auto it = progress.active.begin(); it != progress.active.end();) {
+      const bool done = is_done(round, service, find_slot(slots, it->first), it->second, spec_works);
+      it = done ? progress.active.erase(it) : std::next(it);
     }
     std::deque<SlotKey>& from = progress.queue.empty() ? progress.idle : progress.queue;
-    if (paused || from.empty() || progress.at_work.size() >= workers) return;
+    if (paused || from.empty() || progress.active.size() >= workers) return;
     const SlotKey next = from.front();
     from.pop_front();
     const Slot* slot = find_slot(slots, next);
     if (!slot) continue;
-    if (&from == &progress.queue && !has_running_task(*slot) && !is_unproven(*slot)) {
+    if (&from == &progress.queue && !has_running_task(*slot) && !awaits_health_check(*slot)) {
       progress.idle.push_back(next);  // its node died in the meantime
       continue;
     }
@@ -272,33 +273,33 @@ void Updates::work(Round& round, const Service& service, Progress& progress,
     if (is_slot_dirty(round, service, *slot))
       begin_slot(round, service, progress, *slot);
     else if (may_serve_later(last))
-      progress.at_work[next] = {last.id, {}, {}};
+      progress.active[next] = {last.id, {}, {}};
   }
 }
 
 // Returns true if the worker is free again: the slot is finished and the delay after it is over.
 //
 // The worker does not wait for a task that finds no node if the node of the old task is lost, or if
-// the slot was empty and the new spec works on another node (`holds`). Such a slot says nothing
-// about the new spec.
-bool Updates::is_done(Round& round, const Service& service, const Slot* slot, Work& work,
-                      bool holds) const {
-  if (!work.delay_until) {
-    if (!finish_slot(round, service, slot, work)) {
-      const bool is_lost_place = !work.left.empty() && is_lost(round, work.left);
-      return finds_no_node(round, work.updated) && (is_lost_place || (work.left.empty() && holds));
+// the slot was empty and the new spec works on another node (`spec_works`). Such a slot says
+// nothing about the new spec.
+bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot* slot, Worker& worker,
+                      bool spec_works) const {
+  if (!worker.delay_until) {
+    if (!finish_slot(round, service, slot, worker)) {
+      const bool is_old_node_lost = !worker.old_node.empty() && is_node_lost(round, worker.old_node);
+      return is_unschedulable(round, worker.updated) && (is_old_node_lost || (worker.old_node.empty() && spec_works));
     }
-    work.delay_until = round.now + config_of(service).delay;
+    worker.delay_until = round.now + config_of(service).delay;
   }
-  if (round.now >= *work.delay_until) return true;
-  round.wake_at(*work.delay_until);
+  if (round.now >= *worker.delay_until) return true;
+  round.wake_at(*worker.delay_until);
   return false;
 }
 
-void Updates::begin_slot(Round& round, const Service& service, Progress& progress,
+void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress& progress,
                          const Slot& slot) {
   const bool start_first = config_of(service).order == UpdateOrder::kStartFirst;
-  Work& work = progress.at_work[slot.key];
+  Worker& worker = progress.active[slot.key];
   // Use a task that is already up to date, if there is one (from an earlier leader or a restart).
   // Prefer one that runs to one that waits.
   Ref<Task> taken_over;
@@ -307,7 +308,7 @@ void Updates::begin_slot(Round& round, const Service& service, Progress& progres
     if (!taken_over || task->desired_state > taken_over->desired_state) taken_over = task;
   }
   if (taken_over) {
-    work.updated = taken_over->id;
+    worker.updated = taken_over->id;
     if (start_first) {
       round.set_desired(*taken_over, working_state(service));
     } else {
@@ -318,36 +319,36 @@ void Updates::begin_slot(Round& round, const Service& service, Progress& progres
   // The new task is ready until the old one has stopped. With start-first, it does not wait.
   Task updated =
       new_task(round, service, slot.key, start_first ? working_state(service) : TaskState::kReady);
-  work.updated = updated.id;
+  worker.updated = updated.id;
   for (const Ref<Task>& task : slot.tasks) {
-    if (task->status.state == TaskState::kRunning) work.left = task->node_id;
-    const bool has_place = state::holds_reservation(*task) && !is_lost(round, task->node_id);
-    if (has_place || successors_.contains({service.id, task->id}))
+    if (task->status.state == TaskState::kRunning) worker.old_node = task->node_id;
+    const bool has_reservation = state::holds_reservation(*task) && !is_node_lost(round, task->node_id);
+    if (has_reservation || successors_.contains({service.id, task->id}))
       successors_.insert({service.id, updated.id});
   }
-  progress.watched[slot.key] = {updated.id, {}};
+  progress.monitored[slot.key] = {updated.id, {}};
   round.draft.put(std::move(updated));
-  if (!start_first) shut_down_others(round, slot, work.updated);
+  if (!start_first) shut_down_others(round, slot, worker.updated);
 }
 
 // Returns true if the slot needs no more waiting: its new task runs, or never will. With
 // start-first, the old tasks are stopped now.
-bool Updates::finish_slot(Round& round, const Service& service, const Slot* slot,
-                          const Work& work) const {
-  const Ref<Task> updated = round.draft.task(work.updated);
+bool UpdateSupervisor::finish_slot(Round& round, const Service& service, const Slot* slot,
+                          const Worker& worker) const {
+  const Ref<Task> updated = round.draft.task(worker.updated);
   if (!slot || !updated || updated->desired_state > working_state(service)) return true;
   if (may_serve_later(*updated)) return false;
   if (updated->status.state == TaskState::kRunning) shut_down_others(round, *slot, updated->id);
   return true;
 }
 
-std::vector<ServiceId> Updates::under_way() const {
+std::vector<ServiceId> UpdateSupervisor::in_progress() const {
   std::vector<ServiceId> services;
   for (const auto& [id, progress] : progress_) services.push_back(id);
   return services;
 }
 
-void Updates::forget_gone(const Round& round, ServiceId id) {
+void UpdateSupervisor::prune(const Round& round, ServiceId id) {
   if (!round.draft.service(id)) progress_.erase(id);
   for (auto it = successors_.lower_bound({id, TaskId()});
        it != successors_.end() && it->first == id;) {

@@ -1,6 +1,6 @@
 #pragma once
-// Updates: replaces tasks that are out of date, a few slots at a time, and checks whether the new
-// tasks keep running (SwarmKit: manager/orchestrator/update/updater.go).
+// UpdateSupervisor: replaces tasks that are out of date, a few slots at a time, and checks whether
+// the new tasks keep running (SwarmKit: manager/orchestrator/update/updater.go).
 //
 // The tables always show which tasks are out of date. The progress of an update (current slots,
 // failures, end of monitoring) is only in the leader's memory. A new leader continues with the
@@ -20,37 +20,38 @@
 
 namespace es::orchestrator {
 
-constexpr Duration kDefaultMonitor = seconds(5);
+// Docker's default for --update-monitor.
+constexpr Duration kDefaultMonitorPeriod = seconds(5);
 
-class Updates {
+class UpdateSupervisor {
  public:
   // Checks the tasks that the service's update has created. Call this before restarts shut down
   // those that ended. May pause the update or turn it into a rollback, which changes the service in
   // the draft.
-  void watch_failures(Round& round, const Service& service);
+  void monitor_failures(Round& round, const Service& service);
 
-  // Advances the update as far as possible now. `slots`: the slots that stay, with their standing
+  // Advances the update as far as possible now. `slots`: the slots that stay, with their updatable
   // tasks.
   void advance(Round& round, const Service& service, const std::vector<Slot>& slots);
 
   // Services with an update that is in progress or still monitored.
-  std::vector<ServiceId> under_way() const;
+  std::vector<ServiceId> in_progress() const;
 
   // Forgets the service if it is gone, and successors that need no node any more.
-  void forget_gone(const Round& round, ServiceId id);
+  void prune(const Round& round, ServiceId id);
 
-  // See ControlLoop.
+  // The replacement tasks that have no node yet; see ControlLoop::successors().
   const state::Successors& successors() const { return successors_; }
 
  private:
-  // One worker's slot.
-  struct Work {
+  // The state of one slot that is being updated. There are `parallelism` workers.
+  struct Worker {
     TaskId updated;                      // the new task; the worker waits until it runs
     std::optional<Instant> delay_until;  // set when the slot is done
-    NodeId left;                         // node of the running task that it replaces; empty: none
+    NodeId old_node;                         // of the running task that it replaces; empty: none
   };
   // A new task that has not failed yet, but may still do so.
-  struct Watched {
+  struct Monitored {
     TaskId task;
     std::optional<Instant> running_since;  // as seen by this leader
   };
@@ -61,25 +62,25 @@ class Updates {
     // block its worker forever.
     std::deque<SlotKey> queue;
     std::deque<SlotKey> idle;
-    std::map<SlotKey, Work> at_work;
-    std::map<SlotKey, Watched> watched;
+    std::map<SlotKey, Worker> active;
+    std::map<SlotKey, Monitored> monitored;
     uint64_t failure_count = 0;
     bool is_paused = false;
     std::optional<Instant> monitor_until;
   };
 
   static const UpdateConfig& config_of(const Service& service);
-  static Progress survey(const Round& round, const Service& service,
+  static Progress scan_slots(const Round& round, const Service& service,
                          const std::vector<Slot>& slots);
-  static void follow_tasks(const Round& round, const Service& service, Progress& progress);
-  static void announce(Round& round, const Service& service);
-  void work(Round& round, const Service& service, Progress& progress,
+  static void refresh_monitored(const Round& round, const Service& service, Progress& progress);
+  static void mark_updating(Round& round, const Service& service);
+  void run_workers(Round& round, const Service& service, Progress& progress,
             const std::vector<Slot>& slots, bool paused);
   void begin_slot(Round& round, const Service& service, Progress& progress, const Slot& slot);
-  bool is_done(Round& round, const Service& service, const Slot* slot, Work& work,
-               bool holds) const;
-  bool finish_slot(Round& round, const Service& service, const Slot* slot, const Work& work) const;
-  void fail(Round& round, const Service& service, TaskId culprit);
+  bool is_done(Round& round, const Service& service, const Slot* slot, Worker& worker,
+               bool spec_works) const;
+  bool finish_slot(Round& round, const Service& service, const Slot* slot, const Worker& worker) const;
+  void fail(Round& round, const Service& service, TaskId failed_task);
   void complete(Round& round, const Service& service);
 
   std::map<ServiceId, Progress> progress_;

@@ -1,5 +1,5 @@
 #pragma once
-// Board: facts about the machine that the node runs on.
+// Board: information about the machine that the node runs on.
 
 #include <cstdint>
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace es::ports {
 
-struct BoardFacts {
+struct HostInfo {
   std::string kernel_release;
   std::string os_name;  // "Debian GNU/Linux 12 (bookworm)"
   Platform platform;
@@ -20,14 +20,14 @@ struct BoardFacts {
   bool pids_controller = true;
   std::string memory_controller_remedy;  // how to enable it if it cannot be used
   bool has_voltage_sensor = false;
-  // The file with the boot line, if a change of it enables the memory controller
+  // The file with the kernel command line, if a change of it enables the memory controller
   std::string boot_file_to_fix;
 };
 
 class Board {
  public:
   virtual ~Board() = default;
-  virtual BoardFacts facts() const = 0;
+  virtual HostInfo host_info() const = 0;
   // Reads the sensors: a few small files of the kernel.
   virtual BoardReadings read() = 0;
   // Includes the undervoltage and throttling that any earlier read() has seen.

@@ -103,8 +103,8 @@ class Runtime {
   virtual Result<std::vector<AdoptedContainer>> adopt() = 0;
 
   virtual void start(ContainerConfig config) = 0;
-  // Sends the stop signal and, after the grace period, SIGKILL. The answer is ContainerExited. No
-  // effect for an unknown task.
+  // Sends the stop signal and, after the grace period, SIGKILL. ContainerExited follows. No effect
+  // for an unknown task.
   virtual void stop(TaskId task) = 0;
   // Runs the health check once, inside the container. Calls `done` on the loop's thread, possibly
   // at once.
@@ -112,10 +112,10 @@ class Runtime {
   // Deletes the remains of an exited container (bundle, cgroup, logs).
   virtual void remove(TaskId task) = 0;
 
-  // Containers with a network of their own reach others according to these facts. What an earlier
-  // daemon said counts until the first call.
-  virtual void update_network(const std::vector<wire::NetworkFact>& facts,
-                              const std::vector<wire::FactId>& removed, wire::FactScope scope) = 0;
+  // Containers with a network of their own reach others according to this network state. The state
+  // of an earlier daemon stays in effect until the first call.
+  virtual void update_network(const std::vector<wire::NetworkState>& state,
+                              const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) = 0;
   // Containers on this node no longer connect to those on a lost node, if there are others.
   virtual void mark_node(NodeId node, bool is_lost) = 0;
 };

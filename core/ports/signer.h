@@ -13,7 +13,7 @@
 
 namespace es::ports {
 
-struct CertificateSpan {
+struct CertificateValidity {
   WallTime not_before;
   WallTime not_after;
 };
@@ -22,30 +22,30 @@ class Signer {
  public:
   virtual ~Signer() = default;
 
-  // Issues a certificate for the key of `signing_request`, signed by the cluster's authority.
-  // Errors: kInvalid, kCorrupt.
+  // Issues a certificate for the key of `signing_request`, signed by the cluster's CA. Errors:
+  // kInvalid, kCorrupt.
   virtual Result<std::string> sign(const std::string& signing_request, const PeerIdentity& subject,
-                                   const CertificateSpan& span, const RootCa& root_ca) = 0;
+                                   const CertificateValidity& validity, const RootCa& root_ca) = 0;
 
   // Returns a certificate request for this node with a new key, so that a leaked old key becomes
   // useless. Uses the same key until a certificate for it is in use.
   virtual std::string make_request() = 0;
-  // The same with the present key, to change only the authority. A new key would interrupt
-  // encrypted networks.
-  virtual std::string repeat_request() { return make_request(); }
-  // Installs the certificate that answers the last request. The node uses it from the moment when
-  // `done` is called: at once, or in a later turn after the certificate is on disk. Only one call
-  // at a time. Errors: kInvalid (for another node, cluster, role or key), kCorrupt, kIo; then the
-  // old one stays in use. `authorities`: as in wire::CertificateReply.
+  // Returns a certificate request for this node with its current key, to change only the CA. A new
+  // key would interrupt encrypted networks.
+  virtual std::string make_request_with_current_key() { return make_request(); }
+  // Installs the certificate that was issued for the last request. The node uses it from the moment
+  // when `done` is called: at once, or in a later turn after the certificate is on disk. Only one
+  // call at a time. Errors: kInvalid (for another node, cluster, role or key), kCorrupt, kIo; then
+  // the old one stays in use. `ca_certificates`: as in wire::CertificateReply.
   virtual void install(const std::string& certificate, NodeRole role,
-                       const std::vector<std::string>& authorities,
+                       const std::vector<std::string>& ca_certificates,
                        std::function<void(Status)> done) = 0;
 
   // Returns secret random bytes from the operating system. Empty: there is no source for them.
   virtual std::string draw_secret(size_t) { return {}; }
 
   // The dates and the role of the certificate in use. The role is empty if it is unknown.
-  virtual CertificateSpan span() const = 0;
+  virtual CertificateValidity validity() const = 0;
   virtual std::optional<NodeRole> role() const { return std::nullopt; }
 };
 

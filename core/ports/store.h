@@ -17,7 +17,7 @@ namespace es::ports {
 struct StoredEntry {
   uint64_t index = 0;
   uint64_t term = 0;
-  uint8_t type = 0;  // raft's entry type
+  uint8_t type = 0;  // Raft's entry type
   std::string data;
 
   bool operator==(const StoredEntry&) const = default;
@@ -39,7 +39,7 @@ struct StoredSnapshot {
   bool operator==(const StoredSnapshot&) const = default;
 };
 
-// Applied in this order: reset, snapshot, truncate, append, compact, hard state, facts.
+// Applied in this order: reset, snapshot, truncate, append, compact, hard state, records.
 struct Batch {
   // Deletes hard state, snapshot and entries: the node becomes a manager, or stops being one.
   bool reset_log = false;
@@ -50,15 +50,15 @@ struct Batch {
   std::optional<StoredHardState> hard_state;
   // Small named records: the node's membership, the agent's tasks ("task/<id>"). An empty optional
   // removes the record.
-  std::map<std::string, std::optional<std::string>> facts;
+  std::map<std::string, std::optional<std::string>> records;
 
   bool empty() const {
     return !reset_log && !snapshot && !truncate_from && entries.empty() && !compact_to &&
-           !hard_state && facts.empty();
+           !hard_state && records.empty();
   }
 };
 
-// Entries were lost to rot: index and term of the last entry that the log once held. Term 0:
+// Entries were lost to corruption: index and term of the last entry that the log once held. Term 0:
 // unknown.
 struct LostEntries {
   uint64_t index = 0;
@@ -70,11 +70,11 @@ struct LostEntries {
 struct Loaded {
   StoredHardState hard_state;
   std::optional<StoredSnapshot> snapshot;
-  // The entries after the snapshot, without a gap. If rot was found, only the readable ones before
-  // it.
+  // The entries after the snapshot, without a gap. If corruption was found, only the readable ones
+  // before it.
   std::vector<StoredEntry> entries;
-  std::map<std::string, std::string> facts;
-  // Set if rot was found in the entries. The owner's next batch truncates the rest of them.
+  std::map<std::string, std::string> records;
+  // Set if corruption was found in the entries. The owner's next batch truncates the rest of them.
   std::optional<LostEntries> lost;
 };
 

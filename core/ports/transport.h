@@ -30,14 +30,14 @@ class Transport {
     virtual ~Listener() = default;
     virtual void on_message(const PeerIdentity& from, std::string_view bytes) = 0;
     // From a peer without a certificate, which may only ask to join.
-    virtual void on_stranger(uint64_t connection, const SocketAddress& from,
+    virtual void on_unauthenticated_message(uint64_t connection, const SocketAddress& from,
                              std::string_view bytes) = 0;
     // The last connection of the channel ended, or a new one could not be opened; not called after
     // disconnect().
     virtual void on_peer_lost(NodeId peer, Channel channel) = 0;
     virtual void on_datagram(const SocketAddress& from, std::string_view bytes) = 0;
     virtual void on_sync(std::string_view bytes) = 0;
-    // A member with a manager's certificate answered a search at this address.
+    // A member with a manager's certificate replied to discovery at this address.
     virtual void on_manager_found(NodeId, const SocketAddress&) {}
   };
 
@@ -48,10 +48,10 @@ class Transport {
                       std::string bytes) = 0;
   // Sends on the control channel, over all open connections with nodes of this identity. If there
   // is none, works like send().
-  virtual void send_everywhere(NodeId to, const SocketAddress& address, std::string bytes) {
+  virtual void send_on_all_connections(NodeId to, const SocketAddress& address, std::string bytes) {
     static_cast<void>(send(to, address, Channel::kControl, std::move(bytes)).ok());
   }
-  // Sends an answer to a stranger. No effect if the stranger is gone.
+  // Replies to an unauthenticated peer. No effect if its connection is closed.
   virtual void reply(uint64_t connection, std::string bytes) = 0;
   // Closes every connection with the node.
   virtual void disconnect(NodeId node) = 0;
@@ -60,18 +60,18 @@ class Transport {
 
   // Encrypts the datagram with the gossip key. Datagrams may be lost, duplicated and reordered.
   virtual void send_datagram(const SocketAddress& to, std::string_view bytes) = 0;
-  // The same for data that does not fit into a datagram.
+  // Sends gossip data that does not fit into a datagram, encrypted with the gossip key. It may be
+  // lost.
   virtual void send_sync(const SocketAddress& to, std::string_view bytes) = 0;
   // Encrypts with the first key, and decrypts with all. Unusable keys change nothing.
   virtual void use_gossip_keys(const std::vector<std::string>& keys) = 0;
 
-  // Sends these addresses to boards that search for their cluster on the LAN; null: does not
-  // answer.
+  // Sends these addresses to boards that search for their cluster on the LAN; null: does not reply.
   using Managers = std::function<std::vector<SocketAddress>()>;
-  virtual void answer_seekers(Managers managers) = 0;
+  virtual void serve_discovery(Managers managers) = 0;
   // Searches the LAN for managers of this cluster. Calls the listener only for those that prove it
   // with their certificate. A search in progress continues.
-  virtual void seek_managers() {}
+  virtual void discover_managers() {}
 };
 
 }  // namespace es::ports

@@ -8,30 +8,30 @@
 namespace es::raft {
 
 void Raft::on(const Message& message, const Append& append) {
-  if (!hear_from_leader(message)) return;
+  if (!accept_leader(message)) return;
   if (contradicts_committed(append.prev_index, append.prev_term)) return;
   for (const Entry& entry : append.entries) {
     if (contradicts_committed(entry.index, entry.term)) return;
   }
-  // An old message: answer up to where the logs are known to agree.
+  // A stale message: acknowledge the index up to which the logs are known to agree.
   if (append.prev_index < commit_) {
     return send(message.from, AppendReply{.index = commit_}, After::kLog);
   }
   if (!log_.matches(append.prev_index, append.prev_term)) {
-    const Index hint = log_.agree_at_most(append.prev_index, append.prev_term);
+    const Index hint = log_.find_conflict_by_term(append.prev_index, append.prev_term);
     return send(message.from, AppendReply{.reject = true,
                                           .index = append.prev_index,
                                           .hint_index = hint,
                                           .hint_term = log_.term(hint).value_or(0),
                                           .healing = is_healing()});
   }
-  const Index matched = take_entries(append);
+  const Index matched = append_entries(append);
   commit_to(std::min(append.commit, matched));
-  heal_if_whole(matched);
+  maybe_finish_healing(matched);
   send(message.from, AppendReply{.index = matched}, After::kLog);
 }
 
-// The bound is twice the leader's own, which leaves room on a follower that compacts less often.
+// The limit is twice the leader's own, which leaves room on a follower that compacts less often.
 bool Raft::has_room_for(const Entry& entry) const {
   // Raft §5.4.2: earlier entries commit only together with the first entry of the leader's term. If
   // the follower refused that entry, compaction could never make room. The first entries of earlier
@@ -43,9 +43,9 @@ bool Raft::has_room_for(const Entry& entry) const {
 }
 
 // Figure 2, steps 3 and 4: only a real conflict truncates the log, not an old message with fewer
-// entries. Returns the index up to which the log now agrees with the leader's. A log at its bound
+// entries. Returns the index up to which the log now agrees with the leader's. A log at its limit
 // takes only the first entries. These can then commit, and compaction makes room.
-Index Raft::take_entries(const Append& append) {
+Index Raft::append_entries(const Append& append) {
   for (const Entry& entry : append.entries) {
     if (log_.matches(entry.index, entry.term)) continue;
     if (entry.index <= log_.last_index()) {
@@ -65,11 +65,11 @@ void Raft::commit_to(Index index) {
   if (incoming_ && incoming_->meta.index <= commit_) incoming_.reset();  // no longer needed
 }
 
-// A log is whole again when it agrees with a leader's log up to the last entry that it ever held,
-// or up to an entry of a later term than that one's. All entries that were committed with the help
-// of this node's copy were committed in terms up to the lost one. So a leader of a later term holds
-// them (Raft §5.4.3), and this node did not help to elect that leader without its entries.
-void Raft::heal_if_whole(Index matched) {
+// Healing is complete when the log agrees with a leader's log up to the last entry that it ever
+// held, or up to an entry of a later term than that one's. All entries that were committed with the
+// help of this node's copy were committed in terms up to the lost one. So a leader of a later term
+// holds them (Raft §5.4.3), and this node did not help to elect that leader without its entries.
+void Raft::maybe_finish_healing(Index matched) {
   if (!is_healing()) return;
   if (matched < hard_.lost_index && *log_.term(matched) <= hard_.lost_term) return;
   hard_.lost_index = 0;

@@ -1,18 +1,18 @@
-// The answer to AppendEntries, on the leader's side. Raft §5.3.
+// The reply to AppendEntries, on the leader's side. Raft §5.3.
 
 #include "core/raft/raft.h"
 
 namespace es::raft {
 
 void Raft::on(const Message& message, const AppendReply& reply) {
-  Progress* const answering = hear_from_peer(message.from);
-  if (answering == nullptr) return;
-  Progress& peer = *answering;
+  Progress* const replying = mark_peer_active(message.from);
+  if (replying == nullptr) return;
+  Progress& peer = *replying;
   if (reply.reject) return append_rejected(message.from, peer, reply);
   if (reply.index > log_.last_index()) return ignore();
 
-  const bool answers_probe = peer.state == ProgressState::kProbe && peer.match == reply.index;
-  if (!peer.acknowledged(reply.index) && !answers_probe) return;
+  const bool acks_probe = peer.state == ProgressState::kProbe && peer.match == reply.index;
+  if (!peer.acknowledged(reply.index) && !acks_probe) return;
   if (peer.state == ProgressState::kReplicate) {
     peer.inflight.acknowledge(reply.index);
   } else if (peer.state == ProgressState::kProbe || peer.match >= log_.base_index()) {
@@ -20,13 +20,13 @@ void Raft::on(const Message& message, const AppendReply& reply) {
   }
   advance_commit();
   send_all(message.from);
-  hand_over_if_ready(message.from);
+  maybe_send_timeout_now(message.from);
 }
 
 // Raft §5.3: the leader goes back until the logs agree. The hint skips a whole term: entries of a
 // later term than the follower has there cannot be in its log.
 void Raft::append_rejected(PeerId from, Progress& peer, const AppendReply& reply) {
-  const Index agree = log_.agree_at_most(reply.hint_index, reply.hint_term);
+  const Index agree = log_.find_conflict_by_term(reply.hint_index, reply.hint_term);
   if (peer.match > 0 && reply.index <= peer.match) {
     if (reply.healing) {
       forget_acknowledged(from, peer, agree);

@@ -27,35 +27,35 @@ bool strictly_ascending(const Members& members) {
          members.end();
 }
 
-Error does_not_fit(PeerId peer, const char* why) {
+Error invalid_change(PeerId peer, const char* why) {
   return {Errc::kPrecondition, "raft: peer " + std::to_string(peer) + " " + why};
 }
 
-// Checks whether the change fits the members.
+// Checks whether the change is possible in this configuration.
 Status check(const Configuration& config, const MemberChange& change) {
   const PeerId peer = change.peer;
   const bool voter = is_voter(config, peer);
   const bool learner = is_learner(config, peer);
   switch (change.kind) {
     case ChangeKind::kAddLearner:
-      if (voter || learner) return does_not_fit(peer, "is already a member");
+      if (voter || learner) return invalid_change(peer, "is already a member");
       break;
     case ChangeKind::kAddVoter:
-      if (voter) return does_not_fit(peer, "is already a voter");
+      if (voter) return invalid_change(peer, "is already a voter");
       break;
     case ChangeKind::kPromote:
-      if (!learner) return does_not_fit(peer, "is not a learner");
+      if (!learner) return invalid_change(peer, "is not a learner");
       break;
     case ChangeKind::kDemote:
-      if (!voter) return does_not_fit(peer, "is not a voter");
+      if (!voter) return invalid_change(peer, "is not a voter");
       break;
     case ChangeKind::kRemove:
-      if (!voter && !learner) return does_not_fit(peer, "is not a member");
+      if (!voter && !learner) return invalid_change(peer, "is not a member");
       break;
   }
-  const bool takes_voter = change.kind == ChangeKind::kDemote || change.kind == ChangeKind::kRemove;
-  if (voter && takes_voter && config.voters.size() == 1)
-    return does_not_fit(peer, "is the last voter");
+  const bool removes_voter = change.kind == ChangeKind::kDemote || change.kind == ChangeKind::kRemove;
+  if (voter && removes_voter && config.voters.size() == 1)
+    return invalid_change(peer, "is the last voter");
   return {};
 }
 
@@ -69,13 +69,13 @@ bool is_learner(const Configuration& config, PeerId peer) {
 bool is_valid(const Configuration& config) {
   if (config.voters.size() + config.learners.size() > kMaxMembers) return false;
   if (!strictly_ascending(config.voters) || !strictly_ascending(config.learners)) return false;
-  if (is_member(config, kNobody)) return false;
+  if (is_member(config, kNoPeer)) return false;
   return std::none_of(config.learners.begin(), config.learners.end(),
                       [&](PeerId peer) { return is_voter(config, peer); });
 }
 
-Result<Configuration> changed(const Configuration& config, const MemberChange& change) {
-  if (change.peer == kNobody) return invalid("raft: peer 0 means nobody");
+Result<Configuration> apply_change(const Configuration& config, const MemberChange& change) {
+  if (change.peer == kNoPeer) return invalid("raft: peer 0 means nobody");
   ES_CHECK(check(config, change));
   Configuration next = config;
   erase(next.voters, change.peer);

@@ -10,7 +10,9 @@
 
 namespace es::raft {
 
-constexpr size_t kMaxMembers = 64;  // voters and learners together
+// Voters and learners together. Far above any useful number of managers; it limits the size of a
+// configuration that is read from a message or from disk.
+constexpr size_t kMaxMembers = 64;
 
 bool is_voter(const Configuration& config, PeerId peer);
 bool is_learner(const Configuration& config, PeerId peer);
@@ -32,14 +34,16 @@ enum class ChangeKind : uint8_t {
 
 struct MemberChange {
   ChangeKind kind = ChangeKind::kAddLearner;
-  PeerId peer = kNobody;
+  PeerId peer = kNoPeer;
 };
 
-// The configuration after the change. Errors: kInvalid for peer 0, kPrecondition if the change does
-// not fit the members or takes the last voter, kLimit for too many members.
-Result<Configuration> changed(const Configuration& config, const MemberChange& change);
+// Returns the configuration after the change. Errors: kInvalid for peer 0, kPrecondition if the
+// peer's current role does not allow the change or if it is the last voter, kLimit for too many
+// members.
+Result<Configuration> apply_change(const Configuration& config, const MemberChange& change);
 
-// Errors: kCorrupt if `data` is not a valid configuration.
+// Decodes the data of a kConfig entry. Errors: kCorrupt if it is not a valid configuration with at
+// least one voter.
 Result<Configuration> decode_configuration(std::string_view data);
 
 // The configurations in a log, each with the index of its entry. The newest is active as soon as
@@ -58,6 +62,7 @@ class ConfigHistory {
   const Configuration& at(Index index) const;
   // Pre: index > active_since().
   void append(Index index, Configuration config);
+  // Drops the configurations of entry `from` and later entries.
   void truncate(Index from);
   // Drops configurations that were replaced at or before `index`.
   void compact(Index index);

@@ -9,8 +9,10 @@ namespace es::raft {
 
 namespace {
 
-// How long a healing member waits for the other members to elect a leader, in election timeouts.
-constexpr int64_t kHealingPatience = 30;
+// A healing member votes only after this many election timeouts without a leader. Must be far above
+// the time that intact members need for an election, including split votes, because a corrupt disk
+// is trusted last (docs/decisions/0006).
+constexpr int64_t kHealingVoteDelayElections = 30;
 
 }  // namespace
 
@@ -33,22 +35,21 @@ void Raft::campaign() {
 }
 
 void Raft::start_pre_campaign() {
-  become_follower(hard_.term, kNobody);
+  become_follower(hard_.term, kNoPeer);
   state_ = Campaigning{.pre = true, .votes = {}};
-  ask_for_votes(true, false);
+  request_votes(true, false);
   count_vote(options_.id, true);
 }
 
 void Raft::start_campaign(bool transfer) {
-  become_follower(hard_.term + 1, kNobody);
-  set_vote(
-      options_
-          .id);  // persisted() counts this vote, because it must survive a power cut like any other
+  become_follower(hard_.term + 1, kNoPeer);
+  // persisted() counts this vote, because it must survive a power cut like any other.
+  set_vote(options_.id);
   state_ = Campaigning{.pre = false, .votes = {}};
-  ask_for_votes(false, transfer);
+  request_votes(false, transfer);
 }
 
-void Raft::ask_for_votes(bool pre, bool transfer) {
+void Raft::request_votes(bool pre, bool transfer) {
   const Index index = log_.last_index();
   const Term term = log_.last_term();
   for (const PeerId voter : config().voters) {
@@ -67,16 +68,16 @@ void Raft::count_vote(PeerId from, bool granted) {
     case VoteResult::kPending:
       return;
     case VoteResult::kLost:
-      return become_follower(hard_.term, kNobody);
+      return become_follower(hard_.term, kNoPeer);
     case VoteResult::kWon:
       return campaign->pre ? start_campaign(false) : become_leader();
   }
 }
 
 // Raft §5.4.1: a voter denies its vote if its own log is more up to date, so a leader holds all
-// committed entries. A log that lost entries to rot does not show what this node acknowledged.
-// Compare with the last entry that it once held instead, if that is known.
-bool Raft::votes_for(Index last_index, Term last_term) const {
+// committed entries. A log that lost entries to corruption does not show what this node
+// acknowledged. Compare with the last entry that it once held instead, if that is known.
+bool Raft::may_vote_for(Index last_index, Term last_term) const {
   if (is_healing() && !ES_PLANTED(healing_member_votes)) {
     if (!may_vote_while_healing()) return false;
     if (std::pair{last_term, last_index} < std::pair{hard_.lost_term, hard_.lost_index})
@@ -85,11 +86,11 @@ bool Raft::votes_for(Index last_index, Term last_term) const {
   return log_.up_to_date(last_index, last_term);
 }
 
-// A member with a rotten disk votes only as a last resort. If the others can elect a leader, that
+// A member with a corrupt disk votes only as a last resort. If the others can elect a leader, that
 // leader heals this node. If they cannot (one of two managers, or one of three with another one
 // down), the group would never have a leader without this vote.
 bool Raft::may_vote_while_healing() const {
-  return hard_.vote_kept && now_ticks_ - led_tick_ >= kHealingPatience * options_.election_ticks;
+  return hard_.vote_kept && now_ticks_ - leader_contact_tick_ >= kHealingVoteDelayElections * options_.election_ticks;
 }
 
 void Raft::become_leader() {

@@ -17,7 +17,7 @@ void Raft::broadcast_heartbeat() {
 // agree up to there: if one entry has the same index and term in both logs, all entries before it
 // are equal (Raft §5.3).
 void Raft::send_heartbeat(PeerId to, Progress& peer) {
-  Heartbeat heartbeat{.context = leading()->read_round, .rest = leading()->resting};
+  Heartbeat heartbeat{.context = leading()->read_round, .quiesce = leading()->quiescent};
   if (const std::optional<Term> term = log_.term(peer.match)) {
     heartbeat.commit = ES_PLANTED(heartbeat_commits_all) ? commit_ : std::min(commit_, peer.match);
     heartbeat.acknowledged_index = peer.match;
@@ -28,19 +28,19 @@ void Raft::send_heartbeat(PeerId to, Progress& peer) {
 }
 
 void Raft::on(const Message& message, const Heartbeat& heartbeat) {
-  if (!hear_from_leader(message)) return;
+  if (!accept_leader(message)) return;
   if (contradicts_committed(heartbeat.acknowledged_index, heartbeat.acknowledged_term)) return;
   const bool lacks = lacks_acknowledged(heartbeat);
   if (lacks)
-    notice_lost(message.from, heartbeat.acknowledged_index);
+    start_healing(message.from, heartbeat.acknowledged_index);
   else
     commit_to(std::min(heartbeat.commit, log_.last_index()));
-  if (begin_rest(heartbeat)) return;
+  if (accept_quiescence(heartbeat)) return;
   HeartbeatReply reply{.context = heartbeat.context,
                        .last_index = log_.last_index(),
                        .healing = is_healing(),
                        .lost_index = lacks ? heartbeat.acknowledged_index : 0,
-                       .may_rest = !heartbeat.rest && may_rest()};
+                       .may_quiesce = !heartbeat.quiesce && may_quiesce()};
   if (incoming_) {
     reply.snapshot_index = incoming_->meta.index;
     reply.snapshot_offset_bytes = incoming_->data.size();
@@ -56,29 +56,29 @@ bool Raft::lacks_acknowledged(const Heartbeat& heartbeat) const {
 
 // Entries that a node acknowledged to the leader of a term stay in its log for that term: the
 // leader does not take them back, and no other node sends entries. So if one is missing, the disk
-// lost it. As after rot, this node must not vote or lead until its log is whole again. It cannot
-// find out which entries it acknowledged to earlier leaders.
-void Raft::notice_lost(PeerId leader, Index acknowledged) {
+// lost it. As after corruption, this node must not vote or lead until it has healed. It cannot find
+// out which entries it acknowledged to earlier leaders.
+void Raft::start_healing(PeerId leader, Index acknowledged) {
   if (hard_.lost_index >= acknowledged) return;
   hard_.lost_index = acknowledged;
   hard_.lost_term = std::max(hard_.lost_term, hard_.term);
   hard_.vote_kept = false;
   // The disk may have lost this term's vote, too. Vote for the leader of the term, so that no other
   // node can win it.
-  if (hard_.vote == kNobody) hard_.vote = leader;
+  if (hard_.vote == kNoPeer) hard_.vote = leader;
   hard_state_changed();
   lost_.push_back({options_.id, acknowledged, log_.last_index()});
 }
 
 void Raft::on(const Message& message, const HeartbeatReply& reply) {
-  Progress* const answering = hear_from_peer(message.from);
-  if (answering == nullptr) return;
-  Progress& peer = *answering;
-  // A large probe may still be on its way over a slow link. Do not send it again, but ask with an
-  // empty append: appends stay in order, so the reply shows whether the probe arrived.
-  const bool may_be_under_way = peer.probe_sent && peer.probe_bytes > RoundTrip::kSmallChunkBytes;
-  if (!may_be_under_way) peer.probe_sent = false;
-  peer.may_rest = reply.may_rest;
+  Progress* const replying = mark_peer_active(message.from);
+  if (replying == nullptr) return;
+  Progress& peer = *replying;
+  // A large probe may still be in flight on a slow link. Instead of repeating it, send an empty
+  // append: appends stay in order, so the reply shows whether the probe arrived.
+  const bool may_be_in_flight = peer.probe_sent && peer.probe_bytes > RoundTrip::kSmallChunkBytes;
+  if (!may_be_in_flight) peer.probe_sent = false;
+  peer.may_quiesce = reply.may_quiesce;
   peer.partial_index = reply.snapshot_index;
   peer.partial_bytes = reply.snapshot_offset_bytes;
   const bool lost = reply.last_index < peer.match || reply.lost_index != 0;
@@ -90,7 +90,7 @@ void Raft::on(const Message& message, const HeartbeatReply& reply) {
   // entries were lost, the peer rejects it and the leader probes again.
   if (peer.state == ProgressState::kSnapshot) {
     resume_snapshot(message.from, peer, reply);
-  } else if (may_be_under_way) {
+  } else if (may_be_in_flight) {
     send_empty_append(message.from, peer);
   } else if (peer.match < log_.last_index() || peer.state == ProgressState::kProbe) {
     send_append(message.from, peer, true);

@@ -39,7 +39,7 @@ bool Log::up_to_date(Index index, Term term) const {
   return term > last_term() || (term == last_term() && index >= last_index());
 }
 
-Index Log::agree_at_most(Index upto, Term term) const {
+Index Log::find_conflict_by_term(Index upto, Term term) const {
   Index index = std::min(upto, last_index());
   while (index > base_index_ && at(index).term > term) --index;
   return index;

@@ -31,7 +31,7 @@ class Log {
   size_t count() const { return entries_.size(); }
   size_t bytes() const { return bytes_; }
 
-  // Nothing if `index` was compacted away or is after the last entry.
+  // Returns nothing if `index` was compacted away or is after the last entry.
   std::optional<Term> term(Index index) const;
   bool matches(Index index, Term term) const { return this->term(index) == term; }
   // Pre: base_index < index <= last_index. The reference lives until the next change.
@@ -41,9 +41,10 @@ class Log {
 
   // Raft §5.4.1: whether a log that ends in (index, term) is at least as up to date as this one.
   bool up_to_date(Index index, Term term) const;
-  // The largest index up to `upto` whose term is at most `term`. Two logs can agree only up to
-  // there. The search ends at the base, because earlier terms are unknown.
-  Index agree_at_most(Index upto, Term term) const;
+  // Returns the largest index up to `upto` whose term is at most `term`. Two logs can agree only up
+  // to there. The search ends at the base, because earlier terms are unknown. etcd's
+  // findConflictByTerm.
+  Index find_conflict_by_term(Index upto, Term term) const;
 
   // Pre: entry.index == last_index + 1.
   void append(Entry entry);
@@ -67,8 +68,8 @@ class Log {
   void mark_durable(Index index, Term term);
   // Marks all entries as durable, because they were read from disk.
   void mark_restored();
-  // The disk also holds entries that this log lacks, because rot made them unreadable. The next
-  // write drops them.
+  // The disk also holds entries that this log lacks, because they are corrupt. The next write drops
+  // them.
   void drop_saved_tail() { truncate_saved_from_ = last_index() + 1; }
 
  private:

@@ -18,7 +18,7 @@ Result<Index> Raft::propose_change(const MemberChange& change) {
     return Error{Errc::kPrecondition,
                  "raft: the leader has not committed an entry of its term yet"};
   }
-  ES_TRY(const Configuration next, changed(config(), change));
+  ES_TRY(const Configuration next, apply_change(config(), change));
   append_own(EntryType::kConfig, wire::encode(next));
   broadcast_append();
   return log_.last_index();
@@ -38,9 +38,9 @@ void Raft::track_members() {
     const auto [known, is_new] = leading()->peers.try_emplace(
         peer, Progress(next, options_.max_inflight, options_.max_inflight_bytes));
     if (!is_new) return;
-    // The peer has until the next check of the quorum to answer.
+    // The peer has until the next quorum check to reply.
     known->second.recent_active = true;
-    known->second.heard_tick = now_ticks_;
+    known->second.last_reply_tick = now_ticks_;
   };
   for (const PeerId voter : config().voters) track(voter);
   for (const PeerId learner : config().learners) track(learner);
@@ -53,8 +53,8 @@ void Raft::finish_change() {
   if (change_pending()) return;
   Leading* lead = leading();
   std::erase_if(lead->peers, [&](const auto& peer) { return !is_member(config(), peer.first); });
-  if (!is_voter(config(), lead->transferee)) lead->transferee = kNobody;
-  if (!is_voter(config(), options_.id)) return become_follower(hard_.term, kNobody);
+  if (!is_voter(config(), lead->transferee)) lead->transferee = kNoPeer;
+  if (!is_voter(config(), options_.id)) return become_follower(hard_.term, kNoPeer);
   // A read may have waited for removed members. A single voter gets no heartbeat reply that would
   // release it.
   confirm_reads();

@@ -26,6 +26,7 @@ struct Append {
   bool operator==(const Append&) const = default;
 };
 
+// The reply to an Append, and to the last SnapshotChunk.
 struct AppendReply {
   bool reject = false;
   // Accepted: the log is durable and equal to the leader's up to here. Rejected: the prev_index
@@ -67,8 +68,8 @@ struct VoteReply {
   bool operator==(const VoteReply&) const = default;
 };
 
-// "Would you vote for me?" (thesis §9.6). The envelope's term is the one that the sender would
-// campaign in. No node changes its term.
+// Asks whether the receiver would grant a Vote (thesis §9.6). The envelope's term is the one that
+// the sender would campaign in. No node changes its term.
 struct PreVote {
   Index last_index = 0;
   Term last_term = 0;
@@ -88,22 +89,24 @@ struct PreVoteReply {
   bool operator==(const PreVoteReply&) const = default;
 };
 
+// AppendEntries without entries (Raft §5.2). It also checks that acknowledged entries still exist
+// (docs/decisions/0006).
 struct Heartbeat {
   Index commit = 0;      // at most the last entry that the receiver is known to hold
   uint64_t context = 0;  // the newest round of reads that waits for a quorum (thesis §6.4)
   // The last entry that the receiver acknowledged to this leader. If the receiver does not have it,
-  // its disk lied about a sync or is an older copy. Index 0: there is none, or the leader no longer
-  // knows its term.
+  // its disk reported a sync too early or is an older copy. Index 0: there is none, or the leader
+  // no longer knows its term.
   Index acknowledged_index = 0;
   Term acknowledged_term = 0;
-  bool rest = false;  // the leader stops its heartbeats; no reply means consent
+  bool quiesce = false;  // the leader quiesces; a follower that agrees does not reply
 
   static constexpr auto fields() {
     return field_list(field(1, "Commit", &Heartbeat::commit),
                       field(2, "Context", &Heartbeat::context),
                       field(3, "AcknowledgedIndex", &Heartbeat::acknowledged_index),
                       field(4, "AcknowledgedTerm", &Heartbeat::acknowledged_term),
-                      field(5, "Rest", &Heartbeat::rest));
+                      field(5, "Rest", &Heartbeat::quiesce));
   }
   bool operator==(const Heartbeat&) const = default;
 };
@@ -113,9 +116,9 @@ struct HeartbeatReply {
   Index last_index = 0;                // of the follower's log
   Index snapshot_index = 0;            // of the snapshot in transfer; 0: none
   uint64_t snapshot_offset_bytes = 0;  // received part of that snapshot
-  bool healing = false;                // as in AppendReply
+  bool healing = false;                // the follower lost acknowledged entries
   Index lost_index = 0;   // the heartbeat's acknowledged_index if this node lost that entry
-  bool may_rest = false;  // it needs no heartbeats now; older versions always do
+  bool may_quiesce = false;  // the follower agrees to quiesce; older versions never do
 
   static constexpr auto fields() {
     return field_list(field(1, "Context", &HeartbeatReply::context),
@@ -124,12 +127,12 @@ struct HeartbeatReply {
                       field(4, "SnapshotOffset", &HeartbeatReply::snapshot_offset_bytes),
                       field(5, "Healing", &HeartbeatReply::healing),
                       field(6, "LostIndex", &HeartbeatReply::lost_index),
-                      field(7, "MayRest", &HeartbeatReply::may_rest));
+                      field(7, "MayRest", &HeartbeatReply::may_quiesce));
   }
   bool operator==(const HeartbeatReply&) const = default;
 };
 
-// One chunk of InstallSnapshot (Raft §7, figure 13). The receiver answers the last chunk with an
+// One chunk of InstallSnapshot (Raft §7, figure 13). The receiver replies to the last chunk with an
 // AppendReply once the snapshot is durable.
 struct SnapshotChunk {
   SnapshotMeta meta;
@@ -156,7 +159,7 @@ struct SnapshotReply {
   bool operator==(const SnapshotReply&) const = default;
 };
 
-// "Campaign now" (thesis §3.10).
+// Leadership transfer: makes the receiver campaign at once (thesis §3.10).
 struct TimeoutNow {
   static constexpr auto fields() { return field_list(); }
   bool operator==(const TimeoutNow&) const = default;
@@ -195,8 +198,8 @@ inline bool is_from_leader(const Body& body) {
 }
 
 struct Message {
-  PeerId from = kNobody;
-  PeerId to = kNobody;
+  PeerId from = kNoPeer;
+  PeerId to = kNoPeer;
   Term term = 0;
   Body body;
 

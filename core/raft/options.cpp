@@ -3,7 +3,7 @@
 namespace es::raft {
 
 Status validate(const Options& options) {
-  if (options.id == kNobody) return invalid("raft: id 0 means nobody");
+  if (options.id == kNoPeer) return invalid("raft: id 0 means nobody");
   if (options.heartbeat_ticks < 1) return invalid("raft: heartbeat_ticks must be at least 1");
   // Raft §5.6: broadcastTime << electionTimeout.
   if (options.election_ticks <= options.heartbeat_ticks) {

@@ -7,8 +7,9 @@
 namespace es::raft {
 namespace {
 
-// Messages that wait for a slow disk. Above this bound, Raft drops the oldest: any message may be
-// lost.
+// Limits the messages that wait for a slow disk; the value equals a full default window
+// (Options::max_inflight) for each of kMaxMembers. Above it, the oldest is dropped, which is safe
+// because any message may be lost.
 constexpr size_t kMaxOutbox = 16'384;
 
 }  // namespace
@@ -40,9 +41,9 @@ bool Raft::has_unsaved() const {
 
 bool Raft::has_output() const {
   if (has_unsaved() || restore_ || applied_ < commit_ || !read_results_.empty()) return true;
-  if (!lost_.empty() || !rivals_.empty() || diverged_ != 0 || healed_) return true;
-  if (reported_ != Standing{role(), hard_.term, leader()}) return true;
-  for (const Held& held : outbox_) {
+  if (!lost_.empty() || !conflicting_leaders_.empty() || diverged_ != 0 || healed_) return true;
+  if (reported_ != SoftState{role(), hard_.term, leader()}) return true;
+  for (const HeldMessage& held : outbox_) {
     if (held.after_batch <= persisted_) return true;
   }
   return false;
@@ -65,8 +66,8 @@ Persist Raft::take_batch() {
 Output Raft::take_output() {
   Output output;
   if (has_unsaved()) output.persist = take_batch();
-  std::deque<Held> waiting;
-  for (Held& held : outbox_) {
+  std::deque<HeldMessage> waiting;
+  for (HeldMessage& held : outbox_) {
     if (held.after_batch <= persisted_)
       output.messages.push_back(std::move(held.message));
     else
@@ -77,11 +78,11 @@ Output Raft::take_output() {
   output.committed = log_.slice(applied_ + 1, commit_, options_.max_apply_bytes);
   applied_ += output.committed.size();
   output.reads = std::exchange(read_results_, {});
-  const Standing standing{role(), hard_.term, leader()};
-  if (standing != reported_) output.standing = standing;
-  reported_ = standing;
+  const SoftState soft_state{role(), hard_.term, leader()};
+  if (soft_state != reported_) output.soft_state = soft_state;
+  reported_ = soft_state;
   output.lost = std::exchange(lost_, {});
-  output.rivals = std::exchange(rivals_, {});
+  output.conflicting_leaders = std::exchange(conflicting_leaders_, {});
   output.diverged = std::exchange(diverged_, 0);
   output.healed = std::exchange(healed_, false);
   return output;
@@ -105,7 +106,7 @@ void Raft::persisted(uint64_t id) {
 void Raft::persist_failed(uint64_t id) {
   if (failed_) return;
   ES_ASSERT(!batches_.empty() && batches_.front().id == id);
-  become_follower(hard_.term, kNobody);
+  become_follower(hard_.term, kNoPeer);
   failed_ = true;
   batches_.clear();
   outbox_.clear();

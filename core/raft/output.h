@@ -14,7 +14,7 @@ namespace es::raft {
 enum class Role : uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
 
 // One atomic write, in the order of the fields; batches become durable in the order of their ids.
-// Answer with Raft::persisted(id) or Raft::persist_failed(id).
+// Report the result with Raft::persisted(id) or Raft::persist_failed(id).
 struct Persist {
   uint64_t id = 0;  // from 1, without gaps
   std::optional<HardState> hard_state;
@@ -33,19 +33,20 @@ struct ReadResult {
   bool operator==(const ReadResult&) const = default;
 };
 
-struct Standing {
+// The volatile state that the owner follows, as in etcd.
+struct SoftState {
   Role role = Role::kFollower;
   Term term = 0;
-  PeerId leader = kNobody;
+  PeerId leader = kNoPeer;
 
-  bool operator==(const Standing&) const = default;
+  bool operator==(const SoftState&) const = default;
 };
 
-// A member lost entries that it had acknowledged: its disk rotted, lied about a sync, or is an
-// older copy. Until it holds them again, it does not lead, and votes only after a long time without
-// a leader.
+// A member lost entries that it had acknowledged: its disk is corrupt, reported a sync too early,
+// or is an older copy. Until it holds them again, it does not lead, and votes only after a long
+// time without a leader.
 struct LostEntries {
-  PeerId peer = kNobody;   // this node, or a peer if this node leads
+  PeerId peer = kNoPeer;   // this node, or a peer if this node leads
   Index acknowledged = 0;  // the last entry that it must have had
   Index last = 0;          // where its log ends now
 
@@ -60,15 +61,15 @@ struct Output {
   // Apply each of these exactly once. Only kData concerns the state machine.
   std::vector<Entry> committed;
   std::vector<ReadResult> reads;
-  std::optional<Standing> standing;  // set if it changed
-  std::vector<LostEntries> lost;     // report these
+  std::optional<SoftState> soft_state;  // set if it changed
+  std::vector<LostEntries> lost;     // for the owner to log
   // Peers that sent messages as leader of a term that already had another leader. That term has
   // ended.
-  std::vector<PeerId> rivals;
+  std::vector<PeerId> conflicting_leaders;
   // Index of an entry that is committed here but differs from the leader's entry. The owner drops
   // the log and the state, and starts again as a healing member. 0: none.
   Index diverged = 0;
-  bool healed = false;  // this node's log is whole again
+  bool healed = false;  // this node has regained its lost entries
 };
 
 }  // namespace es::raft

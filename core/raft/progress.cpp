@@ -90,7 +90,7 @@ bool Progress::rejected(Index prev, Index agree) {
     become_probe();
     return true;
   }
-  if (prev != next - 1) return false;  // answers an earlier probe
+  if (prev != next - 1) return false;  // the reply to an earlier probe
   next = std::max(std::min(prev, agree + 1), match + 1);
   sent_commit = std::min(sent_commit, next - 1);
   probe_sent = false;

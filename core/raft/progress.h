@@ -1,5 +1,5 @@
 #pragma once
-// What a leader knows about a peer, and the window that limits the data on its way to this peer.
+// What a leader knows about a peer, and the window that limits the data in flight to this peer.
 //
 //   kProbe      the last matching index is unknown: send one append at a time until a reply
 //               reveals it
@@ -50,14 +50,14 @@ struct Progress {
   ProgressState state = ProgressState::kProbe;
   bool probe_sent = false;  // kProbe: waits for the reply, or for the next heartbeat reply
   size_t probe_bytes = 0;   // of the entries in the last probe
-  // The peer answered since the last check of the quorum, or was added since then.
+  // The peer replied since the last quorum check, or was added since then.
   bool recent_active = false;
-  bool has_answered = false;  // in this term, and since the last rest
-  bool may_rest = false;      // as in its last heartbeat reply
+  bool has_replied = false;  // in this term, and since the last quiescence
+  bool may_quiesce = false;      // from its last heartbeat reply
   uint64_t read_round = 0;    // the newest round of reads that the peer confirmed
   Inflight inflight;
 
-  int64_t heard_tick = 0;   // of the last answer
+  int64_t last_reply_tick = 0;   // of the last reply
   int64_t asked_tick = -1;  // of the last heartbeat that checked acknowledged entries
   Index reported_lost = 0;  // the last lost entry that was reported to the owner
 
@@ -69,6 +69,7 @@ struct Progress {
   Progress(Index next_index, size_t max_inflight, size_t max_inflight_bytes)
       : next(next_index), inflight(max_inflight, max_inflight_bytes) {}
 
+  // Whether no more entries may be sent until a reply arrives.
   bool paused() const;
   void become_probe();
   void become_replicate();
@@ -76,7 +77,7 @@ struct Progress {
   void become_snapshot(std::shared_ptr<const Snapshot> snapshot, uint64_t max_chunk_bytes);
   // One append with `count` entries of `bytes` in total was sent.
   void sent(size_t count, size_t bytes);
-  // Returns true if `index` is above `match`.
+  // The peer acknowledged `index`. Returns true if that raises `match`.
   bool acknowledged(Index index);
   // The peer rejected an append after `prev`. The logs agree at most up to `agree`. Returns false
   // for a stale reply.

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
-#include "core/raft/sound.h"
+#include "core/raft/validation.h"
 
 namespace es::raft {
 namespace {
@@ -38,7 +38,7 @@ Status check(const Restored& restored) {
   return {};
 }
 
-bool asks_for_vote(const Body& body) {
+bool is_vote_request(const Body& body) {
   const Vote* vote = std::get_if<Vote>(&body);
   return std::holds_alternative<PreVote>(body) || (vote != nullptr && !vote->transfer);
 }
@@ -93,7 +93,7 @@ Role Raft::role() const {
 PeerId Raft::leader() const {
   if (leading() != nullptr) return options_.id;
   const auto* following = std::get_if<Following>(&state_);
-  return following != nullptr ? following->leader : kNobody;
+  return following != nullptr ? following->leader : kNoPeer;
 }
 
 std::optional<PeerStatus> Raft::progress(PeerId peer) const {
@@ -102,55 +102,56 @@ std::optional<PeerStatus> Raft::progress(PeerId peer) const {
   const auto found = lead->peers.find(peer);
   if (found == lead->peers.end()) return std::nullopt;
   const Progress& known = found->second;
-  const bool answers = known.recent_active && known.has_answered;
-  return PeerStatus{known.match, known.state, answers, known.match >= commit_};
+  const bool is_active = known.recent_active && known.has_replied;
+  return PeerStatus{known.match, known.state, is_active, known.match >= commit_};
 }
 
 void Raft::step(const Message& message) {
   if (failed_) return;
-  if (message.to != options_.id || message.from == kNobody || message.from == options_.id)
+  if (message.to != options_.id || message.from == kNoPeer || message.from == options_.id)
     return ignore();
-  const bool possible = is_sound(message) && is_within_reach(message);
-  if (!possible && !ES_PLANTED(impossible_terms_believed)) return ignore();
-  if (disturbs(message)) wake();
-  if (!admits_term(message)) return;
+  const bool is_plausible = is_valid(message) && is_term_plausible(message);
+  if (!is_plausible && !ES_PLANTED(impossible_terms_believed)) return ignore();
+  if (ends_quiescence(message)) unquiesce();
+  if (!handle_term(message)) return;
   std::visit([&](const auto& body) { on(message, body); }, message.body);
 }
 
 // Whether the sender can have reached its term without this node noticing. A joining node has no
 // term to compare with, so it trusts the leader that sends it the log.
-bool Raft::is_within_reach(const Message& message) const {
+bool Raft::is_term_plausible(const Message& message) const {
   const bool blank = hard_.term == 0 && config().voters.empty();
   const bool joins = blank && is_from_leader(message.body);
   return joins || message.term <= hard_.term || message.term - hard_.term <= kMaxTermJump;
 }
 
-// Returns false if `message` needs no further handling.
-bool Raft::admits_term(const Message& message) {
+// Raft §5.1: rejects a stale term and adopts a higher one. Returns false if `message` needs no
+// further handling.
+bool Raft::handle_term(const Message& message) {
   if (message.term == hard_.term) return true;
   if (message.term < hard_.term) {
-    answer_old_term(message);
+    reject_stale_term(message);
     return false;
   }
   // Thesis §4.2.3, §6.2: a node that heard from a leader within an election timeout ignores
   // candidates, because they may have been removed or cut off without knowing it. It accepts an
   // election that the leader itself asked for.
-  const bool content = leader() != kNobody && election_elapsed_ < options_.election_ticks;
-  if (asks_for_vote(message.body) && options_.check_quorum && content) return false;
+  const bool has_leader = leader() != kNoPeer && election_elapsed_ < options_.election_ticks;
+  if (is_vote_request(message.body) && options_.check_quorum && has_leader) return false;
 
   // A pre-vote does not start a new term (thesis §9.6).
   if (std::holds_alternative<PreVote>(message.body)) return true;
   const auto* pre_vote = std::get_if<PreVoteReply>(&message.body);
   if (pre_vote != nullptr && !pre_vote->reject) return true;
 
-  become_follower(message.term, is_from_leader(message.body) ? message.from : kNobody);
+  become_follower(message.term, is_from_leader(message.body) ? message.from : kNoPeer);
   return true;
 }
 
 // Raft §5.1: a node rejects requests with an old term, and its reply contains the new term. Without
 // the reply, a node that returns with a higher term would ignore the leader for ever, and voters
 // that hear from the leader would ignore that node.
-void Raft::answer_old_term(const Message& message) {
+void Raft::reject_stale_term(const Message& message) {
   const Body& body = message.body;
   if (const auto* append = std::get_if<Append>(&body)) {
     send(message.from, AppendReply{.reject = true,
@@ -169,8 +170,8 @@ void Raft::answer_old_term(const Message& message) {
 void Raft::enter_term(Term term) {
   ES_ASSERT(term > hard_.term);
   hard_.term = term;
-  hard_.vote = kNobody;
-  term_leader_ = kNobody;
+  hard_.vote = kNoPeer;
+  term_leader_ = kNoPeer;
   incoming_.reset();
   hard_state_changed();
 }
@@ -178,13 +179,13 @@ void Raft::enter_term(Term term) {
 void Raft::set_vote(PeerId peer) {
   if (hard_.vote == peer) return;
   // Raft §5.2: at most one vote per term
-  ES_ASSERT(hard_.vote == kNobody || ES_PLANTED(second_vote_in_a_term));
+  ES_ASSERT(hard_.vote == kNoPeer || ES_PLANTED(second_vote_in_a_term));
   hard_.vote = peer;
   hard_state_changed();
 }
 
 void Raft::become_follower(Term term, PeerId leader) {
-  wake();
+  unquiesce();
   if (term > hard_.term) enter_term(term);
   if (leading() != nullptr) abandon_reads();
   abandon_forwarded_reads(now_ticks_ + 1);
@@ -194,34 +195,34 @@ void Raft::become_follower(Term term, PeerId leader) {
 
 // Raft §5.2: a term has one leader, unless a member voted twice because its disk was copied or lost
 // the vote.
-bool Raft::is_rival(const Message& message) const {
+bool Raft::is_conflicting_leader(const Message& message) const {
   if (ES_PLANTED(rival_leader_followed)) return false;
-  return leading() != nullptr || (term_leader_ != kNobody && term_leader_ != message.from);
+  return leading() != nullptr || (term_leader_ != kNoPeer && term_leader_ != message.from);
 }
 
 // It is unknown which of the two leaders is right, so this node ends the term. The leaders learn
 // this from the replies to their next messages.
-void Raft::hear_of_rival(PeerId peer) {
-  rivals_.push_back(peer);
-  become_follower(std::min(hard_.term + 1, kMaxTerm), kNobody);
+void Raft::report_leader_conflict(PeerId peer) {
+  conflicting_leaders_.push_back(peer);
+  become_follower(std::min(hard_.term + 1, kMaxTerm), kNoPeer);
   ignore();
 }
 
-void Raft::outgrow(Term term) {
+void Raft::campaign_above_term(Term term) {
   if (failed_ || term < hard_.term || term - hard_.term > kMaxTermJump || term >= kMaxTerm) return;
-  become_follower(term, kNobody);
+  become_follower(term, kNoPeer);
   campaign();
 }
 
 // Records a message that only the leader of this term sends. Returns false if the term already has
 // another leader.
-bool Raft::hear_from_leader(const Message& message) {
-  if (is_rival(message)) {
-    hear_of_rival(message.from);
+bool Raft::accept_leader(const Message& message) {
+  if (is_conflicting_leader(message)) {
+    report_leader_conflict(message.from);
     return false;
   }
   term_leader_ = message.from;
-  led_tick_ = now_ticks_;
+  leader_contact_tick_ = now_ticks_;
   auto* following = std::get_if<Following>(&state_);
   if (following == nullptr) {
     become_follower(hard_.term, message.from);  // Raft §5.2: a candidate finds that another one won
@@ -260,7 +261,7 @@ void Raft::set_election_timeout(int ticks) {
 
 void Raft::tick() {
   if (failed_) return;
-  if (is_resting()) return tick_at_rest();
+  if (is_quiescent()) return tick_quiescent();
   ++now_ticks_;
   ++election_elapsed_;
   abandon_forwarded_reads(now_ticks_ - options_.election_ticks);
@@ -275,13 +276,13 @@ void Raft::tick_leader() {
     election_elapsed_ = 0;
     // Thesis §6.2: after an election timeout without a quorum, another node may already lead. Step
     // down, so that clients notice.
-    if (options_.check_quorum && !quorum_active()) return become_follower(hard_.term, kNobody);
-    leading()->transferee = kNobody;  // thesis §3.10: not taken over in time; serve clients
+    if (options_.check_quorum && !quorum_active()) return become_follower(hard_.term, kNoPeer);
+    leading()->transferee = kNoPeer;  // thesis §3.10: abort a transfer that timed out
   }
-  give_up_silent_transfers();
+  abort_stalled_transfers();
   if (++heartbeat_elapsed_ >= options_.heartbeat_ticks) {
     heartbeat_elapsed_ = 0;
-    consider_rest();
+    maybe_quiesce();
     broadcast_heartbeat();
   }
 }
@@ -293,16 +294,16 @@ Progress* Raft::progress_of(PeerId peer) {
   return found == lead->peers.end() ? nullptr : &found->second;
 }
 
-Progress* Raft::hear_from_peer(PeerId peer) {
-  Progress* const heard = progress_of(peer);
-  if (heard == nullptr) return nullptr;
-  heard->recent_active = true;
-  heard->has_answered = true;
-  heard->heard_tick = now_ticks_;
-  return heard;
+Progress* Raft::mark_peer_active(PeerId peer) {
+  Progress* const known = progress_of(peer);
+  if (known == nullptr) return nullptr;
+  known->recent_active = true;
+  known->has_replied = true;
+  known->last_reply_tick = now_ticks_;
+  return known;
 }
 
-// Whether a quorum answered since the last call.
+// Whether a quorum replied since the last call.
 bool Raft::quorum_active() {
   std::map<PeerId, bool> active{{options_.id, true}};
   for (auto& [peer, progress] : leading()->peers) {
@@ -318,11 +319,11 @@ void Raft::bulk_lost(PeerId peer) {
 
 void Raft::peer_lost(PeerId peer) {
   bulk_lost(peer);
-  if (progress_of(peer) != nullptr) wake();
+  if (progress_of(peer) != nullptr) unquiesce();
   const auto* following = std::get_if<Following>(&state_);
-  if (following == nullptr || following->leader == kNobody || following->leader != peer) return;
+  if (following == nullptr || following->leader == kNoPeer || following->leader != peer) return;
   abandon_forwarded_reads(now_ticks_ + 1);
-  state_ = Following{};  // without a leader, listen to candidates
+  state_ = Following{};  // without a leader, votes may be granted
   const auto soon = 1 + static_cast<int64_t>(prng_.below(2));
   election_elapsed_ = std::max(election_elapsed_, election_timeout_ - soon);
 }
@@ -330,7 +331,7 @@ void Raft::peer_lost(PeerId peer) {
 Status Raft::check_leading() const {
   if (failed_) return Error{Errc::kIo, "raft: this node's disk failed"};
   if (leading() == nullptr) return unavailable("raft: this node is not the leader");
-  if (leading()->transferee != kNobody) return unavailable("raft: leadership is being handed over");
+  if (leading()->transferee != kNoPeer) return unavailable("raft: leadership is being handed over");
   return {};
 }
 

@@ -41,15 +41,15 @@ namespace es::raft {
 struct Restored {
   HardState hard_state;
   Snapshot snapshot;  // index 0: none yet; holds the group's first configuration
-  // Follow the snapshot without a gap, and end before the first rotten entry.
+  // The entries after the snapshot, without a gap, up to the first corrupt one.
   std::vector<Entry> entries;
   // An entry that is known to be committed. Raft uses it only if the log holds it; 0 is always
   // safe. The term is necessary because a node may learn of a commit before the entry is on its
   // disk. After a crash, another entry that was never committed may have this index.
   Index commit = 0;
   Term commit_term = 0;
-  // If rot was found: index and term of the last entry that the log once held. Index 0: the log is
-  // whole. Term 0: unknown; healing then waits for a term above hard_state.term.
+  // If corruption was found: index and term of the last entry that the log once held. Index 0:
+  // nothing is lost. Term 0: unknown; healing then waits for a term above hard_state.term.
   Index lost_index = 0;
   Term lost_term = 0;
 };
@@ -58,7 +58,7 @@ struct Restored {
 struct PeerStatus {
   Index match = 0;
   ProgressState state = ProgressState::kProbe;
-  bool recent_active = false;  // it answered in this term, and recently
+  bool recent_active = false;  // it replied in this term, and recently
   bool caught_up = false;      // it holds all committed entries: a learner may be promoted
 };
 
@@ -73,7 +73,7 @@ class Raft {
   // Ignores invalid messages (for another node, with a gap, with an unknown kind of entry) and
   // counts them in ignored_messages().
   void step(const Message& message);
-  // The write `id` is durable. Pre: it is the oldest write without an answer.
+  // The write `id` is durable. Pre: it is the oldest write without a result.
   void persisted(uint64_t id);
   // The write `id` failed. This is final: the node sends nothing more, because it no longer knows
   // what its disk holds.
@@ -81,19 +81,22 @@ class Raft {
 
   // --- requests ---
 
-  // Returns the index that the entry will have if it is committed. Errors of all requests:
-  // kUnavailable if this node is not the leader (see leader()) or hands leadership over, kLimit at
-  // a bound, kIo after persist_failed.
+  // Appends an entry. Returns the index that it will have if it is committed. Errors: kUnavailable
+  // if this node is not the leader (see leader()) or is transferring leadership, kLimit if the
+  // entry is too large or the log is full, kIo after persist_failed().
   Result<Index> propose(std::string data);
-  // Errors: also kPrecondition while another change is in progress, or if this one does not fit the
-  // members.
+  // Appends a membership change (thesis §4.1) and returns its index. Errors: kUnavailable and kIo
+  // as for propose(); kPrecondition while another change is in progress, or before the first commit
+  // of this term; those of apply_change().
   Result<Index> propose_change(const MemberChange& change);
-  // Starts to hand leadership over to `to`. Gives up after an election timeout. Errors:
-  // kPrecondition if `to` cannot lead.
+  // Starts a leadership transfer to `to` (thesis §3.10), which is aborted after an election
+  // timeout. Errors: kUnavailable if this node is not the leader, kPrecondition if `to` is not
+  // another voter, kIo after persist_failed().
   Status transfer(PeerId to);
   // Starts a linearizable read, on any member. The result is a ReadResult with this context. Never
-  // use a context twice, not even after a restart: a late answer would count as the answer to the
-  // new read. Errors: kUnavailable without a leader.
+  // use a context twice, not even after a restart: a late reply would count for the new read.
+  // Errors: kUnavailable without a leader, kLimit at Options::max_pending_reads, kIo after
+  // persist_failed().
   Status read(uint64_t context);
   // Campaigns now, as if the election timer had fired.
   void campaign();
@@ -102,7 +105,7 @@ class Raft {
   // stay in memory within Options::max_trailing_*, so that a peer that is a little behind needs no
   // snapshot. No effect if a snapshot already covers `index`. Errors: kInvalid if `index` is not
   // applied yet or already dropped, kPrecondition on a joining node that has not reached the entry
-  // of its own addition: try again when more is applied.
+  // of its own addition: try again when more is applied. kIo after persist_failed().
   Status compact(Index index, std::string data, size_t trailing_entries = 0);
   // The transport lost its connection to `peer`. If it is the leader, this node campaigns soon
   // instead of waiting for the timeout; pre-vote makes a false alarm harmless.
@@ -110,18 +113,18 @@ class Raft {
   // The connection for appends and snapshots was lost. The leader sends the current chunk again.
   // The next heartbeat reply shows whether appends were lost.
   void bulk_lost(PeerId peer);
-  // Two boards claim to be `peer`, the leader of this term. Ends the term.
-  void hear_of_rival(PeerId peer);
-  // Another board led in `term` with this member's identity. Campaigns for a higher term. No effect
-  // if this node's term is already higher, or if `term` is out of reach (kMaxTermJump). If there
-  // are other voters, the pre-vote may fail and leave the term as it is.
-  void outgrow(Term term);
-  // Whether the owner would notice by itself that the leader is gone, or on a leader, that a peer
-  // is. An idle group rests while all members allow it. Not allowed at first.
-  void allow_rest(bool allowed);
-  // The owner has noticed that the leader does not answer. Implies allow_rest(false). A follower
-  // that was at rest may campaign after two more ticks.
-  void leader_missed();
+  // Reports a second leader of this term: `peer` or a clone of it. Ends the term.
+  void report_leader_conflict(PeerId peer);
+  // A clone of this member led in `term`. Campaigns for a higher term. No effect if this node's
+  // term is already higher, or if `term` is more than kMaxTermJump ahead. If there are other
+  // voters, the pre-vote may fail and leave the term as it is.
+  void campaign_above_term(Term term);
+  // Allow quiescence only while the owner has its own failure detector for the leader, or on a
+  // leader, for all peers. An idle group quiesces while all members allow it. The default is false.
+  void allow_quiescence(bool allowed);
+  // The owner's failure detector has missed a reply from the leader. Implies
+  // allow_quiescence(false). A follower that was quiescent may campaign after two more ticks.
+  void report_leader_unreachable();
   // Sets this node's election timeout to exactly `ticks`; for tests.
   void set_election_timeout(int ticks);
 
@@ -143,24 +146,25 @@ class Raft {
   const Configuration& config() const { return configs_.active(); }
   const SnapshotMeta& snapshot() const { return snapshot_->meta; }
   bool is_healing() const { return hard_.lost_index != 0; }
-  // At rest, ticks may be many seconds apart, equally on all members. Any input may end the rest.
-  bool is_resting() const;
+  // While quiescent, ticks may be many seconds apart, equally on all members. Any input may end the
+  // quiescence.
+  bool is_quiescent() const;
   bool has_failed() const { return failed_; }
   bool may_campaign() const;  // whether this node may ask for votes
   // True while a membership change is not committed.
   bool change_pending() const { return configs_.active_since() > commit_; }
-  // Nothing unless this node leads and `peer` is another member.
+  // Returns nothing unless this node leads and `peer` is another member.
   std::optional<PeerStatus> progress(PeerId peer) const;
   uint64_t ignored_messages() const { return ignored_; }
 
  private:
-  // A write without an answer from the disk.
+  // A write that has not completed yet.
   struct Batch {
     uint64_t id;
     Index last_index;
     Term last_term;
   };
-  struct Held {
+  struct HeldMessage {
     uint64_t after_batch;
     Message message;
   };
@@ -177,21 +181,21 @@ class Raft {
   Leading* leading() { return std::get_if<Leading>(&state_); }
   const Leading* leading() const { return std::get_if<Leading>(&state_); }
   Campaigning* campaigning() { return std::get_if<Campaigning>(&state_); }
-  bool is_within_reach(const Message& message) const;
-  bool admits_term(const Message& message);
-  void answer_old_term(const Message& message);
+  bool is_term_plausible(const Message& message) const;
+  bool handle_term(const Message& message);
+  void reject_stale_term(const Message& message);
   void enter_term(Term term);
   void set_vote(PeerId peer);
   void become_follower(Term term, PeerId leader);
-  bool hear_from_leader(const Message& message);
-  bool is_rival(const Message& message) const;
+  bool accept_leader(const Message& message);
+  bool is_conflicting_leader(const Message& message) const;
   bool contradicts_committed(Index index, Term term);
   void reset_election_timer();
   void tick_leader();
-  // Null unless this node leads and the peer is in its configuration. hear_from_peer() also records
-  // that the peer answered.
+  // Null unless this node leads and the peer is in its configuration. mark_peer_active() also
+  // records that the peer replied.
   Progress* progress_of(PeerId peer);
-  Progress* hear_from_peer(PeerId peer);
+  Progress* mark_peer_active(PeerId peer);
   bool quorum_active();
   Status check_leading() const;
   void ignore() { ++ignored_; }
@@ -206,9 +210,9 @@ class Raft {
   // election.cpp
   void start_pre_campaign();
   void start_campaign(bool transfer);
-  void ask_for_votes(bool pre, bool transfer);
+  void request_votes(bool pre, bool transfer);
   void count_vote(PeerId from, bool granted);
-  bool votes_for(Index last_index, Term last_term) const;
+  bool may_vote_for(Index last_index, Term last_term) const;
   bool may_vote_while_healing() const;
   void become_leader();
 
@@ -226,26 +230,26 @@ class Raft {
 
   // append.cpp: the follower's side
   bool has_room_for(const Entry& entry) const;
-  Index take_entries(const Append& append);
+  Index append_entries(const Append& append);
   void commit_to(Index index);
-  void heal_if_whole(Index matched);
+  void maybe_finish_healing(Index matched);
 
   // heartbeat.cpp
   bool lacks_acknowledged(const Heartbeat& heartbeat) const;
-  void notice_lost(PeerId leader, Index acknowledged);
+  void start_healing(PeerId leader, Index acknowledged);
 
-  // rest.cpp
-  bool may_rest() const;
-  void consider_rest();
-  bool begin_rest(const Heartbeat& heartbeat);
-  void tick_at_rest();
-  bool disturbs(const Message& message) const;
-  void wake();
+  // quiescence.cpp
+  bool may_quiesce() const;
+  void maybe_quiesce();
+  bool accept_quiescence(const Heartbeat& heartbeat);
+  void tick_quiescent();
+  bool ends_quiescence(const Message& message) const;
+  void unquiesce();
 
   // snapshot.cpp
   Index first_to_keep(Index index, size_t trailing_entries) const;
   std::shared_ptr<const Snapshot> snapshot_for(const Progress& peer) const;
-  void give_up_silent_transfers();
+  void abort_stalled_transfers();
   bool start_snapshot(PeerId to, Progress& peer);
   void send_chunk(PeerId to, Progress& peer);
   void resume_snapshot(PeerId to, Progress& peer, const HeartbeatReply& reply);
@@ -258,16 +262,16 @@ class Raft {
   void finish_change();
 
   // read_index.cpp
-  Status lead_read(PeerId from, uint64_t context);
+  Status start_leader_read(PeerId from, uint64_t context);
   Error too_many_reads() const;
-  void answer_read(PeerId from, uint64_t context, Index index);
+  void complete_read(PeerId from, uint64_t context, Index index);
   void release_early_reads();
   void confirm_reads();
   void abandon_reads();
   void abandon_forwarded_reads(int64_t asked_before);
 
-  // transfer.cpp
-  void hand_over_if_ready(PeerId from);
+  // leadership_transfer.cpp
+  void maybe_send_timeout_now(PeerId from);
 
   // one per message kind, in the file with its name
   void on(const Message& message, const Append& append);
@@ -289,7 +293,7 @@ class Raft {
 
   HardState hard_;
   // The first leader of hard_.term that this node knew, even if another one claims to lead now.
-  PeerId term_leader_ = kNobody;
+  PeerId term_leader_ = kNoPeer;
   Log log_;
   std::shared_ptr<const Snapshot> snapshot_;  // the newest; transfers share it
   ConfigHistory configs_;
@@ -297,10 +301,10 @@ class Raft {
   Index applied_ = 0;
   std::variant<Following, Campaigning, Leading> state_;
   bool failed_ = false;
-  bool rest_allowed_ = false;
+  bool quiescence_allowed_ = false;
 
   int64_t now_ticks_ = 0;
-  int64_t led_tick_ = 0;  // when this node last heard from a leader, or started
+  int64_t leader_contact_tick_ = 0;  // when this node last heard from a leader, or started
   int64_t election_elapsed_ = 0;
   int64_t heartbeat_elapsed_ = 0;
   int election_timeout_ = 0;
@@ -314,16 +318,16 @@ class Raft {
   bool snapshot_unsaved_ = false;
   std::deque<Batch> batches_;
 
-  std::deque<Held> outbox_;
+  std::deque<HeldMessage> outbox_;
   std::optional<Snapshot> restore_;
   std::vector<ReadResult> read_results_;
   std::vector<ForwardedRead> forwarded_reads_;
   std::optional<Snapshot> incoming_;  // the snapshot that the leader is sending
   std::vector<LostEntries> lost_;
-  std::vector<PeerId> rivals_;
+  std::vector<PeerId> conflicting_leaders_;
   Index diverged_ = 0;
   bool healed_ = false;
-  Standing reported_;
+  SoftState reported_;
   uint64_t ignored_ = 0;
 };
 

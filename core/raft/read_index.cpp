@@ -1,6 +1,6 @@
-// Linearizable reads without a log entry. Thesis §6.4: note the commit index, confirm the
-// leadership with a round of heartbeats, and serve the read once that index is applied. Followers
-// ask the leader for the index (thesis §6.4, last paragraph).
+// Linearizable reads without a log entry. ReadIndex, thesis §6.4: record the commit index, confirm
+// the leadership with a round of heartbeats, and serve the read once that index is applied.
+// Followers ask the leader for the index (thesis §6.4, last paragraph).
 
 #include <algorithm>
 
@@ -11,16 +11,16 @@ namespace es::raft {
 
 Status Raft::read(uint64_t context) {
   if (failed_) return Error{Errc::kIo, "raft: this node's disk failed"};
-  wake();
-  if (leading() != nullptr) return lead_read(options_.id, context);
-  if (leader() == kNobody) return unavailable("raft: no leader is known");
+  unquiesce();
+  if (leading() != nullptr) return start_leader_read(options_.id, context);
+  if (leader() == kNoPeer) return unavailable("raft: no leader is known");
   if (forwarded_reads_.size() >= options_.max_pending_reads) return too_many_reads();
   forwarded_reads_.push_back({context, now_ticks_});
   send(leader(), ReadIndex{context});
   return {};
 }
 
-Status Raft::lead_read(PeerId from, uint64_t context) {
+Status Raft::start_leader_read(PeerId from, uint64_t context) {
   Leading* lead = leading();
   if (lead->reads.size() + lead->early_reads.size() >= options_.max_pending_reads)
     return too_many_reads();
@@ -42,7 +42,7 @@ Error Raft::too_many_reads() const {
 }
 
 void Raft::on(const Message& message, const ReadIndex& read_index) {
-  const bool taken = leading() != nullptr && lead_read(message.from, read_index.context).ok();
+  const bool taken = leading() != nullptr && start_leader_read(message.from, read_index.context).ok();
   if (!taken) send(message.from, ReadIndexReply{.context = read_index.context, .reject = true});
 }
 
@@ -55,7 +55,7 @@ void Raft::on(const Message&, const ReadIndexReply& reply) {
   read_results_.push_back({reply.context, !reply.reject, reply.index});
 }
 
-void Raft::answer_read(PeerId from, uint64_t context, Index index) {
+void Raft::complete_read(PeerId from, uint64_t context, Index index) {
   if (from == options_.id)
     read_results_.push_back({context, true, index});
   else
@@ -81,13 +81,13 @@ void Raft::confirm_reads() {
     rounds.push_back(peer == lead->peers.end() ? lead->read_round : peer->second.read_round);
   }
   const uint64_t confirmed = reached_by_majority(std::move(rounds));
-  const auto may_answer = [&](const WaitingRead& read) {
+  const auto is_confirmed = [&](const WaitingRead& read) {
     return read.round <= confirmed || ES_PLANTED(stale_read);
   };
-  while (!lead->reads.empty() && may_answer(lead->reads.front())) {
+  while (!lead->reads.empty() && is_confirmed(lead->reads.front())) {
     const WaitingRead read = lead->reads.front();
     lead->reads.pop_front();
-    answer_read(read.from, read.context, read.index);
+    complete_read(read.from, read.context, read.index);
   }
 }
 

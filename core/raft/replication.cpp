@@ -10,7 +10,7 @@
 namespace es::raft {
 
 void Raft::append_own(EntryType type, std::string data) {
-  wake();
+  unquiesce();
   Entry entry{log_.last_index() + 1, hard_.term, type, std::move(data)};
   use_appended_config(entry);
   log_.append(std::move(entry));
@@ -34,7 +34,7 @@ bool Raft::send_append(PeerId to, Progress& peer, bool even_if_empty) {
   return true;
 }
 
-// Asks whether the logs agree up to where the next append begins.
+// Checks whether the logs agree up to where the next append begins.
 void Raft::send_empty_append(PeerId to, Progress& peer) {
   const std::optional<Term> prev_term = log_.term(peer.next - 1);
   if (!prev_term) return static_cast<void>(start_snapshot(to, peer));  // compacted meanwhile

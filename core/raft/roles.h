@@ -11,13 +11,13 @@
 
 namespace es::raft {
 
-// See rest.cpp. kWaking: the rest is over, but the leader has sent nothing since.
-enum class Pace : uint8_t { kAwake, kResting, kWaking };
+// See quiescence.cpp. kWaking: quiescence has ended, but the leader has sent nothing since.
+enum class Activity : uint8_t { kActive, kQuiescent, kWaking };
 
 struct Following {
-  PeerId leader = kNobody;  // kNobody: unknown
-  Pace pace = Pace::kAwake;
-  int unannounced_ticks = 0;  // at rest, since the leader's last message
+  PeerId leader = kNoPeer;  // kNoPeer: unknown
+  Activity activity = Activity::kActive;
+  int unannounced_ticks = 0;  // while quiescent, since the leader's last message
 };
 
 struct Campaigning {
@@ -25,7 +25,7 @@ struct Campaigning {
   std::map<PeerId, bool> votes;
 };
 
-// A read waits until a quorum has answered a heartbeat of its round or a later one.
+// A read waits until a quorum has replied to a heartbeat of its round or a later one.
 struct WaitingRead {
   PeerId from;  // the leader itself, or the follower that asked
   uint64_t context;
@@ -35,14 +35,14 @@ struct WaitingRead {
 
 struct Leading {
   std::map<PeerId, Progress> peers;  // the other members, and members about to leave
-  PeerId transferee = kNobody;       // takes over as soon as it holds the whole log
+  PeerId transferee = kNoPeer;       // takes over as soon as it holds the whole log
   uint64_t read_round = 0;           // the newest
   std::deque<WaitingRead> reads;     // ordered by round
   // Sender and context of reads that arrived before the first commit of this term. They have no
   // index yet (Raft §8).
   std::vector<std::pair<PeerId, uint64_t>> early_reads;
   int64_t idle_heartbeats = 0;  // in a row
-  bool resting = false;
+  bool quiescent = false;
 };
 
 }  // namespace es::raft

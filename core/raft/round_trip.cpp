@@ -6,12 +6,13 @@
 namespace es::raft {
 namespace {
 
-constexpr int kMaxBackoff = 9;
+// 2^9 times the shortest timeout is close to kMaxTicks, so more doublings would gain little.
+constexpr int kMaxBackoffExponent = 9;
 
 }  // namespace
 
-void RoundTrip::measured(int64_t ticks, uint64_t bytes) {
-  backoff_ = 0;
+void RoundTrip::add_sample(int64_t ticks, uint64_t bytes) {
+  backoff_exponent_ = 0;
   const int64_t sample = std::clamp<int64_t>(ticks, 0, kMaxTicks);
   if (measured_bytes_ == 0 || bytes > measured_bytes_) {
     measured_bytes_ = std::max<uint64_t>(bytes, 1);
@@ -24,7 +25,7 @@ void RoundTrip::measured(int64_t ticks, uint64_t bytes) {
   variation_by_4_ += std::abs(error) - variation_by_4_ / 4;
 }
 
-void RoundTrip::expired() { backoff_ = std::min(backoff_ + 1, kMaxBackoff); }
+void RoundTrip::back_off() { backoff_exponent_ = std::min(backoff_exponent_ + 1, kMaxBackoffExponent); }
 
 int64_t RoundTrip::timeout_ticks(uint64_t bytes) const {
   const int64_t smoothed = smoothed_by_8_ / 8;
@@ -36,7 +37,7 @@ int64_t RoundTrip::timeout_ticks(uint64_t bytes) const {
     const int64_t least = bytes > kSmallChunkBytes ? 2 : 1;
     ticks = smoothed + std::max({least, smoothed / 2, variation_by_4_});
   }
-  return std::min(ticks << backoff_, kMaxTicks);
+  return std::min(ticks << backoff_exponent_, kMaxTicks);
 }
 
 }  // namespace es::raft

@@ -9,9 +9,10 @@
 namespace es::raft {
 namespace {
 
-// After this many silent election timeouts, the leader ends the transfer to a peer, to free the
-// memory of the snapshot. A later transfer may have to start from the beginning.
-constexpr int64_t kSilentElections = 20;
+// After this many election timeouts without a reply, the leader aborts a transfer, to free the
+// memory of the snapshot. Must be long enough to outlast a short outage, because a later transfer
+// may have to start from the beginning.
+constexpr int64_t kTransferTimeoutElections = 20;
 
 }  // namespace
 
@@ -76,7 +77,7 @@ std::shared_ptr<const Snapshot> Raft::snapshot_for(const Progress& peer) const {
 }
 
 bool Raft::start_snapshot(PeerId to, Progress& peer) {
-  if (!peer.recent_active) return false;  // the peer is down: wait until it answers a heartbeat
+  if (!peer.recent_active) return false;  // the peer is down: wait for a heartbeat reply
   std::shared_ptr<const Snapshot> snapshot = snapshot_for(peer);
   if (!snapshot) return false;  // wait until the state is smaller
   peer.become_snapshot(std::move(snapshot), options_.snapshot_chunk_bytes);
@@ -93,15 +94,14 @@ void Raft::send_chunk(PeerId to, Progress& peer) {
 }
 
 void Raft::on(const Message& message, const SnapshotReply& reply) {
-  Progress* const answering = hear_from_peer(message.from);
-  if (answering == nullptr) return;
-  Progress& peer = *answering;
+  Progress* const replying = mark_peer_active(message.from);
+  if (replying == nullptr) return;
+  Progress& peer = *replying;
   if (peer.state != ProgressState::kSnapshot || reply.index != peer.transfer.index()) return;
   if (reply.next_offset_bytes > peer.transfer.size_bytes()) return ignore();
-  // A lower offset may come from a duplicate or late reply. If the leader answered each of them
-  // with a chunk, two streams of chunks would run in parallel for ever. So only a timeout repeats a
-  // chunk.
-  if (peer.transfer.answered(reply.next_offset_bytes, now_ticks_)) send_chunk(message.from, peer);
+  // A lower offset may come from a duplicate or late reply. If the leader sent a chunk for each of
+  // them, two streams of chunks would run in parallel for ever. So only a timeout repeats a chunk.
+  if (peer.transfer.acknowledge(reply.next_offset_bytes, now_ticks_)) send_chunk(message.from, peer);
 }
 
 // A heartbeat reply reports how much the peer has. If it was sent before the current chunk arrived,
@@ -118,24 +118,24 @@ void Raft::resume_snapshot(PeerId to, Progress& peer, const HeartbeatReply& repl
   }
   const uint64_t arrived = in_transfer ? reply.snapshot_offset_bytes : 0;
   if (arrived > transfer.size_bytes()) return ignore();
-  if (!transfer.answered(arrived, now_ticks_)) {
+  if (!transfer.acknowledge(arrived, now_ticks_)) {
     if (!transfer.is_overdue(now_ticks_)) return;
     transfer.resume(arrived);
   }
   send_chunk(to, peer);
 }
 
-void Raft::give_up_silent_transfers() {
-  const int64_t silent_since = now_ticks_ - kSilentElections * options_.election_ticks;
+void Raft::abort_stalled_transfers() {
+  const int64_t silent_since = now_ticks_ - kTransferTimeoutElections * options_.election_ticks;
   for (auto& [id, peer] : leading()->peers) {
-    if (peer.state == ProgressState::kSnapshot && peer.heard_tick < silent_since) {
+    if (peer.state == ProgressState::kSnapshot && peer.last_reply_tick < silent_since) {
       peer.become_probe();
     }
   }
 }
 
 void Raft::on(const Message& message, const SnapshotChunk& chunk) {
-  if (!hear_from_leader(message)) return;
+  if (!accept_leader(message)) return;
   if (contradicts_committed(chunk.meta.index, chunk.meta.term)) return;
   if (chunk.meta.index <= commit_) {
     return send(message.from, AppendReply{.index = commit_}, After::kLog);
@@ -161,8 +161,8 @@ void Raft::receive_chunk(const Message& message, const SnapshotChunk& chunk) {
     }
     data += chunk.data;
     if (chunk.done) {
-      Snapshot whole = *std::exchange(incoming_, std::nullopt);
-      return install(message.from, std::move(whole));
+      Snapshot complete = *std::exchange(incoming_, std::nullopt);
+      return install(message.from, std::move(complete));
     }
   }
   send(message.from, SnapshotReply{chunk.meta.index, data.size()});
@@ -171,8 +171,8 @@ void Raft::receive_chunk(const Message& message, const SnapshotChunk& chunk) {
 void Raft::install(PeerId from, Snapshot snapshot) {
   const SnapshotMeta meta = snapshot.meta;
   if (log_.matches(meta.index, meta.term)) {
-    commit_to(
-        meta.index);  // figure 13, step 6: the log has these entries, only the commit was missing
+    // Figure 13, step 6: the log has these entries, only the commit was missing.
+    commit_to(meta.index);
   } else {
     log_.reset(meta.index, meta.term);
     configs_ = ConfigHistory(meta);
@@ -182,7 +182,7 @@ void Raft::install(PeerId from, Snapshot snapshot) {
     snapshot_ = std::make_shared<const Snapshot>(std::move(snapshot));
     snapshot_unsaved_ = true;
   }
-  heal_if_whole(commit_);
+  maybe_finish_healing(commit_);
   send(from, AppendReply{.index = commit_}, After::kLog);
 }
 

@@ -5,7 +5,8 @@
 namespace es::raft {
 namespace {
 
-// Chunks stop growing when one takes this long, to limit the cost of a lost chunk.
+// Chunks stop growing when one takes this long, to limit the cost of a lost chunk. Must be far
+// below RoundTrip::kMaxTicks.
 constexpr int64_t kSlowChunkTicks = 10;
 
 }  // namespace
@@ -34,11 +35,11 @@ SnapshotTransfer::Chunk SnapshotTransfer::next_chunk(int64_t now_ticks) {
   return {offset_bytes_, count, end_bytes_ == size_bytes()};
 }
 
-bool SnapshotTransfer::answered(uint64_t arrived_bytes, int64_t now_ticks) {
+bool SnapshotTransfer::acknowledge(uint64_t arrived_bytes, int64_t now_ticks) {
   if (arrived_bytes < end_bytes_ || arrived_bytes == offset_bytes_) return false;
   if (arrived_bytes == end_bytes_) {
     const int64_t ticks = now_ticks - first_sent_tick_;
-    round_trip_.measured(ticks, end_bytes_ - offset_bytes_);
+    round_trip_.add_sample(ticks, end_bytes_ - offset_bytes_);
     if (ticks < kSlowChunkTicks) chunk_bytes_ = std::min(chunk_bytes_ * 2, max_chunk_bytes_);
   }
   offset_bytes_ = arrived_bytes;
@@ -54,7 +55,7 @@ bool SnapshotTransfer::is_overdue(int64_t now_ticks) const {
 
 void SnapshotTransfer::resume(uint64_t arrived_bytes) {
   if (!connection_lost_) {
-    round_trip_.expired();
+    round_trip_.back_off();
     chunk_bytes_ = std::max(chunk_bytes_ / 2, smallest_chunk_bytes());
   }
   sent_again_ = arrived_bytes == offset_bytes_;

@@ -13,7 +13,7 @@ namespace es::raft {
 
 class SnapshotTransfer {
  public:
-  // The peer already has the first `arrived_bytes`.
+  // Starts a transfer. The peer already has the first `arrived_bytes`.
   void start(std::shared_ptr<const Snapshot> snapshot, uint64_t arrived_bytes,
              uint64_t max_chunk_bytes);
   // Releases the snapshot, but keeps the measurements of the link.
@@ -31,9 +31,9 @@ class SnapshotTransfer {
   };
   Chunk next_chunk(int64_t now_ticks);
   // The peer has `arrived_bytes`. Returns true if that covers the current chunk, so that the next
-  // one can be sent. Fewer bytes may come from an old answer; a timeout decides then. Pre:
-  // arrived_bytes <= size_bytes().
-  bool answered(uint64_t arrived_bytes, int64_t now_ticks);
+  // one can be sent. Fewer bytes may come from a stale reply; a timeout decides then.
+  // Pre: arrived_bytes <= size_bytes().
+  bool acknowledge(uint64_t arrived_bytes, int64_t now_ticks);
   // The current chunk timed out, or its connection broke.
   bool is_overdue(int64_t now_ticks) const;
   // Continues at `arrived_bytes`, with smaller chunks and longer timeouts.

@@ -14,15 +14,15 @@ using PeerId = uint64_t;  // a member of the consensus group; random, never reus
 using Index = uint64_t;   // position in the log, from 1; 0: before the first entry
 using Term = uint64_t;    // a period with at most one leader, from 1 (Raft §5.1)
 
-constexpr PeerId kNobody = 0;
+constexpr PeerId kNoPeer = 0;
 
-// No log and no term can reach these bounds: 2^56 entries take two thousand years at a million per
+// No log and no term can reach these limits: 2^56 entries take two thousand years at a million per
 // second, and 2^48 elections take two million years at four per second. Higher numbers on the wire
-// or on disk are damaged or forged.
+// or on disk are corrupt or forged.
 constexpr Index kMaxIndex = Index{1} << 56;
 constexpr Term kMaxTerm = Term{1} << 48;
 // How far a message may raise a node's term. 2^20 elections take three days at four per second,
-// which is more than any node misses. If a node believed an impossibly high term, elections would
+// which is more than any node misses. If a node accepted an impossibly high term, elections would
 // end, because no candidate could ask for votes in a higher one. Agents accept larger jumps
 // (core/node/leader_link.h). Otherwise they would refuse a leader after a jump that raft accepts.
 constexpr Term kMaxTermJump = Term{1} << 20;
@@ -46,7 +46,8 @@ struct Entry {
   bool operator==(const Entry&) const = default;
 };
 
-// Approximate cost of an entry in memory and on the wire, besides its data. For bounds.
+// Approximate cost of an entry in memory and on the wire, besides its data. Counts towards the
+// limits in Options.
 constexpr size_t kEntryOverheadBytes = 32;
 inline size_t size_bytes(const Entry& entry) { return entry.data.size() + kEntryOverheadBytes; }
 
@@ -67,14 +68,14 @@ struct Configuration {
 // the SD card for each write.
 struct HardState {
   Term term = 0;
-  PeerId vote = kNobody;  // the peer that this node voted for in `term`
-  // Set if this node lost entries that it may have acknowledged. Until its log is whole again (see
-  // Raft::heal_if_whole), it must not lead, or vote by its remaining entries (Raft::votes_for): a
-  // quorum that counted its acknowledgement may have no other copy.
+  PeerId vote = kNoPeer;  // the peer that this node voted for in `term`
+  // Set if this node lost entries that it may have acknowledged. Until it has healed (see
+  // Raft::maybe_finish_healing), it must not lead, or vote by its remaining entries
+  // (Raft::may_vote_for): a quorum that counted its acknowledgement may have no other copy.
   Index lost_index = 0;  // of the last entry that the log once held; 0: nothing is lost
   Term lost_term = 0;    // of that entry, or later
   // The vote is intact, and no log of this node ever went beyond the lost entry above. True if the
-  // node found the rot itself, or if the owner dropped the log.
+  // node found the corruption itself, or if the owner dropped the log.
   bool vote_kept = false;
 
   static constexpr auto fields() {

@@ -1,4 +1,4 @@
-// Requests for votes, and their answers. Raft §5.2, §5.4.1.
+// Requests for votes, and their replies. Raft §5.2, §5.4.1.
 
 #include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
@@ -6,10 +6,10 @@
 namespace es::raft {
 
 void Raft::on(const Message& message, const Vote& vote) {
-  // One vote per term, for the first candidate that asks. A duplicate request gets the same answer.
-  const bool free = hard_.vote == message.from || (hard_.vote == kNobody && leader() == kNobody) ||
+  // One vote per term, for the first candidate that asks. A duplicate request gets the same reply.
+  const bool can_vote = hard_.vote == message.from || (hard_.vote == kNoPeer && leader() == kNoPeer) ||
                     ES_PLANTED(second_vote_in_a_term);
-  if (!free || !votes_for(vote.last_index, vote.last_term)) {
+  if (!can_vote || !may_vote_for(vote.last_index, vote.last_term)) {
     return send(message.from, VoteReply{.reject = true});
   }
   set_vote(message.from);
@@ -28,9 +28,9 @@ void Raft::on(const Message& message, const VoteReply& reply) {
 void Raft::on(const Message& message, const PreVote& vote) {
   // Whether this node would grant a real request in that term. A pre-vote is not a promise, so any
   // number of candidates may get one.
-  const bool free = message.term > hard_.term || hard_.vote == message.from ||
-                    (hard_.vote == kNobody && leader() == kNobody);
-  if (free && votes_for(vote.last_index, vote.last_term)) {
+  const bool can_vote = message.term > hard_.term || hard_.vote == message.from ||
+                    (hard_.vote == kNoPeer && leader() == kNoPeer);
+  if (can_vote && may_vote_for(vote.last_index, vote.last_term)) {
     send_in_term(message.term, message.from, PreVoteReply{}, After::kTerm);
   } else {
     send(message.from, PreVoteReply{.reject = true});

@@ -12,15 +12,15 @@ Candidates::Candidates(const state::Draft& draft, const state::Liveness& livenes
   for (const state::Ref<Node>& node : draft.nodes()) {
     if (!state::runs_tasks(*node)) continue;
     Candidate candidate{
-        node, liveness.of(node->id), state::offered(*node), &draft.base().use_of(node->id), {}};
-    state::subtract(candidate.free, candidate.settled->reserved);
+        node, liveness.of(node->id), state::allocatable(*node), &draft.base().usage_of(node->id), {}};
+    state::subtract(candidate.free, candidate.committed->reserved);
     all_.push_back(std::move(candidate));
   }
   std::sort(all_.begin(), all_.end(), [](const Candidate& a, const Candidate& b) {
     return std::tie(a.node->meta.created_index, a.node->id) <
            std::tie(b.node->meta.created_index, b.node->id);
   });
-  for (size_t i = 0; i < all_.size(); ++i) places_[all_[i].node->id] = i;
+  for (size_t i = 0; i < all_.size(); ++i) indexes_[all_[i].node->id] = i;
   draft.each_change([&]<class T>(const state::Altered<T>& altered) {
     if constexpr (std::is_same_v<T, Task>) {
       if (altered.before) remove(*altered.before);
@@ -29,17 +29,17 @@ Candidates::Candidates(const state::Draft& draft, const state::Liveness& livenes
   });
 }
 
-std::optional<size_t> Candidates::place_of(NodeId node) const {
-  const auto it = places_.find(node);
-  return it == places_.end() ? std::nullopt : std::optional(it->second);
+std::optional<size_t> Candidates::index_of(NodeId node) const {
+  const auto it = indexes_.find(node);
+  return it == indexes_.end() ? std::nullopt : std::optional(it->second);
 }
 
 void Candidates::add(const Task& task) {
-  if (const auto place = place_of(task.node_id)) all_[*place].drafted.add(task);
+  if (const auto index = index_of(task.node_id)) all_[*index].drafted.add(task);
 }
 
 void Candidates::remove(const Task& task) {
-  if (const auto place = place_of(task.node_id)) all_[*place].drafted.remove(task);
+  if (const auto index = index_of(task.node_id)) all_[*index].drafted.remove(task);
 }
 
 }  // namespace es::scheduler

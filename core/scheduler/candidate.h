@@ -11,21 +11,21 @@
 #include "core/model/resources.h"
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
-#include "core/state/node_use.h"
+#include "core/state/node_usage.h"
 
 namespace es::scheduler {
 
 struct Candidate {
   state::Ref<Node> node;
   NodeState state = NodeState::kUnknown;
-  Resources free;                           // its offer without the reservations in the tables
-  const state::NodeUse* settled = nullptr;  // use in the tables; valid until they change
-  state::NodeUse drafted;                   // changes by the draft; may be negative
+  Resources free;                           // allocatable minus the reservations in the tables
+  const state::NodeUsage* committed = nullptr;  // use in the tables; valid until they change
+  state::NodeUsage drafted;                   // changes by the draft; may be negative
 
-  int64_t held_count() const { return settled->held_count + drafted.held_count; }
-  int64_t task_count() const { return settled->task_count + drafted.task_count; }
+  int64_t held_count() const { return committed->held_count + drafted.held_count; }
+  int64_t task_count() const { return committed->task_count + drafted.task_count; }
   int64_t count_of(ServiceId service) const {
-    return settled->count_of(service) + drafted.count_of(service);
+    return committed->count_of(service) + drafted.count_of(service);
   }
 };
 
@@ -37,7 +37,7 @@ class Candidates {
 
   const std::vector<Candidate>& all() const { return all_; }
   // The node's position in all(). Nothing if the node is gone or runs no tasks.
-  std::optional<size_t> place_of(NodeId node) const;
+  std::optional<size_t> index_of(NodeId node) const;
 
   // Call these when the draft adds a task to its node, or removes it.
   void add(const Task& task);
@@ -45,7 +45,7 @@ class Candidates {
 
  private:
   std::vector<Candidate> all_;
-  std::map<NodeId, size_t> places_;
+  std::map<NodeId, size_t> indexes_;
 };
 
 }  // namespace es::scheduler

@@ -1,7 +1,7 @@
 #pragma once
-// Failures: remembers where services failed recently. A node on which one spec of a service failed
-// often is chosen last (SwarmKit: manager/scheduler/nodeinfo.go). The list is in the leader's
-// memory, so a new leader starts with an empty one.
+// FailureTracker: remembers where services failed recently. A node on which one spec of a service
+// failed often is chosen last (SwarmKit: manager/scheduler/nodeinfo.go). The list is in the
+// leader's memory, so a new leader starts with an empty one.
 
 #include <compare>
 #include <deque>
@@ -14,11 +14,14 @@
 
 namespace es::scheduler {
 
-constexpr size_t kTooManyFailures = 5;
+// From this many failures within kFailureWindow on, a node is chosen last (SwarmKit: maxFailures).
+constexpr size_t kFailureThreshold = 5;
+// Bounds the memory for one service and node. Must be at least kFailureThreshold.
 constexpr size_t kMaxCountedFailures = 64;
+// As in SwarmKit (monitorFailures).
 constexpr Duration kFailureWindow = minutes(5);
 
-class Failures {
+class FailureTracker {
  public:
   // Records the tasks that become failed or rejected in the draft.
   void observe(const state::Draft& draft, Instant now);
@@ -28,18 +31,18 @@ class Failures {
   size_t count(ServiceId service, Version spec_version, NodeId node, Instant now) const;
 
  private:
-  struct Place {
+  struct Key {
     ServiceId service;
     Version spec_version;
     NodeId node;
 
-    auto operator<=>(const Place&) const = default;
+    auto operator<=>(const Key&) const = default;
   };
 
-  void forget_old(Instant now);
+  void prune(Instant now);
 
-  std::map<Place, std::deque<Instant>> by_place_;  // the last kMaxCountedFailures of each
-  Instant next_forgetting_{0};
+  std::map<Key, std::deque<Instant>> by_key_;  // the last kMaxCountedFailures of each
+  Instant next_prune_{0};
 };
 
 }  // namespace es::scheduler

@@ -60,7 +60,7 @@ bool runs_image(const Request& request, const Candidate& candidate) {
 std::string explain_platform(size_t count) { return on_nodes("unsupported platform", count); }
 
 bool is_new_enough(const Request& request, const Candidate& candidate) {
-  return candidate.node->feature_level >= level_to_run(request.task.spec->container);
+  return candidate.node->feature_level >= required_feature_level(request.task.spec->container);
 }
 std::string explain_version(size_t count) { return on_nodes("edgeswarm needs an update", count); }
 
@@ -90,23 +90,23 @@ std::string explain_ipv6(size_t count) {
 bool has_free_ports(const Request& request, const Candidate& candidate) {
   return std::ranges::all_of(request.task.host_ports, [&](const PublishedPort& port) {
     return port.published == 0 ||
-           candidate.settled->count_of(key_of(port)) + candidate.drafted.count_of(key_of(port)) <=
+           candidate.committed->count_of(key_of(port)) + candidate.drafted.count_of(key_of(port)) <=
                0;
   });
 }
 std::string explain_ports(size_t count) { return on_nodes("host-mode port already in use", count); }
 
 bool below_max_replicas(const Request& request, const Candidate& candidate) {
-  const uint64_t most = request.task.spec->placement.max_replicas;
-  return most == 0 || static_cast<uint64_t>(candidate.count_of(request.task.service_id)) < most;
+  const uint64_t limit = request.task.spec->placement.max_replicas;
+  return limit == 0 || static_cast<uint64_t>(candidate.count_of(request.task.service_id)) < limit;
 }
 std::string explain_max_replicas(size_t) { return "max replicas per node limit exceed"; }
 
-bool has_place(const Request&, const Candidate& candidate) {
-  return candidate.held_count() < int64_t{kMaxTasksOfNode};
+bool below_max_tasks(const Request&, const Candidate& candidate) {
+  return candidate.held_count() < int64_t{kMaxTasksPerNode};
 }
-std::string explain_place(size_t count) {
-  return on_nodes(("limit of " + std::to_string(kMaxTasksOfNode) + " tasks reached").c_str(),
+std::string explain_max_tasks(size_t count) {
+  return on_nodes(("limit of " + std::to_string(kMaxTasksPerNode) + " tasks reached").c_str(),
                   count);
 }
 
@@ -125,28 +125,28 @@ const std::array<Filter, kFilterCount> kFilters = {{
     {has_ipv6, explain_ipv6},
     {has_free_ports, explain_ports},
     {below_max_replicas, explain_max_replicas},
-    {has_place, explain_place},
+    {below_max_tasks, explain_max_tasks},
 }};
 
-bool Screening::passes(const Request& request, const Candidate& candidate) {
+bool FilterPipeline::passes(const Request& request, const Candidate& candidate) {
   for (size_t i = 0; i < kFilterCount; ++i) {
     if (kFilters[i].passes(request, candidate)) continue;
-    ++turned_down_[i];
+    ++rejections_[i];
     return false;
   }
   return true;
 }
 
-std::string Screening::explanation() const {
+std::string FilterPipeline::explanation() const {
   std::array<size_t, kFilterCount> order;
   std::iota(order.begin(), order.end(), size_t{0});
   std::stable_sort(order.begin(), order.end(),
-                   [&](size_t a, size_t b) { return turned_down_[a] > turned_down_[b]; });
+                   [&](size_t a, size_t b) { return rejections_[a] > rejections_[b]; });
   std::string text;
   for (const size_t i : order) {
-    if (turned_down_[i] == 0) continue;
+    if (rejections_[i] == 0) continue;
     if (!text.empty()) text += "; ";
-    text += kFilters[i].explain(turned_down_[i]);
+    text += kFilters[i].explain(rejections_[i]);
   }
   return text;
 }

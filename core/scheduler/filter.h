@@ -16,7 +16,7 @@ namespace es::scheduler {
 struct Request {
   const Task& task;
   bool needs_tunnel = false;  // other nodes must reach it
-  // One of its networks
+  // True if this holds for any of its networks
   bool is_encrypted = false;
   bool has_ipv6 = false;
 };
@@ -30,8 +30,8 @@ struct Filter {
 constexpr size_t kFilterCount = 12;
 extern const std::array<Filter, kFilterCount> kFilters;
 
-// Applies the filters to tasks and nodes, and counts the reasons.
-class Screening {
+// Applies the filters to tasks and nodes, and counts the reasons (SwarmKit: scheduler/pipeline.go).
+class FilterPipeline {
  public:
   bool passes(const Request& request, const Candidate& candidate);
 
@@ -40,7 +40,7 @@ class Screening {
   std::string explanation() const;
 
  private:
-  std::array<size_t, kFilterCount> turned_down_{};
+  std::array<size_t, kFilterCount> rejections_{};
 };
 
 }  // namespace es::scheduler

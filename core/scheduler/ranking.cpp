@@ -13,7 +13,7 @@ namespace {
 
 // Finds the least loaded label value at one level, and keeps only its nodes in `among` and
 // `passing`.
-void keep_branch(const std::string& descriptor, ServiceId service,
+void keep_least_loaded(const std::string& descriptor, ServiceId service,
                  const std::vector<Candidate>& all, std::vector<size_t>& among,
                  std::vector<size_t>& passing) {
   std::map<std::string, int64_t> load;  // by label value; a missing label is the value ""
@@ -32,18 +32,18 @@ void keep_branch(const std::string& descriptor, ServiceId service,
 
 }  // namespace
 
-size_t best(const Task& task, const std::vector<Candidate>& all, const std::vector<size_t>& passing,
-            const Failures& failures, Instant now) {
+size_t best_candidate(const Task& task, const std::vector<Candidate>& all, const std::vector<size_t>& passing,
+            const FailureTracker& failures, Instant now) {
   ES_ASSERT(!passing.empty());
   std::vector<size_t> among(all.size());
   for (size_t i = 0; i < all.size(); ++i) among[i] = i;
   std::vector<size_t> branch = passing;
   for (const PlacementPreference& preference : task.spec->placement.preferences) {
-    keep_branch(preference.spread.descriptor, task.service_id, all, among, branch);
+    keep_least_loaded(preference.spread.descriptor, task.service_id, all, among, branch);
   }
   const auto rank = [&](size_t i) {
     const size_t failed = failures.count(task.service_id, task.spec_version, all[i].node->id, now);
-    return std::tuple{failed < kTooManyFailures ? 0 : failed, all[i].count_of(task.service_id),
+    return std::tuple{failed < kFailureThreshold ? 0 : failed, all[i].count_of(task.service_id),
                       all[i].task_count(), i};
   };
   return *std::min_element(branch.begin(), branch.end(),

@@ -22,31 +22,31 @@ using state::Ref;
 using state::TaskGroup;
 
 // The node on which the task holds a reservation, and whether the spread counts the task there.
-std::pair<NodeId, bool> place_of(const Ref<Task>& task) {
+std::pair<NodeId, bool> reservation_of(const Ref<Task>& task) {
   if (!task || !state::holds_reservation(*task)) return {};
   return {task->node_id, task->desired_state <= TaskState::kComplete};
 }
 
-uint64_t made_at(const Task& task) {
+uint64_t creation_index(const Task& task) {
   return task.meta.created_index == 0 ? std::numeric_limits<uint64_t>::max()
                                       : task.meta.created_index;
 }
 
 // First come, first served: tasks from an earlier log entry go first. Successors go before all
 // others, because the tasks that they replace have just released their resources.
-void sort_by_turn(std::vector<Ref<Task>>& tasks, const state::Successors& successors) {
-  const auto turn = [&](const Ref<Task>& task) {
-    return std::tuple(!successors.contains({task->service_id, task->id}), made_at(*task),
+void sort_by_priority(std::vector<Ref<Task>>& tasks, const state::Successors& successors) {
+  const auto priority = [&](const Ref<Task>& task) {
+    return std::tuple(!successors.contains({task->service_id, task->id}), creation_index(*task),
                       task->service_id, task->slot, task->id);
   };
   std::sort(tasks.begin(), tasks.end(),
-            [&](const Ref<Task>& a, const Ref<Task>& b) { return turn(a) < turn(b); });
+            [&](const Ref<Task>& a, const Ref<Task>& b) { return priority(a) < priority(b); });
 }
 
 // The waiting tasks: those that the draft writes, and those in the tables that it does not change.
-class Queue {
+class PendingQueue {
  public:
-  explicit Queue(const Draft& draft) : draft_(draft) {
+  explicit PendingQueue(const Draft& draft) : draft_(draft) {
     draft.each_change([&]<class T>(const state::Altered<T>& altered) {
       if constexpr (std::is_same_v<T, Task>) {
         if (altered.after && state::needs_node(*altered.after))
@@ -76,9 +76,9 @@ class Queue {
         if (!visit(task)) return;
       }
     }
-    const auto settled = draft_.base().waiting_tasks().find(group);
-    if (settled == draft_.base().waiting_tasks().end()) return;
-    for (const TaskId id : settled->second) {
+    const auto committed = draft_.base().waiting_tasks().find(group);
+    if (committed == draft_.base().waiting_tasks().end()) return;
+    for (const TaskId id : committed->second) {
       if (!draft_.writes(id) && !visit(draft_.task(id))) return;
     }
   }
@@ -99,20 +99,20 @@ class Queue {
 
 class Round {
  public:
-  Round(Draft& draft, const state::Liveness& liveness, const Failures& failures, Instant now,
+  Round(Draft& draft, const state::Liveness& liveness, const FailureTracker& failures, Instant now,
         WallTime wall)
       : draft_(draft), failures_(failures), now_(now), wall_(wall), candidates_(draft, liveness) {}
 
-  bool finds_node(const Task& task) const { return !search(task).passing.empty(); }
-  std::string why_not(const Task& task) const { return search(task).why_not; }
+  bool finds_node(const Task& task) const { return !filter_nodes(task).passing.empty(); }
+  std::string pending_reason(const Task& task) const { return filter_nodes(task).pending_reason; }
 
   // Returns false if no node passes.
   bool place(const Task& task) {
-    const std::vector<size_t> passing = search(task).passing;
+    const std::vector<size_t> passing = filter_nodes(task).passing;
     if (passing.empty()) return false;
     Task assigned = task;
     assigned.node_id =
-        candidates_.all()[best(task, candidates_.all(), passing, failures_, now_)].node->id;
+        candidates_.all()[best_candidate(task, candidates_.all(), passing, failures_, now_)].node->id;
     assigned.status = TaskStatus{
         .timestamp = wall_,
         .state = TaskState::kAssigned,
@@ -126,7 +126,7 @@ class Round {
   }
 
   // No effect if the task has a node by now.
-  void pend(const Task& task, const std::string& why) {
+  void mark_pending(const Task& task, const std::string& why) {
     const Ref<Task> current = draft_.task(task.id);
     if (!state::needs_node(*current) || current->status.err == why) return;
     Task waiting = *current;
@@ -137,9 +137,9 @@ class Round {
   }
 
  private:
-  struct Found {
+  struct FilterResult {
     std::vector<size_t> passing;
-    std::string why_not;
+    std::string pending_reason;
   };
 
   Request request_for(const Task& task) const {
@@ -161,28 +161,28 @@ class Round {
   }
 
   // A task of a global service already has its node, but this node must pass, too.
-  Found search(const Task& task) const {
-    Found found;
-    Screening screening;
+  FilterResult filter_nodes(const Task& task) const {
+    FilterResult found;
+    FilterPipeline pipeline;
     const Request request = request_for(task);
-    const auto ask = [&](size_t i) {
-      if (screening.passes(request, candidates_.all()[i])) found.passing.push_back(i);
+    const auto check = [&](size_t i) {
+      if (pipeline.passes(request, candidates_.all()[i])) found.passing.push_back(i);
     };
     if (!task.node_id.empty()) {
-      if (const auto place = candidates_.place_of(task.node_id)) ask(*place);
-      if (found.passing.empty()) found.why_not = screening.explanation();
+      if (const auto index = candidates_.index_of(task.node_id)) check(*index);
+      if (found.passing.empty()) found.pending_reason = pipeline.explanation();
       return found;
     }
-    for (size_t i = 0; i < candidates_.all().size(); ++i) ask(i);
+    for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
     if (found.passing.empty()) {
-      const std::string why = screening.explanation();
-      found.why_not = why.empty() ? "no suitable node" : "no suitable node (" + why + ")";
+      const std::string why = pipeline.explanation();
+      found.pending_reason = why.empty() ? "no suitable node" : "no suitable node (" + why + ")";
     }
     return found;
   }
 
   Draft& draft_;
-  const Failures& failures_;
+  const FailureTracker& failures_;
   Instant now_;
   WallTime wall_;
   Candidates candidates_;
@@ -190,47 +190,47 @@ class Round {
 
 }  // namespace
 
-void Scheduler::notice(const state::Event& event) {
-  std::visit([&](const auto& altered) { note(altered); }, event);
+void Scheduler::on_event(const state::Event& event) {
+  std::visit([&](const auto& altered) { track(altered); }, event);
 }
 
-// Its ports change without new tasks.
-void Scheduler::note(const state::Altered<Service>& service) {
+// A service's ports can change without new tasks, and decide which nodes fit.
+void Scheduler::track(const state::Altered<Service>& service) {
   if (service.before && service.after &&
       service.before->spec.endpoint != service.after->spec.endpoint)
-    review_ = true;
+    needs_resync_ = true;
 }
 
-void Scheduler::note(const state::Altered<Task>& task) {
-  if (place_of(task.before) != place_of(task.after)) review_ = true;
-  if (task.before && state::needs_node(*task.before)) left_.insert(state::group_of(*task.before));
+void Scheduler::track(const state::Altered<Task>& task) {
+  if (reservation_of(task.before) != reservation_of(task.after)) needs_resync_ = true;
+  if (task.before && state::needs_node(*task.before)) shrunk_groups_.insert(state::group_of(*task.before));
 }
 
-void Scheduler::review() {
-  review_ = true;
+void Scheduler::resync() {
+  needs_resync_ = true;
   reasons_.clear();
 }
 
 void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
                     const state::Successors& successors) {
   failures_.observe(draft, now);
-  draft.each_change([&](const auto& altered) { note(altered); });
-  if (std::exchange(seen_beliefs_, liveness.changes()) != liveness.changes()) review_ = true;
-  for (const TaskGroup& group : std::exchange(left_, {})) {
+  draft.each_change([&](const auto& altered) { track(altered); });
+  if (std::exchange(seen_liveness_changes_, liveness.changes()) != liveness.changes()) needs_resync_ = true;
+  for (const TaskGroup& group : std::exchange(shrunk_groups_, {})) {
     if (!draft.base().waiting_tasks().contains(group)) reasons_.erase(group);
   }
 
-  const Queue queue(draft);
+  const PendingQueue queue(draft);
   const std::set<TaskGroup> groups =
-      std::exchange(review_, false) ? queue.groups() : queue.drafted_groups();
+      std::exchange(needs_resync_, false) ? queue.groups() : queue.drafted_groups();
   if (groups.empty()) return;
   Round round(draft, liveness, failures_, now, wall);
   std::vector<Ref<Task>> placeable;
-  std::map<TaskGroup, Ref<Task>> stuck;  // each with one of its tasks
+  std::map<TaskGroup, Ref<Task>> unschedulable;  // each with one of its tasks
   for (const TaskGroup& group : groups) {
     const Ref<Task> first = queue.first_of(group);
     if (first && !round.finds_node(*first)) {
-      stuck[group] = first;
+      unschedulable[group] = first;
       continue;
     }
     reasons_.erase(group);
@@ -239,20 +239,20 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
       return true;
     });
   }
-  sort_by_turn(placeable, successors);
+  sort_by_priority(placeable, successors);
   for (const Ref<Task>& task : placeable) {
     const TaskGroup group = state::group_of(*task);
-    if (!stuck.contains(group) && !round.place(*task)) stuck[group] = task;
+    if (!unschedulable.contains(group) && !round.place(*task)) unschedulable[group] = task;
   }
   // Do this after all placements, so that the next run finds the same reasons.
-  for (const auto& [group, task] : stuck) {
-    const std::string why = round.why_not(*task);
+  for (const auto& [group, task] : unschedulable) {
+    const std::string why = round.pending_reason(*task);
     const auto known = reasons_.find(group);
-    const bool is_news = known == reasons_.end() || known->second != why;
+    const bool is_new_reason = known == reasons_.end() || known->second != why;
     queue.each(group, [&](const Ref<Task>& waiting) {
       // This task and all after it already have this reason.
-      if (!is_news && !draft.writes(waiting->id)) return false;
-      round.pend(*waiting, why);
+      if (!is_new_reason && !draft.writes(waiting->id)) return false;
+      round.mark_pending(*waiting, why);
       return true;
     });
     reasons_[group] = why;

@@ -7,7 +7,7 @@
 // service failed five times in five minutes comes last. Preferences take priority and spread tasks
 // over label values.
 //
-// It tries tasks without a node again when there may be room: after a change of a node, or of the
+// It tries tasks without a node again when one may fit: after a change of a node, or of the
 // resources that its tasks use.
 
 #include <map>
@@ -26,29 +26,29 @@ namespace es::scheduler {
 class Scheduler {
  public:
   // Call this when the tables have changed, but not for changes of a draft, which run() sees.
-  void notice(const state::Event& event);
+  void on_event(const state::Event& event);
   // Makes the next run try every waiting task, as the first one does. Call this when a write was
   // refused.
-  void review();
+  void resync();
 
   // Call this on the draft after the control loop. Without a change, a second run writes nothing.
-  // `wall` is for people only. `successors` go first.
+  // `wall` is only for timestamps. `successors` go first.
   void run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
            const state::Successors& successors = {});
 
  private:
   template <class T>
-  void note(const state::Altered<T>&) {}
-  void note(const state::Altered<Node>&) { review_ = true; }
-  void note(const state::Altered<Service>& service);
-  void note(const state::Altered<Task>& task);
+  void track(const state::Altered<T>&) {}
+  void track(const state::Altered<Node>&) { needs_resync_ = true; }
+  void track(const state::Altered<Service>& service);
+  void track(const state::Altered<Task>& task);
 
-  Failures failures_;
+  FailureTracker failures_;
   // Why the tasks of a group have no node. The status of each task says the same.
   std::map<state::TaskGroup, std::string> reasons_;
-  std::set<state::TaskGroup> left_;  // groups that a task has left since the last run
-  bool review_ = true;
-  uint64_t seen_beliefs_ = 0;
+  std::set<state::TaskGroup> shrunk_groups_;  // groups that a task has left since the last run
+  bool needs_resync_ = true;
+  uint64_t seen_liveness_changes_ = 0;
 };
 
 }  // namespace es::scheduler

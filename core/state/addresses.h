@@ -16,7 +16,7 @@
 namespace es::state {
 
 // By network and address: how many objects have it. While a change is being applied, an address
-// that moves has two owners for a moment. No number is 0, and no map is empty.
+// that moves has two owners for a moment. No count is 0, and no map is empty.
 using Addresses = std::map<NetworkId, std::map<uint32_t, uint32_t>>;
 
 // The tasks that hold an address in a shared network, by node. Nothing in it is empty.
@@ -29,7 +29,7 @@ void each_address(const Node& node, Visit visit) {
 
 template <class Visit>
 void each_address(const Service& service, Visit visit) {
-  for (const NetworkAddress& one : service.endpoint.virtual_addresses) visit(one);
+  for (const NetworkAddress& one : service.endpoint.vips) visit(one);
 }
 
 template <class Visit>

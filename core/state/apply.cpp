@@ -53,7 +53,7 @@ Refusal check_name(const Draft& staged, const Network& network) {
 
 // The observed and the desired state of a task never move back, and its node and its addresses
 // never change.
-void keep_forward(const Task& before, Task& after) {
+void enforce_monotonic(const Task& before, Task& after) {
   if (after.status.state < before.status.state && !ES_PLANTED(observed_state_goes_back)) {
     after.status = before.status;
   }
@@ -92,7 +92,7 @@ Refusal stage(Draft& staged, const T& object) {
   }
   if constexpr (std::is_same_v<T, Task>) {
     Task forward = object;
-    if (before) keep_forward(*before, forward);
+    if (before) enforce_monotonic(*before, forward);
     staged.put(std::move(forward));
   } else if constexpr (std::is_same_v<T, Service>) {
     Service sharing = object;
@@ -120,7 +120,7 @@ Refusal stage(Draft& staged, const TaskUpdate& update) {
   if (update.status) after.status = *update.status;
   if (update.desired_state) after.desired_state = *update.desired_state;
   if (!update.addresses.empty()) after.addresses = update.addresses;
-  keep_forward(*before, after);
+  enforce_monotonic(*before, after);
   if (!(after == *before)) staged.put(std::move(after));
   return std::nullopt;
 }
@@ -194,20 +194,20 @@ void Tables::raise_time_floor(WallTime at) {
   put_row(std::make_shared<const Cluster>(std::move(after)));
 }
 
-void Tables::extend_history(uint64_t index, const Change& change) {
-  if (index_ != 0 && history_ == 0) return;
+void Tables::extend_state_hash(uint64_t index, const Change& change) {
+  if (index_ != 0 && state_hash_ == 0) return;
   Hash64 hash;
   for (const uint64_t part :
-       {history_, index, change.id.origin.bits.high, change.id.origin.bits.low, change.id.sequence,
+       {state_hash_, index, change.id.origin.bits.high, change.id.origin.bits.low, change.id.sequence,
         static_cast<uint64_t>(change.stamped_at.ns)}) {
     hash.add(part);
   }
-  history_ = std::max<uint64_t>(hash.value(), 1);
+  state_hash_ = std::max<uint64_t>(hash.value(), 1);
 }
 
 Applied Tables::apply(uint64_t index, const Change& change) {
   ES_ASSERT(index > index_);
-  extend_history(index, change);
+  extend_state_hash(index, change);
   index_ = index;
   if (change.actions.size() > kMaxChangeActions) {
     return {Error{Errc::kLimit, "a change with too many actions"}, {}};

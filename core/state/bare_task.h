@@ -6,7 +6,7 @@
 
 namespace es::state {
 
-// Never copies the spec, which may be large.
+// Returns a copy of `task` with an empty spec.
 Task without_spec(const Task& task);
 
 }  // namespace es::state

@@ -17,7 +17,7 @@ bool is_known_object(uint32_t kind, uint32_t level) {
 }  // namespace
 
 Result<Change> read_change(std::string_view bytes, uint32_t level) {
-  ES_TRY(Change change, wire::decode_whole<Change>(bytes, level));
+  ES_TRY(Change change, wire::decode_strict<Change>(bytes, level));
   for (const Action& action : change.actions) {
     const auto* removal = std::get_if<Removal>(&action);
     if (removal == nullptr || is_known_object(removal->kind, level)) continue;

@@ -17,14 +17,15 @@
 
 namespace es::state {
 
-// Swarm's bounds for one transaction (manager/state/store/memory.go). The proposer splits larger
+// SwarmKit's limits for one transaction (manager/state/store/memory.go). The proposer splits larger
 // changes.
 constexpr size_t kMaxChangeActions = 200;
 constexpr size_t kMaxChangeBytes = 1'500'000;  // encoded
 
 using ObjectId = Id<struct ObjectTag>;
 
-// No effect if the object is already gone. `based_on` is 0 or the object's current version.
+// Removes an object. No effect if it is already gone. `based_on` is 0 or the object's current
+// version.
 struct Removal {
   uint32_t kind = 0;  // see kKind
   ObjectId id;
@@ -69,17 +70,17 @@ struct TaskUpdate {
 template <class T>
 using Itself = T;
 
-// An object as an action writes this object. If meta.version is 0, the object is new. Any other
-// version must be the object's current one.
+// An object as an action creates or replaces that object. If meta.version is 0, the object is new.
+// Any other version must be the object's current one.
 using Action = MadeOf<std::variant, Itself, LaterObjects, Cluster, Node, Service, Task,
                       TaskOfService, TaskUpdate, Removal>::type;
 
 // The number of an object's kind: its position in Action.
 template <class T>
 constexpr uint32_t kKind = []<class... A>(std::variant<A...>*) {
-  uint32_t place = 0;
-  static_cast<void>(((std::is_same_v<T, A> || (++place, false)) || ...));
-  return place;
+  uint32_t position = 0;
+  static_cast<void>(((std::is_same_v<T, A> || (++position, false)) || ...));
+  return position;
 }(static_cast<Action*>(nullptr));
 
 // Lets the proposer recognize its own change when it is applied. Sequences of one node never

@@ -21,8 +21,8 @@ constexpr std::string_view kEngineLabels = "engine.labels.";
 bool is_letter(char c) { return lower(c) >= 'a' && lower(c) <= 'z'; }
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
-bool starts_without_case(std::string_view text, std::string_view prefix) {
-  return text.size() > prefix.size() && equal_in_any_case(text.substr(0, prefix.size()), prefix);
+bool has_prefix_ignoring_case(std::string_view text, std::string_view prefix) {
+  return text.size() > prefix.size() && equal_ignoring_case(text.substr(0, prefix.size()), prefix);
 }
 
 // Swarm's [a-z_][a-z0-9\-_.]+, in either case.
@@ -157,10 +157,10 @@ Result<std::vector<Constraint>> parse_constraints(const std::vector<std::string>
 std::string label_of(const Node& node, std::string_view descriptor) {
   const Labels* labels = nullptr;
   std::string_view name;
-  if (starts_without_case(descriptor, kNodeLabels)) {
+  if (has_prefix_ignoring_case(descriptor, kNodeLabels)) {
     labels = &node.spec.labels;
     name = descriptor.substr(kNodeLabels.size());
-  } else if (starts_without_case(descriptor, kEngineLabels)) {
+  } else if (has_prefix_ignoring_case(descriptor, kEngineLabels)) {
     labels = &node.description.engine_labels;
     name = descriptor.substr(kEngineLabels.size());
   } else {
@@ -172,18 +172,18 @@ std::string label_of(const Node& node, std::string_view descriptor) {
 
 bool holds(const Constraint& constraint, const Node& node) {
   const auto compare = [&](std::string_view actual) {
-    return equal_in_any_case(constraint.value, actual) == constraint.equal;
+    return equal_ignoring_case(constraint.value, actual) == constraint.equal;
   };
   const std::string& key = constraint.key;
-  if (equal_in_any_case(key, "node.id")) return compare(node.id.to_string());
-  if (equal_in_any_case(key, "node.hostname")) return compare(node.description.hostname);
-  if (equal_in_any_case(key, "node.ip")) return ip_holds(constraint, node);
-  if (equal_in_any_case(key, "node.role")) return compare(to_string(node.spec.role));
-  if (equal_in_any_case(key, "node.platform.os")) return compare(node.description.platform.os);
-  if (equal_in_any_case(key, "node.platform.arch")) {
+  if (equal_ignoring_case(key, "node.id")) return compare(node.id.to_string());
+  if (equal_ignoring_case(key, "node.hostname")) return compare(node.description.hostname);
+  if (equal_ignoring_case(key, "node.ip")) return ip_holds(constraint, node);
+  if (equal_ignoring_case(key, "node.role")) return compare(to_string(node.spec.role));
+  if (equal_ignoring_case(key, "node.platform.os")) return compare(node.description.platform.os);
+  if (equal_ignoring_case(key, "node.platform.arch")) {
     return has_architecture(node.description.platform, constraint.value) == constraint.equal;
   }
-  if (starts_without_case(key, kNodeLabels) || starts_without_case(key, kEngineLabels)) {
+  if (has_prefix_ignoring_case(key, kNodeLabels) || has_prefix_ignoring_case(key, kEngineLabels)) {
     return compare(label_of(node, key));
   }
   return false;

@@ -6,7 +6,7 @@
 //   node.platform.arch  node.labels.NAME  engine.labels.NAME (NAME is case-sensitive; a missing
 //   label is "")
 //
-// Values are compared as a whole and without case. No node satisfies a constraint with an unknown
+// Values are compared as a whole, ignoring case. No node satisfies a constraint with an unknown
 // key.
 
 #include <string>
@@ -26,10 +26,11 @@ struct Constraint {
   bool operator==(const Constraint&) const = default;
 };
 
-// Errors: kInvalid. The message contains the expression and the reason.
+// Parses "KEY==VALUE" or "KEY!=VALUE". Errors: kInvalid. The message contains the expression and
+// the reason.
 Result<Constraint> parse_constraint(std::string_view expression);
 
-// Errors: that of the first invalid expression.
+// Parses a list of constraints. Errors: kInvalid, for the first invalid expression.
 Result<std::vector<Constraint>> parse_constraints(const std::vector<std::string>& expressions);
 
 bool holds(const Constraint& constraint, const Node& node);

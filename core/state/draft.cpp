@@ -12,7 +12,7 @@ namespace es::state {
 
 namespace {
 
-// Whether the objects are equal except for their meta data.
+// Whether the objects are equal except for their metadata.
 template <class T>
 bool same_content(const T& a, const T& b) {
   T aligned = a;
@@ -57,12 +57,12 @@ std::vector<Ref<Task>> overlay(std::vector<Ref<Task>> found, const Rows<Task>& p
                                Matches matches, Less less) {
   if (pending.empty()) return found;
   std::erase_if(found, [&](const Ref<Task>& task) { return pending.contains(task->id); });
-  const auto settled = static_cast<std::ptrdiff_t>(found.size());
+  const auto committed = static_cast<std::ptrdiff_t>(found.size());
   for (const auto& [id, task] : pending) {
     if (task && matches(*task)) found.push_back(task);
   }
-  std::sort(found.begin() + settled, found.end(), less);
-  std::inplace_merge(found.begin(), found.begin() + settled, found.end(), less);
+  std::sort(found.begin() + committed, found.end(), less);
+  std::inplace_merge(found.begin(), found.begin() + committed, found.end(), less);
   return found;
 }
 
@@ -81,16 +81,16 @@ Ref<Service> Draft::service_by_name(std::string_view name) const {
   for (const auto& [id, service] : pending<Service>()) {
     if (service && service->spec.name == name) return service;
   }
-  const Ref<Service> settled = base_.service_by_name(name);
-  return settled && !pending<Service>().contains(settled->id) ? settled : nullptr;
+  const Ref<Service> committed = base_.service_by_name(name);
+  return committed && !pending<Service>().contains(committed->id) ? committed : nullptr;
 }
 
 Ref<Network> Draft::network_by_name(std::string_view name) const {
   for (const auto& [id, network] : pending<Network>()) {
-    if (network && equal_in_any_case(network->spec.name, name)) return network;
+    if (network && equal_ignoring_case(network->spec.name, name)) return network;
   }
-  const Ref<Network> settled = base_.network_by_name(name);
-  return settled && !pending<Network>().contains(settled->id) ? settled : nullptr;
+  const Ref<Network> committed = base_.network_by_name(name);
+  return committed && !pending<Network>().contains(committed->id) ? committed : nullptr;
 }
 
 std::vector<Ref<Node>> Draft::managers() const {

@@ -38,7 +38,7 @@ class Draft {
   Ref<Service> service_by_name(std::string_view name) const;
   Ref<Network> network_by_name(std::string_view name) const;
   std::vector<Ref<Node>> nodes() const { return all<Node>(); }  // by id
-  // See Tables::managers; by id
+  // Nodes that are managers, are being promoted, or are being demoted; by id.
   std::vector<Ref<Node>> managers() const;
   std::vector<Ref<Service>> services() const { return all<Service>(); }  // by id
   std::vector<Ref<Task>> tasks() const { return all<Task>(); }           // by id
@@ -64,8 +64,8 @@ class Draft {
     const auto id = object.id;
     std::get<Rows<T>>(pending_)[id] = std::make_shared<const T>(std::move(object));
   }
-  // Like put(), but raises the version of the object even if nothing else changes. Clients expect
-  // this after an update, as with Swarm.
+  // Writes the object and raises its version even if nothing else changes. Clients expect this
+  // after an update, as with Swarm.
   template <class T>
   void put_update(T object) {
     updated_.insert(ObjectId{object.id.bits});

@@ -1,6 +1,6 @@
 #pragma once
-// Liveness: what the leader believes about the state of the nodes, based on gossip and sessions. It
-// is an input of the control loop and never part of the log (docs/principles.md).
+// Liveness: the state of each node according to the leader, based on gossip and sessions. It is an
+// input of the control loop and never part of the log (docs/principles.md).
 
 #include <cstdint>
 #include <map>
@@ -15,19 +15,19 @@ class Liveness {
  public:
   // A node without a report is unknown, so a new leader does not replace its tasks too early.
   NodeState of(NodeId node) const {
-    const auto it = beliefs_.find(node);
-    return it == beliefs_.end() ? NodeState::kUnknown : it->second.state;
+    const auto it = entries_.find(node);
+    return it == entries_.end() ? NodeState::kUnknown : it->second.state;
   }
   void set(NodeId node, NodeState state) {
     if (of(node) == state) return;
-    Belief& belief = beliefs_[node];
-    by_change_.erase(belief.change);
-    belief = {state, ++changes_};
+    Entry& entry = entries_[node];
+    by_change_.erase(entry.change);
+    entry = {state, ++changes_};
     by_change_[changes_] = node;
   }
   void forget(NodeId node) {
-    const auto belief = beliefs_.extract(node);
-    if (!belief.empty()) by_change_.erase(belief.mapped().change);
+    const auto entry = entries_.extract(node);
+    if (!entry.empty()) by_change_.erase(entry.mapped().change);
   }
 
   // How often set() has changed something.
@@ -42,12 +42,12 @@ class Liveness {
   }
 
  private:
-  struct Belief {
+  struct Entry {
     NodeState state = NodeState::kUnknown;
     uint64_t change = 0;  // number of the last change, from 1
   };
 
-  std::map<NodeId, Belief> beliefs_;
+  std::map<NodeId, Entry> entries_;
   std::map<uint64_t, NodeId> by_change_;
   uint64_t changes_ = 0;
 };

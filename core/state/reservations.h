@@ -13,7 +13,7 @@ bool holds_reservation(const Task& task);
 
 // The resources that tasks may reserve on the node. Without the memory controller, a node cannot
 // guarantee memory, so it offers none.
-Resources offered(const Node& node);
+Resources allocatable(const Node& node);
 
 // False for a node that offers no CPU at all: a manager that runs no tasks. The scheduler never
 // chooses it, and never counts it among the nodes that did not fit.

@@ -20,7 +20,7 @@ constexpr uint32_t kIndexField = 1;
 template <class T>
 constexpr uint32_t kRowField = kKind<T> + 2;
 constexpr uint32_t kTaskOfServiceField = 6;
-constexpr uint32_t kHistoryField = 7;
+constexpr uint32_t kStateHashField = 7;
 constexpr uint32_t kTaskLikeField = 8;
 static_assert(kRowField<Cluster> == 2 && kRowField<Task> == 5);
 
@@ -82,18 +82,18 @@ std::string Tables::snapshot() const {
   if (ES_PLANTED(snapshot_misses_tasks)) of_services.clear();
   for (const Ref<Task>& task : of_services)
     wire::encode_field(kTaskOfServiceField, TaskOfService{without_spec(*task)}, out);
-  if (history_ != 0) wire::encode_field(kHistoryField, history_, out);
+  if (state_hash_ != 0) wire::encode_field(kStateHashField, state_hash_, out);
   for (const auto& [task, like] : like_others)
     wire::encode_field(kTaskLikeField, TaskLike{without_spec(*task), like}, out);
   [&]<class... Later>(Kinds<Later...>) { (write_rows(Kinds<Later>()), ...); }(LaterObjects());
   return std::move(out).take();
 }
 
-// Reads a snapshot row by row, because the bound for lists must not apply here: an earlier version
+// Reads a snapshot row by row, because the limit for lists must not apply here: an earlier version
 // let the tables grow beyond kMaxRows. Such tables can only shrink.
-class Restoration {
+class SnapshotReader {
  public:
-  explicit Restoration(uint32_t level) : level_(level) {}
+  explicit SnapshotReader(uint32_t level) : level_(level) {}
 
   Status read(std::string_view bytes) {
     wire::Reader in(bytes);
@@ -101,8 +101,8 @@ class Restoration {
       ES_TRY(const wire::Tag tag, in.tag());
       if (tag.number == kIndexField && tag.type == wire::WireType::kVarint) {
         ES_TRY(tables_.index_, in.varint());
-      } else if (tag.number == kHistoryField && tag.type == wire::WireType::kVarint) {
-        ES_TRY(tables_.history_, in.varint());
+      } else if (tag.number == kStateHashField && tag.type == wire::WireType::kVarint) {
+        ES_TRY(tables_.state_hash_, in.varint());
       } else if (tag.type == wire::WireType::kBytes) {
         ES_TRY(wire::Reader object, in.sub());
         ES_CHECK(read_row(tag.number, object.rest()));
@@ -140,7 +140,7 @@ class Restoration {
 
   template <class T>
   Status put(std::string_view bytes) {
-    ES_TRY(T one, wire::decode_whole<T>(bytes, level_));
+    ES_TRY(T one, wire::decode_strict<T>(bytes, level_));
     tables_.put_row(std::make_shared<const T>(std::move(one)));
     return {};
   }
@@ -161,7 +161,7 @@ class Restoration {
   }
 
   Status put_task_of_service(std::string_view bytes) {
-    ES_TRY(TaskOfService one, wire::decode_whole<TaskOfService>(bytes, level_));
+    ES_TRY(TaskOfService one, wire::decode_strict<TaskOfService>(bytes, level_));
     const Ref<Service> owner = tables_.service(one.task.service_id);
     if (!owner) return corrupt("snapshot with a task of a service that is not in it");
     put_with_spec(std::move(one.task), owner->spec.task);
@@ -169,7 +169,7 @@ class Restoration {
   }
 
   Status put_task_like(std::string_view bytes) {
-    ES_TRY(TaskLike one, wire::decode_whole<TaskLike>(bytes, level_));
+    ES_TRY(TaskLike one, wire::decode_strict<TaskLike>(bytes, level_));
     const Ref<Task> first = tables_.task(one.like);
     if (!first) return corrupt("snapshot with a task that is like one that is not in it");
     put_with_spec(std::move(one.task), first->spec);
@@ -181,9 +181,9 @@ class Restoration {
 };
 
 Status Tables::restore(std::string_view bytes, uint32_t level) {
-  Restoration restoration(level);
-  ES_CHECK(restoration.read(bytes));
-  *this = std::move(restoration).take();
+  SnapshotReader reader(level);
+  ES_CHECK(reader.read(bytes));
+  *this = std::move(reader).take();
   return {};
 }
 

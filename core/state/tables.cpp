@@ -49,10 +49,10 @@ const std::set<ServiceId>& Tables::services_in(NetworkId id) const {
   return it == services_by_network_.end() ? kNone : it->second;
 }
 
-const NodeUse& Tables::use_of(NodeId id) const {
-  static const NodeUse kNone;
-  const auto it = node_uses_.find(id);
-  return it == node_uses_.end() ? kNone : it->second;
+const NodeUsage& Tables::usage_of(NodeId id) const {
+  static const NodeUsage kNone;
+  const auto it = node_usages_.find(id);
+  return it == node_usages_.end() ? kNone : it->second;
 }
 
 std::vector<Ref<Node>> Tables::nodes_named(std::string_view name) const {
@@ -110,7 +110,7 @@ void Tables::remove_from_indexes(const Service& service) {
 void Tables::add_to_indexes(const Task& task) {
   tasks_by_slot_.insert({task.service_id, task.slot, task.id});
   if (!task.node_id.empty()) tasks_by_node_.insert({task.node_id, task.id});
-  if (holds_reservation(task)) node_uses_[task.node_id].add(task);
+  if (holds_reservation(task)) node_usages_[task.node_id].add(task);
   if (needs_node(task)) waiting_tasks_[group_of(task)].insert(task.id);
   each_address(task, [&](const NetworkAddress& one) {
     add_address(one);
@@ -122,9 +122,9 @@ void Tables::remove_from_indexes(const Task& task) {
   tasks_by_slot_.erase({task.service_id, task.slot, task.id});
   tasks_by_node_.erase({task.node_id, task.id});
   if (holds_reservation(task)) {
-    const auto it = node_uses_.find(task.node_id);
+    const auto it = node_usages_.find(task.node_id);
     it->second.remove(task);
-    if (it->second.held_count == 0) node_uses_.erase(it);
+    if (it->second.held_count == 0) node_usages_.erase(it);
   }
   if (needs_node(task)) {
     const auto it = waiting_tasks_.find(group_of(task));

@@ -16,7 +16,7 @@
 #include "core/state/addresses.h"
 #include "core/state/change.h"
 #include "core/state/event.h"
-#include "core/state/node_use.h"
+#include "core/state/node_usage.h"
 #include "core/state/objects.h"
 #include "core/state/waiting.h"
 
@@ -49,7 +49,7 @@ class Tables {
   }
 
   Ref<Service> service_by_name(std::string_view name) const;
-  Ref<Network> network_by_name(std::string_view name) const;    // in upper or lower case
+  Ref<Network> network_by_name(std::string_view name) const;    // ignores case
   std::vector<Ref<Task>> tasks_of_service(ServiceId id) const;  // by slot, then id
   bool has_tasks(ServiceId id) const;
   std::vector<Ref<Task>> tasks_of_node(NodeId id) const;  // by id
@@ -58,10 +58,10 @@ class Tables {
   const NetworkMembers& network_members() const { return network_members_; }
   // The service that publishes each port on all nodes
   const std::map<PortKey, ServiceId>& published_ports() const { return published_ports_; }
-  // The services whose tasks belong to the network. Valid until the next change.
+  // The services whose tasks belong to the network; valid until the next change.
   const std::set<ServiceId>& services_in(NetworkId id) const;
-  // Valid until the next change.
-  const NodeUse& use_of(NodeId id) const;
+  // The resources that tasks reserve on the node; valid until the next change.
+  const NodeUsage& usage_of(NodeId id) const;
   // Nodes that are managers, are being promoted, or are being demoted.
   const std::set<NodeId>& managers() const { return managers_; }
   // Finds nodes by name or host name. Host names need not be unique.
@@ -69,26 +69,28 @@ class Tables {
 
   // The log index of the last applied change or no-op. Object versions are such indexes.
   uint64_t index() const { return index_; }
-  // A hash of the ids of all applied changes, in order. Tables with the same index but different
-  // histories have applied different changes. 0: unknown, as in tables that an older version
+  // A hash chain over the ids of all applied changes. Tables with the same index but different
+  // state hashes have applied different changes. 0: unknown, as in tables that an older version
   // created.
-  uint64_t history() const { return history_; }
+  uint64_t state_hash() const { return state_hash_; }
 
-  // Pre: index > this->index(). Every replica refuses the same changes:
+  // Applies the change at log index `index`. Pre: index > this->index(). Every replica refuses the
+  // same changes:
   //   kOutOfSequence  a version is not the current one, or the object is gone
   //   kConflict       the id exists already, or the name of a service or node is taken
-  //   kLimit          too many actions
+  //   kLimit          too many actions, or too many objects of one kind
+  //   kUnsupported    objects of this kind cannot be removed
   Applied apply(uint64_t index, const Change& change);
 
-  // The same state gives the same bytes.
+  // Encodes all tables. Equal tables give equal bytes.
   std::string snapshot() const;
-  // Replaces everything. `level`: the feature level of the manager that reads it. Errors: kCorrupt;
-  // kUnsupported if a newer version wrote something that this level does not know. After an error,
-  // nothing has changed.
+  // Replaces all tables with a snapshot. `level`: the feature level of the manager that reads it.
+  // Errors: kCorrupt; kUnsupported if a newer version wrote something that this level does not
+  // know. After an error, nothing has changed.
   Status restore(std::string_view bytes, uint32_t level = kFeatureLevel);
 
  private:
-  friend class Restoration;  // snapshot.cpp
+  friend class SnapshotReader;  // snapshot.cpp
 
   template <class T>
   void put_row(Ref<T> object) {
@@ -117,7 +119,7 @@ class Tables {
   template <class T>
   void commit(const Draft& staged, uint64_t index, WallTime at, std::vector<Event>& events);
   void raise_time_floor(WallTime at);
-  void extend_history(uint64_t index, const Change& change);
+  void extend_state_hash(uint64_t index, const Change& change);
 
   AllRows rows_;
   std::set<NodeId> managers_;
@@ -130,9 +132,9 @@ class Tables {
   std::set<std::tuple<ServiceId, uint64_t, TaskId>> tasks_by_slot_;
   std::set<std::pair<NodeId, TaskId>> tasks_by_node_;  // only tasks that have a node
   WaitingTasks waiting_tasks_;
-  std::map<NodeId, NodeUse> node_uses_;  // of nodes on which tasks hold reservations
+  std::map<NodeId, NodeUsage> node_usages_;  // of nodes on which tasks hold reservations
   uint64_t index_ = 0;
-  uint64_t history_ = 0;
+  uint64_t state_hash_ = 0;
 };
 
 }  // namespace es::state

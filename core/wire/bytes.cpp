@@ -11,10 +11,11 @@ Writer Writer::counter() {
   return writer;
 }
 
-// The string doubles its capacity by itself. Small steps leave the pages of the rest untouched.
+// The string doubles its capacity by itself. Small steps leave the remaining pages untouched, so
+// they take no memory.
 bool Writer::grow() {
-  constexpr size_t kStep = 112;
-  if (!only_counts_) buffer_.resize(size_ + kStep);
+  constexpr size_t kGrowthBytes = 112;
+  if (!only_counts_) buffer_.resize(size_ + kGrowthBytes);
   return !only_counts_;
 }
 

@@ -95,13 +95,13 @@ class Reader {
   // Omit the budget only for data from this node, and for small data.
   explicit Reader(std::string_view bytes, Budget* budget = nullptr)
       : rest_(bytes), budget_(budget) {}
-  // Refuses unknown data instead of skipping it. Everything up to the feature level `level` is
-  // known.
+  // A strict reader: refuses unknown data instead of skipping it. Everything up to the feature
+  // level `level` is known.
   Reader(std::string_view bytes, Budget* budget, uint32_t level)
-      : rest_(bytes), budget_(budget), level_(level), is_whole_(true) {}
+      : rest_(bytes), budget_(budget), level_(level), is_strict_(true) {}
 
   uint32_t level() const { return level_; }
-  bool is_whole() const { return is_whole_; }
+  bool is_strict() const { return is_strict_; }
 
   // Takes `bytes` of memory from the budget. Errors: kLimit.
   Status take(size_t bytes) { return budget_ == nullptr ? Status() : budget_->take(bytes); }
@@ -109,7 +109,7 @@ class Reader {
   bool done() const { return rest_.empty(); }
   std::string_view rest_view() const { return rest_; }
 
-  // Errors (of all below): kCorrupt.
+  // The following functions consume one item. Errors: kCorrupt if it is truncated or malformed.
   Result<uint64_t> varint();
   Result<Tag> tag();
   Result<uint64_t> big_endian();
@@ -123,7 +123,7 @@ class Reader {
   std::string_view rest_;
   Budget* budget_;
   uint32_t level_ = kEveryLevel;
-  bool is_whole_ = false;
+  bool is_strict_ = false;
 };
 
 }  // namespace es::wire

@@ -161,16 +161,16 @@ void encode_map(uint32_t number, const MapLayout& form, const void* map, Writer&
       &context);
 }
 
-// A std::string stores texts up to this size without an allocation.
-constexpr size_t kShortText = 15;
-constexpr size_t text_cost(size_t size) { return size > kShortText ? size + 1 : 0; }
+// libstdc++'s std::string stores up to this size without an allocation.
+constexpr size_t kMaxShortStringBytes = 15;
+constexpr size_t text_cost(size_t size) { return size > kMaxShortStringBytes ? size + 1 : 0; }
 
 // In addition to the key and the value: three pointers, a colour, and the allocator's data.
 constexpr size_t kMapNodeBytes = 48;
 
 Status unknown(const Reader& in, const char* what) {
   const std::string message = std::string(what) + " that this version does not know";
-  return Error{in.is_whole() ? Errc::kUnsupported : Errc::kCorrupt, message};
+  return Error{in.is_strict() ? Errc::kUnsupported : Errc::kCorrupt, message};
 }
 
 Status decode_payload(const Layout& type, Reader& in, void* value, int depth);
@@ -217,7 +217,7 @@ Status decode_struct(const StructLayout& form, Reader& in, void* object, int dep
     ES_TRY(const Tag tag, in.tag());
     if (const FieldLayout* field = find_field(form, tag, in.level())) {
       ES_CHECK(decode_field(*field->type, in, const_cast<void*>(field->in(object)), depth));
-    } else if (in.is_whole()) {
+    } else if (in.is_strict()) {
       return unknown(in, "data with a field");
     } else {
       ES_CHECK(in.skip(tag.type));
@@ -273,7 +273,7 @@ Status decode_entry(const MapLayout& layout, Reader& entry, void* key, void* val
       ES_CHECK(decode_field(*layout.key, entry, key, depth + 1));
     } else if (tag.number == 2 && tag.type == wire_type(*layout.value)) {
       ES_CHECK(decode_field(*layout.value, entry, value, depth + 1));
-    } else if (entry.is_whole()) {
+    } else if (entry.is_strict()) {
       return unknown(entry, "data with a map's entry");
     } else {
       ES_CHECK(entry.skip(tag.type));

@@ -18,11 +18,12 @@
 
 namespace es::wire {
 
-// Limits nested structs, because a hostile message must not exhaust the stack.
+// Limits nested structs, because a hostile message must not exhaust the stack. Must be above the
+// deepest nesting of any message or stored type.
 constexpr int kMaxDepth = 32;
 
 // Limits the elements of one list or map. An empty struct in a list needs only two bytes on the
-// wire, but much more in memory.
+// wire, but much more in memory. Must be above the longest list that a node writes.
 constexpr size_t kMaxElements = 65'536;
 
 namespace detail {
@@ -40,7 +41,7 @@ Result<T> decode_from(Reader in) {
 
 }  // namespace detail
 
-// `value` can have any type that a field can have.
+// Encodes `value`, which can have any type that a field can have.
 template <class T>
 std::string encode(const T& value) {
   Writer out;
@@ -56,7 +57,7 @@ size_t encoded_size(const T& value) {
   return out.size();
 }
 
-// Writes one field, for a struct that is written piece by piece.
+// Writes one field, for a struct that is written field by field.
 template <class T>
 void encode_field(uint32_t number, const T& value, Writer& out) {
   detail::encode_field(number, LayoutOf<T>::value, &value, out);
@@ -81,24 +82,25 @@ uint32_t needed_level(const T& value) {
   return out.needed_level();
 }
 
-// Missing fields keep their defaults. Skips unknown fields. Errors: kCorrupt.
+// Decodes trusted or small data. Missing fields keep their defaults. Skips unknown fields.
+// Errors: kCorrupt.
 template <class T>
 Result<T> decode(std::string_view bytes) {
   return detail::decode_from<T>(Reader(bytes));
 }
 
-// The same for bytes from another node. Errors: kCorrupt; kLimit if the value needs more memory
-// than the budget.
+// Decodes data from another node within a memory budget. Skips unknown fields. Errors: kCorrupt;
+// kLimit if the value needs more memory than the budget has left.
 template <class T>
 Result<T> decode(std::string_view bytes, Budget& budget) {
   return detail::decode_from<T>(Reader(bytes, &budget));
 }
 
-// The same for data that all managers must understand in the same way: it skips nothing. `level`:
-// the highest feature level that this reader knows. Errors: kCorrupt; kUnsupported for an unknown
-// field or alternative.
+// Decodes data that all managers must understand in the same way, and skips nothing. `level`: the
+// highest feature level that this reader knows. Errors: kCorrupt; kUnsupported for an unknown field
+// or alternative.
 template <class T>
-Result<T> decode_whole(std::string_view bytes, uint32_t level) {
+Result<T> decode_strict(std::string_view bytes, uint32_t level) {
   return detail::decode_from<T>(Reader(bytes, nullptr, level));
 }
 

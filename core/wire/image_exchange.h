@@ -1,7 +1,7 @@
 #pragma once
 // Messages with which nodes find and copy images (docs/decisions/0017-images-from-elsewhere.md).
-// Like logs, they pass by the node's step function. `request` is a number of the asker, which the
-// answer repeats.
+// Like logs, they bypass the node's step function. `request` is a number that the requester chooses
+// and the reply repeats.
 
 #include <cstdint>
 #include <string>
@@ -16,10 +16,11 @@
 namespace es::wire {
 
 constexpr uint32_t kImageExchangeLevel = 4;  // the feature level that knows these messages
-// Raft's entries wait behind a piece: for a quarter of a second at 2 Mbit/s.
-constexpr size_t kBlobPieceBytes = 64 << 10;
+// Small, because Raft's entries share the connection and wait behind a chunk: for a quarter of a
+// second at 2 Mbit/s.
+constexpr size_t kBlobChunkBytes = 64 << 10;
 
-// To the leader: which nodes have this image?
+// Asks the leader which nodes have an image.
 struct ImageSearch {
   uint64_t request = 0;
   std::string key;  // a digest, or "name:tag"
@@ -33,7 +34,7 @@ struct ImageSearch {
   bool operator==(const ImageSearch&) const = default;
 };
 
-// From the leader: do you have it?
+// From the leader: asks whether the receiver has an image.
 struct ImagePoll {
   ImageSearch search;
 
@@ -41,6 +42,7 @@ struct ImagePoll {
   bool operator==(const ImagePoll&) const = default;
 };
 
+// A node has the image, or is pulling it.
 struct ImageOffer {
   std::string image_id;      // empty: the node is pulling the image
   bool is_original = false;  // a user has given the image this name on that node
@@ -59,11 +61,11 @@ struct ImageOffer {
   bool operator==(const ImageOffer&) const = default;
 };
 
-// Answers a search or a poll.
+// The reply to an ImageSearch or an ImagePoll.
 struct ImageOffers {
   uint64_t request = 0;
   std::vector<ImageOffer> offers;
-  bool lacks_manager = false;  // one of them has not answered the poll
+  bool lacks_manager = false;  // a manager has not replied to the poll
 
   static constexpr auto fields() {
     return field_list(field(1, "Request", &ImageOffers::request),
@@ -73,11 +75,12 @@ struct ImageOffers {
   bool operator==(const ImageOffers&) const = default;
 };
 
-// To any node: send a piece of a document, or of a layer as an uncompressed tar archive.
+// Asks any node for a chunk of a manifest or configuration, or of a layer as an uncompressed tar
+// archive.
 struct BlobRequest {
   uint64_t request = 0;
   std::string digest;
-  uint64_t offset = 0;
+  uint64_t offset = 0;  // in bytes
 
   static constexpr auto fields() {
     using B = BlobRequest;
@@ -87,18 +90,18 @@ struct BlobRequest {
   bool operator==(const BlobRequest&) const = default;
 };
 
-struct BlobPiece {
+struct BlobChunk {
   uint64_t request = 0;
-  std::string bytes;  // fewer than kBlobPieceBytes: the blob ends here
+  std::string bytes;  // fewer than kBlobChunkBytes: the blob ends here
   bool is_missing = false;
-  bool is_coming = false;  // the node is pulling an image with this digest; ask again
+  bool is_pulling = false;  // the node is pulling an image with this digest; ask again
 
   static constexpr auto fields() {
-    using B = BlobPiece;
+    using B = BlobChunk;
     return field_list(field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
-                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming));
+                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_pulling));
   }
-  bool operator==(const BlobPiece&) const = default;
+  bool operator==(const BlobChunk&) const = default;
 };
 
 }  // namespace es::wire

@@ -13,7 +13,7 @@
 
 namespace es::wire {
 
-// The only message that a peer without a certificate can send. Before the peer sends the secret, it
+// The only message that an unauthenticated peer can send. Before the peer sends the secret, it
 // checks the connection against the CA digest in the token.
 struct JoinRequest {
   uint64_t request = 0;
@@ -79,10 +79,10 @@ struct JoinReply {
   Membership membership;
   std::string certificate;     // DER
   std::string ca_certificate;  // DER
-  bool ask_another = false;    // the error is a problem of this manager, not of the board
-  std::vector<std::string> other_authorities;  // during a rotation
-  std::string
-      unlock_key;  // with autolock, for a manager, so that its disk is locked from the start
+  bool ask_another = false;    // another manager may accept the same request
+  std::vector<std::string> other_ca_certificates;  // DER; during a CA rotation
+  // With autolock, for a manager, so that its disk is locked from the start.
+  std::string unlock_key;
 
   static constexpr auto fields() {
     using J = JoinReply;
@@ -90,14 +90,14 @@ struct JoinReply {
         field(1, "Request", &J::request), field(2, "Error", &J::error),
         field(3, "Membership", &J::membership), field(4, "Certificate", &J::certificate),
         field(5, "CACertificate", &J::ca_certificate), field(6, "AskAnother", &J::ask_another),
-        field(7, "OtherAuthorities", &J::other_authorities), field(8, "UnlockKey", &J::unlock_key));
+        field(7, "OtherAuthorities", &J::other_ca_certificates), field(8, "UnlockKey", &J::unlock_key));
   }
   bool operator==(const JoinReply&) const = default;
 };
 
 // A member asks for a certificate with the role that the leader says it has.
 struct CertificateRequest {
-  std::string signing_request;
+  std::string signing_request;  // PKCS #10, DER
 
   static constexpr auto fields() {
     return field_list(field(1, "SigningRequest", &CertificateRequest::signing_request));
@@ -107,13 +107,13 @@ struct CertificateRequest {
 
 struct CertificateReply {
   NodeRole role = NodeRole::kWorker;
-  std::string certificate;
-  std::vector<std::string> authorities = {};  // to trust from now on; empty: the same as before
+  std::string certificate;  // DER
+  std::vector<std::string> ca_certificates = {};  // the new trust bundle; empty: unchanged
 
   static constexpr auto fields() {
     return field_list(field(1, "Role", &CertificateReply::role),
                       field(2, "Certificate", &CertificateReply::certificate),
-                      field(3, "Authorities", &CertificateReply::authorities));
+                      field(3, "Authorities", &CertificateReply::ca_certificates));
   }
   bool operator==(const CertificateReply&) const = default;
 };

@@ -104,7 +104,8 @@ struct LayoutOf {
   static const Layout value;
 };
 
-// The fields `key` and `value` of one entry of a map. Errors: as decode().
+// Decodes the key and the value of one map entry. Errors: kCorrupt, kLimit; kUnsupported from a
+// strict reader.
 Status decode_entry(const MapLayout& layout, Reader& entry, void* key, void* value, int depth);
 
 namespace detail {
@@ -188,10 +189,10 @@ struct Form<std::variant<T...>> {
   static const void* get(const void* value) {
     const auto& variant = *static_cast<const V*>(value);
     const void* found = nullptr;
-    const auto look = [&]<size_t... I>(std::index_sequence<I...>) {
+    const auto find = [&]<size_t... I>(std::index_sequence<I...>) {
       ((I == variant.index() ? static_cast<void>(found = std::get_if<I>(&variant)) : void()), ...);
     };
-    look(std::index_sequence_for<T...>());
+    find(std::index_sequence_for<T...>());
     return found;
   }
   template <size_t I>

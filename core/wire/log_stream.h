@@ -20,14 +20,14 @@ struct LogRequest {
   WallTime until;       // not newer than this; 0: to the end
   bool with_stdout = true;
   bool with_stderr = true;
-  uint64_t piece_bytes = 0;  // bytes of log files to read per batch; 0: the node decides
+  uint64_t chunk_bytes = 0;  // bytes of log files to read per batch; 0: the node decides
 
   static constexpr auto fields() {
     using L = LogRequest;
     return field_list(field(1, "Task", &L::task), field(2, "Follow", &L::follow),
                       field(3, "Tail", &L::tail), field(4, "Since", &L::since),
                       field(5, "Until", &L::until), field(6, "Stdout", &L::with_stdout),
-                      field(7, "Stderr", &L::with_stderr), field(8, "PieceBytes", &L::piece_bytes));
+                      field(7, "Stderr", &L::with_stderr), field(8, "PieceBytes", &L::chunk_bytes));
   }
   bool operator==(const LogRequest&) const = default;
 };
@@ -46,7 +46,7 @@ struct LogRecord {
   bool operator==(const LogRecord&) const = default;
 };
 
-// One message of a node's answer.
+// One message of a node's reply.
 struct LogBatch {
   std::vector<LogRecord> records;
   bool end = false;   // this is the last batch
@@ -61,17 +61,17 @@ struct LogBatch {
 };
 
 // A manager asks for a task's output. `stream` is the manager's number for this output.
-struct LogAsk {
+struct LogSubscribe {
   uint64_t stream = 0;
   LogRequest request;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Stream", &LogAsk::stream), field(2, "Request", &LogAsk::request));
+    return field_list(field(1, "Stream", &LogSubscribe::stream), field(2, "Request", &LogSubscribe::request));
   }
-  bool operator==(const LogAsk&) const = default;
+  bool operator==(const LogSubscribe&) const = default;
 };
 
-// The node sends one batch for each LogAsk or LogCredit, so it waits for a slow reader.
+// The node sends one batch for each LogSubscribe or LogCredit, so it waits for a slow reader.
 struct LogCredit {
   uint64_t stream = 0;
 
@@ -86,14 +86,14 @@ struct LogStop {
   bool operator==(const LogStop&) const = default;
 };
 
-struct LogPiece {
+struct LogChunk {
   uint64_t stream = 0;
   LogBatch batch;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Stream", &LogPiece::stream), field(2, "Batch", &LogPiece::batch));
+    return field_list(field(1, "Stream", &LogChunk::stream), field(2, "Batch", &LogChunk::batch));
   }
-  bool operator==(const LogPiece&) const = default;
+  bool operator==(const LogChunk&) const = default;
 };
 
 }  // namespace es::wire

@@ -1,7 +1,7 @@
 #pragma once
-// What a node must know so that its tasks reach others, by address and by name. A node gets only
-// the networks of its own tasks, and what is in them. If a service publishes a port, all nodes must
-// pass connections on to its tasks, so they get the ingress network with these tasks.
+// Network state: what a node needs so that its tasks reach others, by address and by name. A node
+// gets only the networks of its own tasks, and what is in them. If a service publishes a port, all
+// nodes must pass connections on to its tasks, so they get the ingress network with these tasks.
 
 #include <cstdint>
 #include <string>
@@ -16,6 +16,7 @@
 
 namespace es::wire {
 
+// A network with its address range.
 struct NetworkRange {
   NetworkId id;
   Subnet subnet;
@@ -37,64 +38,65 @@ struct NetworkRange {
   bool operator==(const NetworkRange&) const = default;
 };
 
-struct NodePlace {
+// A node as an endpoint of the tunnels.
+struct PeerRecord {
   NodeId id;
-  std::string ip;               // at which other nodes reach it
-  uint32_t address = 0;         // its own one in the cluster's networks
-  bool is_here = false;         // it is the receiver
-  std::string tunnel_key = {};  // as in NodeDescription
+  std::string ip;               // underlay address, at which other nodes reach it
+  uint32_t address = 0;         // the node's address in the ingress network
+  bool is_self = false;         // the record describes the receiver
+  std::string tunnel_key = {};  // WireGuard public key; empty: none
   uint64_t ipv6_prefix = 0;     // of `address`
   uint32_t data_port = kDefaultDataPort;
-  uint64_t tunnel_secret = 0;                   // as in NetworkPlan
-  std::vector<std::string> own_addresses = {};  // as in NodeDescription
+  uint64_t tunnel_secret = 0;                   // see NetworkPlan::tunnel_secret
+  std::vector<std::string> own_addresses = {};  // of the node's interfaces
 
   static constexpr auto fields() {
-    return field_list(field(1, "ID", &NodePlace::id), field(2, "IP", &NodePlace::ip),
-                      field(3, "Address", &NodePlace::address),
-                      field(4, "IsHere", &NodePlace::is_here),
-                      field(5, "TunnelKey", &NodePlace::tunnel_key),
-                      field(6, "IPv6Prefix", &NodePlace::ipv6_prefix),
-                      field(7, "DataPort", &NodePlace::data_port),
-                      field(8, "TunnelSecret", &NodePlace::tunnel_secret),
-                      field(9, "OwnAddresses", &NodePlace::own_addresses));
+    return field_list(field(1, "ID", &PeerRecord::id), field(2, "IP", &PeerRecord::ip),
+                      field(3, "Address", &PeerRecord::address),
+                      field(4, "IsHere", &PeerRecord::is_self),
+                      field(5, "TunnelKey", &PeerRecord::tunnel_key),
+                      field(6, "IPv6Prefix", &PeerRecord::ipv6_prefix),
+                      field(7, "DataPort", &PeerRecord::data_port),
+                      field(8, "TunnelSecret", &PeerRecord::tunnel_secret),
+                      field(9, "OwnAddresses", &PeerRecord::own_addresses));
   }
-  bool operator==(const NodePlace&) const = default;
+  bool operator==(const PeerRecord&) const = default;
 };
 
-// A service in one of its networks.
-struct ServicePlace {
+// The VIP and the aliases of a service in one of its networks.
+struct ServiceVip {
   NetworkId network;
-  std::vector<std::string> aliases;  // its other names there
-  uint32_t virtual_address = 0;      // 0: none
+  std::vector<std::string> aliases;  // additional DNS names
+  uint32_t address = 0;      // 0: no VIP
 
   static constexpr auto fields() {
-    return field_list(field(1, "Network", &ServicePlace::network),
-                      field(2, "Aliases", &ServicePlace::aliases),
-                      field(3, "VirtualAddress", &ServicePlace::virtual_address));
+    return field_list(field(1, "Network", &ServiceVip::network),
+                      field(2, "Aliases", &ServiceVip::aliases),
+                      field(3, "VirtualAddress", &ServiceVip::address));
   }
-  bool operator==(const ServicePlace&) const = default;
+  bool operator==(const ServiceVip&) const = default;
 };
 
 struct ServiceEntry {
   ServiceId id;
   std::string name;
-  std::vector<ServicePlace> places;
-  std::vector<PublishedPort> ports;  // of all nodes
+  std::vector<ServiceVip> vips;
+  std::vector<PublishedPort> ports;  // published on all nodes
 
   static constexpr auto fields() {
     return field_list(field(1, "ID", &ServiceEntry::id), field(2, "Name", &ServiceEntry::name),
-                      field(3, "Places", &ServiceEntry::places),
+                      field(3, "Places", &ServiceEntry::vips),
                       field(4, "Ports", &ServiceEntry::ports));
   }
   bool operator==(const ServiceEntry&) const = default;
 };
 
-// A task, also of the receiver.
+// A task with its addresses, on any node including the receiver.
 struct Endpoint {
   TaskId id;
   NodeId node;
   ServiceId service;
-  uint32_t slot = 0;        // as in Task
+  uint32_t slot = 0;        // from 1; 0 in a global service
   bool is_running = false;  // and is not about to stop
   std::vector<NetworkAddress> addresses;
   std::vector<PublishedPort> host_ports;  // only of tasks of the receiver
@@ -109,19 +111,22 @@ struct Endpoint {
   bool operator==(const Endpoint&) const = default;
 };
 
-using NetworkFact = std::variant<NetworkRange, NodePlace, ServiceEntry, Endpoint>;
-using FactId = Id<struct FactTag>;  // that of the network, node, service or task
+// One entry of the network state.
+using NetworkState = std::variant<NetworkRange, PeerRecord, ServiceEntry, Endpoint>;
+using NetworkStateId = Id<struct NetworkStateTag>;  // that of the network, node, service or task
 
-// What a list of facts is.
-enum class FactScope : uint8_t {
-  kChanges,
-  kComplete,  // all facts, from the leader
-  kRecalled,  // all facts on the disk; the latest changes may be missing
-  kForNames,  // the same, but the kernel keeps the rules of the earlier daemon, which may be newer
+// How a list of NetworkState entries relates to what the receiver already has.
+enum class NetworkStateScope : uint8_t {
+  kChanges,  // entries to add or replace
+  kComplete,  // all entries, from the leader
+  kRestored,  // all entries on disk; the latest changes may be missing
+  // All entries on disk, for DNS only: the kernel keeps the rules of the previous daemon, which may
+  // be newer.
+  kDnsOnly,
 };
 
-inline FactId id_of(const NetworkFact& fact) {
-  return std::visit([](const auto& one) { return FactId{one.id.bits}; }, fact);
+inline NetworkStateId id_of(const NetworkState& entry) {
+  return std::visit([](const auto& one) { return NetworkStateId{one.id.bits}; }, entry);
 }
 
 }  // namespace es::wire

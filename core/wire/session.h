@@ -16,7 +16,7 @@
 
 namespace es::wire {
 
-// Agent to manager: "here I am". Also sent when the description changes.
+// Agent to manager: opens a session. Also sent when the description changes.
 struct Register {
   NodeDescription description;
   SocketAddress address;
@@ -46,24 +46,24 @@ struct ManagerAddress {
   bool operator==(const ManagerAddress&) const = default;
 };
 
-// A node's state depends on two facts, gossip and a session. This is the missing one
+// A node's state depends on two signals, gossip and its session. This is the missing one
 // (core/node/node_liveness.h).
-enum class LivenessDoubt : uint8_t { kNone = 0, kGossipSilent = 1, kSessionSilent = 2 };
+enum class NodeStatusReason : uint8_t { kNone = 0, kGossipSilent = 1, kSessionSilent = 2 };
 
-// What the leader believes about a node.
-struct NodeBelief {
+// The status of a node, according to the leader.
+struct NodeStatus {
   NodeId node;
   NodeState state = NodeState::kUnknown;
-  LivenessDoubt doubt = LivenessDoubt::kNone;
+  NodeStatusReason reason = NodeStatusReason::kNone;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Node", &NodeBelief::node), field(2, "State", &NodeBelief::state),
-                      field(3, "Doubt", &NodeBelief::doubt));
+    return field_list(field(1, "Node", &NodeStatus::node), field(2, "State", &NodeStatus::state),
+                      field(3, "Doubt", &NodeStatus::reason));
   }
-  bool operator==(const NodeBelief&) const = default;
+  bool operator==(const NodeStatus&) const = default;
 };
 
-// Leader to agent: the session is open; also sent again when one of these facts changes.
+// Leader to agent: the session is open; also sent again when a field changes.
 struct SessionInfo {
   uint64_t session = 0;
   std::vector<ManagerAddress> managers;
@@ -72,13 +72,14 @@ struct SessionInfo {
   NodeRole role = NodeRole::kWorker;
   uint64_t raft_id = 0;  // of this node, if it is or becomes a manager
   WallTime time_floor;
-  std::vector<NodeBelief> beliefs;  // only for managers, whose API shows them
+  std::vector<NodeStatus> node_statuses;  // only for managers, whose API shows them
   // The incarnation of the receiver, in case two boards have the same identity; 0: unknown.
   uint64_t incarnation = 0;
   // All nodes whose certificates are no longer valid (core/model/removed_nodes.h)
   std::vector<NodeId> removed_nodes;
-  // A node that reports another one renews its certificate; 0: the authority has never changed.
-  uint64_t trust_mark = 0;
+  // Identifies the current trust bundle. A node that has another one renews its certificate; 0: the
+  // CA has never changed.
+  uint64_t trust_bundle_hash = 0;
 
   static constexpr auto fields() {
     using S = SessionInfo;
@@ -86,8 +87,8 @@ struct SessionInfo {
                       field(3, "GossipKeys", &S::gossip_keys), field(4, "Role", &S::role),
                       field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
                       field(7, "RemovedNodes", &S::removed_nodes),
-                      field(21, "Beliefs", &S::beliefs), field(22, "Incarnation", &S::incarnation),
-                      field(23, "TrustMark", &S::trust_mark));
+                      field(21, "Beliefs", &S::node_statuses), field(22, "Incarnation", &S::incarnation),
+                      field(23, "TrustMark", &S::trust_bundle_hash));
   }
   bool operator==(const SessionInfo&) const = default;
 };
@@ -104,9 +105,10 @@ struct Assignments {
   bool more = false;  // the complete set continues in the next message
   std::vector<Task> put;
   std::vector<TaskId> removed;
-  std::vector<NetworkFact> facts = {};
-  std::vector<FactId> removed_facts = {};
-  // Those of its tasks that have not ended. They come before the tasks, without labels.
+  std::vector<NetworkState> network_state = {};
+  std::vector<NetworkStateId> removed_network_state = {};
+  // The secrets and configs of its tasks that have not ended. They come before the tasks, without
+  // labels.
   std::vector<StoredFile> files = {};
   std::vector<FileId> removed_files = {};
 
@@ -115,7 +117,7 @@ struct Assignments {
     return field_list(field(1, "Session", &A::session), field(2, "Sequence", &A::sequence),
                       field(3, "Complete", &A::complete), field(4, "Put", &A::put),
                       field(5, "Removed", &A::removed), field(6, "More", &A::more),
-                      field(7, "Facts", &A::facts), field(8, "RemovedFacts", &A::removed_facts),
+                      field(7, "Facts", &A::network_state), field(8, "RemovedFacts", &A::removed_network_state),
                       field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files));
   }
   bool operator==(const Assignments&) const = default;
@@ -135,9 +137,10 @@ struct AssignmentsAck {
   bool operator==(const AssignmentsAck&) const = default;
 };
 
-// All nodes of a network hear of each change in it. They leave the acknowledgement of such facts to
-// their next SessionCheck, up to this size in total.
-constexpr size_t kLateAckBytes = 4 << 10;
+// Each change in a network goes to all its nodes. To save one message per node and change, they
+// delay the acknowledgement of network state until their next SessionCheck, up to this size in
+// total. Must be far below the dispatcher's window, or the session would stall.
+constexpr size_t kMaxDelayedAckBytes = 4 << 10;
 
 struct TaskObservation {
   TaskId task;
@@ -181,7 +184,7 @@ struct StatusAck {
 struct SessionCheck {
   uint64_t session = 0;
   uint64_t report_sequence = 0;      // of the last report sent
-  uint64_t assignment_sequence = 0;  // as in AssignmentsAck, one of which may be lost
+  uint64_t assignment_sequence = 0;  // repeats the last AssignmentsAck, which may be lost
 
   static constexpr auto fields() {
     return field_list(field(1, "Session", &SessionCheck::session),

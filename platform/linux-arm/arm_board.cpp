@@ -54,7 +54,7 @@ Platform arm_platform(const Machine& machine) {
 // The voltage sensor keeps no history, but its driver logs each alarm. Each read returns the next
 // record.
 bool has_logged_undervoltage(int kernel_log) {
-  constexpr int kMaxRecords = 10'000;
+  constexpr int kMaxRecords = 10'000;  // per call, because it blocks the caller
   std::array<char, 8'192> record;
   for (int count = 0; count < kMaxRecords; ++count) {
     const ssize_t size = ::read(kernel_log, record.data(), record.size());
@@ -73,7 +73,7 @@ bool has_logged_undervoltage(int kernel_log) {
 // The other two ways to the flags lose the history: the kernel's voltage driver clears it every two
 // seconds. They are the mailbox's tag 0x00030046, and the file get_throttled in /sys; a read of
 // that file also logs a backtrace and taints the kernel.
-std::string ask_firmware(const Machine& machine, std::string_view command) {
+std::string run_firmware_command(const Machine& machine, std::string_view command) {
   constexpr uint32_t kRunCommand = 0x00030080;
   constexpr uint32_t kSucceeded = 0x80000000;
   constexpr uint32_t kTextBytes = 1'024;
@@ -81,10 +81,10 @@ std::string ask_firmware(const Machine& machine, std::string_view command) {
     uint32_t size = 7 * 4 + kTextBytes;
     uint32_t status = 0;
     uint32_t tag = kRunCommand;
-    uint32_t room_bytes = kTextBytes;
-    uint32_t answer_bytes = 0;
+    uint32_t buffer_bytes = kTextBytes;
+    uint32_t response_bytes = 0;
     uint32_t error = 0;
-    std::array<char, kTextBytes> text{};  // the command, then the answer
+    std::array<char, kTextBytes> text{};  // the command, then the response
     uint32_t end_tag = 0;
   };
   static_assert(sizeof(Message) == 7 * 4 + kTextBytes);
@@ -107,8 +107,8 @@ ArmBoard::ArmBoard(Machine machine, Firmware firmware)
   // Old firmware has no commands, and the kernel logs each request that fails.
   if (!firmware_number("get_throttled", 16)) firmware_ = nullptr;
   const std::string tree = "/sys/firmware/devicetree/base/";
-  description_.model = plain_word(machine_.text(tree + "model"));
-  description_.serial = plain_word(machine_.text(tree + "serial-number"));
+  description_.model = sanitize_text(machine_.text(tree + "model"));
+  description_.serial = sanitize_text(machine_.text(tree + "serial-number"));
   description_.core = core_name(machine_.text("/proc/cpuinfo"));
   temperature_file_ = "/sys/class/thermal/thermal_zone0/temp";
   const std::string sensor = machine_.find("/sys/class/hwmon/hwmon", "name", "rpi_volt");
@@ -117,41 +117,41 @@ ArmBoard::ArmBoard(Machine machine, Firmware firmware)
   kernel_log_ = os::open_file(machine_.root + "/dev/kmsg", O_RDONLY | O_NONBLOCK).value_or({});
 }
 
-ports::BoardFacts ArmBoard::facts() const {
-  ports::BoardFacts facts = LinuxBoard::facts();
-  facts.platform = arm_platform(machine_);
+ports::HostInfo ArmBoard::host_info() const {
+  ports::HostInfo info = LinuxBoard::host_info();
+  info.platform = arm_platform(machine_);
   // A Zero has no circuit that watches the voltage; its firmware never reports a low one.
-  facts.has_voltage_sensor = (!voltage_alarm_file_.empty() || firmware_ != nullptr) &&
+  info.has_voltage_sensor = (!voltage_alarm_file_.empty() || firmware_ != nullptr) &&
                              !description_.model.starts_with("Raspberry Pi Zero");
-  if (facts.memory_controller) return facts;
+  if (info.memory_controller) return info;
   const std::string line = machine_.text("/proc/cmdline");
-  if (boot_line_has(line, "cgroup_enable=memory")) {
+  if (cmdline_has(line, "cgroup_enable=memory")) {
     // The last of the two options wins.
     const bool is_overridden =
-        boot_line_has(line.substr(line.rfind("cgroup_enable=memory")), "cgroup_disable=memory");
-    facts.memory_controller_remedy =
-        is_overridden ? "Move cgroup_enable=memory to the end of the boot line and reboot"
-                      : "The boot line enables the memory controller, but this kernel has none or "
-                        "ignores the option; update the kernel";
-    return facts;
+        cmdline_has(line.substr(line.rfind("cgroup_enable=memory")), "cgroup_disable=memory");
+    info.memory_controller_remedy =
+        is_overridden ? "Move cgroup_enable=memory to the end of the kernel command line and reboot"
+                      : "The kernel command line enables the memory controller, but this kernel "
+                        "has none or ignores the option; update the kernel";
+    return info;
   }
   // Since Debian 12, a file at the old place only says that it has moved.
   for (const char* file : {"/boot/cmdline.txt", "/boot/firmware/cmdline.txt"}) {
-    if (machine_.has(file)) facts.boot_file_to_fix = machine_.root + file;
+    if (machine_.has(file)) info.boot_file_to_fix = machine_.root + file;
   }
-  facts.memory_controller_remedy =
+  info.memory_controller_remedy =
       "Add cgroup_enable=memory to the " +
-      (facts.boot_file_to_fix.empty() ? "boot line" : "line in " + facts.boot_file_to_fix) +
+      (info.boot_file_to_fix.empty() ? "kernel command line" : "line in " + info.boot_file_to_fix) +
       " and reboot";
-  return facts;
+  return info;
 }
 
-// The number in an answer such as "throttled=0x50005" or "frequency(48)=1500345728".
+// The number in a response such as "throttled=0x50005" or "frequency(48)=1500345728".
 std::optional<int64_t> ArmBoard::firmware_number(std::string_view command, int base) const {
   if (firmware_ == nullptr) return std::nullopt;
-  const std::string answer = firmware_(machine_, command);
-  if (answer.starts_with("error")) return std::nullopt;
-  return first_number(cut_at(answer, '=').second, base);
+  const std::string response = firmware_(machine_, command);
+  if (response.starts_with("error")) return std::nullopt;
+  return first_number(cut_at(response, '=').second, base);
 }
 
 BoardReadings ArmBoard::read() {

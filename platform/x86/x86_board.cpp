@@ -4,29 +4,30 @@ namespace es::board {
 
 X86Board::X86Board(Machine machine) : LinuxBoard(std::move(machine)) {
   const std::string firmware = "/sys/class/dmi/id/";
-  description_.model = plain_word(machine_.text(firmware + "sys_vendor") + " " +
+  description_.model = sanitize_text(machine_.text(firmware + "sys_vendor") + " " +
                                   machine_.text(firmware + "product_name"));
-  description_.serial = plain_word(machine_.text(firmware + "product_serial"));
-  description_.core = plain_word(value_of(machine_.text("/proc/cpuinfo"), "model name"));
+  description_.serial = sanitize_text(machine_.text(firmware + "product_serial"));
+  description_.core = sanitize_text(value_of(machine_.text("/proc/cpuinfo"), "model name"));
   for (const char* driver : {"coretemp", "k10temp"}) {  // Intel, AMD
     const std::string sensor = machine_.find("/sys/class/hwmon/hwmon", "name", driver);
     if (!sensor.empty()) temperature_file_ = sensor + "temp1_input";
   }
 }
 
-ports::BoardFacts X86Board::facts() const {
-  ports::BoardFacts facts = LinuxBoard::facts();
-  facts.platform.architecture = machine_.pointer_bits == 64 ? "amd64" : "386";
-  if (!facts.memory_controller) {
-    facts.memory_controller_remedy =
-        boot_line_has(machine_.text("/proc/cmdline"), "cgroup_disable=memory")
-            ? "Remove cgroup_disable=memory from the boot line and reboot"
+ports::HostInfo X86Board::host_info() const {
+  ports::HostInfo info = LinuxBoard::host_info();
+  info.platform.architecture = machine_.pointer_bits == 64 ? "amd64" : "386";
+  if (!info.memory_controller) {
+    info.memory_controller_remedy =
+        cmdline_has(machine_.text("/proc/cmdline"), "cgroup_disable=memory")
+            ? "Remove cgroup_disable=memory from the kernel command line and reboot"
             : "Use a kernel with the memory controller (CONFIG_MEMCG), and mount the controller";
   }
-  return facts;
+  return info;
 }
 
-// The kernel only counts how often the processor was throttled. Many are for a moment while they boot.
+// The kernel only counts how often the processor was throttled. Many processors are throttled
+// briefly at boot, so only an increase counts.
 BoardReadings X86Board::read() {
   BoardReadings readings = LinuxBoard::read();
   const std::optional<int64_t> count =

@@ -9,7 +9,7 @@ class X86Board final : public LinuxBoard {
  public:
   explicit X86Board(Machine machine);
 
-  ports::BoardFacts facts() const override;
+  ports::HostInfo host_info() const override;
   BoardReadings read() override;
 
  private:

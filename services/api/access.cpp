@@ -7,15 +7,13 @@ Status check_manager(const LocalStatus& status) {
   if (status.state == SwarmState::kInactive) {
     return unavailable(
         "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" to "
-        "connect this node to "
-        "swarm and try again.");
+        "connect this node to swarm and try again.");
   }
   if (status.state == SwarmState::kLocked) return swarm_is_locked();
   if (!status.error.empty()) return unavailable(status.error);
   return unavailable(
       "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster "
-      "state. Please run this "
-      "command on a manager node or promote the current node to a manager.");
+      "state. Please run this command on a manager node or promote the current node to a manager.");
 }
 
 bool has_to_leave_first(const LocalStatus& status) {

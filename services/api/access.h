@@ -1,5 +1,5 @@
 #pragma once
-// Checks whether this node can answer a request, depending on its role in the cluster. The messages
+// Checks whether this node can serve a request, depending on its role in the cluster. The messages
 // are Docker's.
 
 #include "core/base/result.h"

@@ -1,6 +1,6 @@
 #pragma once
 // Call: an API request while it is processed, with the objects that it needs and functions for the
-// answer. All callbacks of a request share it.
+// response. All callbacks of a request share it.
 
 #include <memory>
 #include <optional>
@@ -18,12 +18,13 @@ namespace es::api {
 
 using json::Json;
 
+// Returns the HTTP status for an error.
 int status_of(Errc code);
 
 class Call {
  public:
-  Call(ClusterControl& to, EventLog& log, http::Request asked, http::Responder answer)
-      : control(to), events(log), request(std::move(asked)), responder(std::move(answer)) {}
+  Call(ClusterControl& to, EventLog& log, http::Request received, http::Responder client)
+      : control(to), events(log), request(std::move(received)), responder(std::move(client)) {}
 
   std::string_view query(std::string_view name) const { return request.target.parameter(name); }
   bool flag(std::string_view name) const { return request.target.flag(name); }
@@ -42,7 +43,8 @@ class Call {
   void reply_empty(int status = 200) const;
   void fail(const Error& error) const;
 
-  // Wraps a function that handles a result. Answers errors itself.
+  // Wraps a function that handles a result. If the result is an error, sends it as the response
+  // instead.
   template <class T, class Then>
   static Done<T> then(std::shared_ptr<Call> call, Then next) {
     return [call = std::move(call), next = std::move(next)](Result<T> result) {
@@ -63,7 +65,7 @@ class Call {
 
 using CallPtr = std::shared_ptr<Call>;
 
-// If `expression` fails, answers with the error and returns from the handler.
+// If `expression` fails, responds with the error and returns from the handler.
 #define ES_REPLY_TRY(declaration, call, expression) \
   ES_REPLY_TRY_INNER(ES_CONCAT(es_reply_, __LINE__), declaration, call, expression)
 #define ES_REPLY_TRY_INNER(name, declaration, call, expression) \

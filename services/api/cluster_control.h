@@ -20,16 +20,16 @@
 #include "core/model/node.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/ports/board.h"
-#include "core/ports/image_supply.h"
+#include "core/ports/image_distribution.h"
 #include "core/ports/images.h"
 #include "core/ports/volumes.h"
 #include "core/state/tables.h"
 #include "core/wire/log_stream.h"
-#include "services/api/news.h"
+#include "services/api/notification.h"
 #include "services/api/streams/watchers.h"
 
 namespace es::container_api {
-struct Local;
+struct Context;
 }
 
 namespace es::api {
@@ -80,7 +80,7 @@ struct JoinOptions {
   std::string data_path = {};
 };
 
-// The cluster's certificate authority, for TLSInfo.
+// The cluster's CA, for TLSInfo.
 struct TrustInfo {
   std::string root_pem;
   std::string issuer_subject;     // DER
@@ -95,8 +95,8 @@ struct Metric {
   double value = 0;
 };
 
-// Facts about this daemon, for /info and /version.
-struct DaemonFacts {
+// Information about this daemon, for /info and /version.
+struct DaemonInfo {
   std::string version;  // "0.1.0"
   std::string git_commit;
   std::string build_time;
@@ -116,8 +116,8 @@ class LogStream {
   virtual void pause(bool paused) = 0;
 };
 
-// Receives an image archive piece by piece. If it is destroyed before finish(), nothing changes,
-// and `done` is not called. If it is destroyed later, the archive is still loaded, and `done` is
+// Receives an image archive in chunks. If it is destroyed before finish(), nothing changes, and
+// `done` is not called. If it is destroyed later, the archive is still loaded, and `done` is
 // called. An error may be reported before finish().
 class ImageLoad {
  public:
@@ -127,7 +127,7 @@ class ImageLoad {
     Done<std::vector<std::string>> done;
   };
   virtual ~ImageLoad() = default;
-  virtual void feed(std::string_view piece) = 0;
+  virtual void feed(std::string_view chunk) = 0;
   virtual void finish() = 0;  // the archive is complete
 };
 
@@ -137,16 +137,16 @@ class ClusterControl {
 
   // --- this node
   virtual LocalStatus status() const = 0;
-  virtual ports::BoardFacts board() const = 0;
+  virtual ports::HostInfo board() const = 0;
   virtual BoardReadings read_board() const { return {}; }
-  virtual DaemonFacts facts() const = 0;
+  virtual DaemonInfo daemon_info() const = 0;
   virtual NodeDescription description() const = 0;
   virtual std::vector<Task> local_tasks() const = 0;  // the agent's, on workers and managers
   // Returns the status that this node has observed since it started, for one of its own tasks.
-  virtual std::optional<TaskStatus> seen_here(TaskId task) const = 0;
+  virtual std::optional<TaskStatus> observed_status(TaskId task) const = 0;
   // Null if the container of this node's task has no health check. Do not keep the pointer.
   virtual const Health* health_of(TaskId) const { return nullptr; }
-  // What this node has heard of the networks of its tasks, also on workers.
+  // Returns the networks of this node's tasks, from its network state; also on workers.
   virtual std::vector<Network> local_networks() const { return {}; }
   virtual WallTime now() const = 0;
   // Calls `callback` once after `delay`, unless the subscription is destroyed earlier.
@@ -169,9 +169,9 @@ class ClusterControl {
   virtual void barrier(Done<void> done) = 0;
   // The leader runs the command. Calls `done` when the change is in the log and in the local
   // tables.
-  virtual void submit(orchestrator::Command command, Done<orchestrator::CommandAnswer> done) = 0;
+  virtual void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) = 0;
   // Works without a cluster, too, and continues when the node joins or leaves one.
-  virtual std::unique_ptr<Subscription> watch(std::function<void(const News&)> on_news) = 0;
+  virtual std::unique_ptr<Subscription> watch(std::function<void(const Notification&)> on_notification) = 0;
   // Calls `on_batch` until a batch has `end` set, or the stream is destroyed.
   virtual std::unique_ptr<LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                                 std::function<void(wire::LogBatch)> on_batch) = 0;
@@ -183,15 +183,17 @@ class ClusterControl {
   virtual void leave(bool force, Done<void> done) = 0;
   // Errors: kConflict if this node is not locked, kInvalid for a wrong key.
   virtual Status unlock(std::string_view key) = 0;
-  virtual Result<RootCa> new_authority() = 0;
+  // Generates the key and certificate of a new CA, for a rotation.
+  virtual Result<RootCa> create_ca() = 0;
 
   // --- images of this node
   virtual ports::Images& images() = 0;
   virtual std::unique_ptr<ImageLoad> load_image(ImageLoad::Events events) = 0;
-  virtual ports::ImageSupply* supply() { return nullptr; }  // null: there are no registries
+  // Null if this daemon uses no registries.
+  virtual ports::ImageDistribution* image_distribution() { return nullptr; }
 
   // Only for the routes of services/container_api.
-  virtual container_api::Local* local() { return nullptr; }
+  virtual container_api::Context* container_context() { return nullptr; }
 
   // Null if the daemon could not open its runtime. Do not keep the pointer.
   virtual ports::Volumes* volumes() { return nullptr; }

@@ -20,8 +20,8 @@ void run(const Route& route, const CallPtr& call) {
   }
 }
 
-void admit(const Route& route, const CallPtr& call) {
-  if (route.access == Access::kAnyone) return run(route, call);
+void authorize_and_run(const Route& route, const CallPtr& call) {
+  if (route.access == Access::kAnyNode) return run(route, call);
   if (const Status manager = check_manager(call->control.status()); !manager.ok())
     return call->fail(manager.error());
   if (route.access == Access::kManager) return run(route, call);
@@ -45,7 +45,7 @@ DockerApi::DockerApi(ClusterControl& control, std::vector<Route> routes)
 }
 
 http::Headers DockerApi::common_headers(const ClusterControl& control) {
-  return {{"Server", "edgeswarm/" + control.facts().version + " (linux)"},
+  return {{"Server", "edgeswarm/" + control.daemon_info().version + " (linux)"},
           {"Api-Version", std::string(kApiVersion)},
           {"Docker-Experimental", "false"},
           {"Ostype", "linux"}};
@@ -67,9 +67,9 @@ void DockerApi::handle(http::Request request, http::Responder responder) {
   const auto path = without_version(call->request.target.path);
   if (!path.ok()) return call->fail(path.error());
   auto found = find_route(routes_, call->request.method, *path);
-  if (!found) return call->fail(why_no_route(call->request.method, *path));
+  if (!found) return call->fail(no_route_error(call->request.method, *path));
   call->arguments = std::move(found->arguments);
-  admit(*found->route, call);
+  authorize_and_run(*found->route, call);
 }
 
 }  // namespace es::api

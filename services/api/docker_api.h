@@ -10,15 +10,15 @@ namespace es::api {
 
 class DockerApi : public http::Handler {
  public:
-  // `control` outlives the handler, and the handler outlives all answers. `routes`: in addition to
-  // its own.
+  // `control` outlives the handler, and the handler outlives all responses. `routes`: in addition
+  // to its own.
   explicit DockerApi(ClusterControl& control, std::vector<Route> routes = {});
 
   std::unique_ptr<http::BodySink> stream(const http::Request& head,
                                          const http::Responder& responder) override;
   void handle(http::Request request, http::Responder responder) override;
 
-  // Returns the headers of all answers (http::ServerOptions::common_headers).
+  // Returns the headers of all responses (http::ServerOptions::common_headers).
   static http::Headers common_headers(const ClusterControl& control);
 
  private:

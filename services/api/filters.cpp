@@ -72,11 +72,11 @@ void Filters::set(std::string_view key, std::vector<std::string> values) {
   known.all = std::move(values);
 }
 
-bool Filters::is_any(std::string_view key, std::string_view text) const {
+bool Filters::matches_exactly(std::string_view key, std::string_view text) const {
   return !has(key) || std::ranges::binary_search(values(key), text, std::less<>());
 }
 
-bool Filters::is_any_prefix(std::string_view key, std::string_view text) const {
+bool Filters::matches_prefix(std::string_view key, std::string_view text) const {
   const auto known = values_.find(key);
   if (known == values_.end()) return true;
   // In sorted order, all texts between a prefix of `text` and `text` begin with this prefix. Since
@@ -86,7 +86,7 @@ bool Filters::is_any_prefix(std::string_view key, std::string_view text) const {
   return behind != prefixes.begin() && text.starts_with(*std::prev(behind));
 }
 
-bool Filters::are_labels(std::string_view key, const Labels& labels) const {
+bool Filters::matches_labels(std::string_view key, const Labels& labels) const {
   return std::ranges::all_of(values(key), [&](const std::string& wanted) {
     const size_t equals = wanted.find('=');
     const auto it = labels.find(wanted.substr(0, equals));
@@ -95,7 +95,7 @@ bool Filters::are_labels(std::string_view key, const Labels& labels) const {
   });
 }
 
-bool Filters::is_any_part(std::string_view key, std::string_view text) const {
+bool Filters::matches_substring(std::string_view key, std::string_view text) const {
   // Docker takes regular expressions. Scripts use their anchors and escaped dots. Its names of
   // containers begin with a slash.
   const std::string anchored = "^" + std::string(text) + "$";

@@ -14,7 +14,9 @@
 
 namespace es::api {
 
-constexpr size_t kMaxFilterValues = 4'096;  // per key
+// Per key. Limits the work for each row in the checks that take linear time. The error message
+// repeats the number.
+constexpr size_t kMaxFilterValues = 4'096;
 
 class Filters {
  public:
@@ -28,15 +30,16 @@ class Filters {
   // Sorted, without duplicates. Empty if the key is not set.
   const std::vector<std::string>& values(std::string_view key) const;
 
-  // True if the key is not set, or if the text is one of its values, or begins with one.
-  bool is_any(std::string_view key, std::string_view text) const;
-  bool is_any_prefix(std::string_view key, std::string_view text) const;
-  bool is_any_part(std::string_view key, std::string_view text) const;  // takes linear time
+  // These return true if the key is not set, or if `text` equals, begins with, or contains one of
+  // its values.
+  bool matches_exactly(std::string_view key, std::string_view text) const;
+  bool matches_prefix(std::string_view key, std::string_view text) const;
+  bool matches_substring(std::string_view key, std::string_view text) const;  // takes linear time
   // True if the labels match all values, which are "name" or "name=value".
-  bool are_labels(std::string_view key, const Labels& labels) const;
+  bool matches_labels(std::string_view key, const Labels& labels) const;
   // True if "label!" is set, and the labels match it.
   bool excludes(const Labels& labels) const {
-    return has("label!") && are_labels("label!", labels);
+    return has("label!") && matches_labels("label!", labels);
   }
   // Returns nothing if the key is not set. Errors: kInvalid.
   Result<std::optional<bool>> flag(std::string_view key) const;

@@ -22,13 +22,13 @@ Result<std::string_view> without_version(std::string_view path) {
   if (!is_number(first.substr(2, dot - 2), major) || !is_number(first.substr(dot + 1), minor)) {
     return not_found("page not found");
   }
-  const std::string asked = "client version " + std::string(first.substr(2));
+  const std::string subject = "client version " + std::string(first.substr(2));
   if (major < 1 || (major == 1 && minor < kMinApiMinor)) {
-    return invalid(asked + " is too old. Minimum supported API version is " +
+    return invalid(subject + " is too old. Minimum supported API version is " +
                    std::string(kMinApiVersion) + ", please upgrade your client to a newer version");
   }
   if (major > 1 || minor > kApiMinor) {
-    return invalid(asked + " is too new. Maximum supported API version is " +
+    return invalid(subject + " is too new. Maximum supported API version is " +
                    std::string(kApiVersion));
   }
   path.remove_prefix(first.size());
@@ -58,12 +58,12 @@ std::optional<std::vector<std::string>> match(std::string_view pattern, std::str
   return arguments;
 }
 
-std::optional<Found> find_route(std::span<const Route> routes, std::string_view method,
+std::optional<RouteMatch> find_route(std::span<const Route> routes, std::string_view method,
                                 std::string_view path) {
   if (method == "HEAD") method = "GET";
   for (const Route& route : routes) {
     if (route.method != method) continue;
-    if (auto arguments = match(route.pattern, path)) return Found{&route, std::move(*arguments)};
+    if (auto arguments = match(route.pattern, path)) return RouteMatch{&route, std::move(*arguments)};
   }
   return std::nullopt;
 }

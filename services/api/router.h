@@ -21,11 +21,11 @@ constexpr int kMinApiMinor = 40;
 constexpr std::string_view kApiVersion = "1.47";
 constexpr std::string_view kMinApiVersion = "1.40";
 
-// The condition for calling a handler.
+// The condition for calling a handler. kLinearizable waits for a read barrier (Raft paper §8).
 enum class Access {
-  kAnyone,   // any node, even without a cluster
+  kAnyNode,   // any node, even without a cluster
   kManager,  // a manager; its tables may be slightly outdated
-  kFresh,    // a manager whose tables contain all writes acknowledged before the request
+  kLinearizable,    // a manager whose tables contain all writes acknowledged before the request
 };
 
 struct Route {
@@ -34,23 +34,23 @@ struct Route {
   Access access;
   void (*handle)(const CallPtr& call);
   // If set, it gets requests with a body instead, after their head. Returns null if it has
-  // answered.
+  // responded.
   std::unique_ptr<http::BodySink> (*stream)(const CallPtr& call) = nullptr;
 };
 
-// "/v1.47/nodes" becomes "/nodes"; a path without a version is of the newest. Errors: kInvalid, in
-// Docker's words, for a version that is not spoken.
+// "/v1.47/nodes" becomes "/nodes"; a path without a version is of the newest. Errors: kInvalid,
+// with Docker's message, for an unsupported version; kNotFound for a malformed one.
 Result<std::string_view> without_version(std::string_view path);
 
 // Returns the segments that match {} and {...}, or nothing if the path does not match.
 std::optional<std::vector<std::string>> match(std::string_view pattern, std::string_view path);
 
-// Routes for GET also handle HEAD.
-struct Found {
+struct RouteMatch {
   const Route* route = nullptr;
   std::vector<std::string> arguments;
 };
-std::optional<Found> find_route(std::span<const Route> routes, std::string_view method,
+// Returns the first route that matches. Routes for GET also handle HEAD.
+std::optional<RouteMatch> find_route(std::span<const Route> routes, std::string_view method,
                                 std::string_view path);
 
 }  // namespace es::api

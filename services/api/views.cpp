@@ -23,11 +23,11 @@ NodeView node_view(const ClusterControl& control, const Node& node) {
   return view;
 }
 
-TaskStatus present_status(const ClusterControl& control, NodeId self, const Task& task) {
+TaskStatus current_status(const ClusterControl& control, NodeId self, const Task& task) {
   const bool is_live = task.status.state > TaskState::kAssigned && !is_terminal(task.status.state);
   if (!is_live || task.node_id != self) return task.status;
-  const auto seen = control.seen_here(task.id);
-  if (seen) return seen->state > task.status.state ? *seen : task.status;
+  const auto observed = control.observed_status(task.id);
+  if (observed) return observed->state > task.status.state ? *observed : task.status;
   TaskStatus status;
   status.timestamp = task.status.timestamp;
   status.state = TaskState::kAssigned;
@@ -59,9 +59,9 @@ Json attachments_document(const state::Tables& tables, const Task& task) {
 }  // namespace
 
 Json task_view(const ClusterControl& control, NodeId self, const Task& task) {
-  Task present = task;
-  present.status = present_status(control, self, task);
-  Json out = task_document(present);
+  Task current = task;
+  current.status = current_status(control, self, task);
+  Json out = task_document(current);
   out["NetworksAttachments"] = attachments_document(*control.tables(), task);
   return out;
 }
@@ -87,7 +87,7 @@ Json service_status(const ClusterControl& control, const Service& service) {
   uint64_t completed = 0;
   for (const auto& task : control.tables()->tasks_of_service(service.id)) {
     if (is_job && task->job_iteration.value_or(0) != iteration) continue;
-    const TaskState state = present_status(control, self, *task).state;
+    const TaskState state = current_status(control, self, *task).state;
     if (state == TaskState::kComplete) ++completed;
     const bool is_done = is_job && state == TaskState::kComplete;
     if (task->desired_state <= TaskState::kComplete && !is_done) ++wanted_to_run;

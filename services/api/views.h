@@ -11,10 +11,11 @@ namespace es::api {
 Json tls_info(const ClusterControl& control);
 NodeView node_view(const ClusterControl& control, const Node& node);
 
-// Returns the present status of a task. `self` is this node. For tasks of other nodes, this is the
-// reported status in the tables. For its own tasks, this node knows better: a status from before
-// its start may be outdated, so the task counts as assigned until the node has observed it.
-TaskStatus present_status(const ClusterControl& control, NodeId self, const Task& task);
+// Returns the current status of a task. `self` is this node. For tasks of other nodes, this is the
+// reported status in the tables. For its own tasks, this node uses its own observation: a status
+// from before its start may be outdated, so the task counts as assigned until the node has observed
+// it.
+TaskStatus current_status(const ClusterControl& control, NodeId self, const Task& task);
 Json task_view(const ClusterControl& control, NodeId self, const Task& task);
 
 // ServiceStatus: the number of tasks that run, that should run, and, for jobs, that have completed.

@@ -20,24 +20,24 @@ bool is_help(const std::string& word) { return word == "--help" || word == "-h" 
 // Removes the global flags before the command, and returns them. The caller adds them after the
 // command's name, where each command parses them. --host becomes -H, because a command may have its
 // own flag --host. Errors: kInvalid (a flag without its value).
-Result<std::vector<std::string>> take_global_flags(std::vector<std::string>& words) {
+Result<std::vector<std::string>> extract_global_flags(std::vector<std::string>& words) {
   constexpr std::string_view kHost = "--host";
-  std::vector<std::string> taken;
+  std::vector<std::string> flags;
   while (!words.empty()) {
     const std::string word = words.front();
     const bool takes_next = word == "-H" || word == kHost || word == "--run-dir";
     const bool has_value = word.starts_with("--host=") || word.starts_with("--run-dir=") ||
                            (word.starts_with("-H") && word.size() > 2);
     if (!takes_next && !has_value) break;
-    taken.push_back(word.starts_with(kHost) ? "-H" : word);
-    if (word.starts_with("--host=")) taken.push_back(word.substr(kHost.size() + 1));
+    flags.push_back(word.starts_with(kHost) ? "-H" : word);
+    if (word.starts_with("--host=")) flags.push_back(word.substr(kHost.size() + 1));
     words.erase(words.begin());
     if (!takes_next) continue;
     if (words.empty()) return invalid("flag " + word + " needs a value");
-    taken.push_back(words.front());
+    flags.push_back(words.front());
     words.erase(words.begin());
   }
-  return taken;
+  return flags;
 }
 
 bool is_group(const std::string& word) {
@@ -45,11 +45,11 @@ bool is_group(const std::string& word) {
                              [&](const Command& one) { return one.name.starts_with(word + " "); });
 }
 
-std::string similar_command(const std::string& given) {
+std::string command_hint(const std::string& given) {
   std::vector<std::string> names{"daemon", "node", "service", "image", "stack", "bundle"};
   for (const Command& command : all_commands()) names.emplace_back(command.name);
-  const auto meant = nearest(given, names);
-  return meant ? "; did you mean `edgeswarm " + *meant + "`?" : "";
+  const auto suggestion = closest_match(given, names);
+  return suggestion ? "; did you mean `edgeswarm " + *suggestion + "`?" : "";
 }
 
 // `words` are the arguments after `given`.
@@ -62,15 +62,15 @@ int unknown_command(const Console& console, std::string given,
   else
     advice = advice_for_docker_command(given);
   console.err("edgeswarm: unknown command \"" + one_line(given) + "\"" +
-              (advice.empty() ? similar_command(given) : ": " + std::string(advice)) +
+              (advice.empty() ? command_hint(given) : ": " + std::string(advice)) +
               "\nRun `edgeswarm --help` for a list of commands.\n");
-  return kMisused;
+  return kExitUsage;
 }
 
-int misused(const Console& console, const std::string& message) {
+int global_usage_error(const Console& console, const std::string& message) {
   console.err("edgeswarm: " + one_line(message) +
               "\nRun `edgeswarm --help` for more information.\n");
-  return kMisused;
+  return kExitUsage;
 }
 
 Result<std::string> default_socket(const std::string& host) {
@@ -85,20 +85,20 @@ int run_command(const Command& command, std::vector<std::string> words, const st
   Call call{command, std::move(words), console, "", daemon};
   if (command.is_client) {
     auto socket_path = default_socket(host);
-    if (!socket_path.ok()) return misused(console, socket_path.error().message);
+    if (!socket_path.ok()) return global_usage_error(console, socket_path.error().message);
     call.socket_path = std::move(*socket_path);
   }
   const Result<int> code = command.run(call);
   if (code.ok()) return *code;
   console.err("edgeswarm: " + one_line(code.error().message) + "\n");
-  return kFailed;
+  return kExitFailure;
 }
 
 constexpr const char* kTokenPrefix = "ESWTKN-";
 
 // Overwrites join tokens as soon as they have been read, because all users of the machine can read
 // the arguments of a process in /proc. With `join -` and --token-file, a token is never there.
-void blank_tokens(int argc, char** argv) {
+void redact_join_tokens(int argc, char** argv) {
   for (int i = 1; i < argc; ++i) {
     char* token = std::strstr(argv[i], kTokenPrefix);
     if (token != nullptr) std::memset(token, 'x', std::strlen(token));
@@ -109,25 +109,25 @@ void blank_tokens(int argc, char** argv) {
 
 int dispatch(std::vector<std::string> words, const std::string& host, Console& console,
              const Command* daemon_command) {
-  const auto globals = take_global_flags(words);
-  if (!globals.ok()) return misused(console, globals.error().message);
+  const auto globals = extract_global_flags(words);
+  if (!globals.ok()) return global_usage_error(console, globals.error().message);
   // `help service create` is `service create --help`.
   const bool asks_for_help = words.size() > 1 && words.front() == "help";
   if (asks_for_help) words.erase(words.begin());
   if (words.empty() || is_help(words.front())) {
     console.out(group_help(""));
-    return kDone;
+    return kExitSuccess;
   }
   if (words.front() == "--version") {
     console.out("edgeswarm " + std::string(daemon::kVersion) + "\n");
-    return kDone;
+    return kExitSuccess;
   }
   std::string name = words.front();
   words.erase(words.begin());
   if (is_group(name)) {
     if (words.empty() || is_help(words.front())) {
       console.out(group_help(name));
-      return kDone;
+      return kExitSuccess;
     }
     name += " " + words.front();
     words.erase(words.begin());
@@ -144,7 +144,7 @@ int run(int argc, char** argv, const Command& daemon) {
   Console console = system_console();
   const char* const host = std::getenv("EDGESWARM_HOST");
   std::vector<std::string> words(argv + (argc > 0 ? 1 : 0), argv + argc);
-  blank_tokens(argc, argv);
+  redact_join_tokens(argc, argv);
   return dispatch(std::move(words), host == nullptr ? "" : host, console, &daemon);
 }
 

@@ -9,11 +9,11 @@
 
 namespace es::cli {
 
-// Exit codes: 0 success, 1 an error of the daemon or the system, 2 an invalid command line.
+// Runs the command line of this process. Returns the exit code (see command.h).
 int run(int argc, char** argv, const Command& daemon);
 
-// `words` are the arguments; `host` is $EDGESWARM_HOST or empty; `daemon_command` is `edgeswarm
-// daemon`, if it is part of the program. Returns the exit code.
+// Finds and runs a command. `words` are the arguments; `host` is $EDGESWARM_HOST or empty;
+// `daemon_command` is `edgeswarm daemon`, if it is part of the program. Returns the exit code.
 int dispatch(std::vector<std::string> words, const std::string& host, Console& console,
              const Command* daemon_command = nullptr);
 

@@ -1,5 +1,5 @@
 #pragma once
-// Command: a row in the table of commands. Call: a single use of a command.
+// Command: a row in the table of commands. Call: one invocation of a command.
 
 #include <string>
 #include <string_view>
@@ -10,9 +10,9 @@
 
 namespace es::cli {
 
-constexpr int kDone = 0;
-constexpr int kFailed = 1;   // an error of the daemon or the system
-constexpr int kMisused = 2;  // an invalid command line
+constexpr int kExitSuccess = 0;
+constexpr int kExitFailure = 1;   // an error of the daemon or the system
+constexpr int kExitUsage = 2;  // an invalid command line
 
 constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
 inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
@@ -21,11 +21,11 @@ struct Call;
 
 struct Command {
   std::string_view name;     // "node ls"
-  std::string_view alias;    // other names, with commas between them
+  std::string_view alias;  // other names, comma-separated
   std::string_view usage;    // the arguments: "[OPTIONS] NODE [NODE...]"
   std::string_view summary;  // one line
   // Returns the exit code. If it returns an error, the caller prints one line, and exits with
-  // kFailed.
+  // kExitFailure.
   Result<int> (*run)(Call& call);
   bool is_client = true;  // it sends requests to the daemon, so it has the flags -H and --run-dir
 
@@ -34,10 +34,11 @@ struct Command {
 
 struct FlagHelp {
   std::string names;  // "q,quiet"
-  std::string word;   // for the value; empty for a flag without one
+  std::string metavar;  // placeholder for the value; empty for a flag without one
   std::string text;
 };
 
+// What --help, completion and the manual pages show of a command.
 struct Description {
   std::vector<FlagHelp> flags;
   std::vector<std::string> examples;
@@ -49,7 +50,7 @@ struct Call {
   Console& console;
   std::string socket_path;             // of the daemon
   const Command* daemon = nullptr;     // the only command outside the table
-  Description* description = nullptr;  // if set, the command only fills it in
+  Description* description = nullptr;  // if set, the command fills it in instead of running
 };
 
 }  // namespace es::cli

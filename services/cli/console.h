@@ -17,12 +17,12 @@ struct Console {
   std::function<void(std::string_view)> out;
   std::function<void(std::string_view)> err;
   std::function<WallTime()> now;
-  bool is_terminal = false;       // out
+  bool is_terminal = false;  // whether `out` is a terminal
   int columns = kDefaultColumns;  // if out is a terminal
   int rows = kDefaultRows;
 };
 
-// Standard output and standard error of this process.
+// Returns the console for standard output and standard error. A failed write exits the process.
 Console system_console();
 
 }  // namespace es::cli

@@ -10,7 +10,7 @@
 
 namespace es::cli {
 
-// Changes the mode of the terminal while it exists. Does nothing if there is none.
+// Changes the terminal mode for the lifetime of this object. Does nothing without a terminal.
 class TerminalMode {
  public:
   enum class Kind { kRaw, kHidden };
@@ -24,7 +24,8 @@ class TerminalMode {
   std::optional<termios> before_;
 };
 
-// Reads a line of at most 16 KiB. Shows the question only on a terminal.
+// Reads a line of at most 16 KiB from standard input. Shows the question only on a terminal. With
+// `is_secret`, turns off echo, and returns "" after Ctrl-C.
 std::string prompt(const Console& console, std::string_view question, bool is_secret);
 
 }  // namespace es::cli

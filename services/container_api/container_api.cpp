@@ -10,19 +10,19 @@ std::vector<api::Route> routes() {
   return all;
 }
 
-Status check_room_for_job(const Local& local) {
-  if (local.jobs.count() < Local::kMaxJobs) return {};
+Status check_job_limit(const Context& context) {
+  if (context.jobs.count() < Context::kMaxJobs) return {};
   return Error{Errc::kLimit,
                "this node is already running 64 commands and copies for clients; try again when "
                "one has ended"};
 }
 
 void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job&)> work) {
-  if (const Status room = check_room_for_job(local_of(call)); !room.ok())
-    return call->fail(room.error());
-  local_of(call).jobs.start<Json>(
+  if (const Status allowed = check_job_limit(context_of(call)); !allowed.ok())
+    return call->fail(allowed.error());
+  context_of(call).jobs.start<Json>(
       std::move(work),
-      api::Call::then<Json>(call, [call](const Json& answer) { call->reply(answer); }));
+      api::Call::then<Json>(call, [call](const Json& document) { call->reply(document); }));
 }
 
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
@@ -30,18 +30,18 @@ Status send_archive(const loop::Job& job, const api::Call& call, http::Headers h
   headers.push_back({"Content-Type", "application/x-tar"});
   const http::Responder& client = call.responder;
   for (;;) {
-    ES_TRY(const std::string_view piece, archive.next());
-    if (piece.empty()) return {};
-    ES_CHECK(job.ask<void>([&](const loop::Done<void>& done) {
+    ES_TRY(const std::string_view chunk, archive.next());
+    if (chunk.empty()) return {};
+    ES_CHECK(job.call<void>([&](const loop::Done<void>& done) {
       if (!client.started()) client.start(200, headers);
-      client.write(piece);
+      client.write(chunk);
       if (client.gone()) return done(unavailable("the client is gone"));
-      if (client.queued_bytes() < http::kManyQueuedBytes) return done({});
-      const auto go_on = [waiting = std::make_shared<loop::Done<void>>(done)] {
+      if (client.queued_bytes() < http::kQueueHighWaterBytes) return done({});
+      const auto resume = [waiting = std::make_shared<loop::Done<void>>(done)] {
         if (*waiting) std::exchange(*waiting, nullptr)({});
       };
-      client.on_drained(go_on);
-      client.on_gone(go_on);
+      client.on_drained(resume);
+      client.on_gone(resume);
     }));
   }
 }
@@ -52,7 +52,7 @@ void finish_archive(const api::Call& call, const Status& sent) {
   call.fail(sent.error());
 }
 
-void announce(const api::Call& call, const Task& task, std::string action, Labels more) {
+void publish_event(const api::Call& call, const Task& task, std::string action, Labels more) {
   api::DockerEvent event = api::container_event({{}, task.id, &task}, call.control.now());
   event.action = std::move(action);
   event.attributes.merge(more);

@@ -1,6 +1,6 @@
 #pragma once
-// The routes of the API that reach into this machine: into its containers, and its disk. What may
-// block runs as a job. Only the loop's thread touches a Call.
+// The API routes that access this machine's containers and disk. Work that may block runs as a job.
+// Only the loop's thread touches a Call.
 
 #include <list>
 #include <map>
@@ -19,16 +19,19 @@ using json::Json;
 
 struct Exec;
 
-struct Local {
-  static constexpr size_t kMaxJobs = 64;  // more are refused
+// The state that these routes share. It lives as long as the daemon.
+struct Context {
+  // Each job has a thread, and an exec keeps it until its command ends. Further requests are
+  // refused, with a message that repeats the number.
+  static constexpr size_t kMaxJobs = 64;
 
-  Local(loop::Post post, const layers::LayerStore& layers,
+  Context(loop::Post post, const layers::LayerStore& layers,
         std::function<runtime::ContainerRuntime*()> containers)
       : store(layers), runtime(std::move(containers)), jobs(std::move(post), kMaxJobs) {}
 
   const layers::LayerStore& store;
-  std::function<runtime::ContainerRuntime*()>
-      runtime;                             // not null while there are tasks; do not keep it
+  // The result is not null while there are tasks. Do not keep it.
+  std::function<runtime::ContainerRuntime*()> runtime;
   std::list<std::shared_ptr<Exec>> execs;  // the oldest first
   std::map<TaskId, std::unique_ptr<api::Subscription>> stop_deadlines;
   loop::Jobs jobs;
@@ -36,11 +39,11 @@ struct Local {
 
 std::vector<api::Route> routes();
 
-inline Local& local_of(const CallPtr& call) { return *call->control.local(); }
-// Errors: kLimit.
-Status check_room_for_job(const Local& local);
+inline Context& context_of(const CallPtr& call) { return *call->control.container_context(); }
+// Errors: kLimit if kMaxJobs are running.
+Status check_job_limit(const Context& context);
 
-// Answers with the result of a job.
+// Runs `work` as a job, and responds with its result.
 void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job&)> work);
 // Sends a tar archive as fast as the client reads it. Blocks the job. Call finish_archive() when
 // that has ended.
@@ -48,10 +51,10 @@ Status send_archive(const loop::Job& job, const api::Call& call, http::Headers h
                     layers::ByteSource& archive);
 void finish_archive(const api::Call& call, const Status& sent);
 
-// Adds an event of the container.
-void announce(const api::Call& call, const Task& task, std::string action, Labels more = {});
+// Adds a container event to the event log. `more`: additional attributes.
+void publish_event(const api::Call& call, const Task& task, std::string action, Labels more = {});
 
-// In the files with these names
+// Each is defined in the file with its name.
 std::span<const api::Route> exec_routes();
 std::span<const api::Route> copy_routes();
 std::span<const api::Route> process_routes();

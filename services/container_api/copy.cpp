@@ -19,17 +19,17 @@ namespace es::container_api {
 namespace {
 
 // A path as the container sees it, with its volumes.
-struct Inside {
+struct ContainerPath {
   std::shared_ptr<os::FileHandle> root;
   std::string path;
   std::string container;
 
-  static Result<Inside> of(const CallPtr& call) {
-    ES_CHECK(check_room_for_job(local_of(call)));
+  static Result<ContainerPath> of(const CallPtr& call) {
+    ES_CHECK(check_job_limit(context_of(call)));
     ES_TRY(const Task task, api::find_running_container(*call));
     if (call->query("path").empty()) return invalid("bad parameter: path cannot be empty");
-    ES_TRY(os::FileHandle root, local_of(call).runtime()->open_of_process(task.id, "root"));
-    return Inside{std::make_shared<os::FileHandle>(std::move(root)),
+    ES_TRY(os::FileHandle root, context_of(call).runtime()->open_proc_file(task.id, "root"));
+    return ContainerPath{std::make_shared<os::FileHandle>(std::move(root)),
                   std::string(call->query("path")), call->argument(0)};
   }
 
@@ -64,39 +64,39 @@ struct Inside {
     return last.empty() || last == ".." ? "." : last;
   }
 
-  // Where a link leads in the end.
+  // Returns the final target of a chain of symbolic links.
   std::string resolved(int max_links) const {
     const std::string target = layers::link_target(open().value_or({}).get());
     if (target.empty() || max_links == 0) return path.starts_with('/') ? path : "/" + path;
-    return Inside{root, target.starts_with('/') ? target : parent() + target, container}.resolved(
+    return ContainerPath{root, target.starts_with('/') ? target : parent() + target, container}.resolved(
         max_links - 1);
   }
 };
 
-http::Header stat_header(const Inside& inside, int file) {
-  struct stat facts{};
-  fstat(file, &facts);
-  const uint32_t type = S_ISDIR(facts.st_mode)   ? 1u << 31
-                        : S_ISLNK(facts.st_mode) ? 1u << 27
+http::Header stat_header(const ContainerPath& location, int file) {
+  struct stat file_stat{};
+  fstat(file, &file_stat);
+  const uint32_t type = S_ISDIR(file_stat.st_mode)   ? 1u << 31
+                        : S_ISLNK(file_stat.st_mode) ? 1u << 27
                                                  : 0;  // Go's os.FileMode
-  const int64_t modified_s = std::clamp<int64_t>(facts.st_mtime, 1, INT64_MAX / seconds(1).ns);
+  const int64_t modified_s = std::clamp<int64_t>(file_stat.st_mtime, 1, INT64_MAX / seconds(1).ns);
   Json out;
-  out["name"] = inside.name();
-  out["size"] = facts.st_size;
-  out["mode"] = type | (facts.st_mode & 0777);
+  out["name"] = location.name();
+  out["size"] = file_stat.st_size;
+  out["mode"] = type | (file_stat.st_mode & 0777);
   out["mtime"] = json::rfc3339({seconds(modified_s).ns});
-  out["linkTarget"] = S_ISLNK(facts.st_mode) ? inside.resolved(os::kMaxLinks) : "";
+  out["linkTarget"] = S_ISLNK(file_stat.st_mode) ? location.resolved(os::kMaxLinks) : "";
   return {"X-Docker-Container-Path-Stat", base64(json::print(out))};
 }
 
 void copy_out(const CallPtr& call) {
-  ES_REPLY_TRY(const Inside inside, call, Inside::of(call));
-  local_of(call).jobs.start(
-      [call, inside](const loop::Job& job) -> Status {
-        ES_TRY(os::FileHandle file, inside.open());
-        const http::Header header = stat_header(inside, file.get());
+  ES_REPLY_TRY(const ContainerPath location, call, ContainerPath::of(call));
+  context_of(call).jobs.start(
+      [call, location](const loop::Job& job) -> Status {
+        ES_TRY(os::FileHandle file, location.open());
+        const http::Header header = stat_header(location, file.get());
         layers::TreeArchive archive(
-            call->request.method == "HEAD" ? os::FileHandle() : std::move(file), inside.name());
+            call->request.method == "HEAD" ? os::FileHandle() : std::move(file), location.name());
         return send_archive(job, *call, {header}, archive);
       },
       [call](const Status& sent) { finish_archive(*call, sent); });
@@ -104,18 +104,18 @@ void copy_out(const CallPtr& call) {
 
 class CopyIn final : public http::BodySink {
  public:
-  CopyIn(const CallPtr& call, const Inside& inside) : client_(call->responder) {
+  CopyIn(const CallPtr& call, const ContainerPath& location) : client_(call->responder) {
     // The pipe calls back on the job's thread, while the job holds the call.
     const auto reader = std::make_shared<const loop::Job*>();
     pipe_ = std::make_shared<layers::ChunkPipe>([reader, &client = call->responder] {
-      (*reader)->tell([&client] { client.pause_body(false); });
+      (*reader)->post([&client] { client.pause_body(false); });
     });
-    local_of(call).jobs.start(
-        [inside, reader, pipe = pipe_](const loop::Job& job) {
+    context_of(call).jobs.start(
+        [location, reader, pipe = pipe_](const loop::Job& job) {
           *reader = &job;
-          const auto directory = inside.open_directory(inside.path);
-          Status extracted = directory.ok() ? layers::extract_tree(*pipe, inside.root->get(),
-                                                                inside.path, os::Links::kFollowed)
+          const auto directory = location.open_directory(location.path);
+          Status extracted = directory.ok() ? layers::extract_tree(*pipe, location.root->get(),
+                                                                location.path, os::Links::kFollowed)
                                          : directory.error();
           pipe->close_reader();
           return extracted;
@@ -126,8 +126,8 @@ class CopyIn final : public http::BodySink {
     if (pipe_) pipe_->abort(unavailable("the archive is incomplete"));
   }
 
-  void on_piece(std::string_view piece) override {
-    if (!pipe_->push(std::string(piece))) client_.pause_body(true);
+  void on_chunk(std::string_view chunk) override {
+    if (!pipe_->push(std::string(chunk))) client_.pause_body(true);
   }
   void on_end() override { std::exchange(pipe_, nullptr)->finish(); }
 
@@ -137,9 +137,9 @@ class CopyIn final : public http::BodySink {
 };
 
 std::unique_ptr<http::BodySink> copy_in(const CallPtr& call) {
-  const auto inside = Inside::of(call);
-  if (inside.ok()) return std::make_unique<CopyIn>(call, *inside);
-  call->fail(inside.error());
+  const auto location = ContainerPath::of(call);
+  if (location.ok()) return std::make_unique<CopyIn>(call, *location);
+  call->fail(location.error());
   return nullptr;
 }
 
@@ -148,8 +148,8 @@ void refuse_empty_copy(const CallPtr& call) {
 }
 
 constexpr std::array kCopyRoutes{
-    api::Route{"GET", "/containers/{}/archive", api::Access::kAnyone, copy_out},
-    api::Route{"PUT", "/containers/{}/archive", api::Access::kAnyone, refuse_empty_copy, copy_in},
+    api::Route{"GET", "/containers/{}/archive", api::Access::kAnyNode, copy_out},
+    api::Route{"PUT", "/containers/{}/archive", api::Access::kAnyNode, refuse_empty_copy, copy_in},
 };
 
 }  // namespace

@@ -33,8 +33,8 @@ void save_images(const CallPtr& call) {
     if (key == "names") names.push_back(value);
   }
   if (names.empty()) return call->fail(invalid("name at least one image"));
-  if (const Status room = check_room_for_job(local_of(call)); !room.ok())
-    return call->fail(room.error());
+  if (const Status allowed = check_job_limit(context_of(call)); !allowed.ok())
+    return call->fail(allowed.error());
   std::vector<ports::Image> chosen;
   for (const std::string& name : names) {
     ES_REPLY_TRY(ports::Image image, call, find_image(*call, name));
@@ -44,8 +44,8 @@ void save_images(const CallPtr& call) {
     if (same == chosen.end()) same = chosen.insert(same, std::move(image));
     if (is_tag) same->tags.push_back(tag);
   }
-  local_of(call).jobs.start(
-      [call, chosen, &store = local_of(call).store](const loop::Job& job) {
+  context_of(call).jobs.start(
+      [call, chosen, &store = context_of(call).store](const loop::Job& job) {
         return send_archive(job, *call, {}, *images::save_images(store, chosen));
       },
       [call](const Status& sent) { finish_archive(*call, sent); });
@@ -82,7 +82,7 @@ Result<Json> history_of(const layers::LayerStore& store, const ports::Image& ima
 
 void show_history(const CallPtr& call) {
   ES_REPLY_TRY(const ports::Image image, call, find_image(*call, call->argument(0)));
-  reply_later(call, [image, &store = local_of(call).store](const loop::Job&) {
+  reply_later(call, [image, &store = context_of(call).store](const loop::Job&) {
     return history_of(store, image);
   });
 }
@@ -133,7 +133,7 @@ void reply_disk_usage(const CallPtr& call, Json volumes) {
         call->control.images().count_users(image.id);
   for (const Task& task : call->control.local_tasks())
     usage["Containers"].push_back(api::container_summary(call->control, task));
-  reply_later(call, [all, usage, &store = local_of(call).store](const loop::Job& job) mutable {
+  reply_later(call, [all, usage, &store = context_of(call).store](const loop::Job& job) mutable {
     add_sizes(job, store, all, usage);
     return Result<Json>(std::move(usage));
   });
@@ -148,10 +148,10 @@ void show_disk_usage(const CallPtr& call) {
 }
 
 constexpr std::array kDiskRoutes{
-    api::Route{"GET", "/images/get", api::Access::kAnyone, save_images},
-    api::Route{"GET", "/images/{...}/get", api::Access::kAnyone, save_images},
-    api::Route{"GET", "/images/{...}/history", api::Access::kAnyone, show_history},
-    api::Route{"GET", "/system/df", api::Access::kAnyone, show_disk_usage},
+    api::Route{"GET", "/images/get", api::Access::kAnyNode, save_images},
+    api::Route{"GET", "/images/{...}/get", api::Access::kAnyNode, save_images},
+    api::Route{"GET", "/images/{...}/history", api::Access::kAnyNode, show_history},
+    api::Route{"GET", "/system/df", api::Access::kAnyNode, show_disk_usage},
 };
 
 }  // namespace

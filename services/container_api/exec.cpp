@@ -31,10 +31,11 @@ struct Exec {
 
 namespace {
 
-constexpr size_t kMaxExecs =
-    2 * Local::kMaxJobs;  // then the oldest one that does not run is forgotten
+// At this limit, the oldest exec that is not running is dropped. Must exceed kMaxJobs, so that
+// there always is one.
+constexpr size_t kMaxExecs = 2 * Context::kMaxJobs;
 
-// Rows and columns
+// Returns rows and columns.
 Result<std::vector<uint32_t>> read_size(const api::Call& call) {
   const auto rows = read_owner_id(call.query("h"));
   const auto columns = read_owner_id(call.query("w"));
@@ -48,11 +49,12 @@ void resize_terminal(const os::FileHandle& terminal, const std::vector<uint32_t>
   ioctl(terminal.get(), TIOCSWINSZ, &size);
 }
 
-// As with Docker, only a service with OpenStdin takes input. It stays open when the client goes.
+// As with Docker, only a service with OpenStdin takes input. It stays open when the client
+// disconnects.
 void attach_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_container(*call));
   if (call->flag("stdin") && task.spec->container.open_stdin) {
-    ES_REPLY_TRY(os::FileHandle input, call, local_of(call).runtime()->open_input(task.id));
+    ES_REPLY_TRY(os::FileHandle input, call, context_of(call).runtime()->open_input(task.id));
     call->responder.pass_input(std::move(input));
   }
   api::attach_output(call);
@@ -63,21 +65,21 @@ void resize_container(const CallPtr& call) {
   ES_REPLY_TRY(const auto size, call, read_size(*call));
   if (task.spec->container.tty) {
     ES_REPLY_TRY(const os::FileHandle terminal, call,
-                 local_of(call).runtime()->open_input(task.id));
+                 context_of(call).runtime()->open_input(task.id));
     resize_terminal(terminal, size);
   }
   call->reply_empty();
 }
 
 Result<std::shared_ptr<Exec>> find_exec(const CallPtr& call) {
-  for (const std::shared_ptr<Exec>& exec : local_of(call).execs) {
+  for (const std::shared_ptr<Exec>& exec : context_of(call).execs) {
     if (exec->id == call->argument(0)) return exec;
   }
   return not_found("No such exec instance: " + shortened(call->argument(0)));
 }
 
-void announce_exec(const api::Call& call, const Exec& exec, const std::string& action) {
-  announce(call, exec.task, action + ": " + shortened(joined_with(exec.form.command, " ")),
+void publish_exec_event(const api::Call& call, const Exec& exec, const std::string& action) {
+  publish_event(call, exec.task, action + ": " + shortened(joined_with(exec.form.command, " ")),
            {{"execID", exec.id}});
 }
 
@@ -85,16 +87,16 @@ void create_exec(const CallPtr& call) {
   ES_REPLY_TRY(Task task, call, api::find_running_container(*call));
   ES_REPLY_TRY(ExecForm form, call, read_exec_form(call->request.body));
   if (form.command.empty()) return call->fail(invalid("No exec command specified"));
-  auto& execs = local_of(call).execs;
+  auto& execs = context_of(call).execs;
   if (execs.size() == kMaxExecs) execs.erase(std::ranges::find_if_not(execs, &Exec::is_running));
   const std::string id = crypto::to_hex(*crypto::digest_from(call->control.random_bytes(32)));
   execs.push_back(std::make_shared<Exec>(Exec{id, std::move(task), std::move(form)}));
-  announce_exec(*call, *execs.back(), "exec_create");
+  publish_exec_event(*call, *execs.back(), "exec_create");
   call->reply({{"Id", id}}, 201);
 }
 
-// One start of a command. Its job has it alone; the loop's thread destroys it, and so closes the
-// connection, after it has recorded the exit code.
+// One start of a command. Its job has exclusive access; the loop's thread destroys it, and so
+// closes the connection, after it has recorded the exit code.
 struct ExecRun {
   CallPtr call;
   std::shared_ptr<Exec> exec;
@@ -117,7 +119,7 @@ struct ExecRun {
            process_of(form, config, exec->task.spec->container.groups));
     runtime::ExecProcess process;
     ES_CHECK(process.start(plan, described, form.has_terminal));
-    ES_CHECK(job.ask<void>([this](const auto& done) {
+    ES_CHECK(job.call<void>([this](const auto& done) {
       if (form.is_detached) call->reply_empty();
       client = call->responder.hijack();
       done({});
@@ -126,7 +128,7 @@ struct ExecRun {
         process, client,
         {form.has_input, form.has_output, form.has_errors, form.has_terminal, is_framed}, head());
     return relay.run(job.cancellation(), [&](int terminal) {
-      static_cast<void>(job.ask<void>([&](const auto& done) {
+      static_cast<void>(job.call<void>([&](const auto& done) {
         exec->terminal = os::FileHandle(fcntl(terminal, F_DUPFD_CLOEXEC, 0));
         resize_terminal(exec->terminal, exec->form.size);
         done({});
@@ -138,7 +140,7 @@ struct ExecRun {
     exec->exit_code = exit_code.ok() ? *exit_code : 126;
     exec->terminal = {};
     exec->form.env = {};
-    announce(*call, exec->task, "exec_die",
+    publish_event(*call, exec->task, "exec_die",
              {{"execID", exec->id}, {"exitCode", std::to_string(*exec->exit_code)}});
     if (exit_code.ok()) return;
     if (form.is_detached) return call->fail(exit_code.error());
@@ -150,21 +152,21 @@ struct ExecRun {
 };
 
 void start_exec(const CallPtr& call) {
-  Local& local = local_of(call);
+  Context& context = context_of(call);
   ES_REPLY_TRY(const auto exec, call, find_exec(call));
   ES_REPLY_TRY(const ExecForm start, call, read_exec_form(call->request.body));
-  if (exec->is_started || local.runtime() == nullptr)
+  if (exec->is_started || context.runtime() == nullptr)
     return call->fail({Errc::kConflict, "exec command " + exec->id + " has already run"});
-  if (const Status room = check_room_for_job(local); !room.ok()) return call->fail(room.error());
+  if (const Status allowed = check_job_limit(context); !allowed.ok()) return call->fail(allowed.error());
   ES_REPLY_TRY(runtime::ExecPlan plan, call,
-               local.runtime()->plan_exec(exec->task.id, exec->id.substr(0, 12)));
+               context.runtime()->plan_exec(exec->task.id, exec->id.substr(0, 12)));
   exec->is_started = true;
   exec->form.is_detached = start.is_detached;
   if (!start.size.empty()) exec->form.size = start.size;
-  announce_exec(*call, *exec, "exec_start");
+  publish_exec_event(*call, *exec, "exec_start");
   const auto run = std::make_shared<ExecRun>(
       ExecRun{call, exec, exec->form, std::move(plan), !start.has_terminal});
-  local.jobs.start<int>([run](const loop::Job& job) { return run->run(job); },
+  context.jobs.start<int>([run](const loop::Job& job) { return run->run(job); },
                         [run](const Result<int>& exit_code) { run->finish(exit_code); });
 }
 
@@ -195,12 +197,12 @@ void inspect_exec(const CallPtr& call) {
 }
 
 constexpr std::array kExecRoutes{
-    api::Route{"POST", "/containers/{}/exec", api::Access::kAnyone, create_exec},
-    api::Route{"POST", "/exec/{}/start", api::Access::kAnyone, start_exec},
-    api::Route{"POST", "/exec/{}/resize", api::Access::kAnyone, resize_exec},
-    api::Route{"POST", "/containers/{}/attach", api::Access::kAnyone, attach_container},
-    api::Route{"POST", "/containers/{}/resize", api::Access::kAnyone, resize_container},
-    api::Route{"GET", "/exec/{}/json", api::Access::kAnyone, inspect_exec},
+    api::Route{"POST", "/containers/{}/exec", api::Access::kAnyNode, create_exec},
+    api::Route{"POST", "/exec/{}/start", api::Access::kAnyNode, start_exec},
+    api::Route{"POST", "/exec/{}/resize", api::Access::kAnyNode, resize_exec},
+    api::Route{"POST", "/containers/{}/attach", api::Access::kAnyNode, attach_container},
+    api::Route{"POST", "/containers/{}/resize", api::Access::kAnyNode, resize_container},
+    api::Route{"GET", "/exec/{}/json", api::Access::kAnyNode, inspect_exec},
 };
 
 }  // namespace

@@ -39,8 +39,8 @@ struct ExecForm {
 // Errors: kInvalid, kLimit, kUnsupported.
 Result<ExecForm> read_exec_form(std::string_view body);
 
-// The container's own process from its config.json, with the changes of the form. `groups`: those
-// of the task. Reads files. Errors: kInvalid, kIo.
+// Returns the OCI process from the container's config.json as JSON, with the changes of the form.
+// `groups`: those of the task. Reads files. Errors: kInvalid, kIo.
 Result<std::string> process_of(const ExecForm& form, const std::string& config_path,
                                const std::vector<std::string>& groups);
 

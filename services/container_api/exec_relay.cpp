@@ -11,9 +11,10 @@ namespace es::container_api {
 
 namespace {
 
-constexpr size_t kRelayBytes = 32 << 10;
-// Of a pipe. More comes from a process that the command has left behind.
-constexpr size_t kMaxLateBytes = 2 << 20;
+constexpr size_t kRelayBufferBytes = 32 << 10;
+// Output to read after the command has ended. Must hold the contents of both pipes (up to 1 MiB
+// each, see pipe(7)); more can only come from a process that the command has left behind.
+constexpr size_t kMaxDrainBytes = 2 << 20;
 
 // Returns false if the reader is gone.
 bool write_some(int to, std::string& bytes) {
@@ -24,7 +25,7 @@ bool write_some(int to, std::string& bytes) {
 
 // Returns nothing at the end.
 std::optional<std::string> read_some(int from) {
-  std::string bytes(kRelayBytes, 0);
+  std::string bytes(kRelayBufferBytes, 0);
   const ssize_t size = read(from, bytes.data(), bytes.size());
   if (size == 0 || (size < 0 && errno != EAGAIN)) return std::nullopt;
   bytes.resize(static_cast<size_t>(std::max<ssize_t>(size, 0)));
@@ -109,8 +110,8 @@ void ExecRelay::read_client() {
 void ExecRelay::read_command(os::FileHandle& from, bool is_ready) {
   if (!is_ready && !has_ended_) return;
   const auto bytes = read_some(from.get());
-  if (bytes && has_ended_) late_bytes_ += bytes->size();
-  if (!bytes || (has_ended_ && bytes->empty()) || late_bytes_ > kMaxLateBytes) from = {};
+  if (bytes && has_ended_) drained_bytes_ += bytes->size();
+  if (!bytes || (has_ended_ && bytes->empty()) || drained_bytes_ > kMaxDrainBytes) from = {};
   const bool is_errors = &from == &process_.errors;
   if (!bytes || bytes->empty() || !(is_errors ? streams_.has_errors : streams_.has_output)) return;
   to_client_ += streams_.is_framed ? logs::framed(*bytes, is_errors) : *bytes;

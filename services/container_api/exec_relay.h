@@ -1,6 +1,6 @@
 #pragma once
-// ExecRelay: passes bytes between a client and a command, in both directions at once. Each side
-// waits for a slow other one.
+// ExecRelay: passes bytes between a client and a command, in both directions at once. A slow reader
+// blocks the writer (backpressure).
 
 #include <functional>
 #include <string>
@@ -21,7 +21,7 @@ class ExecRelay {
     bool is_framed = true;
   };
 
-  // A client without a socket gets nothing. It gets `head` first.
+  // `head`, the HTTP response head, is sent first. A client without a socket gets nothing.
   ExecRelay(runtime::ExecProcess& process, const http::Hijacked& client, Streams streams,
             std::string head);
 
@@ -42,7 +42,7 @@ class ExecRelay {
   std::string to_client_;
   std::string to_command_;
   bool has_ended_ = false;
-  size_t late_bytes_ = 0;  // read after the end
+  size_t drained_bytes_ = 0;  // read after the command has ended
 };
 
 }  // namespace es::container_api

@@ -26,9 +26,9 @@ Result<int> signal_in(const api::Call& call, const std::string& fallback) {
 }
 
 Status send_signal(const CallPtr& call, const Task& task, int number) {
-  runtime::ContainerRuntime* const containers = local_of(call).runtime();
+  runtime::ContainerRuntime* const containers = context_of(call).runtime();
   if (containers != nullptr) ES_CHECK(containers->signal(task.id, number));
-  announce(*call, task, "kill", {{"signal", std::to_string(number)}});
+  publish_event(*call, task, "kill", {{"signal", std::to_string(number)}});
   return {};
 }
 
@@ -36,7 +36,7 @@ void kill_with(const CallPtr& call, const Task& task, int number) {
   if (const Status sent = send_signal(call, task, number); !sent.ok())
     return call->fail(sent.error());
   if (number != SIGKILL) return call->reply_empty(204);
-  api::await_container(call, task.id, api::ContainerStep::kEnded,
+  api::await_container(call, task.id, api::ContainerAction::kEnded,
                        [call](int64_t) { call->reply_empty(204); });
 }
 
@@ -77,8 +77,8 @@ void stop_container(const CallPtr& call) {
   if (!grace.ok() && timeout != "-1")
     return call->fail(invalid("the timeout must be a number of seconds, or -1"));
   static_cast<void>(send_signal(call, task, number));  // or it has just ended
-  // The deadline stays if the client goes.
-  auto& deadlines = local_of(call).stop_deadlines;
+  // The deadline stays if the client disconnects.
+  auto& deadlines = context_of(call).stop_deadlines;
   const std::vector<Task> tasks = call->control.local_tasks();
   std::erase_if(deadlines, [&](const auto& one) {
     return std::ranges::count(tasks, one.first, &Task::id) == 0;
@@ -87,9 +87,9 @@ void stop_container(const CallPtr& call) {
     deadlines[task.id] = call->control.after(std::min(*grace, hours(24 * 365)), [call, task] {
       static_cast<void>(send_signal(call, task, SIGKILL));
     });
-  api::await_container(call, task.id, api::ContainerStep::kEnded, [call, task](int64_t) {
-    local_of(call).stop_deadlines.erase(task.id);
-    announce(*call, task, "stop");
+  api::await_container(call, task.id, api::ContainerAction::kEnded, [call, task](int64_t) {
+    context_of(call).stop_deadlines.erase(task.id);
+    publish_event(*call, task, "stop");
     call->reply_empty(204);
   });
 }
@@ -102,7 +102,7 @@ std::vector<std::string> process_row(int pid) {
   const std::string stat = read("/stat");
   const std::string status = read("/status");
   const auto fields =
-      parts_of(std::string_view(stat).substr(stat.rfind(')') + 1), ' ');  // from the third one
+      split_nonempty(std::string_view(stat).substr(stat.rfind(')') + 1), ' ');  // from the third one
   const size_t user_at = status.find("\nUid:");
   if (fields.size() < 13 || user_at == status.npos) return {};
   const long long used_s =
@@ -125,7 +125,7 @@ void list_processes(const CallPtr& call) {
   if (!call->query("ps_args").empty() && call->query("ps_args") != "-ef")
     return call->fail(
         {Errc::kUnsupported, "options of ps are not supported; run ps with `docker exec`"});
-  reply_later(call, [pids = local_of(call).runtime()->cgroups().processes(task.id.to_string())](
+  reply_later(call, [pids = context_of(call).runtime()->cgroups().processes(task.id.to_string())](
                         const loop::Job&) {
     Json out;
     out["Titles"] = std::vector<std::string>{"UID", "PID", "PPID", "STAT", "TIME", "CMD"};
@@ -137,10 +137,10 @@ void list_processes(const CallPtr& call) {
 }
 
 constexpr std::array kProcessRoutes{
-    api::Route{"POST", "/containers/{}/kill", api::Access::kAnyone, kill_container},
-    api::Route{"POST", "/containers/{}/stop", api::Access::kAnyone, stop_container},
-    api::Route{"DELETE", "/containers/{}", api::Access::kAnyone, remove_container},
-    api::Route{"GET", "/containers/{}/top", api::Access::kAnyone, list_processes},
+    api::Route{"POST", "/containers/{}/kill", api::Access::kAnyNode, kill_container},
+    api::Route{"POST", "/containers/{}/stop", api::Access::kAnyNode, stop_container},
+    api::Route{"DELETE", "/containers/{}", api::Access::kAnyNode, remove_container},
+    api::Route{"GET", "/containers/{}/top", api::Access::kAnyNode, list_processes},
 };
 
 }  // namespace

@@ -18,9 +18,9 @@ Json network_counters(int file) {
   constexpr const char* kNames[] = {"_bytes", "_packets", "_errors", "_dropped"};
   const std::string text = os::read_rest(file, "net/dev", os::kSmallFileBytes).value_or("");
   Json devices;
-  for (const std::string_view line : parts_of(text, '\n')) {
+  for (const std::string_view line : split_nonempty(text, '\n')) {
     const std::string name(trimmed(cut_at(line, ':').first));
-    const auto numbers = parts_of(cut_at(line, ':').second, ' ');
+    const auto numbers = split_nonempty(cut_at(line, ':').second, ' ');
     for (size_t i = 0; i < std::size(kNames) && numbers.size() == 16 && name != "lo"; ++i) {
       devices[name][std::string("rx") + kNames[i]] = std::atoll(numbers[i].data());
       devices[name][std::string("tx") + kNames[i]] = std::atoll(numbers[8 + i].data());
@@ -30,11 +30,11 @@ Json network_counters(int file) {
 }
 
 Result<Json> sample(const CallPtr& call, const Task& task) {
-  const runtime::ContainerRuntime* const containers = local_of(call).runtime();
+  const runtime::ContainerRuntime* const containers = context_of(call).runtime();
   if (containers == nullptr) return unavailable("this node cannot run containers");
-  ES_TRY(const os::FileHandle devices, containers->open_of_process(task.id, "net/dev"));
+  ES_TRY(const os::FileHandle devices, containers->open_proc_file(task.id, "net/dev"));
   const cgroup::Usage used = containers->cgroups().usage(task.id.to_string());
-  const ports::BoardFacts board = call->control.board();
+  const ports::HostInfo board = call->control.board();
   const int64_t limit = task.spec->resources.limits.memory_bytes;
   Json out;
   out["pids_stats"]["current"] = used.pids;
@@ -55,7 +55,8 @@ Result<Json> sample(const CallPtr& call, const Task& task) {
   return out;
 }
 
-// A sample each second. Without a stream, the client gets the second one, which tells the load.
+// A sample each second. Without a stream, the client gets the second one, because CPU usage is
+// computed from two samples.
 class StatsStream {
  public:
   StatsStream(CallPtr call, Task task) : call_(std::move(call)), task_(std::move(task)) {}
@@ -88,13 +89,13 @@ class StatsStream {
 void stream_stats(const CallPtr& call) {
   ES_REPLY_TRY(Task task, call, api::find_container(*call));
   const auto stream = std::make_shared<StatsStream>(call, std::move(task));
-  call->responder.on_gone([stream] {});  // owns it until the answer ends
+  call->responder.on_gone([stream] {});  // owns it until the response ends
   call->responder.start(200, {{"Content-Type", "application/json"}});
   stream->step();
 }
 
 constexpr std::array kStatsRoutes{
-    api::Route{"GET", "/containers/{}/stats", api::Access::kAnyone, stream_stats}};
+    api::Route{"GET", "/containers/{}/stats", api::Access::kAnyNode, stream_stats}};
 
 }  // namespace
 

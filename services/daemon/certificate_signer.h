@@ -18,39 +18,39 @@ class CertificateSigner final : public ports::Signer {
   using Post = std::function<void(std::function<void()>)>;
   using Save = std::function<Status(const crypto::NodeIdentity&)>;  // called from another thread
 
-  // `post` runs a function on this thread; it is called from another one. `on_new` is called with
-  // each new identity; install() reports its error.
+  // `post` runs a function on this thread; it is called from another one. `on_new_identity` is
+  // called with each new identity; install() reports its error.
   CertificateSigner(crypto::NodeIdentity identity, Save save, Post post,
-                    std::function<Status(const crypto::NodeIdentity&)> on_new);
+                    std::function<Status(const crypto::NodeIdentity&)> on_new_identity);
   ~CertificateSigner() override;  // waits until the last save has ended
 
   Result<std::string> sign(const std::string& signing_request, const PeerIdentity& subject,
-                           const ports::CertificateSpan& span, const RootCa& root_ca) override;
+                           const ports::CertificateValidity& dates, const RootCa& root_ca) override;
   std::string make_request() override;
-  std::string repeat_request() override;
+  std::string make_request_with_current_key() override;
   void install(const std::string& certificate, NodeRole role,
-               const std::vector<std::string>& authorities,
+               const std::vector<std::string>& ca_certificates,
                std::function<void(Status)> done) override;
   std::string draw_secret(size_t bytes) override;
-  ports::CertificateSpan span() const override;
+  ports::CertificateValidity validity() const override;
   std::optional<NodeRole> role() const override { return identity_.self().role; }
 
   const crypto::NodeIdentity& identity() const { return identity_; }
 
  private:
   Result<crypto::NodeIdentity> check(const std::string& certificate, NodeRole role,
-                                     const std::vector<std::string>& authorities) const;
-  Status take(crypto::NodeIdentity identity);
+                                     const std::vector<std::string>& ca_certificates) const;
+  Status adopt(crypto::NodeIdentity identity);
 
   crypto::NodeIdentity identity_;
   Save save_;
   Post post_;
-  std::function<Status(const crypto::NodeIdentity&)> on_new_;
+  std::function<Status(const crypto::NodeIdentity&)> on_new_identity_;
   std::optional<crypto::PrivateKey> next_key_;  // for the requested certificate
   // Posted functions do nothing once this is destroyed
   std::shared_ptr<int> alive_ = std::make_shared<int>();
   // Saves identities: an SD card may take seconds to sync, and a node that is silent for so long is
-  // Down
+  // marked as down
   std::thread saver_;
 };
 

@@ -4,9 +4,9 @@
 #include <iterator>
 #include <utility>
 
-#include "platform/linux/board/troubles.h"
+#include "platform/linux/board/health_conditions.h"
 #include "platform/linux/cgroup/host.h"
-#include "platform/linux/crypto/authority.h"
+#include "platform/linux/crypto/ca.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
@@ -17,11 +17,11 @@ namespace es::daemon {
 
 namespace {
 
-const Error kNoSwarm{Errc::kUnavailable, "This node is not part of a swarm"};  // Docker's words
+const Error kNoSwarm{Errc::kUnavailable, "This node is not part of a swarm"};  // Docker's message
 
-class Alarm final : public api::Subscription {
+class OneShotTimer final : public api::Subscription {
  public:
-  Alarm(loop::Loop& loop, Duration delay, std::function<void()> callback)
+  OneShotTimer(loop::Loop& loop, Duration delay, std::function<void()> callback)
       // The callback may destroy this object, so it runs from a copy.
       : timer_(loop, [callback = std::move(callback)] {
           const auto call = callback;
@@ -52,7 +52,7 @@ class Logs final : public api::LogStream {
 class Load final : public api::ImageLoad {
  public:
   explicit Load(std::unique_ptr<images::ImageUpload> upload) : upload_(std::move(upload)) {}
-  void feed(std::string_view piece) override { upload_->feed(piece); }
+  void feed(std::string_view chunk) override { upload_->feed(chunk); }
   void finish() override { upload_->finish(); }
 
  private:
@@ -63,9 +63,9 @@ void add_node_warnings(const NodeDescription& node, std::vector<std::string>& wa
   for (const std::string& port : node.refused_ports)
     warnings.push_back("another program on node " + node.hostname + " uses port " + port +
                        ", so it is not published there");
-  for (const auto trouble : board::kTroubles) {
-    if (const std::string sentence = trouble(node.board); !sentence.empty())
-      warnings.push_back("node " + node.hostname + ": " + sentence);
+  for (const auto check : board::kHealthConditions) {
+    if (const std::string message = check(node.board); !message.empty())
+      warnings.push_back("node " + node.hostname + ": " + message);
   }
 }
 
@@ -73,7 +73,7 @@ void add_node_warnings(const NodeDescription& node, std::vector<std::string>& wa
 
 api::LocalStatus Control::status() const {
   api::LocalStatus status;
-  status.error = daemon_.trouble();
+  status.error = daemon_.membership_error();
   const Member* member = daemon_.member();
   if (member == nullptr) {
     if (daemon_.is_locked())
@@ -82,15 +82,15 @@ api::LocalStatus Control::status() const {
       status.state = api::SwarmState::kPending;
     else if (!status.error.empty())
       status.state = api::SwarmState::kError;
-    if (status.error.empty()) status.error = daemon_.waiting();
+    if (status.error.empty()) status.error = daemon_.enrollment_status();
     return status;
   }
   status.state = api::SwarmState::kActive;
   // A single manager becomes the leader shortly after its start.
   const bool lacks_leader = member->node().tables() != nullptr && !member->node().leader();
   if (lacks_leader && member->node().managers().size() > 1) status.error = node::kNoLeader;
-  if (const auto trouble = member->node().trouble()) status.error = trouble->message;
-  if (const auto& why = member->node().kept_out()) status.error = *why;
+  if (const auto error = member->node().service_error()) status.error = error->message;
+  if (const auto& why = member->node().fence_reason()) status.error = *why;
   status.node = member->node().membership().node;
   status.address = member->node().membership().address;
   status.is_manager = member->node().tables() != nullptr;
@@ -101,22 +101,22 @@ api::LocalStatus Control::status() const {
   return status;
 }
 
-ports::BoardFacts Control::board() const { return daemon_.board(); }
+ports::HostInfo Control::board() const { return daemon_.board(); }
 
 BoardReadings Control::read_board() const { return daemon_.read_board(); }
 
-api::DaemonFacts Control::facts() const {
-  api::DaemonFacts facts;
-  facts.version = kVersion;
-  facts.git_commit = kGitCommit;
-  facts.build_time = kCommitTime;
-  facts.program = os::program_path();
-  facts.data_directory = daemon_.options().data_dir;
-  facts.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
-  facts.runtime = daemon_.runtime_name();
-  facts.warnings = daemon_.warnings();
+api::DaemonInfo Control::daemon_info() const {
+  api::DaemonInfo info;
+  info.version = kVersion;
+  info.git_commit = kGitCommit;
+  info.build_time = kCommitTime;
+  info.program = os::program_path();
+  info.data_directory = daemon_.options().data_dir;
+  info.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
+  info.runtime = daemon_.runtime_name();
+  info.warnings = daemon_.warnings();
   const store::Wear wear = daemon_.store_counters().wear;
-  facts.store = {{"Alignment", daemon_.options().store_alignment_bytes},
+  info.store = {{"Alignment", daemon_.options().store_alignment_bytes},
                  {"WrittenBytes", wear.written_bytes},
                  {"Blocks4K", wear.blocks_4k},
                  {"Pages16K", wear.pages_16k},
@@ -124,18 +124,18 @@ api::DaemonFacts Control::facts() const {
                  {"Checkpoints", wear.checkpoints},
                  {"Repairs", wear.repairs}};
   const dataplane::TaskNetwork* const network = daemon_.network();
-  if (network == nullptr) return facts;
-  std::ranges::copy(network->obstacles(), std::back_inserter(facts.warnings));
+  if (network == nullptr) return info;
+  std::ranges::copy(network->warnings(), std::back_inserter(info.warnings));
   NodeDescription own = daemon_.description();
   own.refused_ports = network->refused_ports();
-  add_node_warnings(own, facts.warnings);
+  add_node_warnings(own, info.warnings);
   if (const state::Tables* known = tables()) {
     for (const auto& [id, node] : known->rows<Node>()) {
       if (id != daemon_.member()->node().membership().node)
-        add_node_warnings(node->description, facts.warnings);
+        add_node_warnings(node->description, info.warnings);
     }
   }
-  return facts;
+  return info;
 }
 
 std::vector<Network> Control::local_networks() const {
@@ -173,19 +173,19 @@ const Health* Control::health_of(TaskId task) const {
   return member == nullptr ? nullptr : member->node().agent().health_checks().find(task);
 }
 
-std::optional<TaskStatus> Control::seen_here(TaskId task) const {
+std::optional<TaskStatus> Control::observed_status(TaskId task) const {
   const Member* member = daemon_.member();
   if (member == nullptr) return std::nullopt;
   const auto& tasks = member->node().agent().tasks();
   const auto local = tasks.find(task);
-  if (local == tasks.end() || local->second.of_earlier_run) return std::nullopt;
+  if (local == tasks.end() || local->second.is_restored) return std::nullopt;
   return local->second.status;
 }
 
 WallTime Control::now() const { return os::wall_now(); }
 
 std::unique_ptr<api::Subscription> Control::after(Duration delay, std::function<void()> callback) {
-  return std::make_unique<Alarm>(daemon_.loop(), delay, std::move(callback));
+  return std::make_unique<OneShotTimer>(daemon_.loop(), delay, std::move(callback));
 }
 
 std::string Control::random_bytes(size_t count) { return crypto::random_bytes(count); }
@@ -230,10 +230,10 @@ api::TrustInfo Control::trust() const {
   api::TrustInfo trust;
   const Member* member = daemon_.member();
   if (member == nullptr) return trust;
-  const crypto::Certificate& authority = member->identity().issuer();
-  trust.root_pem = authority.to_pem();
-  trust.issuer_subject = authority.subject();
-  trust.issuer_public_key = authority.public_key();
+  const crypto::Certificate& ca = member->identity().issuer();
+  trust.root_pem = ca.to_pem();
+  trust.issuer_subject = ca.subject();
+  trust.issuer_public_key = ca.public_key();
   return trust;
 }
 
@@ -244,15 +244,15 @@ void Control::barrier(api::Done<void> done) {
     done(kNoSwarm);
 }
 
-void Control::submit(orchestrator::Command command, api::Done<orchestrator::CommandAnswer> done) {
+void Control::submit(orchestrator::Command command, api::Done<orchestrator::CommandResult> done) {
   if (Member* member = daemon_.member())
     member->driver().submit(std::move(command), std::move(done));
   else
     done(kNoSwarm);
 }
 
-std::unique_ptr<api::Subscription> Control::watch(std::function<void(const api::News&)> on_news) {
-  return daemon_.watchers().add(std::move(on_news));
+std::unique_ptr<api::Subscription> Control::watch(std::function<void(const api::Notification&)> on_notification) {
+  return daemon_.watchers().add(std::move(on_notification));
 }
 
 std::unique_ptr<api::LogStream> Control::fetch_logs(NodeId node, const wire::LogRequest& request,
@@ -277,13 +277,13 @@ void Control::leave(bool force, api::Done<void> done) { daemon_.leave(force, std
 
 Status Control::unlock(std::string_view key) { return daemon_.unlock(key); }
 
-Result<RootCa> Control::new_authority() {
-  const auto authority = crypto::Authority::create(os::wall_now());
-  return RootCa{authority.certificate().der(), std::string(authority.key().to_pem().view())};
+Result<RootCa> Control::create_ca() {
+  const auto ca = crypto::Ca::create(os::wall_now());
+  return RootCa{ca.certificate().der(), std::string(ca.key().to_pem().view())};
 }
 
-ports::ImageSupply* Control::supply() { return &daemon_.supply(); }
-container_api::Local* Control::local() { return &daemon_.local(); }
+ports::ImageDistribution* Control::image_distribution() { return &daemon_.image_distribution(); }
+container_api::Context* Control::container_context() { return &daemon_.container_context(); }
 ports::Images& Control::images() { return daemon_.images(); }
 ports::Volumes* Control::volumes() { return daemon_.volumes(); }
 

@@ -18,13 +18,13 @@ class Control final : public api::ClusterControl {
   explicit Control(Daemon& daemon) : daemon_(daemon) {}
 
   api::LocalStatus status() const override;
-  ports::BoardFacts board() const override;
+  ports::HostInfo board() const override;
   BoardReadings read_board() const override;
-  api::DaemonFacts facts() const override;
+  api::DaemonInfo daemon_info() const override;
   NodeDescription description() const override;
   std::vector<Task> local_tasks() const override;
   const Health* health_of(TaskId task) const override;
-  std::optional<TaskStatus> seen_here(TaskId task) const override;
+  std::optional<TaskStatus> observed_status(TaskId task) const override;
   std::vector<Network> local_networks() const override;
   WallTime now() const override;
   std::unique_ptr<api::Subscription> after(Duration delay, std::function<void()> callback) override;
@@ -39,8 +39,8 @@ class Control final : public api::ClusterControl {
   api::TrustInfo trust() const override;
 
   void barrier(api::Done<void> done) override;
-  void submit(orchestrator::Command command, api::Done<orchestrator::CommandAnswer> done) override;
-  std::unique_ptr<api::Subscription> watch(std::function<void(const api::News&)> on_news) override;
+  void submit(orchestrator::Command command, api::Done<orchestrator::CommandResult> done) override;
+  std::unique_ptr<api::Subscription> watch(std::function<void(const api::Notification&)> on_notification) override;
   std::unique_ptr<api::LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                              std::function<void(wire::LogBatch)> on_batch) override;
 
@@ -48,11 +48,11 @@ class Control final : public api::ClusterControl {
   void join(api::JoinOptions options, api::Done<void> done) override;
   void leave(bool force, api::Done<void> done) override;
   Status unlock(std::string_view key) override;
-  Result<RootCa> new_authority() override;
+  Result<RootCa> create_ca() override;
 
   ports::Images& images() override;
-  ports::ImageSupply* supply() override;
-  container_api::Local* local() override;
+  ports::ImageDistribution* image_distribution() override;
+  container_api::Context* container_context() override;
   ports::Volumes* volumes() override;
   std::unique_ptr<api::ImageLoad> load_image(api::ImageLoad::Events events) override;
 

@@ -10,9 +10,9 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "core/identity/node_words.h"
+#include "core/identity/node_validation.h"
 #include "platform/linux/board/board.h"
-#include "platform/linux/board/troubles.h"
+#include "platform/linux/board/health_conditions.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/kernel_support.h"
@@ -30,18 +30,22 @@ namespace es::daemon {
 
 namespace {
 
-// How many functions other threads can post at once: results of the store and of images.
+// How many functions other threads can post at once: results of the store and of images. Large,
+// because a thread that posts to a full mailbox blocks.
 constexpr size_t kMailboxCapacity = 65'536;
 
-constexpr Duration kDiskRetry = seconds(5);
+// Between attempts to open the store. Must stay below the 60 s by which each attempt extends
+// systemd's start timeout.
+constexpr Duration kDiskRetryInterval = seconds(5);
 
-// Allocatable = board total - system reserve - edgeswarm's own memory.
+// Allocatable = board total - system reserve - edgeswarm's own memory. The reserve is an eighth of
+// the total, within these bounds.
 constexpr int64_t kOwnMemoryBytes = 16 << 20;
-constexpr int64_t kMinSystemReserve = 32 << 20;
-constexpr int64_t kMaxSystemReserve = 256 << 20;
+constexpr int64_t kMinSystemReserveBytes = 32 << 20;
+constexpr int64_t kMaxSystemReserveBytes = 256 << 20;
 
 int64_t allocatable_memory(int64_t total_bytes) {
-  const int64_t reserve = std::clamp(total_bytes / 8, kMinSystemReserve, kMaxSystemReserve);
+  const int64_t reserve = std::clamp(total_bytes / 8, kMinSystemReserveBytes, kMaxSystemReserveBytes);
   return std::max<int64_t>(0, total_bytes - reserve - kOwnMemoryBytes);
 }
 
@@ -78,17 +82,17 @@ Daemon::Daemon(loop::Loop& loop, cli::Settings options, std::string_view shim)
 
 Daemon::~Daemon() {
   server_.reset();
-  local_.reset();
+  container_context_.reset();
   api_.reset();
   control_.reset();
   joiner_.reset();
-  farewell_.reset();
+  join_rollback_.reset();
   member_.reset();
-  supply_.reset();
+  image_distribution_.reset();
   store_.reset();
   images_.reset();
   runtime_.reset();
-  if (asks_version_.joinable()) asks_version_.join();
+  if (version_thread_.joinable()) version_thread_.join();
 }
 
 Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, cli::Settings options,
@@ -101,17 +105,17 @@ Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, cli::Settings op
 Status Daemon::open() {
   mailbox_ = std::make_unique<loop::Mailbox>(loop_, kMailboxCapacity);
   ES_CHECK(make_directories());
-  if (os::exists(options_.left_mark())) ES_CHECK(erase_membership());
+  if (os::exists(options_.leave_marker_path())) ES_CHECK(erase_membership());
   describe();
   ES_CHECK(identity::check_description(description_));
   ES_CHECK(open_images());
   if (vault_.is_locked()) {
-    passage_ = Passage::kLocked;
+    membership_state_ = MembershipState::kLocked;
     log("this manager is locked; run `edgeswarm unlock`");
   } else {
     ES_CHECK(open_membership());
   }
-  ask_runtime_version();
+  query_runtime_version();
   return open_api();
 }
 
@@ -123,9 +127,9 @@ Status Daemon::open_images() {
   ES_TRY(images_, images::LocalImages::open(std::move(image_options)));
   for (const std::string& warning : images_->warnings()) warn(warning);
   distribution::ClusterLink& link = *this;
-  supply_ = std::make_unique<distribution::ImageSupply>(
+  image_distribution_ = std::make_unique<distribution::ImageDistribution>(
       loop_, poster(), link, *images_,
-      distribution::SupplyOptions{options_.registries, options_.share_bytes_per_second},
+      distribution::DistributionOptions{options_.registries, options_.share_bytes_per_second},
       [this](const std::string& line) { log(line); });
   return {};
 }
@@ -133,8 +137,8 @@ Status Daemon::open_images() {
 Status Daemon::send(NodeId to, const driver::Envelope& envelope, const SocketAddress& address) {
   if (!member_) return unavailable("this node is not in a cluster");
   if (to != member_->node().membership().node)
-    return member_->driver().send_aside(to, envelope, address);
-  mailbox_->post([this, to, envelope] { supply_->exchange().receive(to, envelope); });
+    return member_->driver().send_out_of_band(to, envelope, address);
+  mailbox_->post([this, to, envelope] { image_distribution_->exchange().receive(to, envelope); });
   return {};
 }
 
@@ -171,8 +175,8 @@ Status Daemon::resume(const ports::Loaded& loaded) {
         identity.error().code,
         "this node is in a cluster, but its identity cannot be used: " + identity.error().message};
   } else {
-    // No cluster needs anything of this node.
-    runtime_->update_network({}, {}, wire::FactScope::kComplete);
+    // This node is in no cluster, so remove its networks and containers.
+    runtime_->update_network({}, {}, wire::NetworkStateScope::kComplete);
     end_containers(containers);
   }
   return {};
@@ -191,7 +195,7 @@ Status Daemon::make_directories() {
 
 void Daemon::describe() {
   hardware_ = board::make_board();
-  board_ = hardware_->facts();
+  board_ = hardware_->host_info();
   read_board();
   description_.hostname = options_.hostname.empty() ? machine_name() : options_.hostname;
   description_.platform = board_.platform;
@@ -208,15 +212,15 @@ void Daemon::describe() {
   description_.resources.generic = options_.generic_resources;
   // Without any cgroups, the runtime gives a more detailed warning.
   if (!board_.memory_controller && cgroup::detect().layout != cgroup::Layout::kNone)
-    warn(board::memory_trouble(board_));
+    warn(board::memory_condition(board_));
 }
 
 BoardReadings Daemon::read_board() {
   const BoardReadings readings = hardware_->read();
   const BoardDescription before = std::exchange(description_.board, hardware_->description());
-  for (const auto trouble : board::kTroubles) {
-    const std::string sentence = trouble(description_.board);
-    if (!sentence.empty() && sentence != trouble(before)) log(sentence);
+  for (const auto check : board::kHealthConditions) {
+    const std::string message = check(description_.board);
+    if (!message.empty() && message != check(before)) log(message);
   }
   return readings;
 }
@@ -228,7 +232,7 @@ void Daemon::describe_networks() {
   description_.ipv6_networks = support.ipv6.ok();
   description_.connected_ranges = connected_ranges();
   description_.own_addresses = own_addresses();
-  if (std::string trouble = support.trouble(); !trouble.empty()) warn(std::move(trouble));
+  if (std::string warning = support.warning(); !warning.empty()) warn(std::move(warning));
 }
 
 // A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such
@@ -247,22 +251,22 @@ std::string Daemon::use_tunnel_key(crypto::Secret key) {
 // If the board has been in use, waits until its disk is readable and writable. The disk may recover
 // by itself, and there may be no one to restart the daemon.
 Result<ports::Loaded> Daemon::load_store() {
-  for (std::string told;;) {
+  for (std::string logged;;) {
     Status opened = open_store();
     auto loaded = opened.ok() ? store_->load() : Result<ports::Loaded>(opened.error());
-    if (loaded.ok() || loaded.error().code != Errc::kIo || !store::was_made(options_.store_dir()))
+    if (loaded.ok() || loaded.error().code != Errc::kIo || !store::was_created(options_.store_dir()))
       return loaded;
-    if (is_locked()) return loaded;  // a user waits for the answer
-    if (std::exchange(told, loaded.error().message) != loaded.error().message) {
-      log(told + "; retrying every " + std::to_string(kDiskRetry.ms() / 1'000) + " s");
+    if (is_locked()) return loaded;  // a user waits for the result
+    if (std::exchange(logged, loaded.error().message) != loaded.error().message) {
+      log(logged + "; retrying every " + std::to_string(kDiskRetryInterval.ms() / 1'000) + " s");
     }
-    os::notify_systemd("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + cli::one_line(told));
-    loop_.run_until(loop_.now() + kDiskRetry, [] { return false; });
+    os::notify_systemd("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + cli::one_line(logged));
+    loop_.run_until(loop_.now() + kDiskRetryInterval, [] { return false; });
   }
 }
 
 Status Daemon::open_store() {
-  const bool was_made = store::was_made(options_.store_dir());
+  const bool was_made = store::was_created(options_.store_dir());
   // Otherwise, a board that has lost its store would look like one that never joined, and would end
   // its tasks.
   if (!was_made && crypto::NodeIdentity::exists(options_.data_dir)) {
@@ -287,19 +291,19 @@ Status Daemon::open_runtime() {
   runtime::RuntimeOptions runtime_options;
   runtime_options.run_directory = options_.run_dir;
   runtime_options.volumes_directory = options_.data_dir + "/volumes";
-  runtime_options.engine = options_.runtime;
+  runtime_options.oci_runtime = options_.runtime;
   runtime_options.shim = shim_;
   runtime_options.has_ipv6 = description_.ipv6_networks;
   runtime_options.cpu_count = board_.cpu_count;
   runtime_options.daemon_memory_bytes = kOwnMemoryBytes;
-  runtime_options.log = [this](std::string_view sentence) { log(std::string(sentence)); };
-  runtime_options.warn = [this](std::string_view sentence) { warn(std::string(sentence)); };
+  runtime_options.log = [this](std::string_view message) { log(std::string(message)); };
+  runtime_options.warn = [this](std::string_view message) { warn(std::string(message)); };
   ES_TRY(runtime_, runtime::ContainerRuntime::open(loop_, std::move(runtime_options)));
   runtime_->set_listener([this](TaskId task, ports::ContainerEvent event) {
     if (orphans_.contains(task)) {
       if (std::holds_alternative<ports::ContainerStarted>(event)) return;
-      clear_away(task);
-      if (orphans_.empty() && passage_ == Passage::kClears) settle_outside();
+      remove_container(task);
+      if (orphans_.empty() && membership_state_ == MembershipState::kCleaningUp) finish_leave();
     } else if (member_ && !member_->node().has_left()) {
       member_->driver().container_event(task, std::move(event));
     }
@@ -311,24 +315,24 @@ Status Daemon::open_runtime() {
 
 // Runs the program on a thread of its own: with a slow SD card, this takes longer than the loop may
 // block.
-void Daemon::ask_runtime_version() {
-  asks_version_ = std::thread([this, post = poster(), path = options_.runtime] {
-    const auto engine = runtime::find_engine(path);
-    const std::string version = engine.ok() ? runtime::ask_version(*engine) : std::string();
+void Daemon::query_runtime_version() {
+  version_thread_ = std::thread([this, post = poster(), path = options_.runtime] {
+    const auto engine = runtime::find_oci_runtime(path);
+    const std::string version = engine.ok() ? runtime::query_version(*engine) : std::string();
     post([this, version] { runtime_version_ = version; });
   });
 }
 
 std::string Daemon::runtime_name() const {
   if (!runtime_) return {};
-  return std::string(runtime_->engine_name()) + (runtime_version_.empty() ? "" : " ") +
+  return std::string(runtime_->oci_runtime_name()) + (runtime_version_.empty() ? "" : " ") +
          runtime_version_;
 }
 
 Status Daemon::open_api() {
   control_ = std::make_unique<Control>(*this);
-  local_ =
-      std::make_unique<container_api::Local>(poster(), images_->store(), [this] { return runtime_.get(); });
+  container_context_ =
+      std::make_unique<container_api::Context>(poster(), images_->store(), [this] { return runtime_.get(); });
   api_ = std::make_unique<api::DockerApi>(*control_, container_api::routes());
   http::ServerOptions server_options;
   server_options.path = cli::socket_in(options_.run_dir);
@@ -343,13 +347,13 @@ const api::ClusterControl& Daemon::control() const { return *control_; }
 void Daemon::stop(std::function<void()> done) {
   kill_orphans();  // the daemon cannot wait for the end of their grace period
   server_->close();
-  stopping_ = std::make_unique<loop::Timer>(loop_, [this, done = std::move(done)] {
+  stop_timer_ = std::make_unique<loop::Timer>(loop_, [this, done = std::move(done)] {
     if (server_->is_closed())
       done();
     else
-      stopping_->after(milliseconds(5));
+      stop_timer_->after(milliseconds(5));
   });
-  stopping_->after(milliseconds(0));
+  stop_timer_->after(milliseconds(0));
 }
 
 std::function<void(std::function<void()>)> Daemon::poster() {
@@ -362,10 +366,10 @@ void Daemon::log(const std::string& line) const {
 }
 
 // The runtime repeats its warnings each time it is opened.
-void Daemon::warn(std::string sentence) {
-  log(sentence);
-  if (std::find(warnings_.begin(), warnings_.end(), sentence) == warnings_.end())
-    warnings_.push_back(std::move(sentence));
+void Daemon::warn(std::string message) {
+  log(message);
+  if (std::find(warnings_.begin(), warnings_.end(), message) == warnings_.end())
+    warnings_.push_back(std::move(message));
 }
 
 }  // namespace es::daemon

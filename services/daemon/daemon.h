@@ -19,7 +19,7 @@
 #include "platform/linux/store/sqlite_store.h"
 #include "services/api/docker_api.h"
 #include "services/cli/settings/settings.h"
-#include "services/daemon/farewell.h"
+#include "services/daemon/join_rollback.h"
 #include "services/daemon/joiner.h"
 #include "services/daemon/member.h"
 #include "services/http/server.h"
@@ -48,29 +48,31 @@ class Daemon final : private distribution::ClusterLink {
   void leave(bool force, api::Done<void> done);
   // Errors: kConflict if it is not locked, kInvalid for a wrong key, kIo, kCorrupt.
   Status unlock(std::string_view key);
-  bool is_locked() const { return passage_ == Passage::kLocked; }
+  bool is_locked() const { return membership_state_ == MembershipState::kLocked; }
 
   // Null unless this node is a member.
   Member* member() { return member_.get(); }
   const Member* member() const { return member_.get(); }
   // True while an init or a join is in progress.
-  bool is_joining() const { return passage_ == Passage::kBegins; }
-  const std::string& trouble() const { return trouble_; }
-  // Why this node cannot enter the cluster of its settings yet; empty once it has entered one.
-  const std::string& waiting() const { return waiting_; }
-  void explain_waiting(std::string why) { waiting_ = std::move(why); }
+  bool is_joining() const { return membership_state_ == MembershipState::kEntering; }
+  // Returns why the last membership ended; empty if the operator ended it.
+  const std::string& membership_error() const { return membership_error_; }
+  // Returns why this node cannot enter the cluster of its settings yet; empty once it has entered
+  // one.
+  const std::string& enrollment_status() const { return enrollment_status_; }
+  void set_enrollment_status(std::string why) { enrollment_status_ = std::move(why); }
   const api::ClusterControl& control() const;
 
   loop::Loop& loop() { return loop_; }
   const cli::Settings& options() const { return options_; }
-  const ports::BoardFacts& board() const { return board_; }
+  const ports::HostInfo& board() const { return board_; }
   // Reads the board's sensors, and adds undervoltage and throttling to the description.
   BoardReadings read_board();
   const NodeDescription& description() const { return description_; }
   const std::vector<std::string>& warnings() const { return warnings_; }
   images::LocalImages& images() { return *images_; }
-  distribution::ImageSupply& supply() { return *supply_; }
-  container_api::Local& local() { return *local_; }
+  distribution::ImageDistribution& image_distribution() { return *image_distribution_; }
+  container_api::Context& container_context() { return *container_context_; }
   store::StoreCounters store_counters() const {
     return store_ ? store_->counters() : store::StoreCounters{};
   }
@@ -80,20 +82,20 @@ class Daemon final : private distribution::ClusterLink {
   const dataplane::TaskNetwork* network() const { return runtime_ ? &runtime_->network() : nullptr; }
   ports::Volumes* volumes() { return runtime_ ? &runtime_->volumes() : nullptr; }
 
-  api::Watchers<api::News>& watchers() { return watchers_; }
+  api::Watchers<api::Notification>& watchers() { return watchers_; }
 
   void log(const std::string& line) const;
 
  private:
-  // The transition from one cluster to the next. Only a settled node can start an init or a join.
-  enum class Passage : uint8_t {
-    kSettled,  // a member of a cluster, or of none
-    kBegins,   // an init or a join is in progress
-    kLeaves,   // it has left; its last messages are being sent
-    kClears,   // in no cluster; containers of the last one are stopping
+  // An init or a join can start only in state kStable.
+  enum class MembershipState : uint8_t {
+    kStable,  // a member of a cluster, or of none
+    kEntering,   // an init or a join is in progress
+    kLeaving,   // it has left; its last messages are being sent
+    kCleaningUp,   // in no cluster; containers of the last one are stopping
     // The disk has a membership that this process could neither resume nor remove
-    kStranded,
-    kLocked,  // the disk is encrypted; containers run on, but nothing watches them
+    kFailed,
+    kLocked,  // the disk is encrypted; containers keep running unsupervised
   };
 
   Daemon(loop::Loop& loop, cli::Settings options, std::string_view shim);
@@ -101,45 +103,45 @@ class Daemon final : private distribution::ClusterLink {
   Status open();
   Status open_images();
   Status open_membership();
-  void follow_lock();
-  std::optional<std::string> wanted_lock() const;
+  void reconcile_lock();
+  std::optional<std::string> desired_lock() const;
   Status resume(const ports::Loaded& loaded);
   Status make_directories();
   Result<ports::Loaded> load_store();
   Status open_store();
   Status open_runtime();
-  void ask_runtime_version();
+  void query_runtime_version();
   Status open_api();
   void describe();
   void describe_networks();
   std::string use_tunnel_key(crypto::Secret key);
-  void warn(std::string sentence);
+  void warn(std::string message);
   std::function<void(std::function<void()>)> poster();
 
   // Returns the address that the operator gave to `init` or `join`, or else that of the daemon's
   // options.
-  SocketAddress listen_address(const SocketAddress& wish) const {
-    return wish.empty() ? options_.listen : wish;
+  SocketAddress listen_address(const SocketAddress& requested) const {
+    return requested.empty() ? options_.listen : requested;
   }
   Status begin_membership(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                           const std::vector<ports::AdoptedContainer>& containers);
-  void enter(crypto::NodeIdentity identity, ports::Batch first_facts, std::string_view unlock_key,
+  void enter(crypto::NodeIdentity identity, ports::Batch first_batch, std::string_view unlock_key,
              std::function<void(Status)> done);
   Status start_locked(std::string_view unlock_key);
   void finish_init(NodeId id, Instant deadline, const api::Done<NodeId>& done);
-  void enter_joined(Joined joined, uint64_t incarnation, api::Done<void> done);
+  void enter_joined(JoinResult joined, uint64_t incarnation, api::Done<void> done);
   void membership_ended(std::string reason);
   void end_membership(const std::string& reason);
   void end_containers(const std::vector<ports::AdoptedContainer>& containers);
-  void clear_away(TaskId task);
+  void remove_container(TaskId task);
   void kill_orphans();
-  void settle_outside();
+  void finish_leave();
   Status close_and_erase();
   Status erase_membership();
   void force_new_cluster(const api::InitOptions& options, api::Done<NodeId> done);
-  Status check_settled() const;
-  Error strand(Error why);
-  void watch_network();
+  Status check_stable() const;
+  Error enter_failed_state(Error why);
+  void start_host_polling();
 
   std::optional<NodeId> leader() const override {
     return member_ ? member_->node().leader() : std::nullopt;
@@ -157,12 +159,12 @@ class Daemon final : private distribution::ClusterLink {
   SocketAddress listen_;   // of this membership
   std::string_view shim_;  // lives as long as the program
   std::unique_ptr<ports::Board> hardware_;
-  ports::BoardFacts board_;
+  ports::HostInfo board_;
   NodeDescription description_;
   std::vector<std::string> warnings_;
-  std::string trouble_;  // why the last membership ended, unless the operator ended it
-  std::string waiting_;
-  Passage passage_ = Passage::kSettled;
+  std::string membership_error_;  // why the last membership ended, unless the operator ended it
+  std::string enrollment_status_;
+  MembershipState membership_state_ = MembershipState::kStable;
   std::vector<os::FileHandle> locks_;  // of the data directory and the run directory
 
   std::unique_ptr<loop::Mailbox> mailbox_;
@@ -171,24 +173,24 @@ class Daemon final : private distribution::ClusterLink {
   std::optional<crypto::Aead> aead_;
   std::unique_ptr<store::SqliteStore> store_;
   std::unique_ptr<images::LocalImages> images_;
-  std::unique_ptr<distribution::ImageSupply> supply_;
+  std::unique_ptr<distribution::ImageDistribution> image_distribution_;
   std::unique_ptr<runtime::ContainerRuntime> runtime_;
   std::string runtime_version_;
-  std::thread asks_version_;
+  std::thread version_thread_;
   // Running containers of a cluster that this node has left
   std::set<TaskId> orphans_;
   std::unique_ptr<Member> member_;
   std::unique_ptr<Joiner> joiner_;
-  std::unique_ptr<Farewell> farewell_;
-  loop::Timer lock_pause_{loop_, [this] { follow_lock(); }};
-  std::unique_ptr<loop::Timer> init_pause_;
-  std::unique_ptr<loop::Timer> address_watch_;
-  std::unique_ptr<loop::Timer> ending_;
-  std::unique_ptr<loop::Timer> stopping_;
+  std::unique_ptr<JoinRollback> join_rollback_;
+  loop::Timer lock_retry_timer_{loop_, [this] { reconcile_lock(); }};
+  std::unique_ptr<loop::Timer> init_timer_;
+  std::unique_ptr<loop::Timer> host_poll_timer_;
+  std::unique_ptr<loop::Timer> leave_timer_;
+  std::unique_ptr<loop::Timer> stop_timer_;
   api::Done<void> leave_done_;
-  api::Watchers<api::News> watchers_;
+  api::Watchers<api::Notification> watchers_;
 
-  std::unique_ptr<container_api::Local> local_;
+  std::unique_ptr<container_api::Context> container_context_;
   std::unique_ptr<Control> control_;
   std::unique_ptr<api::DockerApi> api_;
   std::unique_ptr<http::Server> server_;

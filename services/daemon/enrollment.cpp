@@ -11,17 +11,19 @@ namespace es::daemon {
 
 namespace {
 
-// The pause between two attempts doubles from the first value to the second.
-constexpr Duration kMinEnrollPause = seconds(1);
-constexpr Duration kMaxEnrollPause = seconds(15);
-// After any other error than a missing network or manager. A board that is admitted and then cannot
-// start takes a place in the cluster's limited list of removed nodes each time.
-constexpr Duration kEnrollPauseAfterError = hours(24);
+// The backoff between attempts doubles from the first value to the second, which is about how long
+// a board may take to notice that a manager has appeared.
+constexpr Duration kMinEnrollBackoff = seconds(1);
+constexpr Duration kMaxEnrollBackoff = seconds(15);
+// The limit after errors other than a missing network or manager. Long, because a board that is
+// admitted and then cannot start adds an entry to the cluster's limited list of removed nodes each
+// time.
+constexpr Duration kMaxEnrollErrorBackoff = hours(24);
 
 }  // namespace
 
 Enrollment::Enrollment(Daemon& daemon)
-    : daemon_(daemon), pause_(kMinEnrollPause), timer_(daemon.loop(), [this] { attempt(); }) {
+    : daemon_(daemon), backoff_(kMinEnrollBackoff), timer_(daemon.loop(), [this] { attempt(); }) {
   const cli::Settings& settings = daemon.options();
   if (settings.is_first_board || !settings.join_token.empty()) timer_.after({});
 }
@@ -29,31 +31,31 @@ Enrollment::Enrollment(Daemon& daemon)
 void Enrollment::attempt() {
   const cli::Settings& settings = daemon_.options();
   if (daemon_.member() != nullptr) return finish();
-  if (daemon_.is_locked() || daemon_.is_joining()) return timer_.after(kMaxEnrollPause);
+  if (daemon_.is_locked() || daemon_.is_joining()) return timer_.after(kMaxEnrollBackoff);
   if (!settings.is_first_board) {
     return daemon_.join({{}, settings.advertise_address, {}, settings.join_token},
-                        [this](const Status& joined) { attempted(joined); });
+                        [this](const Status& joined) { on_attempt_done(joined); });
   }
   // A cluster at the loopback address would stay there.
   if (settings.advertise_address.empty() && !transport::has_lan())
-    return attempted(unavailable("this board has no network address"));
+    return on_attempt_done(unavailable("this board has no network address"));
   daemon_.init({{}, settings.advertise_address, false, {}}, [this](const Result<NodeId>& created) {
-    attempted(created.ok() ? Status() : created.error());
+    on_attempt_done(created.ok() ? Status() : created.error());
   });
 }
 
-void Enrollment::attempted(const Status& outcome) {
+void Enrollment::on_attempt_done(const Status& outcome) {
   if (daemon_.member() != nullptr || outcome.ok()) return finish();
-  const std::string why = std::string("waiting to ") +
+  const std::string reason = std::string("waiting to ") +
                           (daemon_.options().is_first_board ? "create" : "join") +
                           " the cluster: " + outcome.error().message;
-  if (std::exchange(logged_, why) != why) daemon_.log(why);
-  daemon_.explain_waiting(why);
-  timer_.after(pause_);
+  if (std::exchange(logged_, reason) != reason) daemon_.log(reason);
+  daemon_.set_enrollment_status(reason);
+  timer_.after(backoff_);
   const Errc code = outcome.error().code;
-  const bool is_absent =
+  const bool is_transient =
       code == Errc::kTimeout || code == Errc::kUnavailable || code == Errc::kInvalid;
-  pause_ = std::min(pause_ * 2, is_absent ? kMaxEnrollPause : kEnrollPauseAfterError);
+  backoff_ = std::min(backoff_ * 2, is_transient ? kMaxEnrollBackoff : kMaxEnrollErrorBackoff);
 }
 
 // Also runs at a later start, if the power failed before the line was removed.
@@ -65,7 +67,7 @@ void Enrollment::finish() {
                        "restart the daemon");
   }
   const std::string key(settings.is_first_board ? cli::kFirstBoardKey : cli::kJoinTokenKey);
-  const Status removed = cli::strike_out(settings.config_file, key);
+  const Status removed = cli::erase_setting(settings.config_file, key);
   daemon_.log(removed.ok() ? "removed " + key + " from " + settings.config_file
                            : removed.error().message + "; remove the " + key + " line by hand");
 }
@@ -73,9 +75,9 @@ void Enrollment::finish() {
 bool Enrollment::is_in_wanted_cluster() const {
   const auto token = identity::JoinToken::parse(daemon_.options().join_token);
   if (!token.ok() || daemon_.member() == nullptr) return true;
-  return std::ranges::any_of(daemon_.member()->identity().authorities_in_der(),
-                             [&](const std::string& authority) {
-                               return crypto::view(crypto::sha256(authority)) == token->ca_digest;
+  return std::ranges::any_of(daemon_.member()->identity().ca_certificates_der(),
+                             [&](const std::string& ca) {
+                               return crypto::view(crypto::sha256(ca)) == token->ca_digest;
                              });
 }
 

@@ -1,7 +1,8 @@
 #pragma once
 // Enrollment: brings a new board into a cluster without an operator, as edgeswarm.conf says. It
 // tries until it succeeds, because the network or the managers may come days later. Then it removes
-// the line from the file, so that the card holds no token, and a board that leaves stays outside.
+// the line from the file, so that the card holds no token, and a board that leaves does not join
+// again.
 
 #include <string>
 
@@ -20,12 +21,12 @@ class Enrollment {
 
  private:
   void attempt();
-  void attempted(const Status& outcome);
+  void on_attempt_done(const Status& outcome);
   void finish();
   bool is_in_wanted_cluster() const;
 
   Daemon& daemon_;
-  Duration pause_;
+  Duration backoff_;
   std::string logged_;  // the last reason to wait
   loop::Timer timer_;
 };

@@ -17,11 +17,11 @@ ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
   before.lost.reset();
   before.snapshot = batch.snapshot;
   before.hard_state = *batch.hard_state;
-  for (const auto& [name, value] : batch.facts) {
+  for (const auto& [name, value] : batch.records) {
     if (value)
-      before.facts[name] = *value;
+      before.records[name] = *value;
     else
-      before.facts.erase(name);
+      before.records.erase(name);
   }
   return before;
 }
@@ -29,8 +29,8 @@ ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
 // A user may repeat the flags with which the cluster was created.
 bool changes_settings(const api::InitOptions& options, const Cluster& cluster,
                       const wire::Membership& self) {
-  const auto differ = []<class T>(const T& wish, const T& present, auto... fields) {
-    return ((wish.*fields != T().*fields && wish.*fields != present.*fields) || ...);
+  const auto differ = []<class T>(const T& requested, const T& current, auto... fields) {
+    return ((requested.*fields != T().*fields && requested.*fields != current.*fields) || ...);
   };
   using S = ClusterSpec;
   using N = NetworkPlan;
@@ -59,25 +59,25 @@ void Daemon::force_new_cluster(const api::InitOptions& options, api::Done<NodeId
   }
   SocketAddress address;
   if (!options.advertise_address.empty()) {
-    auto wished = advertised_address(options.advertise_address, listen_);
-    if (!wished.ok()) return done(wished.error());
-    address = std::move(*wished);
+    auto requested = advertised_address(options.advertise_address, listen_);
+    if (!requested.ok()) return done(requested.error());
+    address = std::move(*requested);
   }
   const NodeId self = member_->node().membership().node;
-  passage_ = Passage::kBegins;
+  membership_state_ = MembershipState::kEntering;
   member_.reset();
   store_.reset();  // writes the queued batches first
   Status opened = open_store();
   Result<ports::Loaded> loaded =
       opened.ok() ? store_->load() : Result<ports::Loaded>(opened.error());
   // The disk has the cluster's state, perhaps its last copy, so do not replace it.
-  if (!loaded.ok()) return done(strand(loaded.error()));
+  if (!loaded.ok()) return done(enter_failed_state(loaded.error()));
   auto batch = node::LocalNode::forced_new_cluster(*loaded, address, os::wall_now());
   if (!batch.ok()) {
     if (const Status resumed = resume(*loaded); !resumed.ok())
-      strand(resumed.error());
+      enter_failed_state(resumed.error());
     else
-      passage_ = Passage::kSettled;
+      membership_state_ = MembershipState::kStable;
     return done(batch.error());
   }
   if (loaded->lost) {
@@ -88,8 +88,8 @@ void Daemon::force_new_cluster(const api::InitOptions& options, api::Done<NodeId
   store_->write(std::move(*batch),
                 [this, self, after = std::move(after), done = std::move(done)](Status status) {
                   if (status.ok()) status = resume(after);
-                  if (!status.ok()) return done(strand(status.error()));
-                  passage_ = Passage::kSettled;
+                  if (!status.ok()) return done(enter_failed_state(status.error()));
+                  membership_state_ = MembershipState::kStable;
                   log("forced a new cluster; this node is now its only manager");
                   done(self);
                 });

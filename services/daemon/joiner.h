@@ -1,7 +1,7 @@
 #pragma once
 // Joiner: joins a board to a cluster with only a join token. It tries the managers named on the
-// command line, then those of the token, then managers that answer on the LAN. It trusts a manager
-// only if the digest of the cluster's authority matches.
+// command line, then those of the token, then managers that it discovers on the LAN. It trusts a
+// manager only if the digest of the cluster's CA certificate matches.
 
 #include <functional>
 #include <memory>
@@ -11,19 +11,20 @@
 #include <vector>
 
 #include "core/identity/join_token.h"
-#include "core/node/desk.h"
+#include "core/node/request_forwarder.h"
 #include "core/wire/join.h"
 #include "platform/linux/crypto/node_identity.h"
 #include "platform/linux/transport/discovery.h"
-#include "platform/linux/transport/newcomer_call.h"
+#include "platform/linux/transport/join_call.h"
 
 namespace es::daemon {
 
-// How long to wait for one manager. A manager always answers, if only to report that its leader did
-// not. If the joiner asked another one before that, the cluster could add this board twice.
-constexpr Duration kCallPatience = node::kAnswerPatience + seconds(5);
+// How long to wait for one manager. Must exceed the timeout after which a manager replies without
+// its leader: if the joiner tried another manager before that, the cluster could add this board
+// twice.
+constexpr Duration kJoinRequestTimeout = node::kRequestTimeout + seconds(5);
 
-struct Joined {
+struct JoinResult {
   wire::Membership membership;
   crypto::NodeIdentity identity;
   std::string unlock_key = {};  // as in JoinReply
@@ -31,35 +32,37 @@ struct Joined {
 
 class Joiner {
  public:
-  using Done = std::function<void(Result<Joined>)>;
+  using Done = std::function<void(Result<JoinResult>)>;
 
-  // `done` is called once, in a later turn of the loop. It may destroy this object.
+  // `done` is called once, in a later turn of the loop. It may destroy this object. Its errors:
+  // kTimeout (no manager was reached), kUnauthorized (refused, or the wrong CA), and those for an
+  // invalid certificate.
   Joiner(loop::Loop& loop, identity::JoinToken token, std::vector<SocketAddress> managers,
          wire::JoinRequest request, Done done);
 
  private:
-  void ask_next();
-  void search();
-  void answered(const SocketAddress& manager, Result<std::string> answer);
-  // Records why this manager could not answer, and asks the next one.
-  void failed(const SocketAddress& manager, const std::string& reason);
-  void welcome(const wire::JoinReply& reply);
-  void give_up();
-  void finish(Result<Joined> outcome);
+  void try_next_manager();
+  void start_discovery();
+  void on_reply(const SocketAddress& manager, Result<std::string> bytes);
+  // Records why this manager failed, and tries the next one.
+  void on_failure(const SocketAddress& manager, const std::string& reason);
+  void accept_reply(const wire::JoinReply& reply);
+  void fail_unreachable();
+  void finish(Result<JoinResult> outcome);
 
   loop::Loop& loop_;
   identity::JoinToken token_;
-  crypto::Digest authority_;
+  crypto::Digest ca_digest_;
   crypto::PrivateKey key_;
   wire::JoinRequest request_;
   Done done_;
-  std::vector<SocketAddress> to_ask_;
-  std::set<SocketAddress> asked_;
-  std::vector<std::string> tried_;  // address and outcome, for the error message
-  std::unique_ptr<transport::NewcomerCall> call_;
+  std::vector<SocketAddress> candidates_;
+  std::set<SocketAddress> contacted_;
+  std::vector<std::string> failures_;  // address and outcome, for the error message
+  std::unique_ptr<transport::JoinCall> call_;
   std::unique_ptr<transport::DiscoveryFinder> finder_;
-  bool searched_ = false;
-  loop::Timer next_;
+  bool has_started_discovery_ = false;
+  loop::Timer next_timer_;
 };
 
 }  // namespace es::daemon

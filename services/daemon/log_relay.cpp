@@ -8,13 +8,14 @@ namespace es::daemon {
 
 namespace {
 
-// The shim splits longer lines (docs/formats/shim.md).
-constexpr size_t kLongestRecordBytes = 4096;
-constexpr uint64_t kMaxPieceBytes = 64 << 10;
+// Must not be below the length at which the shim splits lines (docs/formats/shim.md).
+constexpr size_t kMaxRecordBytes = 4096;
+// Bytes of log files per batch. Limits how long one batch occupies the loop and the connection.
+constexpr uint64_t kMaxChunkBytes = 64 << 10;
 
-bool is_sound(const wire::LogBatch& batch) {
+bool is_valid(const wire::LogBatch& batch) {
   return std::all_of(batch.records.begin(), batch.records.end(), [](const wire::LogRecord& record) {
-    return record.text.size() <= kLongestRecordBytes;
+    return record.text.size() <= kMaxRecordBytes;
   });
 }
 
@@ -26,7 +27,7 @@ LogRelay::LogRelay(Ports ports)
     : ports_(std::move(ports)),
       last_stream_(static_cast<uint64_t>(ports_.loop.now().ns)),
       timer_(ports_.loop, [this] { feed_all(); }),
-      pulse_timer_(ports_.loop, [this] { pulse(); }) {}
+      keepalive_timer_(ports_.loop, [this] { on_keepalive_timer(); }) {}
 
 LogRelay::~LogRelay() {
   for (const auto& [stream, sink] : std::exchange(sinks_, {}))
@@ -36,11 +37,11 @@ LogRelay::~LogRelay() {
 uint64_t LogRelay::open(NodeId node, const wire::LogRequest& request, OnBatch on_batch) {
   const uint64_t stream = ++last_stream_;
   sinks_.emplace(stream, Sink{node, std::move(on_batch)});
-  expect_pulses();
-  if (silent_.contains(node))
-    lose([&](const Sink& sink) { return sink.from == node; });
+  arm_keepalive_timer();
+  if (lost_nodes_.contains(node))
+    fail_sinks([&](const Sink& sink) { return sink.from == node; });
   else
-    deliver(node, driver::Envelope{wire::LogAsk{stream, request}});
+    deliver(node, driver::Envelope{wire::LogSubscribe{stream, request}});
   return stream;
 }
 
@@ -76,16 +77,16 @@ void LogRelay::deliver(NodeId to, driver::Envelope envelope) {
   if (!try_deliver(to, std::move(envelope)).ok()) peer_lost(to);
 }
 
-void LogRelay::receive(NodeId from, const wire::LogAsk& ask) {
+void LogRelay::receive(NodeId from, const wire::LogSubscribe& ask) {
   if (sources_.size() >= kMaxLogStreams) {
-    deliver(from, driver::Envelope{wire::LogPiece{
+    deliver(from, driver::Envelope{wire::LogChunk{
                       ask.stream, {{}, true, "the node is already sending too many logs"}}});
     return;
   }
   Source source{ask.request, runtime::LogReader(ports_.directory(ask.request.task))};
   const auto offset = first_offset(ask.request, source.reader);
   if (!offset.ok()) {
-    deliver(from, driver::Envelope{wire::LogPiece{ask.stream, {{}, true, offset.error().message}}});
+    deliver(from, driver::Envelope{wire::LogChunk{ask.stream, {{}, true, offset.error().message}}});
     return;
   }
   source.offset = *offset;
@@ -93,7 +94,7 @@ void LogRelay::receive(NodeId from, const wire::LogAsk& ask) {
   // written.
   if (!ask.request.follow) source.end = source.reader.tail(0).value_or(UINT64_MAX);
   sources_.insert_or_assign({from, ask.stream}, std::move(source));
-  expect_pulses();
+  arm_keepalive_timer();
   timer_.after(milliseconds(0));
 }
 
@@ -122,44 +123,44 @@ void LogRelay::receive(NodeId from, const wire::LogStop& stop) {
   sources_.erase({from, stop.stream});
 }
 
-void LogRelay::receive(NodeId from, const wire::LogPiece& piece) {
-  const auto found = sinks_.find(piece.stream);
+void LogRelay::receive(NodeId from, const wire::LogChunk& chunk) {
+  const auto found = sinks_.find(chunk.stream);
   if (found == sinks_.end() || found->second.from != from) {
     // The reader gave up the stream while the node was silent, or its LogStop was lost. Without
     // another LogStop, the node would keep the stream forever.
-    const bool goes_on = from != ports_.self && !piece.batch.end;
-    if (goes_on)
-      static_cast<void>(try_deliver(from, driver::Envelope{wire::LogStop{piece.stream}}).ok());
+    const bool is_active = from != ports_.self && !chunk.batch.end;
+    if (is_active)
+      static_cast<void>(try_deliver(from, driver::Envelope{wire::LogStop{chunk.stream}}).ok());
     return;
   }
-  found->second.missed_pulses = 0;
-  if (piece.batch.records.empty() && !piece.batch.end) return;
+  found->second.missed_keepalives = 0;
+  if (chunk.batch.records.empty() && !chunk.batch.end) return;
   // Do not trust data from other nodes. A batch that was not requested, or that no task can have
   // written, ends this stream, but no other.
-  if (!is_sound(piece.batch) || (found->second.owes_credit && !piece.batch.end)) {
+  if (!is_valid(chunk.batch) || (found->second.owes_credit && !chunk.batch.end)) {
     const OnBatch on_batch = found->second.on_batch;
     sinks_.erase(found);
-    deliver(from, driver::Envelope{wire::LogStop{piece.stream}});
+    deliver(from, driver::Envelope{wire::LogStop{chunk.stream}});
     return on_batch({{}, true, "the task's node sent invalid log data"});
   }
   const OnBatch on_batch = found->second.on_batch;  // the call may close the stream
-  if (piece.batch.end) sinks_.erase(found);
-  on_batch(piece.batch);
+  if (chunk.batch.end) sinks_.erase(found);
+  on_batch(chunk.batch);
   // Request more only after passing on this batch: if the request cannot be sent, the stream ends.
-  const auto open = sinks_.find(piece.stream);
+  const auto open = sinks_.find(chunk.stream);
   if (open == sinks_.end()) return;
   if (open->second.paused)
     open->second.owes_credit = true;
   else
-    deliver(from, driver::Envelope{wire::LogCredit{piece.stream}});
+    deliver(from, driver::Envelope{wire::LogCredit{chunk.stream}});
 }
 
 void LogRelay::peer_lost(NodeId node) {
   std::erase_if(sources_, [&](const auto& one) { return one.first.first == node; });
-  lose([&](const Sink& sink) { return sink.from == node; });
+  fail_sinks([&](const Sink& sink) { return sink.from == node; });
 }
 
-void LogRelay::lose(const std::function<bool(const Sink&)>& is_lost) {
+void LogRelay::fail_sinks(const std::function<bool(const Sink&)>& is_lost) {
   std::vector<OnBatch> cut_off;
   std::erase_if(sinks_, [&](const auto& one) {
     if (!is_lost(one.second)) return false;
@@ -169,23 +170,23 @@ void LogRelay::lose(const std::function<bool(const Sink&)>& is_lost) {
   for (const OnBatch& on_batch : cut_off) on_batch({{}, true, "cannot reach the task's node"});
 }
 
-void LogRelay::expect_pulses() {
-  if (!pulse_timer_.armed()) pulse_timer_.after(ports_.pulse_interval);
+void LogRelay::arm_keepalive_timer() {
+  if (!keepalive_timer_.armed()) keepalive_timer_.after(ports_.keepalive_interval);
 }
 
-void LogRelay::pulse() {
+void LogRelay::on_keepalive_timer() {
   for (const auto& [key, source] : sources_) {
-    // Ignore errors: either earlier pieces are still in the queue, or the end of the link will be
+    // Ignore errors: either earlier chunks are still in the queue, or the end of the link will be
     // reported.
     static_cast<void>(
-        try_deliver(key.first, driver::Envelope{wire::LogPiece{key.second, {}}}).ok());
+        try_deliver(key.first, driver::Envelope{wire::LogChunk{key.second, {}}}).ok());
   }
   for (auto& [stream, sink] : sinks_) {
-    if (++sink.missed_pulses > kMaxMissedPulses) silent_.insert(sink.from);
+    if (++sink.missed_keepalives > kMaxMissedKeepalives) lost_nodes_.insert(sink.from);
   }
-  lose([this](const Sink& sink) { return silent_.contains(sink.from); });
-  silent_.clear();
-  if (!sources_.empty() || !sinks_.empty()) expect_pulses();
+  fail_sinks([this](const Sink& sink) { return lost_nodes_.contains(sink.from); });
+  lost_nodes_.clear();
+  if (!sources_.empty() || !sinks_.empty()) arm_keepalive_timer();
 }
 
 void LogRelay::feed_all() {
@@ -214,7 +215,7 @@ bool LogRelay::feed(const SourceKey& key, Source& source) {
   source.credit = false;
   const bool end = batch.end;
   const Status sent =
-      try_deliver(key.first, driver::Envelope{wire::LogPiece{key.second, std::move(batch)}});
+      try_deliver(key.first, driver::Envelope{wire::LogChunk{key.second, std::move(batch)}});
   if (sent.ok()) return !end;
   if (sent.error().code != Errc::kLimit) {
     peer_lost(key.first);
@@ -229,12 +230,12 @@ bool LogRelay::feed(const SourceKey& key, Source& source) {
 // Reads until it finds requested lines, or the end of the log.
 Result<wire::LogBatch> LogRelay::next_batch(Source& source) const {
   wire::LogBatch batch;
-  const uint64_t wished =
-      source.request.piece_bytes == 0 ? kMaxPieceBytes : source.request.piece_bytes;
-  const auto piece_bytes = static_cast<size_t>(
-      std::clamp<uint64_t>(wished, runtime::LogReader::kMinReadBytes, kMaxPieceBytes));
+  const uint64_t requested_bytes =
+      source.request.chunk_bytes == 0 ? kMaxChunkBytes : source.request.chunk_bytes;
+  const auto chunk_bytes = static_cast<size_t>(
+      std::clamp<uint64_t>(requested_bytes, runtime::LogReader::kMinReadBytes, kMaxChunkBytes));
   while (batch.records.empty() && !batch.end) {
-    ES_TRY(runtime::LogReader::Batch read, source.reader.read(source.offset, piece_bytes));
+    ES_TRY(runtime::LogReader::Batch read, source.reader.read(source.offset, chunk_bytes));
     if (read.lines.empty()) break;
     source.offset = read.next_offset;
     for (runtime::LogLine& line : read.lines) {

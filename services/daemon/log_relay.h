@@ -18,12 +18,15 @@
 
 namespace es::daemon {
 
-// Streams that this node sends at a time.
+// Streams that this node sends at a time; further requests get an error. Limits the memory for
+// chunks in flight, as each stream may have one.
 constexpr size_t kMaxLogStreams = 64;
-// How often to check the files of a followed task for new output.
+// How often to check the files of a followed task for new output: the longest delay of a line, at
+// five wake-ups per second.
 constexpr Duration kFollowInterval = milliseconds(200);
-// If more pulses than this are missed, the source is lost.
-constexpr int kMaxMissedPulses = 3;
+// If more keepalives than this are missed in a row, the source is lost. Must be at least 2, because
+// the timers of the two nodes are not aligned.
+constexpr int kMaxMissedKeepalives = 3;
 
 class LogRelay {
  public:
@@ -33,9 +36,9 @@ class LogRelay {
     std::function<std::string(TaskId)> directory;  // of a task's output on this node
     std::function<bool(TaskId)> has_ended;         // no more output will be written
     std::function<Status(NodeId, const driver::Envelope&)> send;
-    // How often a source sends an empty piece. This shows that the node of a quiet task is alive,
-    // and keeps the connection in use.
-    Duration pulse_interval = seconds(10);
+    // How often a source sends an empty chunk. This shows that the node of a quiet task is alive,
+    // and must stay below the time after which PeerLinks closes an idle connection.
+    Duration keepalive_interval = seconds(10);
   };
   using OnBatch = std::function<void(wire::LogBatch)>;
 
@@ -48,10 +51,10 @@ class LogRelay {
   void pause(uint64_t stream, bool paused);
   void close(uint64_t stream);
 
-  void receive(NodeId from, const wire::LogAsk& ask);
+  void receive(NodeId from, const wire::LogSubscribe& ask);
   void receive(NodeId from, const wire::LogCredit& credit);
   void receive(NodeId from, const wire::LogStop& stop);
-  void receive(NodeId from, const wire::LogPiece& piece);
+  void receive(NodeId from, const wire::LogChunk& chunk);
   void peer_lost(NodeId node);
 
  private:
@@ -70,7 +73,7 @@ class LogRelay {
     OnBatch on_batch;
     bool paused = false;
     bool owes_credit = false;
-    int missed_pulses = 0;
+    int missed_keepalives = 0;
   };
 
   Result<uint64_t> first_offset(const wire::LogRequest& request,
@@ -79,9 +82,9 @@ class LogRelay {
   bool feed(const SourceKey& key, Source& source);
   Result<wire::LogBatch> next_batch(Source& source) const;
   void feed_all();
-  void expect_pulses();
-  void pulse();
-  void lose(const std::function<bool(const Sink&)>& is_lost);
+  void arm_keepalive_timer();
+  void on_keepalive_timer();
+  void fail_sinks(const std::function<bool(const Sink&)>& is_lost);
   // Errors: those of Ports::send.
   Status try_deliver(NodeId to, driver::Envelope envelope);
   void deliver(NodeId to, driver::Envelope envelope);
@@ -89,10 +92,10 @@ class LogRelay {
   Ports ports_;
   std::map<SourceKey, Source> sources_;
   std::map<uint64_t, Sink> sinks_;
-  std::set<NodeId> silent_;  // nodes that were just found lost: new streams from them end at once
+  std::set<NodeId> lost_nodes_;  // just timed out: new streams from them end at once
   uint64_t last_stream_;
   loop::Timer timer_;
-  loop::Timer pulse_timer_;
+  loop::Timer keepalive_timer_;
 };
 
 }  // namespace es::daemon

@@ -26,7 +26,7 @@ Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity id
           [this](const crypto::NodeIdentity& renewed) {
             return ports_.vault.save_identity(renewed);
           },
-          ports_.post, [this](const crypto::NodeIdentity& renewed) { return use(renewed); }),
+          ports_.post, [this](const crypto::NodeIdentity& renewed) { return use_identity(renewed); }),
       logs_({ports_.loop, signer_.identity().self().node, ports_.log_directory,
              [this](TaskId task) {
                const auto& tasks = node().agent().tasks();
@@ -34,23 +34,23 @@ Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity id
                return found == tasks.end() || is_terminal(found->second.status.state);
              },
              [this](NodeId to, const driver::Envelope& envelope) {
-               return driver_->send_aside(to, envelope);
+               return driver_->send_out_of_band(to, envelope);
              }}) {}
 
 Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
   options_.node.seed = crypto::OsRandom().next();
   describe(signer_.identity());
-  const driver::Ports through{transport_,    ports_.store,   clock_, signer_,
-                              ports_.images, ports_.runtime, *this,  &ports_.supply};
-  ES_TRY(driver_, driver::Driver::start(through, options_.node, loaded, containers));
+  const driver::Ports driver_ports{transport_,    ports_.store,   clock_, signer_,
+                              ports_.images, ports_.runtime, *this,  &ports_.image_distribution};
+  ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
                            node().membership().gossip_keys));
   driver_->begin();
   return {};
 }
 
-Status Member::use(const crypto::NodeIdentity& renewed) {
+Status Member::use_identity(const crypto::NodeIdentity& renewed) {
   ES_CHECK(transport_.set_identity(renewed));
   describe(renewed);
   driver_->describe(options_.node.description);
@@ -78,10 +78,10 @@ void Member::report_board(const BoardDescription& board) {
   driver_->describe(reported);
 }
 
-// The key for encrypted networks follows from that of the certificate. So it is renewed with it,
+// The key for encrypted networks is derived from that of the certificate. So it is renewed with it,
 // and is still known after a reboot without a manager. SHA-256 does not reveal the other key.
 void Member::describe(const crypto::NodeIdentity& identity) {
-  options_.node.description.trust_mark = trust_mark(identity.authorities_in_der());
+  options_.node.description.trust_bundle_hash = trust_bundle_hash(identity.ca_certificates_der());
   crypto::Sha256 hash;
   hash.add("edgeswarm: key for encrypted networks\n");
   hash.add(identity.key().to_pem().view());
@@ -90,42 +90,42 @@ void Member::describe(const crypto::NodeIdentity& identity) {
 }
 
 // Reports changes of containers to clients that watch events.
-void Member::working_on(const node::Event& event) {
+void Member::before_event(const node::Event& event) {
   const auto* change = std::get_if<node::ContainerChanged>(&event.body);
   if (change == nullptr) return;
   const auto* started = std::get_if<ports::ContainerStarted>(&change->event);
   const auto* exited = std::get_if<ports::ContainerExited>(&change->event);
   if (started != nullptr && started->pid != 0)
-    tell_of_container(api::ContainerStep::kStarted, change->task);
+    notify_container(api::ContainerAction::kStarted, change->task);
   if (exited != nullptr)
-    tell_of_container(api::ContainerStep::kEnded, change->task, exited->exit_code);
+    notify_container(api::ContainerAction::kEnded, change->task, exited->exit_code);
 }
 
-void Member::carrying_out(const node::Effect& effect) {
+void Member::before_effect(const node::Effect& effect) {
   if (const auto* start = std::get_if<agent::StartContainer>(&effect)) {
-    tell_of_container(api::ContainerStep::kCreated, start->config.task);
+    notify_container(api::ContainerAction::kCreated, start->config.task);
   } else if (const auto* removal = std::get_if<agent::RemoveContainer>(&effect)) {
-    tell_of_container(api::ContainerStep::kRemoved, removal->task);
+    notify_container(api::ContainerAction::kRemoved, removal->task);
   } else if (const auto* health = std::get_if<agent::AnnounceHealth>(&effect)) {
-    using enum api::ContainerStep;
-    tell_of_container(health->state == HealthState::kHealthy ? kHealthy : kUnhealthy, health->task);
+    using enum api::ContainerAction;
+    notify_container(health->state == HealthState::kHealthy ? kHealthy : kUnhealthy, health->task);
   }
 }
 
-void Member::tell_of_container(api::ContainerStep step, TaskId task, int64_t exit_code) {
+void Member::notify_container(api::ContainerAction action, TaskId task, int64_t exit_code) {
   const auto& tasks = node().agent().tasks();
   const auto found = tasks.find(task);
-  ports_.on_news(api::ContainerNews{
-      step, task, found == tasks.end() ? nullptr : &found->second.task, exit_code});
+  ports_.on_notification(api::ContainerNotification{
+      action, task, found == tasks.end() ? nullptr : &found->second.task, exit_code});
 }
 
-void Member::received_aside(NodeId from, driver::Envelope envelope) {
+void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {
   std::visit(
       [&](const auto& content) {
         if constexpr (requires { logs_.receive(from, content); })
           logs_.receive(from, content);
         else
-          ports_.supply.exchange().receive(from, envelope);
+          ports_.image_distribution.exchange().receive(from, envelope);
       },
       envelope.content);
 }

@@ -11,12 +11,12 @@
 
 #include "core/driver/driver.h"
 #include "platform/linux/crypto/vault.h"
-#include "services/api/news.h"
+#include "services/api/notification.h"
 #include "services/daemon/certificate_signer.h"
 #include "services/daemon/log_relay.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/peer_transport.h"
-#include "services/distribution/image_supply.h"
+#include "services/distribution/image_distribution.h"
 
 namespace es::daemon {
 
@@ -26,7 +26,7 @@ struct MemberPorts {
   ports::Store& store;
   ports::Images& images;
   ports::Runtime& runtime;
-  distribution::ImageSupply& supply;
+  distribution::ImageDistribution& image_distribution;
   const crypto::Vault& vault;
   std::function<std::string(TaskId)> log_directory;
   // Takes the node's private key for encrypted networks, and returns the public one. Empty: the
@@ -35,7 +35,7 @@ struct MemberPorts {
   // Runs a function on the loop's thread. Called from any thread; must not lose any
   std::function<void(std::function<void()>)> post;
   std::function<void(std::string)> log;            // a line for the operator
-  std::function<void(const api::News&)> on_news;   // for clients that watch events
+  std::function<void(const api::Notification&)> on_notification;   // for clients that watch events
   std::function<void(std::string reason)> on_end;  // the membership has ended
 };
 
@@ -52,7 +52,8 @@ class Member final : private driver::Host {
       MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity,
       const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
 
-  // As in NodeDescription. Both tell the leader if something has changed.
+  // These update the fields of NodeDescription with the same names, and report changes to the
+  // leader.
   void report_network(std::vector<std::string> refused_ports,
                       std::vector<std::string> connected_ranges,
                       std::vector<std::string> own_addresses, std::string data_ip);
@@ -70,19 +71,19 @@ class Member final : private driver::Host {
   Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity);
 
   Status open(const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
-  Status use(const crypto::NodeIdentity& renewed);
+  Status use_identity(const crypto::NodeIdentity& renewed);
   void describe(const crypto::NodeIdentity& identity);
 
   void log(std::string line) override { ports_.log(std::move(line)); }
-  void changed(const state::Event& change) override { ports_.on_news(change); }
-  void beliefs_changed() override { ports_.on_news(api::BeliefsChanged{}); }
-  void working_on(const node::Event& event) override;
-  void carrying_out(const node::Effect& effect) override;
-  void tell_of_container(api::ContainerStep step, TaskId task, int64_t exit_code = 0);
-  void received_aside(NodeId from, driver::Envelope envelope) override;
+  void changed(const state::Event& change) override { ports_.on_notification(change); }
+  void node_statuses_changed() override { ports_.on_notification(api::NodeStatusChanged{}); }
+  void before_event(const node::Event& event) override;
+  void before_effect(const node::Effect& effect) override;
+  void notify_container(api::ContainerAction action, TaskId task, int64_t exit_code = 0);
+  void received_out_of_band(NodeId from, driver::Envelope envelope) override;
   void bulk_lost(NodeId peer) override {
     logs_.peer_lost(peer);
-    ports_.supply.exchange().peer_lost(peer);
+    ports_.image_distribution.exchange().peer_lost(peer);
   }
   void ended(std::string reason) override { ports_.on_end(std::move(reason)); }
 

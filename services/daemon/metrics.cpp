@@ -62,16 +62,16 @@ void add_manager_metrics(const node::Replica& replica, std::vector<api::Metric>&
   all.push_back(
       gauge("edgeswarm_raft_leader", "1 if this node is the leader", replica.leads() ? 1 : 0));
   all.push_back(gauge("edgeswarm_raft_resting", "1 while Raft is idle and sends no heartbeats",
-                      replica.raft().is_resting() ? 1 : 0));
+                      replica.raft().is_quiescent() ? 1 : 0));
   all.push_back(gauge("edgeswarm_networks",
-                      "Networks of the cluster; at most " + std::to_string(kMaxNetworksOfCluster),
+                      "Networks of the cluster; at most " + std::to_string(kMaxNetworksPerCluster),
                       replica.tables().rows<Network>().size()));
   all.push_back(gauge("edgeswarm_published_ports",
-                      "Ports that all nodes publish; at most " + std::to_string(kMaxPortsOfCluster),
+                      "Ports that all nodes publish; at most " + std::to_string(kMaxPortsPerCluster),
                       replica.tables().published_ports().size()));
   all.push_back(
       gauge("edgeswarm_stored_files",
-            "Secrets and configs of the cluster; at most " + std::to_string(kMaxFilesOfCluster),
+            "Secrets and configs of the cluster; at most " + std::to_string(kMaxFilesPerCluster),
             replica.tables().rows<StoredFile>().size()));
 }
 
@@ -115,20 +115,20 @@ std::vector<api::Metric> Control::metrics() const {
               store.rejected),
       gauge("edgeswarm_store_queued", "Batches waiting for the disk", store.queued),
       gauge("edgeswarm_image_jobs", "Pulls and other requests for images, running or waiting",
-            daemon_.supply().job_count()),
+            daemon_.image_distribution().job_count()),
       counter("edgeswarm_image_sent_bytes_total", "Bytes of images sent to other nodes",
-              daemon_.supply().exchange().sent_bytes()),
+              daemon_.image_distribution().exchange().sent_bytes()),
       counter("edgeswarm_image_evictions_total", "Images removed to make room for others",
-              daemon_.supply().evictions()),
+              daemon_.image_distribution().evictions()),
       gauge("edgeswarm_local_jobs", "Commands in containers, copies and archives in progress",
-            daemon_.local().jobs.count())};
+            daemon_.container_context().jobs.count())};
   const BoardReadings readings = read_board();
   add_board_metrics(readings, daemon_.description().board, all);
   add_wear_metrics(store.wear, all);
   const Member* member = daemon_.member();
   if (member == nullptr) return all;
   all.push_back(gauge("edgeswarm_disk_trouble", "1 if the data disk is not writable",
-                      member->node().disk_trouble() ? 1 : 0));
+                      member->node().disk_error() ? 1 : 0));
   const node::WriteQueue& writes = member->node().writes();
   all.push_back(
       gauge("edgeswarm_node_writes_waiting", "Writes waiting for the store", writes.waiting()));
@@ -141,7 +141,7 @@ std::vector<api::Metric> Control::metrics() const {
                         writes.counters().held_back));
   const gossip::Counters& gossip = member->node().gossip().counters();
   all.push_back(counter("edgeswarm_gossip_probes_total", "Probes of other nodes", gossip.probes));
-  all.push_back(counter("edgeswarm_gossip_probes_failed_total", "Probes that got no answer",
+  all.push_back(counter("edgeswarm_gossip_probes_failed_total", "Probes that got no ack",
                         gossip.probes_failed));
   all.push_back(
       counter("edgeswarm_gossip_malformed_total", "Malformed datagrams", gossip.malformed));

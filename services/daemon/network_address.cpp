@@ -81,19 +81,19 @@ int rank(const LocalAddress& address, const std::string& default_interface) {
 }
 
 // An address or the name of an interface, with or without a port. Errors: kInvalid.
-Result<SocketAddress> resolve(const std::string& wish, uint16_t default_port,
+Result<SocketAddress> resolve(const std::string& requested, uint16_t default_port,
                               const std::vector<LocalAddress>& addresses) {
-  const size_t colon = wish.find(':');
-  const std::string name = wish.substr(0, colon);
+  const size_t colon = requested.find(':');
+  const std::string name = requested.substr(0, colon);
   for (const LocalAddress& address : addresses) {
     if (address.interface != name) continue;
     if (colon == std::string::npos) return SocketAddress{address.ip, default_port};
     return SocketAddress::parse(
-        (address.v6 ? "[" + address.ip + "]" : address.ip) + wish.substr(colon), default_port);
+        (address.v6 ? "[" + address.ip + "]" : address.ip) + requested.substr(colon), default_port);
   }
-  if (is_numeric_ip(name) || wish.starts_with('[') || is_numeric_ip(wish))
-    return SocketAddress::parse(wish, default_port);
-  return invalid("\"" + wish + "\" is neither an IP address nor an interface of this machine");
+  if (is_numeric_ip(name) || requested.starts_with('[') || is_numeric_ip(requested))
+    return SocketAddress::parse(requested, default_port);
+  return invalid("\"" + requested + "\" is neither an IP address nor an interface of this machine");
 }
 
 // Empty for a default route, which VPNs also write as two halves, and for a single host: a VPN may
@@ -112,7 +112,7 @@ bool is_wildcard(const SocketAddress& address) {
   return address.ip.empty() || address.ip == "0.0.0.0" || address.ip == "::";
 }
 
-Result<SocketAddress> listen_wish(const std::string& text, uint16_t default_port) {
+Result<SocketAddress> parse_listen_address(const std::string& text, uint16_t default_port) {
   // Docker's client always sends its default.
   if (text.empty() || text == "0.0.0.0:2377") return SocketAddress();
   return resolve(text.starts_with(':') ? "0.0.0.0" + text : text, default_port, local_addresses());
@@ -124,11 +124,11 @@ Status check_listen(const SocketAddress& control, uint16_t gossip_port) {
   return transport::try_to_bind({control.ip, gossip_port}, SOCK_STREAM);
 }
 
-Result<SocketAddress> advertised_address(const std::string& wish, const SocketAddress& listen) {
-  if (wish.empty() && !is_wildcard(listen)) return listen;
+Result<SocketAddress> advertised_address(const std::string& requested, const SocketAddress& listen) {
+  if (requested.empty() && !is_wildcard(listen)) return listen;
   const std::vector<LocalAddress> addresses = local_addresses();
-  if (!wish.empty()) {
-    ES_TRY(SocketAddress address, resolve(wish, listen.port, addresses));
+  if (!requested.empty()) {
+    ES_TRY(SocketAddress address, resolve(requested, listen.port, addresses));
     if (is_wildcard(address))
       return invalid(
           "advertise address must be a non-zero IP address or network interface (with optional "
@@ -146,16 +146,16 @@ Result<SocketAddress> advertised_address(const std::string& wish, const SocketAd
   return SocketAddress{best->ip, listen.port};
 }
 
-SocketAddress present_address(const SocketAddress& known, const std::string& wish,
+SocketAddress current_address(const SocketAddress& known, const std::string& requested,
                               const SocketAddress& listen) {
   const std::vector<LocalAddress> addresses = local_addresses();
   const bool is_here = std::any_of(addresses.begin(), addresses.end(),
                                    [&](const auto& one) { return one.ip == known.ip; });
-  if (wish.empty() && is_here) return known;
-  auto present = advertised_address(wish, listen);
-  if (!present.ok() || (wish.empty() && (present->ip.starts_with("127.") || present->ip == "::1")))
+  if (requested.empty() && is_here) return known;
+  auto current = advertised_address(requested, listen);
+  if (!current.ok() || (requested.empty() && (current->ip.starts_with("127.") || current->ip == "::1")))
     return known;
-  return *present;
+  return *current;
 }
 
 std::vector<std::string> connected_ranges() {

@@ -14,28 +14,29 @@ bool is_wildcard(const SocketAddress& address);
 // Parses `--listen-addr`: an address or the name of an interface, each with or without ":PORT", or
 // only ":PORT". Returns an empty address for an empty text, and for the default that Docker's
 // client always sends. Errors: kInvalid.
-Result<SocketAddress> listen_wish(const std::string& text, uint16_t default_port);
+Result<SocketAddress> parse_listen_address(const std::string& text, uint16_t default_port);
 
 // Checks that a member can listen on these ports. Errors: kIo.
 Status check_listen(const SocketAddress& control, uint16_t gossip_port);
 
-// `wish` is an address or the name of an interface, with or without ":PORT". If it is empty,
-// returns `listen`, unless that is a wildcard: then the address of the default route's interface,
-// else of another one that is up, else of loopback. The default port is that of `listen`. Errors:
-// kInvalid.
-Result<SocketAddress> advertised_address(const std::string& wish, const SocketAddress& listen);
+// Returns the address at which other nodes reach this one. `requested` is an address or the name of
+// an interface, with or without ":PORT". If it is empty, returns `listen`, unless that is a
+// wildcard: then the address of the default route's interface, else of another one that is up, else
+// of loopback. The default port is that of `listen`. Errors: kInvalid.
+Result<SocketAddress> advertised_address(const std::string& requested, const SocketAddress& listen);
 
-// Returns the present address of a node whose last address is `known`. If `wish`, the operator's
-// choice, is an address, it is used as it is; an interface is looked up again. Without a `wish`,
-// the known address stays as long as this machine has it. Otherwise, another one is chosen, but
-// never loopback: the cable may only be unplugged.
-SocketAddress present_address(const SocketAddress& known, const std::string& wish,
+// Returns the current address of a node whose last address is `known`. If `requested`, the
+// operator's choice, is an address, it is used as it is; an interface is looked up again. If
+// `requested` is empty, the known address stays as long as this machine has it. Otherwise, another
+// one is chosen, but never loopback: the cable may only be unplugged.
+SocketAddress current_address(const SocketAddress& known, const std::string& requested,
                               const SocketAddress& listen);
 
-// The networks that this machine has routes to, such as "192.168.1.0/24" and "2001:db8::/64"; at
-// most the first ones.
+// Returns the networks that this machine has routes to, such as "192.168.1.0/24" and
+// "2001:db8::/64"; at most kMaxConnectedRanges.
 std::vector<std::string> connected_ranges();
-// The addresses with which it reaches other machines; at most as many.
+// Returns this machine's addresses, except loopback and link-local ones; at most
+// kMaxConnectedRanges.
 std::vector<std::string> own_addresses();
 
 }  // namespace es::daemon

@@ -30,13 +30,13 @@ transport::PeerLinks::Callbacks PeerTransport::link_callbacks() {
     if (!bulk && closed.kind == transport::CloseKind::kByUs) return;
     listener_->on_peer_lost(node, bulk ? ports::Channel::kBulk : ports::Channel::kControl);
   };
-  callbacks.on_met = [this](const PeerIdentity& peer, const SocketAddress& address) {
+  callbacks.on_member_found = [this](const PeerIdentity& peer, const SocketAddress& address) {
     if (peer.role != NodeRole::kManager) return;
     listener_->on_manager_found(peer.node, address);
   };
-  callbacks.on_stranger = [this](transport::ConnectionId connection, const SocketAddress& from,
+  callbacks.on_unauthenticated = [this](transport::ConnectionId connection, const SocketAddress& from,
                                  std::string_view payload) {
-    listener_->on_stranger(connection, from, payload);
+    listener_->on_unauthenticated_message(connection, from, payload);
   };
   return callbacks;
 }
@@ -59,9 +59,9 @@ Status PeerTransport::open(Listener& listener, const crypto::NodeIdentity& ident
   ES_TRY(auto exchange_keys, crypto::KeyRing::make(gossip_keys));
   exchange_ = std::make_unique<transport::GossipExchange>(
       loop_, transport::GossipExchange::Limits{}, std::move(exchange_keys),
-      [this](const SocketAddress&, std::string_view question) {
-        listener_->on_sync(question);
-        return std::string();  // if gossip answers, it uses another exchange
+      [this](const SocketAddress&, std::string_view message) {
+        listener_->on_sync(message);
+        return std::string();  // if gossip replies, it uses another exchange
       });
   ES_TRY(const SocketAddress tcp, exchange_->listen(gossip_address));
   static_cast<void>(tcp);
@@ -69,8 +69,8 @@ Status PeerTransport::open(Listener& listener, const crypto::NodeIdentity& ident
 }
 
 Status PeerTransport::set_identity(const crypto::NodeIdentity& identity) {
-  const crypto::Digest before = std::exchange(authority_, identity.issuer().digest());
-  if (responder_ && before != authority_) answer_seekers(managers_);
+  const crypto::Digest before = std::exchange(ca_digest_, identity.issuer().digest());
+  if (responder_ && before != ca_digest_) serve_discovery(managers_);
   return links_.set_identity(identity);
 }
 
@@ -79,7 +79,7 @@ Status PeerTransport::send(NodeId to, const SocketAddress& address, ports::Chann
   return links_.send(to, address, std::move(bytes), linux_channel(channel));
 }
 
-void PeerTransport::send_everywhere(NodeId to, const SocketAddress& address, std::string bytes) {
+void PeerTransport::send_on_all_connections(NodeId to, const SocketAddress& address, std::string bytes) {
   links_.send_everywhere(to, address, bytes);
 }
 
@@ -93,7 +93,7 @@ void PeerTransport::send_datagram(const SocketAddress& to, std::string_view byte
 }
 
 void PeerTransport::send_sync(const SocketAddress& to, std::string_view bytes) {
-  exchange_->ask(to, bytes, [](const Result<std::string>&) {});
+  exchange_->call(to, bytes, [](const Result<std::string>&) {});
 }
 
 void PeerTransport::use_gossip_keys(const std::vector<std::string>& keys) {
@@ -104,27 +104,27 @@ void PeerTransport::use_gossip_keys(const std::vector<std::string>& keys) {
   exchange_->set_keys(std::move(for_exchange).value());
 }
 
-void PeerTransport::answer_seekers(Managers managers) {
+void PeerTransport::serve_discovery(Managers managers) {
   responder_.reset();
   managers_ = managers;
   if (!managers) return;
   responder_ =
-      std::make_unique<transport::DiscoveryResponder>(loop_, authority_, std::move(managers));
+      std::make_unique<transport::DiscoveryResponder>(loop_, ca_digest_, std::move(managers));
   if (const Status opened = responder_->start(); !opened.ok()) {
     log_("other nodes cannot find this manager on the LAN: " + opened.error().message);
   }
 }
 
-void PeerTransport::seek_managers() {
+void PeerTransport::discover_managers() {
   if (finder_) return;
   finder_ = std::make_unique<transport::DiscoveryFinder>(
-      loop_, authority_,
+      loop_, ca_digest_,
       [this](const std::vector<SocketAddress>& found) {
-        for (const SocketAddress& address : found) links_.meet(address);
+        for (const SocketAddress& address : found) links_.dial_unknown(address);
       },
       [this] { finder_.reset(); });
   // There is no LAN yet; the caller tries again later
-  if (!finder_->start(loop_.now() + transport::kSearchTime).ok()) finder_.reset();
+  if (!finder_->start(loop_.now() + transport::kDiscoveryTimeout).ok()) finder_.reset();
 }
 
 }  // namespace es::daemon

@@ -33,13 +33,13 @@ class PeerTransport final : public ports::Transport {
               std::string bytes) override;
   void reply(uint64_t connection, std::string bytes) override;
   void disconnect(NodeId node) override { links_.disconnect(node); }
-  void send_everywhere(NodeId to, const SocketAddress& address, std::string bytes) override;
+  void send_on_all_connections(NodeId to, const SocketAddress& address, std::string bytes) override;
   void close() override { links_.close(); }
   void send_datagram(const SocketAddress& to, std::string_view bytes) override;
   void send_sync(const SocketAddress& to, std::string_view bytes) override;
   void use_gossip_keys(const std::vector<std::string>& keys) override;
-  void answer_seekers(Managers managers) override;
-  void seek_managers() override;
+  void serve_discovery(Managers managers) override;
+  void discover_managers() override;
 
   const transport::PeerLinks& links() const { return links_; }
   // Pre: open().
@@ -51,8 +51,8 @@ class PeerTransport final : public ports::Transport {
   loop::Loop& loop_;
   std::function<void(std::string)> log_;
   Listener* listener_ = nullptr;
-  crypto::Digest authority_{};
-  Managers managers_;  // of the responder
+  crypto::Digest ca_digest_{};
+  Managers managers_;  // for the discovery responder
   transport::PeerLinks links_;
   std::unique_ptr<transport::GossipSocket> gossip_;
   std::unique_ptr<transport::GossipExchange> exchange_;

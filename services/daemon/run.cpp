@@ -17,15 +17,17 @@ namespace es::daemon {
 namespace {
 
 // If the daemon cannot stop within this time, it exits anyway. Tasks keep running in either case.
-constexpr Duration kStopPatience = seconds(5);
-// Shells and systemd allow only 1,024, but each task and each published port needs some.
-constexpr size_t kDescriptors = 65'536;
+// Whole seconds, for alarm(2); must stay below systemd's TimeoutStopSec (90 s by default).
+constexpr Duration kStopTimeout = seconds(5);
+// The soft RLIMIT_NOFILE. Shells and systemd set only 1,024, but each task and each published port
+// needs some.
+constexpr size_t kMaxDescriptors = 65'536;
 
 // Threads may be loading an image, or waiting for an SD card. For the data on disk, this exit is
 // like a power failure.
-void limit_the_end() {
+void arm_stop_timeout() {
   std::signal(SIGALRM, [](int) { _exit(0); });
-  alarm(static_cast<unsigned>(kStopPatience.ms() / 1'000));
+  alarm(static_cast<unsigned>(kStopTimeout.ms() / 1'000));
 }
 
 }  // namespace
@@ -35,7 +37,7 @@ Result<int> run(cli::Call& call, std::string_view shim) {
   if (const auto code = cli::read_daemon_flags(call, options)) return *code;
   // Otherwise, a client that disconnects would end the daemon
   std::signal(SIGPIPE, SIG_IGN);
-  os::raise_descriptor_limit(kDescriptors);
+  os::raise_descriptor_limit(kMaxDescriptors);
   loop::Loop loop;
   {
     auto daemon = Daemon::start(loop, std::move(options), shim);
@@ -47,7 +49,7 @@ Result<int> run(cli::Call& call, std::string_view shim) {
       if (std::exchange(stopping, true)) return;
       (*daemon)->log("stopping; tasks keep running");
       os::notify_systemd("STOPPING=1");
-      limit_the_end();
+      arm_stop_timeout();
       (*daemon)->stop([&] { loop.stop(); });
     };
     loop::SignalWatch on_terminate(loop, SIGTERM, stop);

@@ -10,8 +10,8 @@ namespace es::daemon {
 
 namespace {
 
-// One look may be late or find Raft behind, without a restart.
-constexpr int kLooksPerTimeout = 3;
+// Checks per WatchdogSec. At least 3, so that one check may be late or fail without a restart.
+constexpr int kChecksPerTimeout = 3;
 
 }  // namespace
 
@@ -22,19 +22,19 @@ bool is_stuck(const RaftProgress& before, Instant then, const RaftProgress& now)
 }
 
 Watchdog::Watchdog(Daemon& daemon)
-    : daemon_(daemon), timeout_(os::watchdog_timeout()), timer_(daemon.loop(), [this] { look(); }) {
+    : daemon_(daemon), timeout_(os::watchdog_timeout()), timer_(daemon.loop(), [this] { check(); }) {
   os::notify_systemd("READY=1");
-  if (timeout_) look();
+  if (timeout_) check();
 }
 
-void Watchdog::look() {
+void Watchdog::check() {
   const RaftProgress before = std::exchange(progress_, progress());
-  const Instant then = std::exchange(looked_at_, daemon_.loop().now());
+  const Instant then = std::exchange(checked_at_, daemon_.loop().now());
   if (is_stuck(before, then, progress_))
     daemon_.log("Raft is stuck; systemd will restart the daemon");
   else
     os::notify_systemd("WATCHDOG=1\nSTATUS=" + cli::one_line(status_line()));
-  timer_.after(*timeout_ / kLooksPerTimeout);
+  timer_.after(*timeout_ / kChecksPerTimeout);
 }
 
 // A node without Raft, or with one that is stopped on purpose, has no work.
@@ -43,7 +43,7 @@ RaftProgress Watchdog::progress() const {
   if (member == nullptr) return {};
   const node::LocalNode& node = member->node();
   const node::Replica* const replica = node.replica();
-  if (replica == nullptr || node.trouble() || node.kept_out() || node.has_left()) return {};
+  if (replica == nullptr || node.service_error() || node.fence_reason() || node.has_left()) return {};
   return {replica->next_deadline(), replica->raft().commit_index(), replica->applied_index()};
 }
 

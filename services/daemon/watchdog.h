@@ -1,7 +1,7 @@
 #pragma once
-// Watchdog: tells systemd that the daemon is alive, as long as its loop runs and its Raft does what
-// it can do alone. A restart fixes nothing else. So a manager without a quorum, or with a disk that
-// fails, counts as alive: it waits, and goes on by itself.
+// Watchdog: tells systemd that the daemon is alive, as long as its loop runs and Raft makes the
+// progress that needs no other node. A restart fixes nothing else. So a manager without a quorum,
+// or with a disk that fails, counts as alive: it waits, and recovers by itself.
 
 #include <cstdint>
 #include <optional>
@@ -19,7 +19,7 @@ struct RaftProgress {
   uint64_t applied = 0;
 };
 
-// True if Raft has had work since the earlier look, at `then`, and has not done any of it.
+// True if Raft has had work since the previous check, at `then`, and has not done any of it.
 bool is_stuck(const RaftProgress& before, Instant then, const RaftProgress& now);
 
 class Watchdog {
@@ -28,14 +28,14 @@ class Watchdog {
   explicit Watchdog(Daemon& daemon);
 
  private:
-  void look();
+  void check();
   RaftProgress progress() const;
   std::string status_line() const;
 
   Daemon& daemon_;
   const std::optional<Duration> timeout_;
   RaftProgress progress_;
-  Instant looked_at_;
+  Instant checked_at_;
   loop::Timer timer_;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// BlobServer: sends pieces of this node's images to other nodes, one after the other, at a limited
+// BlobServer: sends chunks of this node's images to other nodes, one after the other, at a limited
 // rate.
 
 #include <cstdint>
@@ -16,15 +16,19 @@ namespace es::distribution {
 
 class BlobServer {
  public:
-  static constexpr size_t kMaxWaiting =
-      256;  // requests; more are dropped, and repeated by their senders
-  static constexpr size_t kMaxOpen = 16;  // layers that are remembered with a position
+  // Each job of another node has one request outstanding. Further requests are dropped, and their
+  // senders time out.
+  static constexpr size_t kMaxQueuedRequests = 256;
+  // Layers that are kept open at their read position; any other one must skip to its offset again.
+  // Enough for five nodes that fetch Installer::kMaxConcurrentLayers each.
+  static constexpr size_t kMaxOpenLayers = 16;
 
   // `bytes_per_second`: for all nodes together; more than 0.
   BlobServer(loop::Loop& loop, loop::Post post, ClusterLink& link, const layers::LayerStore& store,
              int64_t bytes_per_second);
 
-  // `is_coming`: as in BlobPiece.
+  // Queues a request for a chunk. `is_coming`: this node is still pulling the image, so the reply
+  // tells the sender to retry.
   void receive(NodeId from, const wire::BlobRequest& request, bool is_coming);
   uint64_t sent_bytes() const { return sent_bytes_; }
 
@@ -36,7 +40,7 @@ class BlobServer {
   };
 
   void serve_next();
-  void send_piece(Result<std::string> bytes);
+  void send_chunk(Result<std::string> bytes);
   Result<std::string> read(const wire::BlobRequest& request);
 
   loop::Loop& loop_;
@@ -44,11 +48,11 @@ class BlobServer {
   const layers::LayerStore& store_;
   int64_t bytes_per_second_;
   std::deque<std::pair<NodeId, wire::BlobRequest>> waiting_;  // a job may be reading the first one
-  std::list<OpenLayer> open_;                                 // while there is a job, only for that
+  std::list<OpenLayer> open_;                                 // a running job has exclusive access
   uint64_t sent_bytes_ = 0;
-  Instant free_at_;
-  loop::Timer pause_;
-  loop::Timer idle_;
+  Instant next_send_at_;
+  loop::Timer rate_timer_;
+  loop::Timer idle_timer_;
   loop::Jobs reader_;  // last: its thread ends first
 };
 

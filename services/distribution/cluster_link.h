@@ -1,5 +1,5 @@
 #pragma once
-// ClusterLink: what the exchange of images needs of this node's membership.
+// ClusterLink: the view of the cluster, and the transport, that image distribution needs.
 
 #include <optional>
 
@@ -16,7 +16,7 @@ class ClusterLink {
   virtual const state::Tables* tables() const = 0;  // null on a worker
   virtual bool is_down(NodeId node) const = 0;
   // `to` may be this node; the message arrives in a later turn. `address`: empty for the leader,
-  // and for an answer. Errors: those of Transport::send.
+  // and for a reply. Errors: those of Transport::send.
   virtual Status send(NodeId to, const driver::Envelope& envelope,
                       const SocketAddress& address) = 0;
 };

@@ -10,7 +10,9 @@ namespace es::distribution {
 
 namespace {
 
-constexpr Duration kAnswerTime = seconds(20);
+// Must exceed kPollTimeout, and the time that a chunk waits in the sender's rate-limited queue.
+// Requests to a node that is lost or down fail earlier.
+constexpr Duration kReplyTimeout = seconds(20);
 
 }  // namespace
 
@@ -23,88 +25,88 @@ Exchange::Exchange(loop::Loop& loop, loop::Post post, ClusterLink& link,
     : loop_(loop),
       link_(link),
       images_(images),
-      timer_(loop, [this] { give_up({}); }),
-      directory_(loop, link),
+      timer_(loop, [this] { fail_pending({}); }),
+      locator_(loop, link),
       server_(loop, std::move(post), link, images.store(), bytes_per_second) {}
 
-// The claim begins with the question: other nodes may hear the leader's decision before this one
-// does.
-void Exchange::search(const std::string& key, const Platform& platform, loop::Done<Found> done) {
+// The claim is created before the request is sent: other nodes may receive the leader's decision
+// before this one does.
+void Exchange::search(const std::string& key, const Platform& platform, loop::Done<SearchResult> done) {
   const auto claim = std::make_shared<Claim>(Claim{key});
   std::erase_if(claims_, [](const auto& one) { return one.expired(); });
   claims_.push_back(claim);
   wire::ImageOffer leader;
   leader.node = link_.leader().value_or(NodeId());
   const uint64_t request = crypto::OsRandom().next();
-  ask(request, leader, {wire::ImageSearch{request, key, platform}},
-      [claim, done = std::move(done)](const driver::Envelope* answer) {
+  send_request(request, leader, {wire::ImageSearch{request, key, platform}},
+      [claim, done = std::move(done)](const driver::Envelope* reply) {
         const auto* found =
-            answer == nullptr ? nullptr : std::get_if<wire::ImageOffers>(&answer->content);
-        if (found == nullptr) return done(unavailable("the leader does not answer"));
+            reply == nullptr ? nullptr : std::get_if<wire::ImageOffers>(&reply->content);
+        if (found == nullptr) return done(unavailable("the leader does not reply"));
         claim->is_granted = found->offers.empty();
-        done(Found{found->offers, claim->is_granted ? claim : nullptr, found->lacks_manager});
+        done(SearchResult{found->offers, claim->is_granted ? claim : nullptr, found->lacks_manager});
       });
 }
 
-void Exchange::request(const wire::ImageOffer& from, const std::string& digest, uint64_t offset,
-                       loop::Done<wire::BlobPiece> done) {
+void Exchange::request_chunk(const wire::ImageOffer& from, const std::string& digest, uint64_t offset,
+                       loop::Done<wire::BlobChunk> done) {
   const uint64_t request = crypto::OsRandom().next();
-  ask(request, from, {wire::BlobRequest{request, digest, offset}},
-      [ip = from.address.ip, done = std::move(done)](const driver::Envelope* answer) {
-        const auto* piece =
-            answer == nullptr ? nullptr : std::get_if<wire::BlobPiece>(&answer->content);
-        if (piece == nullptr) return done(unavailable("the node at " + ip + " does not answer"));
-        done(*piece);
+  send_request(request, from, {wire::BlobRequest{request, digest, offset}},
+      [ip = from.address.ip, done = std::move(done)](const driver::Envelope* reply) {
+        const auto* chunk =
+            reply == nullptr ? nullptr : std::get_if<wire::BlobChunk>(&reply->content);
+        if (chunk == nullptr) return done(unavailable("the node at " + ip + " does not reply"));
+        done(*chunk);
       });
 }
 
-void Exchange::ask(uint64_t request, const wire::ImageOffer& to, const driver::Envelope& question,
-                   OnAnswer on_answer) {
-  if (to.node == NodeId() || !link_.send(to.node, question, to.address).ok())
-    return on_answer(nullptr);
-  questions_[request] = {to.node, loop_.now() + kAnswerTime, std::move(on_answer)};
+void Exchange::send_request(uint64_t request, const wire::ImageOffer& to, const driver::Envelope& message,
+                   OnReply on_reply) {
+  if (to.node == NodeId() || !link_.send(to.node, message, to.address).ok())
+    return on_reply(nullptr);
+  pending_[request] = {to.node, loop_.now() + kReplyTimeout, std::move(on_reply)};
   if (!timer_.armed()) timer_.after(seconds(1));
 }
 
-void Exchange::take_answer(NodeId from, uint64_t request, const driver::Envelope& answer) {
-  const auto question = questions_.find(request);
-  if (question != questions_.end() && question->second.to == from)
-    questions_.extract(question).mapped().on_answer(&answer);
+void Exchange::handle_reply(NodeId from, uint64_t request, const driver::Envelope& reply) {
+  const auto found = pending_.find(request);
+  if (found != pending_.end() && found->second.to == from)
+    pending_.extract(found).mapped().on_reply(&reply);
 }
 
-void Exchange::give_up(NodeId lost) {
-  std::vector<OnAnswer> waiting;
-  std::erase_if(questions_, [&](const auto& entry) {
-    const Question& one = entry.second;
+void Exchange::fail_pending(NodeId lost) {
+  std::vector<OnReply> waiting;
+  std::erase_if(pending_, [&](const auto& entry) {
+    const PendingRequest& one = entry.second;
     if (one.to != lost && loop_.now() < one.deadline && !link_.is_down(one.to)) return false;
-    waiting.push_back(one.on_answer);
+    waiting.push_back(one.on_reply);
     return true;
   });
-  if (!questions_.empty()) timer_.after(seconds(1));
-  for (const OnAnswer& one : waiting) one(nullptr);
+  if (!pending_.empty()) timer_.after(seconds(1));
+  for (const OnReply& one : waiting) one(nullptr);
 }
 
 void Exchange::peer_lost(NodeId node) {
-  directory_.peer_lost(node);
-  give_up(node);
+  locator_.peer_lost(node);
+  fail_pending(node);
 }
 
 void Exchange::receive(NodeId from, const driver::Envelope& envelope) {
   std::visit(
-      Overloaded{[&](const wire::ImageSearch& search) { directory_.receive(from, search); },
+      Overloaded{[&](const wire::ImageSearch& search) { locator_.receive(from, search); },
                  [&](const wire::ImagePoll& poll) {
                    static_cast<void>(link_.send(
                        from, {wire::ImageOffers{poll.search.request, own_offers(poll.search)}},
                        {}));
                  },
                  [&](const wire::ImageOffers& offers) {
-                   directory_.receive(from, offers);
-                   take_answer(from, offers.request, envelope);
+                   locator_.receive(from, offers);
+                   handle_reply(from, offers.request, envelope);
                  },
                  [&](const wire::BlobRequest& request) {
                    server_.receive(from, request, has_claim(request.digest, false));
                  },
-                 [&](const wire::BlobPiece& piece) { take_answer(from, piece.request, envelope); },
+                 [&](const wire::BlobChunk& chunk) { handle_reply(from, chunk.request, envelope); },
                  [](const auto&) {}},
       envelope.content);
 }

@@ -9,13 +9,13 @@
 
 #include "services/images/local_images.h"
 #include "services/distribution/blob_server.h"
-#include "services/distribution/directory.h"
+#include "services/distribution/image_locator.h"
 
 namespace es::distribution {
 
 using Offers = std::vector<wire::ImageOffer>;
 
-// A user has given the image this name on this node.
+// True if a user has given the image this tag on this node.
 bool has_own_tag(const ports::Image& image, const std::string& tag);
 
 class Exchange {
@@ -29,15 +29,17 @@ class Exchange {
     std::string digest;
     bool is_granted = false;  // no other node had the image
   };
-  struct Found {
+  struct SearchResult {
     Offers offers;
     std::shared_ptr<Claim> claim;  // if there are no offers
     bool lacks_manager = false;
   };
-  // Errors of both: kUnavailable.
-  void search(const std::string& key, const Platform& platform, loop::Done<Found> done);
-  void request(const wire::ImageOffer& from, const std::string& digest, uint64_t offset,
-               loop::Done<wire::BlobPiece> done);
+  // Asks the leader which nodes have an image. `key`: a digest, or "name:tag". Errors of `done`:
+  // kUnavailable.
+  void search(const std::string& key, const Platform& platform, loop::Done<SearchResult> done);
+  // Requests the chunk of a blob at `offset` (in bytes). Errors of `done`: kUnavailable.
+  void request_chunk(const wire::ImageOffer& from, const std::string& digest, uint64_t offset,
+               loop::Done<wire::BlobChunk> done);
 
   // Ignores messages that are not about images.
   void receive(NodeId from, const driver::Envelope& envelope);
@@ -45,29 +47,29 @@ class Exchange {
   uint64_t sent_bytes() const { return server_.sent_bytes(); }
 
  private:
-  // Null: there will be no answer.
-  using OnAnswer = std::function<void(const driver::Envelope*)>;
-  struct Question {
+  // Gets null if there will be no reply.
+  using OnReply = std::function<void(const driver::Envelope*)>;
+  struct PendingRequest {
     NodeId to;
     Instant deadline;
-    OnAnswer on_answer;
+    OnReply on_reply;
   };
 
-  void ask(uint64_t request, const wire::ImageOffer& to, const driver::Envelope& question,
-           OnAnswer on_answer);
-  void take_answer(NodeId from, uint64_t request, const driver::Envelope& answer);
-  void give_up(NodeId lost);
+  void send_request(uint64_t request, const wire::ImageOffer& to, const driver::Envelope& message,
+           OnReply on_reply);
+  void handle_reply(NodeId from, uint64_t request, const driver::Envelope& reply);
+  void fail_pending(NodeId lost);
   Offers own_offers(const wire::ImageSearch& search) const;
   bool has_claim(const std::string& digest, bool must_be_granted) const;
 
   loop::Loop& loop_;
   ClusterLink& link_;
   images::LocalImages& images_;
-  std::map<uint64_t, Question>
-      questions_;  // by request; one for each job, or recently cancelled job
+  // By request number; one for each running or recently cancelled job.
+  std::map<uint64_t, PendingRequest> pending_;
   std::vector<std::weak_ptr<Claim>> claims_;
   loop::Timer timer_;
-  Directory directory_;
+  ImageLocator locator_;
   BlobServer server_;
 };
 

@@ -6,8 +6,11 @@ namespace es::distribution {
 
 namespace {
 
-constexpr Duration kMaxOutage = minutes(1);  // of all nodes, in the middle of an image
-constexpr Duration kAskAgain = milliseconds(200);
+// How long all senders may be unreachable in the middle of an image. Must exceed kReplyTimeout
+// (exchange.cpp), or a request that timed out would never be repeated.
+constexpr Duration kOutageTimeout = minutes(1);
+// Also the interval for polling a node that is still pulling; each poll is one small message.
+constexpr Duration kChunkRetryInterval = milliseconds(200);
 
 }  // namespace
 
@@ -16,41 +19,41 @@ class PeerSource::Blob final : public layers::ByteSource {
   Blob(PeerSource& source, std::string digest) : source_(source), digest_(std::move(digest)) {}
 
   Result<std::string_view> next() override {
-    if (offset_ > 0 && piece_.size() < wire::kBlobPieceBytes) return std::string_view();
-    ES_TRY(piece_, source_.piece(digest_, offset_));
-    offset_ += piece_.size();
-    return std::string_view(piece_);
+    if (offset_ > 0 && chunk_.size() < wire::kBlobChunkBytes) return std::string_view();
+    ES_TRY(chunk_, source_.read_chunk(digest_, offset_));
+    offset_ += chunk_.size();
+    return std::string_view(chunk_);
   }
 
  private:
   PeerSource& source_;
   std::string digest_;
   uint64_t offset_ = 0;
-  std::string piece_;
+  std::string chunk_;
 };
 
-Result<std::string> PeerSource::piece(const std::string& digest, uint64_t offset) {
+Result<std::string> PeerSource::read_chunk(const std::string& digest, uint64_t offset) {
   const Instant begun = os::steady_now();
-  Error why = not_found("other nodes cannot send " + digest.substr(7, 12) +
+  Error error = not_found("other nodes cannot send " + digest.substr(7, 12) +
                         "; if an older edgeswarm has stored the image, load it again");
   while (!nodes_.empty()) {
-    auto piece = job_.ask<wire::BlobPiece>(
-        [&](auto done) { exchange_.request(nodes_.front(), digest, offset, std::move(done)); });
-    if (piece.ok() && !piece->is_missing) {
+    auto chunk = job_.call<wire::BlobChunk>(
+        [&](auto done) { exchange_.request_chunk(nodes_.front(), digest, offset, std::move(done)); });
+    if (chunk.ok() && !chunk->is_missing) {
       last_sender_ = nodes_.front().node;
-      return std::move(piece->bytes);
+      return std::move(chunk->bytes);
     }
-    if (!piece.ok()) why = piece.error();
+    if (!chunk.ok()) error = chunk.error();
     const Instant now = os::steady_now();
-    const bool may_recover = last_sender_ ? !piece.ok() && now - begun < kMaxOutage
-                                          : piece.ok() && piece->is_coming && now < wait_until_;
+    const bool may_recover = last_sender_ ? !chunk.ok() && now - begun < kOutageTimeout
+                                          : chunk.ok() && chunk->is_pulling && now < wait_until_;
     std::rotate(nodes_.begin(), nodes_.begin() + 1, nodes_.end());
     if (may_recover)
-      ES_CHECK(job_.cancellation().sleep(kAskAgain));
+      ES_CHECK(job_.cancellation().sleep(kChunkRetryInterval));
     else
       nodes_.pop_back();
   }
-  return why;
+  return error;
 }
 
 Result<std::string> PeerSource::manifest(const std::string& digest) {

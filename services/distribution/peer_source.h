@@ -12,7 +12,7 @@ namespace es::distribution {
 
 class PeerSource final : public images::ImageSource {
  public:
-  // For the thread of `job`.
+  // Use it only on the thread of `job`.
   PeerSource(const loop::Job& job, Exchange& exchange, Offers nodes, Instant wait_until)
       : job_(job), exchange_(exchange), nodes_(std::move(nodes)), wait_until_(wait_until) {}
 
@@ -25,7 +25,7 @@ class PeerSource final : public images::ImageSource {
 
  private:
   class Blob;
-  Result<std::string> piece(const std::string& digest, uint64_t offset);
+  Result<std::string> read_chunk(const std::string& digest, uint64_t offset);
 
   const loop::Job& job_;
   Exchange& exchange_;

@@ -32,8 +32,8 @@ std::string make_head(const ClientRequest& request) {
   return head + "\r\n";
 }
 
-// One request on one connection. Reads while it writes, because the answer may come before the end
-// of the upload.
+// One request on one connection. Reads while it writes, because the response may come before the
+// end of the upload.
 class Transfer {
  public:
   Transfer(int descriptor, const ClientRequest& request)
@@ -48,12 +48,12 @@ class Transfer {
   bool may_keep_connection() const {
     return parser_.keep_alive() && !parser_.was_stopped() && outgoing_.empty() && upload_ended_;
   }
-  // True if no answer has begun and no upload data was read, so that the request can be repeated.
-  bool is_untouched() const { return !has_answer_bytes_ && uploaded_bytes_ == 0; }
+  // True if no response has begun and no upload data was read, so that the request can be repeated.
+  bool is_retryable() const { return !has_response_bytes_ && uploaded_bytes_ == 0; }
 
  private:
   Status refill();
-  void send_piece(std::string_view piece);
+  void queue_chunk(std::string_view chunk);
   Status write_some();
   Status read_some();
 
@@ -62,16 +62,16 @@ class Transfer {
   ResponseParser parser_;
   std::string outgoing_;
   bool upload_ended_ = true;
-  bool can_write_ = true;  // false after EPIPE: the answer says why
-  bool has_answer_bytes_ = false;
+  bool can_write_ = true;  // false after EPIPE: the response has the reason
+  bool has_response_bytes_ = false;
   uint64_t uploaded_bytes_ = 0;
 };
 
 Result<Response> Transfer::run() {
   while (!parser_.is_complete() && !parser_.was_stopped()) {
     if (request_.upload && can_write_ && outgoing_.empty() && !upload_ended_) {
-      ES_TRY(const std::string_view piece, request_.upload());
-      send_piece(piece);
+      ES_TRY(const std::string_view chunk, request_.upload());
+      queue_chunk(chunk);
     }
     const bool wants_write = can_write_ && !outgoing_.empty();
     const bool wants_data = can_write_ && outgoing_.empty() && !upload_ended_;
@@ -85,7 +85,7 @@ Result<Response> Transfer::run() {
       continue;
     }
     if (ready < 0) return os::os_error("poll");
-    if (ready == 0) return Error{Errc::kTimeout, "the daemon did not answer in time"};
+    if (ready == 0) return Error{Errc::kTimeout, "the daemon did not respond in time"};
     if (poll_fds[1].revents != 0) ES_CHECK(refill());
     if ((poll_fd.revents & POLLOUT) != 0) ES_CHECK(write_some());
     if ((poll_fd.revents & (POLLIN | POLLHUP | POLLERR)) != 0) ES_CHECK(read_some());
@@ -98,17 +98,17 @@ Status Transfer::refill() {
   const ssize_t length = ::read(request_.upload_fd, buffer.data(), buffer.size());
   if (length < 0 && errno == EINTR) return {};
   if (length < 0) return os::os_error("cannot read the data to send");
-  send_piece({buffer.data(), static_cast<size_t>(length)});
+  queue_chunk({buffer.data(), static_cast<size_t>(length)});
   return {};
 }
 
-void Transfer::send_piece(std::string_view piece) {
+void Transfer::queue_chunk(std::string_view chunk) {
   std::array<char, 24> size{};
-  std::snprintf(size.data(), size.size(), "%zx\r\n", piece.size());
+  std::snprintf(size.data(), size.size(), "%zx\r\n", chunk.size());
   outgoing_ = size.data();
-  outgoing_.append(piece).append("\r\n");
-  upload_ended_ = piece.empty();
-  uploaded_bytes_ += piece.size();
+  outgoing_.append(chunk).append("\r\n");
+  upload_ended_ = chunk.empty();
+  uploaded_bytes_ += chunk.size();
   if (request_.on_upload_progress && !upload_ended_) request_.on_upload_progress(uploaded_bytes_);
 }
 
@@ -129,14 +129,14 @@ Status Transfer::read_some() {
   std::array<char, kBufferBytes> buffer;
   const ssize_t length = ::recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
   if (length > 0) {
-    has_answer_bytes_ = true;
+    has_response_bytes_ = true;
     return parser_.feed({buffer.data(), static_cast<size_t>(length)});
   }
   if (length < 0 && (errno == EINTR || errno == EAGAIN)) return {};
   return parser_.feed_end();
 }
 
-// Waits for the first data to upload, because the daemon waits only a minute for each piece, and
+// Waits for the first data to upload, because the daemon waits only a minute for each chunk, and
 // `docker save` may take longer to write the first one. Checks first that the daemon is running.
 Status wait_for_upload(const std::string& path, int upload_fd) {
   ES_CHECK(connect_unix(path));
@@ -161,7 +161,7 @@ Result<Response> Client::request(const ClientRequest& request) {
   // request that changes something: the daemon may have processed it (RFC 9110 §9.2.2).
   const bool is_read = request.method == "GET" || request.method == "HEAD";
   if (!response.ok() && was_connected && is_read && response.error().code == Errc::kUnavailable &&
-      transfer.is_untouched()) {
+      transfer.is_retryable()) {
     return this->request(request);
   }
   return response;

@@ -13,7 +13,8 @@
 
 namespace es::http {
 
-constexpr size_t kMaxCollectedBytes = 8 << 20;  // of an answer without on_body
+// Limit for a response body that is not passed to on_body. Equal to json::kMaxResponseBytes.
+constexpr size_t kMaxCollectedBytes = 8 << 20;
 
 struct ClientRequest {
   std::string method = "GET";
@@ -24,15 +25,15 @@ struct ClientRequest {
   // If set, used instead of `body`: the data is read from this descriptor to its end, and sent in
   // chunks.
   int upload_fd = -1;
-  // The same with the pieces that this returns; an empty one ends them. After an error, the request
-  // is left incomplete.
+  // If set, used instead of `body`: each call returns the next chunk, and an empty one ends the
+  // body. After an error, the request is left incomplete.
   std::function<Result<std::string_view>()> upload;
   bool is_upload() const { return upload_fd >= 0 || upload; }
   std::function<void(uint64_t sent_bytes)> on_upload_progress;
 
-  // Receives the body of a 2xx answer in pieces; false ends the request and the connection. If
+  // Receives the body of a 2xx response in chunks; false ends the request and the connection. If
   // empty, the body is collected.
-  std::function<bool(std::string_view piece)> on_body;
+  std::function<bool(std::string_view chunk)> on_body;
 
   int timeout_ms = -1;  // without a byte in either direction; negative: no limit
   // Called after a signal; true ends the request with kUnavailable.
@@ -42,9 +43,9 @@ struct ClientRequest {
 class Client {
  public:
   explicit Client(std::string socket_path) : path_(std::move(socket_path)) {}
-  // Returns the answer, whatever its status is. Response::body is empty if on_body received it.
+  // Returns the response, whatever its status is. Response::body is empty if on_body received it.
   // Errors: kUnavailable (no daemon at the socket, the connection broke, or cancelled), kTimeout,
-  // kCorrupt (not HTTP), kLimit (an answer beyond kMaxCollectedBytes), kIo (reading upload_fd).
+  // kCorrupt (not HTTP), kLimit (a response beyond kMaxCollectedBytes), kIo (reading upload_fd).
   Result<Response> request(const ClientRequest& request);
 
  private:

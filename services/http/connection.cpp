@@ -16,12 +16,15 @@ namespace es::http {
 
 namespace {
 
-// Input that waits while a request is answered
+// Limit for unparsed input, such as pipelined requests. Beyond it, input waits in the kernel.
 constexpr size_t kMaxInputBytes = 64 << 10;
-constexpr uint64_t kMaxDiscardedBytes = 64 << 20;  // of a body that is no longer needed
-// The client of an upgraded connection ends its input at once. Only poll(2) tells when it is gone.
-constexpr int64_t kHangUpCheckMs = 2'000;
-constexpr Duration kInputRetry = milliseconds(20);  // while its reader is behind
+// Limit for the rest of a body that is read only to be dropped. Beyond it, the connection closes.
+constexpr uint64_t kMaxDiscardedBytes = 64 << 20;
+// The client of an upgraded connection shuts down its sending side at once, so only poll(2) detects
+// a hang-up. This is how long such a connection may outlive its client.
+constexpr int64_t kHangUpCheckIntervalMs = 2'000;
+// How often to retry a write to the full descriptor of pass_input(). Short, as users type into it.
+constexpr Duration kInputRetryInterval = milliseconds(20);
 
 // Replaces control characters, so that a value cannot start another header.
 void put_header(std::string& out, const Header& header) {
@@ -71,12 +74,12 @@ void Connection::close() {
 }
 
 void Connection::notify_gone() {
-  has_answer_ = false;
-  const auto answer = answer_.lock();
-  if (!answer || answer->exchange == nullptr) return;
-  answer->exchange = nullptr;
-  const auto drained = std::exchange(answer->drained_callback, nullptr);
-  if (const auto callback = std::exchange(answer->gone_callback, nullptr)) callback();
+  is_responding_ = false;
+  const auto pending = pending_.lock();
+  if (!pending || pending->exchange == nullptr) return;
+  pending->exchange = nullptr;
+  const auto drained = std::exchange(pending->drained_callback, nullptr);
+  if (const auto callback = std::exchange(pending->gone_callback, nullptr)) callback();
 }
 
 // --- reading ---
@@ -124,21 +127,21 @@ void Connection::on_input(std::string_view bytes) {
   update_reading();
 }
 
-// The client has finished sending. It may still wait for a complete answer; but a client that
-// receives a stream has gone.
+// The client has finished sending. It may still wait for a complete response; but if it is
+// receiving a stream, it has disconnected.
 void Connection::on_input_end() {
   input_ended_ = true;
   update_reading();
   if (phase_ == Phase::kReading && parser_.has_begun())
     return reject(400, "the request is incomplete");
-  if (phase_ != Phase::kAnswering || (head_was_sent_ && has_answer_ && !is_upgraded_)) close();
+  if (phase_ != Phase::kResponding || (head_was_sent_ && is_responding_ && !is_upgraded_)) close();
 }
 
 void Connection::pump() {
   if (is_pumping_) return;
   is_pumping_ = true;
   while (phase_ == Phase::kReading && !input_.empty() && !is_body_paused_) {
-    const RequestParser::Fed fed = parser_.feed(input_);
+    const RequestParser::FeedResult fed = parser_.feed(input_);
     if (phase_ == Phase::kClosed) break;
     input_.erase(0, fed.consumed);
     if (fed.error) {
@@ -159,30 +162,30 @@ bool Connection::on_head(const Request& head, bool has_body) {
   is_http_1_0_ = head.is_http_1_0;
   keep_alive_ = head.keep_alive;
   if (!has_body) return true;
-  has_answer_ = true;
-  const auto answer = std::make_shared<Answer>(this);
-  answer_ = answer;
-  sink_ = owner_.handler().stream(head, Responder(answer));
-  const bool was_answered = !has_answer_;
-  streams_body_ = sink_ != nullptr || was_answered;
+  is_responding_ = true;
+  const auto pending = std::make_shared<PendingResponse>(this);
+  pending_ = pending;
+  sink_ = owner_.handler().stream(head, Responder(pending));
+  const bool has_responded = !is_responding_;
+  streams_body_ = sink_ != nullptr || has_responded;
   if (!streams_body_) {
-    answer->exchange = nullptr;
-    has_answer_ = false;
+    pending->exchange = nullptr;
+    is_responding_ = false;
   }
   const auto expect = find_header(head.headers, "Expect");
-  wants_continue_ = !was_answered && expect && equal_in_any_case(*expect, "100-continue");
+  wants_continue_ = !has_responded && expect && equal_ignoring_case(*expect, "100-continue");
   return !streams_body_;
 }
 
-void Connection::on_body(std::string_view piece) {
+void Connection::on_body(std::string_view chunk) {
   if (phase_ != Phase::kReading) return;
-  if (!sink_ || !has_answer_) return discard(piece.size());
+  if (!sink_ || !is_responding_) return discard(chunk.size());
   if (!is_body_paused_) arm(owner_.timeouts().idle_ms);
-  sink_->on_piece(piece);
+  sink_->on_chunk(chunk);
 }
 
-// Drops input after an answer that came before the end of the body. It must still be read:
-// otherwise the client fails to write before it reads the answer.
+// Drops input after a response that came before the end of the body. It must still be read:
+// otherwise the client fails to write before it reads the response.
 void Connection::discard(size_t byte_count) {
   discarded_bytes_ += byte_count;
   if (discarded_bytes_ > kMaxDiscardedBytes) close();
@@ -190,17 +193,17 @@ void Connection::discard(size_t byte_count) {
 
 void Connection::on_request_complete() {
   Request request = parser_.take();
-  phase_ = Phase::kAnswering;
+  phase_ = Phase::kResponding;
   timer_.cancel();
   if (streams_body_) {
-    if (const auto sink = std::move(sink_); sink && has_answer_) sink->on_end();
-    if (!has_answer_ && queued_bytes() == 0) after_answer();
+    if (const auto sink = std::move(sink_); sink && is_responding_) sink->on_end();
+    if (!is_responding_ && queued_bytes() == 0) on_response_sent();
     return;
   }
-  has_answer_ = true;
-  const auto answer = std::make_shared<Answer>(this);
-  answer_ = answer;
-  owner_.handler().handle(std::move(request), Responder(answer));
+  is_responding_ = true;
+  const auto pending = std::make_shared<PendingResponse>(this);
+  pending_ = pending;
+  owner_.handler().handle(std::move(request), Responder(pending));
 }
 
 void Connection::pause_body(bool paused) {
@@ -215,15 +218,15 @@ void Connection::pause_body(bool paused) {
 }
 
 void Connection::reject(int status, std::string_view message) {
-  notify_gone();  // first: the sink may own the last responder, which answers when destroyed
+  notify_gone();  // first: the sink may own the last responder, which responds when destroyed
   sink_.reset();
   if (head_was_sent_ || phase_ == Phase::kClosed) return close();
-  phase_ = Phase::kAnswering;
+  phase_ = Phase::kResponding;
   keep_alive_ = false;
   send(error_response(status, message));
 }
 
-// --- answering ---
+// --- responding ---
 
 void Connection::put_head(int status, const Headers& headers, const std::string& framing) {
   head_was_sent_ = true;
@@ -239,7 +242,7 @@ void Connection::put_head(int status, const Headers& headers, const std::string&
 }
 
 void Connection::send(Response response) {
-  has_answer_ = false;
+  is_responding_ = false;
   const std::string length = "Content-Length: " + std::to_string(response.body.size()) + "\r\n";
   put_head(response.status, response.headers,
            has_no_body(response.status) ? std::string() : length);
@@ -256,31 +259,31 @@ void Connection::start(int status, Headers headers) {
   flush();
 }
 
-void Connection::write(std::string_view piece) {
+void Connection::write(std::string_view chunk) {
   if (is_head_request_) return;
-  if (queued_bytes() + piece.size() > kMaxQueuedBytes) return close();
+  if (queued_bytes() + chunk.size() > kMaxQueuedBytes) return close();
   if (is_chunked_) {
     std::array<char, 24> size{};
-    std::snprintf(size.data(), size.size(), "%zx\r\n", piece.size());
+    std::snprintf(size.data(), size.size(), "%zx\r\n", chunk.size());
     output_ += size.data();
   }
-  output_ += piece;
+  output_ += chunk;
   if (is_chunked_) output_ += "\r\n";
   flush();
 }
 
 void Connection::finish() {
-  has_answer_ = false;
+  is_responding_ = false;
   if (is_chunked_ && !is_head_request_) output_ += "0\r\n\r\n";
   if (queued_bytes() == 0)
-    after_answer();
+    on_response_sent();
   else
     flush();
 }
 
 void Connection::abandon() {
   if (head_was_sent_) return close();
-  send(error_response(500, "internal error: the request was not answered"));
+  send(error_response(500, "internal error: the request got no response"));
 }
 
 int Connection::descriptor() const {
@@ -306,7 +309,7 @@ void Connection::write_input() {
   const ssize_t written = ::write(input_to_.get(), input_.data(), input_.size());
   if (written >= 0 || errno != EAGAIN)
     input_.erase(0, written < 0 ? input_.size() : static_cast<size_t>(written));
-  if (!input_.empty()) input_retry_.after(kInputRetry);
+  if (!input_.empty()) input_retry_.after(kInputRetryInterval);
   update_reading();
 }
 
@@ -314,26 +317,26 @@ void Connection::flush() {
   if (phase_ == Phase::kClosed || in_flight_bytes_ > 0 || output_.empty()) return;
   in_flight_bytes_ = output_.size();
   if (loop::write<&Connection::on_written>(pipe_, std::exchange(output_, {})) != 0) return close();
-  if (phase_ == Phase::kAnswering)
-    arm(is_streamed_ ? owner_.timeouts().reader_ms : owner_.timeouts().idle_ms);
+  if (phase_ == Phase::kResponding)
+    arm(is_streamed_ ? owner_.timeouts().stream_write_ms : owner_.timeouts().idle_ms);
 }
 
 void Connection::on_written(int status) {
   in_flight_bytes_ = 0;
   if (status < 0) return close();
   if (!output_.empty()) return flush();
-  if (!has_answer_) return after_answer();
-  if (phase_ == Phase::kAnswering) timer_.cancel();
-  if (is_upgraded_) arm(kHangUpCheckMs);
-  if (const auto answer = answer_.lock(); answer && answer->drained_callback) {
-    const auto callback = answer->drained_callback;  // the callback may replace itself
+  if (!is_responding_) return on_response_sent();
+  if (phase_ == Phase::kResponding) timer_.cancel();
+  if (is_upgraded_) arm(kHangUpCheckIntervalMs);
+  if (const auto pending = pending_.lock(); pending && pending->drained_callback) {
+    const auto callback = pending->drained_callback;  // the callback may replace itself
     callback();
   }
 }
 
-// Called when the whole answer has been written.
-void Connection::after_answer() {
-  if (phase_ != Phase::kAnswering) return;  // the request's body is not complete
+// Called when the whole response has been written.
+void Connection::on_response_sent() {
+  if (phase_ != Phase::kResponding) return;  // the request's body is not complete
   if (!keep_alive_ || input_ended_) return linger();
   begin_request();
   pump();
@@ -343,7 +346,7 @@ void Connection::linger() {
   phase_ = Phase::kLingering;
   if (input_ended_) return close();
   input_.clear();
-  if (loop::end_writing(pipe_) != 0) return close();
+  if (loop::shutdown_write(pipe_) != 0) return close();
   arm(owner_.timeouts().linger_ms);
   update_reading();
 }
@@ -353,9 +356,9 @@ void Connection::arm(int64_t timeout_ms) {
 }
 
 void Connection::on_timeout() {
-  if (is_upgraded_ && has_answer_ && queued_bytes() == 0) {
+  if (is_upgraded_ && is_responding_ && queued_bytes() == 0) {
     pollfd client{descriptor(), 0, 0};
-    if (poll(&client, 1, 0) == 0) return arm(kHangUpCheckMs);
+    if (poll(&client, 1, 0) == 0) return arm(kHangUpCheckIntervalMs);
   }
   if (phase_ != Phase::kReading || !parser_.has_begun()) return close();
   reject(408, parser_.awaits_body() ? "timed out waiting for the rest of the request's body"

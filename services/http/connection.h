@@ -1,7 +1,7 @@
 #pragma once
-// Connection: a client of the server. It answers requests one at a time, in order. Meanwhile,
-// further data waits in a buffer of limited size, then in the kernel. The server owns the
-// connection, and deletes it after Owner::on_closed().
+// Connection: the server's connection to one client. It handles requests one at a time, in order.
+// Meanwhile, further data waits in a buffer of limited size, then in the kernel. The server owns
+// the connection, and deletes it after Owner::on_closed().
 
 #include <cstdint>
 #include <memory>
@@ -16,11 +16,13 @@
 namespace es::http {
 
 struct Timeouts {
-  // Between requests; for a whole request; for each piece of a streamed body; to read an answer
+  // Limit for the time between requests, for receiving a whole request or one chunk of a streamed
+  // body, and for writing a response. Keeps slow clients from using up max_connections.
   int64_t idle_ms = 60'000;
-  int64_t linger_ms = 2'000;  // for the client to read the last answer
-  // To read a piece of a streamed answer: a user may read it page by page
-  int64_t reader_ms = 3'600'000;
+  // Time for the client to read the last response before the socket is closed (RFC 9112 §9.6).
+  int64_t linger_ms = 2'000;
+  // Limit for writing one chunk of a streamed response. Long, because the client may feed a pager.
+  int64_t stream_write_ms = 3'600'000;
 };
 
 class Connection final : public Exchange, private RequestParser::Events {
@@ -51,15 +53,15 @@ class Connection final : public Exchange, private RequestParser::Events {
 
  private:
   enum class Phase {
-    kReading,    // a request, or the pause between two
-    kAnswering,  // the request is complete; its answer is not
-    kLingering,  // the last answer is sent; further input is dropped
+    kReading,    // a request, or waiting for the next one
+    kResponding,  // the request is complete; its response is not
+    kLingering,  // the last response is sent; further input is dropped
     kClosed,
   };
 
   void send(Response response) override;
   void start(int status, Headers headers) override;
-  void write(std::string_view piece) override;
+  void write(std::string_view chunk) override;
   void finish() override;
   void abandon() override;
   size_t queued_bytes() const override { return output_.size() + in_flight_bytes_; }
@@ -69,7 +71,7 @@ class Connection final : public Exchange, private RequestParser::Events {
   int descriptor() const;
 
   bool on_head(const Request& head, bool has_body) override;
-  void on_body(std::string_view piece) override;
+  void on_body(std::string_view chunk) override;
 
   void on_read(ssize_t size, const char* bytes);
   void on_input(std::string_view bytes);
@@ -83,7 +85,7 @@ class Connection final : public Exchange, private RequestParser::Events {
   void reject(int status, std::string_view message);
   void put_head(int status, const Headers& headers, const std::string& framing);
   void flush();
-  void after_answer();
+  void on_response_sent();
   void begin_request();
   void linger();
   void discard(size_t byte_count);
@@ -105,10 +107,10 @@ class Connection final : public Exchange, private RequestParser::Events {
   bool is_body_paused_ = false;
   bool wants_continue_ = false;  // the client waits for "100 Continue"
   uint64_t discarded_bytes_ = 0;
-  std::weak_ptr<Answer> answer_;
-  bool has_answer_ = false;  // the answer is expected or in progress
+  std::weak_ptr<PendingResponse> pending_;
+  bool is_responding_ = false;  // the response is expected or in progress
   bool head_was_sent_ = false;
-  bool is_streamed_ = false;  // the answer
+  bool is_streamed_ = false;  // the response is sent in chunks
   bool is_chunked_ = false;
   bool is_upgraded_ = false;
   bool is_head_request_ = false;

@@ -9,12 +9,11 @@
 
 namespace es::http {
 
-// Receives a request body piece by piece. If it is destroyed without on_end(), the body is
-// incomplete.
+// Receives a request body in chunks. If it is destroyed without on_end(), the body is incomplete.
 class BodySink {
  public:
   virtual ~BodySink() = default;
-  virtual void on_piece(std::string_view piece) = 0;
+  virtual void on_chunk(std::string_view chunk) = 0;
   virtual void on_end() = 0;
 };
 
@@ -27,7 +26,7 @@ class Handler {
   // kMaxBodyBytes.
   virtual std::unique_ptr<BodySink> stream(const Request& head, const Responder& responder) = 0;
 
-  // Handles a complete request. Must not block; may answer later.
+  // Handles a complete request. Must not block; may respond later.
   virtual void handle(Request request, Responder responder) = 0;
 };
 

@@ -12,11 +12,12 @@
 
 namespace es::http {
 
-constexpr int kBacklog = 128;  // connections that wait to be accepted
+// Connections that wait to be accepted (listen(2)). Equal to the server's default max_connections.
+constexpr int kListenBacklog = 128;
 
 // Returns a listening, non-blocking unix socket at `path` with mode 0660. Replaces the socket file
-// of a dead daemon. Errors: kInvalid (the path is too long), kConflict (a daemon answers there),
-// kIo.
+// of a dead daemon. Errors: kInvalid (the path is too long), kConflict (another daemon listens
+// there), kIo.
 Result<os::FileHandle> listen_unix(const std::string& path, std::optional<gid_t> group);
 
 // Returns a blocking connection. Errors: kInvalid, kUnavailable.

@@ -57,14 +57,14 @@ constexpr std::array kReasons{Reason{101, "UPGRADED"},
 
 std::optional<std::string_view> find_header(const Headers& headers, std::string_view name) {
   for (const Header& header : headers) {
-    if (equal_in_any_case(header.name, name)) return header.value;
+    if (equal_ignoring_case(header.name, name)) return header.value;
   }
   return std::nullopt;
 }
 
 size_t count_headers(const Headers& headers, std::string_view name) {
   return static_cast<size_t>(std::ranges::count_if(
-      headers, [&](const Header& header) { return equal_in_any_case(header.name, name); }));
+      headers, [&](const Header& header) { return equal_ignoring_case(header.name, name); }));
 }
 
 std::string_view Target::parameter(std::string_view name) const {
@@ -82,7 +82,7 @@ bool Target::flag(std::string_view name) const {
   const std::string_view value = parameter(name);
   constexpr std::array<std::string_view, 5> kFalse{"", "0", "no", "false", "none"};
   return std::ranges::none_of(kFalse,
-                              [&](std::string_view one) { return equal_in_any_case(one, value); });
+                              [&](std::string_view one) { return equal_ignoring_case(one, value); });
 }
 
 Result<Target> parse_target(std::string_view text) {

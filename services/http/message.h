@@ -23,7 +23,7 @@ using Headers = std::vector<Header>;
 std::optional<std::string_view> find_header(const Headers& headers, std::string_view name);
 size_t count_headers(const Headers& headers, std::string_view name);
 
-// What follows the method: "/v1.47/nodes?filters=%7B%7D", decoded.
+// The request target (RFC 9112 §3.2), such as "/v1.47/nodes?filters=%7B%7D", decoded.
 struct Target {
   std::string path;                                        // begins with '/'
   std::vector<std::pair<std::string, std::string>> query;  // in the order given
@@ -38,7 +38,8 @@ struct Target {
 // Errors: kInvalid for invalid escapes, for control characters in the path, and for NUL bytes,
 // encoded ones too.
 Result<Target> parse_target(std::string_view text);
-// '+' means a space in a query, but not in a path. Errors: as parse_target().
+// Decodes %-escapes (RFC 3986 §2.1). '+' means a space in a query, but not in a path. Errors:
+// kInvalid for invalid escapes, NUL bytes, and control characters in a path.
 Result<std::string> percent_decode(std::string_view text, bool in_query);
 // Encodes all but unreserved characters. Keeps '/' if `keep_slash` is set.
 std::string percent_encode(std::string_view text, bool keep_slash = false);

@@ -13,9 +13,13 @@
 
 namespace es::http {
 
-constexpr size_t kMaxHeadBytes = 64 << 10;  // request line, headers and trailers
+// Request line, headers and trailers together. Must have room for filters in the query and for a
+// registry login. Error messages repeat this limit and the next two.
+constexpr size_t kMaxHeadBytes = 64 << 10;
+// Headers are searched linearly, so their number is limited.
 constexpr size_t kMaxHeaders = 100;
-// For collected bodies; the receiver of a streamed body limits it
+// Limit for a collected body; equal to json::kMaxTextBytes. The receiver of a streamed body sets
+// its own limit.
 constexpr size_t kMaxBodyBytes = 4 << 20;
 
 struct RequestError {
@@ -30,22 +34,21 @@ class RequestParser {
    public:
     virtual ~Events() = default;
     // Receives the head of a request. `has_body`: Content-Length is not 0, or the body is chunked.
-    // Returns true to collect the body in the request, false to pass it to on_body() piece by
-    // piece.
+    // Returns true to collect the body in the request, false to pass it to on_body() in chunks.
     virtual bool on_head(const Request& head, bool has_body) = 0;
-    virtual void on_body(std::string_view piece) = 0;
+    virtual void on_body(std::string_view chunk) = 0;
   };
 
   // `events` outlives the parser.
   explicit RequestParser(Events& events);
   ~RequestParser();
 
-  struct Fed {
+  struct FeedResult {
     size_t consumed = 0;
     bool complete = false;              // a request is complete: call take(), then feed the rest
     std::optional<RequestError> error;  // final: later calls return it again
   };
-  Fed feed(std::string_view bytes);
+  FeedResult feed(std::string_view bytes);
 
   // Returns the complete request, with its body if that was collected, and prepares for the next
   // one. Pre: feed() returned `complete`.

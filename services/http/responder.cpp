@@ -6,51 +6,51 @@
 
 namespace es::http {
 
-Answer::~Answer() {
+PendingResponse::~PendingResponse() {
   if (exchange != nullptr) exchange->abandon();
 }
 
 void Responder::send(Response response) const {
-  ES_ASSERT(!answer_->started);
-  if (Exchange* exchange = std::exchange(answer_->exchange, nullptr))
+  ES_ASSERT(!pending_->started);
+  if (Exchange* exchange = std::exchange(pending_->exchange, nullptr))
     exchange->send(std::move(response));
 }
 
 void Responder::start(int status, Headers headers) const {
-  ES_ASSERT(!answer_->started);
+  ES_ASSERT(!pending_->started);
   if (gone()) return;
-  answer_->started = true;
-  answer_->exchange->start(status, std::move(headers));
+  pending_->started = true;
+  pending_->exchange->start(status, std::move(headers));
 }
 
-void Responder::write(std::string_view piece) const {
-  if (gone() || piece.empty()) return;
-  ES_ASSERT(answer_->started);
-  answer_->exchange->write(piece);
+void Responder::write(std::string_view chunk) const {
+  if (gone() || chunk.empty()) return;
+  ES_ASSERT(pending_->started);
+  pending_->exchange->write(chunk);
 }
 
 // Destroys the callbacks, because they may own the owner of this responder.
 void Responder::finish() const {
-  ES_ASSERT(answer_->started || gone());
-  const auto gone = std::exchange(answer_->gone_callback, nullptr);
-  const auto drained = std::exchange(answer_->drained_callback, nullptr);
-  if (Exchange* exchange = std::exchange(answer_->exchange, nullptr)) exchange->finish();
+  ES_ASSERT(pending_->started || gone());
+  const auto gone = std::exchange(pending_->gone_callback, nullptr);
+  const auto drained = std::exchange(pending_->drained_callback, nullptr);
+  if (Exchange* exchange = std::exchange(pending_->exchange, nullptr)) exchange->finish();
 }
 
 void Responder::abort() const {
-  if (!gone()) answer_->exchange->abandon();
+  if (!gone()) pending_->exchange->abandon();
 }
 
-Hijacked Responder::hijack() const { return gone() ? Hijacked() : answer_->exchange->hijack(); }
+Hijacked Responder::hijack() const { return gone() ? Hijacked() : pending_->exchange->hijack(); }
 
 void Responder::pass_input(os::FileHandle to) const {
-  if (!gone()) answer_->exchange->pass_input(std::move(to));
+  if (!gone()) pending_->exchange->pass_input(std::move(to));
 }
 
-size_t Responder::queued_bytes() const { return gone() ? 0 : answer_->exchange->queued_bytes(); }
+size_t Responder::queued_bytes() const { return gone() ? 0 : pending_->exchange->queued_bytes(); }
 
 void Responder::pause_body(bool paused) const {
-  if (!gone()) answer_->exchange->pause_body(paused);
+  if (!gone()) pending_->exchange->pause_body(paused);
 }
 
 }  // namespace es::http

@@ -28,24 +28,24 @@ struct ResponseParser::State {
     return HPE_USER;
   }
 
-  int count_head(std::string_view piece) {
-    head_bytes += piece.size();
+  int count_head(std::string_view chunk) {
+    head_bytes += chunk.size();
     return head_bytes > kMaxHeadBytes
-               ? fail(Errc::kLimit, "the answer's head is longer than 64 KiB")
+               ? fail(Errc::kLimit, "the response's head is longer than 64 KiB")
                : 0;
   }
 
-  int on_header_name(std::string_view piece) {
+  int on_header_name(std::string_view chunk) {
     if (!head_ended) {
       if (std::exchange(header_ended, false)) response.headers.emplace_back();
-      response.headers.back().name.append(piece);
+      response.headers.back().name.append(chunk);
     }
-    return count_head(piece);
+    return count_head(chunk);
   }
 
-  int on_header_value(std::string_view piece) {
-    if (!head_ended) response.headers.back().value.append(piece);
-    return count_head(piece);
+  int on_header_value(std::string_view chunk) {
+    if (!head_ended) response.headers.back().value.append(chunk);
+    return count_head(chunk);
   }
 
   int on_head_complete() {
@@ -54,20 +54,20 @@ struct ResponseParser::State {
     return is_head_request ? 1 : 0;  // 1: no body follows, whatever the head says
   }
 
-  int on_piece(std::string_view piece) {
+  int on_chunk(std::string_view chunk) {
     if (on_body && response.status / 100 == 2) {
-      if (on_body(piece)) return 0;
+      if (on_body(chunk)) return 0;
       stopped = true;
       return HPE_USER;
     }
-    if (response.body.size() + piece.size() > kMaxCollectedBytes) {
-      return fail(Errc::kLimit, "the answer is longer than 8 MiB");
+    if (response.body.size() + chunk.size() > kMaxCollectedBytes) {
+      return fail(Errc::kLimit, "the response is longer than 8 MiB");
     }
-    response.body.append(piece);
+    response.body.append(chunk);
     return 0;
   }
 
-  // Skips "100 Continue": the answer comes after it.
+  // Skips "100 Continue": the response comes after it.
   int on_message_complete() {
     if (response.status < 200) {
       response = {};
@@ -105,7 +105,7 @@ const llhttp_settings_t& response_settings() {
     made.on_headers_complete = [](llhttp_t* parser) {
       return response_of(parser).on_head_complete();
     };
-    made.on_body = on_response_text<&ResponseState::on_piece>;
+    made.on_body = on_response_text<&ResponseState::on_chunk>;
     made.on_message_complete = [](llhttp_t* parser) {
       return response_of(parser).on_message_complete();
     };
@@ -129,14 +129,14 @@ Status ResponseParser::feed(std::string_view bytes) {
   const llhttp_errno_t code = llhttp_execute(&state_->parser, bytes.data(), bytes.size());
   if (state_->complete || state_->stopped) return {};
   if (state_->error) return *state_->error;
-  return code == HPE_OK ? Status() : corrupt("the daemon's answer is not HTTP");
+  return code == HPE_OK ? Status() : corrupt("the daemon's response is not HTTP");
 }
 
 Status ResponseParser::feed_end() {
   if (llhttp_finish(&state_->parser) == HPE_OK || state_->complete) {
     if (state_->complete) return {};
   }
-  return unavailable("the daemon closed the connection before its answer was complete");
+  return unavailable("the daemon closed the connection before its response was complete");
 }
 
 const Response* ResponseParser::head() const {

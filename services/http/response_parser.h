@@ -12,17 +12,18 @@ namespace es::http {
 
 class ResponseParser {
  public:
-  // `on_body` as in ClientRequest; may be empty.
+  // `on_body` receives the body of a 2xx response in chunks, and returns false to stop. If it is
+  // empty, the body is collected, up to kMaxCollectedBytes.
   ResponseParser(bool is_head_request, std::function<bool(std::string_view)> on_body);
   ~ResponseParser();
 
   // Errors: kCorrupt, kLimit.
   Status feed(std::string_view bytes);
   // Call this when the connection has ended. It also ends a body without a length. Errors:
-  // kUnavailable if the answer is incomplete.
+  // kUnavailable if the response is incomplete.
   Status feed_end();
 
-  // Null until the head of the answer is complete.
+  // Null until the head of the response is complete.
   const Response* head() const;
   bool is_complete() const;
   bool was_stopped() const;  // on_body returned false

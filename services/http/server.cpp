@@ -10,8 +10,9 @@
 namespace es::http {
 
 namespace {
-// Beyond max_connections, this many clients are accepted only to send them an error.
-constexpr size_t kMaxRefused = 16;
+// Beyond max_connections, this many clients are accepted only to send them an error. Further ones
+// are closed at once, so that a flood cannot use up the descriptors.
+constexpr size_t kMaxRefusedConnections = 16;
 }  // namespace
 
 Server::Server(loop::Loop& loop, ServerOptions options, Handler& handler)
@@ -29,7 +30,7 @@ Result<std::unique_ptr<Server>> Server::open(loop::Loop& loop, ServerOptions opt
   ES_TRY(os::FileHandle listener, listen_unix(options.path, options.group));
   std::unique_ptr<Server> server(new Server(loop, std::move(options), handler));
   ES_ASSERT(uv_pipe_open(server->listener_.get(), listener.release()) == 0);
-  ES_ASSERT(loop::listen<&Server::on_client>(server->listener_, kBacklog) == 0);
+  ES_ASSERT(loop::listen<&Server::on_client>(server->listener_, kListenBacklog) == 0);
   return server;
 }
 
@@ -46,7 +47,7 @@ void Server::on_client(int status) {
   if (status != 0) return;
   const size_t others = connections_.size();
   Connection& client = *connections_.emplace_back(new Connection(loop_, *this));
-  if (!client.accept(listener_) || others >= options_.max_connections + kMaxRefused)
+  if (!client.accept(listener_) || others >= options_.max_connections + kMaxRefusedConnections)
     client.close();
   else if (others >= options_.max_connections)
     client.refuse(503, "the daemon has too many clients; try again later");

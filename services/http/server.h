@@ -18,9 +18,10 @@ namespace es::http {
 struct ServerOptions {
   std::string path;
   std::optional<unsigned> group;  // owns the socket file, which has mode 0660
+  // Further clients get status 503. Limits the memory for buffers (see kMaxQueuedBytes).
   size_t max_connections = 128;
   Timeouts timeouts;
-  Headers common_headers;  // in every answer
+  Headers common_headers;  // in every response
 };
 
 class Server final : private Connection::Owner {

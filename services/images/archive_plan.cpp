@@ -15,6 +15,7 @@ namespace es::images {
 
 namespace {
 
+// These bound the work for a hostile archive. They are meant to be above what real tools write.
 constexpr int kMaxIndexDepth = 4;
 constexpr size_t kMaxCandidates = 256;
 constexpr size_t kMaxImages = 64;
@@ -25,7 +26,7 @@ constexpr size_t kMaxDescriptors = 4096;
 constexpr size_t kMaxVisitedBytes = 64 << 20;
 
 // The manifests with the same name, each for a different platform.
-struct Offer {
+struct NamedCandidates {
   std::string name;  // "busybox:latest"; empty: none
   std::vector<Candidate> candidates;
 };
@@ -106,7 +107,7 @@ Status Planner::attach_layers(PlannedImage& planned, const std::vector<std::stri
       return invalid("layer \"" + paths[i] + "\" does not match its digest");
     }
     planned.layers.push_back(&layer);
-    planned.image.size_bytes += static_cast<int64_t>(layer.facts.content_bytes);
+    planned.image.size_bytes += static_cast<int64_t>(layer.stats.content_bytes);
   }
   return {};
 }
@@ -252,23 +253,23 @@ Result<std::string> name_of(const json::Json& descriptor) {
 Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& text) {
   ES_TRY(const json::Json index, json::parse(text));
   ES_TRY(const auto descriptors, objects_member(index, "manifests"));
-  std::vector<Offer> offers;
+  std::vector<NamedCandidates> groups;
   for (const json::Json* descriptor : descriptors) {
     ES_TRY(const std::string name, name_of(*descriptor));
-    auto offer = std::find_if(offers.begin(), offers.end(),
-                              [&](const Offer& one) { return !name.empty() && one.name == name; });
-    if (offer == offers.end()) offer = offers.insert(offer, Offer{name, {}});
-    if (offers.size() > kMaxImages) return too_many_images();
-    ES_CHECK(collect(*descriptor, 0, offer->candidates));
+    auto group = std::find_if(groups.begin(), groups.end(),
+                              [&](const NamedCandidates& one) { return !name.empty() && one.name == name; });
+    if (group == groups.end()) group = groups.insert(group, NamedCandidates{name, {}});
+    if (groups.size() > kMaxImages) return too_many_images();
+    ES_CHECK(collect(*descriptor, 0, group->candidates));
   }
-  std::erase_if(offers, [](const Offer& offer) { return offer.candidates.empty(); });
-  if (offers.empty()) return invalid("the archive contains no image");
+  std::erase_if(groups, [](const NamedCandidates& group) { return group.candidates.empty(); });
+  if (groups.empty()) return invalid("the archive contains no image");
   std::vector<PlannedImage> images;
-  for (const Offer& offer : offers) {
-    ES_TRY(const Candidate chosen, choose(offer.candidates));
+  for (const NamedCandidates& group : groups) {
+    ES_TRY(const Candidate chosen, choose(group.candidates));
     ES_TRY(PlannedImage planned, oci_image(chosen));
-    if (!offer.name.empty()) planned.image.tags = {offer.name};
-    planned.image.platforms = platforms_of(offer.candidates);
+    if (!group.name.empty()) planned.image.tags = {group.name};
+    planned.image.platforms = platforms_of(group.candidates);
     // Other nodes may have an image with this name for another platform.
     if (planned.image.platforms.size() == 1) planned.image.platforms.clear();
     images.push_back(std::move(planned));
@@ -276,7 +277,7 @@ Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& tex
   return images;
 }
 
-Result<bool> names_index(const std::string& text) {
+Result<bool> references_index(const std::string& text) {
   ES_TRY(const json::Json index, json::parse(text));
   ES_TRY(const auto descriptors, objects_member(index, "manifests"));
   for (const json::Json* descriptor : descriptors) {
@@ -298,7 +299,7 @@ Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& con
   const auto index = contents.documents.find("index.json");
   const bool has_manifest = manifest != contents.documents.end();
   const bool has_index = index != contents.documents.end();
-  if (has_index && (!has_manifest || names_index(index->second).value_or(false)))
+  if (has_index && (!has_manifest || references_index(index->second).value_or(false)))
     return planner.from_oci_index(index->second);
   if (has_manifest) return planner.from_docker_manifest(manifest->second);
   return invalid(

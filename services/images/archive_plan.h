@@ -16,12 +16,13 @@ namespace es::images {
 struct PlannedImage {
   ports::Image image;  // with its tags
   std::string config_text;
-  std::vector<std::string>
-      manifests;  // and indexes, that lead from its digests to its configuration
+  // The manifests and indexes that lead from its digests to its configuration.
+  std::vector<std::string> manifests;
   std::vector<const layers::UnpackedLayer*> layers;  // lowest first; point into `contents`
 };
 
-// Errors: kInvalid, kLimit.
+// Returns the images for the platform `node`. `contents` must outlive the result. Errors: kInvalid,
+// kLimit.
 Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& contents,
                                               const Platform& node);
 

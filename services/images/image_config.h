@@ -9,7 +9,10 @@
 
 namespace es::images {
 
+// The names of this many layers must fit into the options of one mount
+// (platform/linux/layers/overlay.h).
 constexpr size_t kMaxLayers = 128;
+// These two bound the memory, because the configuration of each image stays in it.
 constexpr size_t kMaxConfigBytes = 1 << 20;
 constexpr size_t kMaxConfigMembers = 4096;  // for environment, labels and so on, each
 

@@ -9,7 +9,7 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kMaxIndexBytes = 16 << 20;
+constexpr size_t kMaxIndexBytes = 16 << 20;  // the file is read into memory as a whole
 
 }  // namespace
 

@@ -19,7 +19,7 @@ struct IndexEntry {
   int64_t size_bytes = 0;
   std::vector<std::string> blobs;  // its manifests and indexes
   std::vector<Platform> platforms;
-  // As in ports::Image
+  // These three are the members of ports::Image with the same names.
   std::vector<std::string> copied_tags;
   std::vector<std::string> digests;
   bool is_copy = false;

@@ -11,7 +11,7 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kMaxTags = 1024;  // of one image
+constexpr size_t kMaxTags = 1024;  // of one image; the index is rewritten for each change
 
 IndexEntry entry_of(const PlannedImage& planned) {
   const ports::Image& image = planned.image;
@@ -25,7 +25,7 @@ Error too_many_names() {
   return {Errc::kLimit, "the image would have more than " + std::to_string(kMaxTags) + " names"};
 }
 
-void take_tags(Index& index, const std::set<std::string>& tags) {
+void remove_tags(Index& index, const std::set<std::string>& tags) {
   for (IndexEntry& entry : index.images) {
     for (auto* names : {&entry.tags, &entry.copied_tags, &entry.digests})
       std::erase_if(*names, [&](const std::string& tag) { return tags.contains(tag); });
@@ -39,7 +39,7 @@ void add_missing(const std::vector<std::string>& from, std::vector<std::string>&
 }
 
 // A copy never takes a name that a user has given to an image.
-void spare_own_tags(const Index& index, IndexEntry& entry) {
+void protect_user_tags(const Index& index, IndexEntry& entry) {
   for (const std::string& tag : std::vector(entry.copied_tags)) {
     const bool is_own = std::ranges::any_of(index.images, [&](const IndexEntry& old) {
       return std::ranges::count(old.tags, tag) > std::ranges::count(old.copied_tags, tag);
@@ -52,8 +52,8 @@ void spare_own_tags(const Index& index, IndexEntry& entry) {
 
 // A name belongs to one image: the one that was loaded last. Errors: kLimit.
 Status insert(Index& index, IndexEntry entry) {
-  spare_own_tags(index, entry);
-  take_tags(index, {entry.tags.begin(), entry.tags.end()});
+  protect_user_tags(index, entry);
+  remove_tags(index, {entry.tags.begin(), entry.tags.end()});
   for (IndexEntry& old : index.images) {
     if (old.id != entry.id) continue;
     if (old.tags.size() + entry.tags.size() > kMaxTags) return too_many_names();
@@ -128,18 +128,18 @@ Status ImageLibrary::read_images() {
   return {};
 }
 
-Result<std::vector<std::string>> ImageLibrary::adopt(const std::vector<PlannedImage>& images) {
-  auto loaded = take_over(images);
-  // Otherwise, the data that it adopted before it failed would fill the disk until the next start.
+Result<std::vector<std::string>> ImageLibrary::add_images(const std::vector<PlannedImage>& images) {
+  auto loaded = try_add_images(images);
+  // Otherwise, the data that it added before it failed would fill the disk until the next start.
   if (!loaded.ok()) (void)collect_garbage(index_);
   return loaded;
 }
 
-Result<std::vector<std::string>> ImageLibrary::take_over(const std::vector<PlannedImage>& planned) {
+Result<std::vector<std::string>> ImageLibrary::try_add_images(const std::vector<PlannedImage>& planned) {
   std::vector<std::string> names;
   Index index = index_;
   for (const PlannedImage& one : planned) {
-    for (const layers::UnpackedLayer* layer : one.layers) ES_CHECK(store_.adopt_layer(*layer));
+    for (const layers::UnpackedLayer* layer : one.layers) ES_CHECK(store_.add_layer(*layer));
     for (const std::string& text : one.manifests) ES_CHECK(store_.put_blob(layers::digest_of(text), text));
     ES_CHECK(store_.put_blob(one.image.id, one.config_text));
     ES_CHECK(insert(index, entry_of(one)));
@@ -156,7 +156,7 @@ void ImageLibrary::release(const std::vector<std::string>& diff_ids) {
 
 Status ImageLibrary::tag(const std::string& id, const std::string& tag) {
   Index index = index_;
-  take_tags(index, {tag});
+  remove_tags(index, {tag});
   const auto entry = std::find_if(index.images.begin(), index.images.end(),
                                   [&](const IndexEntry& one) { return one.id == id; });
   if (entry == index.images.end()) return not_found("No such image: " + id);
@@ -168,7 +168,7 @@ Status ImageLibrary::tag(const std::string& id, const std::string& tag) {
 
 Status ImageLibrary::untag(const std::string& tag) {
   Index index = index_;
-  take_tags(index, {tag});
+  remove_tags(index, {tag});
   return index == index_ ? Status() : commit(std::move(index));
 }
 

@@ -22,11 +22,11 @@ class ImageLibrary {
 
   // Adds images. Returns their names, or the id of an image without names.
   // Errors: kLimit, kIo.
-  Result<std::vector<std::string>> adopt(const std::vector<PlannedImage>& images);
+  Result<std::vector<std::string>> add_images(const std::vector<PlannedImage>& images);
 
   // A pull adds its layers one by one, so that the next attempt finds them. A layer without an
   // image stays until an image is removed or the daemon starts, or for as long as it is held.
-  Status adopt_layer(const layers::UnpackedLayer& layer) { return store_.adopt_layer(layer); }
+  Status add_layer(const layers::UnpackedLayer& layer) { return store_.add_layer(layer); }
   void hold(const std::vector<std::string>& diff_ids) {
     held_.insert(diff_ids.begin(), diff_ids.end());
   }
@@ -49,7 +49,7 @@ class ImageLibrary {
   ImageLibrary(std::string dir, layers::LayerStore store)
       : dir_(std::move(dir)), store_(std::move(store)) {}
 
-  Result<std::vector<std::string>> take_over(const std::vector<PlannedImage>& planned);
+  Result<std::vector<std::string>> try_add_images(const std::vector<PlannedImage>& planned);
   Status read_images();
   Status commit(Index index);
   Status collect_garbage(const Index& index);

@@ -10,9 +10,9 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kMaxManifestsInChain = 4;
+constexpr size_t kMaxManifestsInChain = 4;  // usually two: an index and a manifest
 
-Result<std::string> verified(ImageSource& source,
+Result<std::string> fetch_verified(ImageSource& source,
                              Result<std::string> (ImageSource::*fetch)(const std::string&),
                              const std::string& digest) {
   if (!is_digest(digest))
@@ -32,7 +32,7 @@ Result<std::vector<Candidate>> read_candidates(const json::Json& index) {
   return candidates;
 }
 
-Status take_config(std::string text, RemoteImage& remote) {
+Status apply_config(std::string text, RemoteImage& remote) {
   ES_TRY(remote.planned.image, read_image_config(text));
   remote.planned.config_text = std::move(text);
   for (const std::string& diff_id : remote.planned.image.layers)
@@ -40,10 +40,10 @@ Status take_config(std::string text, RemoteImage& remote) {
   return {};
 }
 
-Status take_manifest(ImageSource& source, const json::Json& manifest, RemoteImage& remote) {
+Status apply_manifest(ImageSource& source, const json::Json& manifest, RemoteImage& remote) {
   ES_TRY(const std::string digest, text_member(member(manifest, "config"), "digest"));
-  ES_TRY(std::string config, verified(source, &ImageSource::config, digest));
-  ES_CHECK(take_config(std::move(config), remote));
+  ES_TRY(std::string config, fetch_verified(source, &ImageSource::config, digest));
+  ES_CHECK(apply_config(std::move(config), remote));
   ES_TRY(const auto descriptors, objects_member(manifest, "layers"));
   if (descriptors.size() != remote.layers.size())
     return invalid(
@@ -64,16 +64,16 @@ Status follow(ImageSource& source, const std::string& digest, const Platform& no
               RemoteImage& remote) {
   if (remote.planned.manifests.size() == kMaxManifestsInChain)
     return Error{Errc::kLimit, "the image indexes are nested too deeply"};
-  ES_TRY(std::string text, verified(source, &ImageSource::manifest, digest));
+  ES_TRY(std::string text, fetch_verified(source, &ImageSource::manifest, digest));
   const json::Json document = json::parse(text).value_or({});
   const json::Json& version = member(document, "schemaVersion");
-  if (version.is_null()) return take_config(std::move(text), remote);
+  if (version.is_null()) return apply_config(std::move(text), remote);
   if (version != 2)
     return Error{
         Errc::kUnsupported,
         "the image's manifest has an obsolete format; push the image again with a newer tool"};
   remote.planned.manifests.push_back(std::move(text));
-  if (!document.contains("manifests")) return take_manifest(source, document, remote);
+  if (!document.contains("manifests")) return apply_manifest(source, document, remote);
   // Other programs could see another image under the same digest (CVE-2021-41190).
   if (document.contains("layers")) return invalid(digest + " is both an index and a manifest");
   ES_TRY(const std::vector<Candidate> candidates, read_candidates(document));
@@ -95,7 +95,7 @@ Result<RemoteImage> describe_image(ImageSource& source, const std::string& diges
 }
 
 Result<std::vector<Platform>> list_platforms(ImageSource& source, const std::string& digest) {
-  ES_TRY(const std::string text, verified(source, &ImageSource::manifest, digest));
+  ES_TRY(const std::string text, fetch_verified(source, &ImageSource::manifest, digest));
   ES_TRY(const json::Json document, json::parse(text));
   ES_TRY(const std::vector<Candidate> candidates, read_candidates(document));
   if (!candidates.empty()) return platforms_of(candidates);

@@ -12,6 +12,8 @@
 
 namespace es::images {
 
+// For a manifest, index or configuration. The OCI distribution specification expects support for
+// manifests of 4 MB.
 constexpr size_t kMaxDocumentBytes = 4 << 20;
 
 struct LayerBlob {
@@ -40,7 +42,8 @@ struct RemoteImage {
 Result<RemoteImage> describe_image(ImageSource& source, const std::string& digest,
                                    const Platform& node);
 
-// The platforms of the images below `digest`. Errors: the same.
+// The platforms of the images below `digest`. Errors: kInvalid, kUnsupported, kLimit; those of the
+// source.
 Result<std::vector<Platform>> list_platforms(ImageSource& source, const std::string& digest);
 
 }  // namespace es::images

@@ -9,7 +9,8 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kShortestPrefix = 2;
+// A shorter prefix of an ID matches no image. It would hardly ever be unique.
+constexpr size_t kMinIdPrefixDigits = 2;
 
 Error too_busy() { return {Errc::kLimit, "the image store is busy; try again"}; }
 
@@ -21,7 +22,7 @@ struct ImageUpload::Listener {
   Events events;
   bool closed = false;
 
-  void answer(Result<std::vector<std::string>> result) {
+  void complete(Result<std::vector<std::string>> result) {
     if (std::exchange(closed, true)) return;
     if (events.done) events.done(std::move(result));
   }
@@ -31,13 +32,13 @@ ImageUpload::ImageUpload(std::shared_ptr<layers::ChunkPipe> pipe, std::shared_pt
     : pipe_(std::move(pipe)), listener_(std::move(listener)) {}
 
 ImageUpload::~ImageUpload() {
-  if (finished_) return;  // a complete archive is still loaded and answered
+  if (finished_) return;  // a complete archive is still loaded, and `done` is called
   listener_->closed = true;
   pipe_->abort({Errc::kUnavailable, "the archive is incomplete"});
 }
 
-void ImageUpload::feed(std::string_view piece) {
-  if (!pipe_->push(std::string(piece)) && !listener_->closed) listener_->events.flow(true);
+void ImageUpload::feed(std::string_view chunk) {
+  if (!pipe_->push(std::string(chunk)) && !listener_->closed) listener_->events.flow(true);
 }
 
 void ImageUpload::finish() {
@@ -94,7 +95,7 @@ const ports::Image* LocalImages::find_image(const std::string& reference) const 
     }
   }
   const std::string prefix = reference.starts_with("sha256:") ? reference : "sha256:" + reference;
-  if (prefix.size() < 7 + kShortestPrefix) return nullptr;
+  if (prefix.size() < 7 + kMinIdPrefixDigits) return nullptr;
   const ports::Image* found = nullptr;
   for (const ports::Image& image : images_) {
     if (!image.id.starts_with(prefix)) continue;
@@ -114,7 +115,7 @@ void LocalImages::mount(TaskId task, const std::string& image_id,
   const auto image = std::find_if(images_.begin(), images_.end(),
                                   [&](const auto& one) { return one.id == image_id; });
   // The list may still contain an image that is being removed.
-  if (image == images_.end() || leaving_.contains(image_id)) {
+  if (image == images_.end() || removing_.contains(image_id)) {
     return options_.post(
         on_loop([done, image_id] { done(not_found("No such image: " + image_id)); }));
   }
@@ -166,8 +167,8 @@ void LocalImages::keep_tasks(const std::set<TaskId>& tasks) {
 }
 
 void LocalImages::after_unmounts(std::function<void()> done) {
-  const auto tell = [this, done = std::move(done)] { options_.post(on_loop(done)); };
-  if (!mounter_.post(tell)) tell();
+  const auto notify = [this, done = std::move(done)] { options_.post(on_loop(done)); };
+  if (!mounter_.post(notify)) notify();
 }
 
 void LocalImages::tag(const std::string& reference, const std::string& name,
@@ -207,10 +208,10 @@ void LocalImages::remove(const std::string& reference, bool force,
                       "conflict: unable to delete " + reference +
                           " (must be forced) - image is referenced in multiple repositories"});
   }
-  leaving_.insert(image.id);
+  removing_.insert(image.id);
   change([id = image.id](ImageLibrary& library) { return library.remove(id); },
          [this, id = image.id, done](const Status& removed) {
-           leaving_.erase(leaving_.find(id));
+           removing_.erase(removing_.find(id));
            done(removed);
          });
   std::erase_if(images_, [&](const ports::Image& one) { return one.id == image.id; });
@@ -239,7 +240,7 @@ std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
   });
   if (const Status started = start_load(pipe, listener); !started.ok()) {
     pipe->close_reader();
-    options_.post(on_loop([listener, started] { listener->answer(started.error()); }));
+    options_.post(on_loop([listener, started] { listener->complete(started.error()); }));
   }
   return std::unique_ptr<ImageUpload>(new ImageUpload(std::move(pipe), std::move(listener)));
 }
@@ -255,7 +256,7 @@ Status LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
     pipe->close_reader();
     options_.post(on_loop([this, number, listener, loaded = std::move(loaded)] {
       end_load(number);
-      listener->answer(loaded);
+      listener->complete(loaded);
     }));
   };
   try {
@@ -272,7 +273,7 @@ Result<std::vector<std::string>> LocalImages::read_load(layers::ByteSource& sour
          unpack_archive(source, library_.layers(), options_.node, options_.limits));
   std::vector<std::string> names;
   ES_CHECK(change_and_wait([&](ImageLibrary& library) -> Status {
-    ES_TRY(names, library.adopt(archive.images));
+    ES_TRY(names, library.add_images(archive.images));
     return {};
   }));
   return names;

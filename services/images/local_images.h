@@ -35,19 +35,20 @@ struct LocalImagesOptions {
 
 class LocalImages;
 
-// Receives an archive piece by piece. If it is destroyed before finish(), nothing changes.
+// Receives an archive chunk by chunk. If it is destroyed before finish(), nothing changes.
 class ImageUpload {
  public:
   struct Events {
     std::function<void(bool paused)> flow;  // true: stop calling feed(); false: continue
-    std::function<void(Result<std::vector<std::string>>)>
-        done;  // loaded names, "busybox:latest", or ids
+    // Gets the loaded names, such as "busybox:latest", or IDs. Errors: kInvalid, kLimit, kIo,
+    // kUnavailable.
+    std::function<void(Result<std::vector<std::string>>)> done;
   };
   ~ImageUpload();
   ImageUpload(const ImageUpload&) = delete;
   ImageUpload& operator=(const ImageUpload&) = delete;
 
-  void feed(std::string_view piece);
+  void feed(std::string_view chunk);
   void finish();
 
  private:
@@ -84,12 +85,13 @@ class LocalImages final : public ports::Images {
   // thread that mounts has too many jobs.
   void after_unmounts(std::function<void()> done);
 
-  // At most kMaxLoads archives can be loaded at a time; another one fails with kLimit.
+  // At most kMaxLoads archives can be loaded at a time; another one fails with kLimit. Each takes a
+  // thread, a pipe and the buffers of its decompressors.
   static constexpr size_t kMaxLoads = 4;
   std::unique_ptr<ImageUpload> load(ImageUpload::Events events);
 
-  // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit;
-  // its own.
+  // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit
+  // if that thread has too many jobs; those of `change`.
   Status change_and_wait(const std::function<Status(ImageLibrary&)>& change);
   const layers::LayerStore& store() const { return library_.layers(); }
   const Platform& platform() const { return options_.node; }
@@ -97,7 +99,7 @@ class LocalImages final : public ports::Images {
   // `platform`. Do not keep the pointer.
   const ports::Image* find_digest(std::string_view digest, const Platform& platform) const;
 
-  // Damage found at the start, one sentence each.
+  // One message for each damaged file that was found at the start.
   const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
@@ -120,7 +122,7 @@ class LocalImages final : public ports::Images {
 
   LocalImagesOptions options_;
   std::vector<ports::Image> images_;
-  std::multiset<std::string> leaving_;  // ids of images that are being removed
+  std::multiset<std::string> removing_;  // ids of images that are being removed
   std::map<TaskId, Use> used_;
   uint64_t mounts_ = 0;
   struct Load {
@@ -130,8 +132,8 @@ class LocalImages final : public ports::Images {
   std::map<uint64_t, Load> loads_;  // by their numbers
   uint64_t last_load_ = 0;
   std::vector<std::string> warnings_;
-  std::shared_ptr<int> alive_ =
-      std::make_shared<int>();  // posted functions do nothing once this is destroyed
+  // Posted functions do nothing once this is destroyed.
+  std::shared_ptr<int> alive_ = std::make_shared<int>();
 
   ImageLibrary library_;  // changed only by disk_
   layers::Overlay overlay_;       // used only by mounter_

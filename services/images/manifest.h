@@ -20,11 +20,12 @@ struct Candidate {
 // Returns nothing for a manifest that only signs or describes another one. Errors: kInvalid.
 Result<std::optional<Candidate>> read_candidate(const json::Json& descriptor);
 
-// `owner` begins the message. Errors: kInvalid if the node can run none of them.
+// Returns the candidate that suits `node` best. `owner` begins the error message. Errors: kInvalid
+// if the node can run none of them.
 Result<Candidate> best_candidate(const std::vector<Candidate>& candidates, const Platform& node,
                                  const std::string& owner);
 
-// Each one once. Returns none if there are more than a service can have.
+// Returns the distinct platforms of the candidates; none if there are more than a service can have.
 std::vector<Platform> platforms_of(const std::vector<Candidate>& candidates);
 
 }  // namespace es::images

@@ -4,7 +4,8 @@ namespace es::images {
 
 namespace {
 
-constexpr int kExact = 100;
+// Each older ARM version scores 1 less, so this must exceed the number of versions.
+constexpr int kExactMatchScore = 100;
 
 // "v6" is 6. An image for "arm" without a variant means v7, one for "arm64" v8
 // (containerd/platforms, normalize).
@@ -19,9 +20,9 @@ std::optional<int> match_platform(const Platform& node, const Platform& image) {
   if (node.os != image.os || node.architecture != image.architecture) return std::nullopt;
   if (node.architecture == "arm" || node.architecture == "arm64") {
     const int age = arm_version(node) - arm_version(image);
-    return age >= 0 ? std::optional(kExact - age) : std::nullopt;
+    return age >= 0 ? std::optional(kExactMatchScore - age) : std::nullopt;
   }
-  if (node.variant == image.variant) return kExact;
+  if (node.variant == image.variant) return kExactMatchScore;
   return image.variant.empty() ? std::optional(0) : std::nullopt;
 }
 

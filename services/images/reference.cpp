@@ -6,12 +6,12 @@ namespace es::images {
 
 namespace {
 
-constexpr size_t kShownBytes = 255;
+constexpr size_t kMaxShownBytes = 255;  // of an invalid name in its error message
 
 }  // namespace
 
 Result<std::string> familiar_reference(std::string_view reference) {
-  const Error wrong = invalid("\"" + std::string(reference.substr(0, kShownBytes)) +
+  const Error wrong = invalid("\"" + std::string(reference.substr(0, kMaxShownBytes)) +
                               "\" is not a valid image name");
   const auto parts = ImageReference::parse(reference);
   if (!parts) return wrong;

@@ -91,7 +91,7 @@ class SavedArchive final : public layers::TarWriter {
   }
 
   const layers::LayerStore& store_;
-  // What is still to be done
+  // What is still to be written.
   std::vector<ports::Image> images_;
   std::map<std::string, uint64_t> layer_sizes_;   // by diff ID
   std::map<std::string, std::string> documents_;  // by path

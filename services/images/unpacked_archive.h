@@ -1,6 +1,6 @@
 #pragma once
 // UnpackedArchive: an image archive in the store's temporary directory, verified and durable. The
-// library only has to take it over (ImageLibrary::adopt).
+// library only has to add it (ImageLibrary::add_images).
 
 #include <vector>
 

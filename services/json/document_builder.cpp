@@ -11,18 +11,18 @@ namespace es::json {
 
 namespace {
 
-constexpr size_t kNoPlace = static_cast<size_t>(-1);
+constexpr size_t kNoIndex = static_cast<size_t>(-1);
 
 // Returns for each name the index of its value. If a name occurs several times, its first entry
-// gets the last value, and the others get kNoPlace.
-std::vector<size_t> counting_values(const std::string* names, size_t count) {
+// gets the last value, and the others get kNoIndex.
+std::vector<size_t> value_indexes(const std::string* names, size_t count) {
   std::vector<size_t> by_name(count);
   std::iota(by_name.begin(), by_name.end(), size_t{0});
   std::sort(by_name.begin(), by_name.end(), [&](size_t a, size_t b) {
     const int order = names[a].compare(names[b]);
     return order != 0 ? order < 0 : a < b;
   });
-  std::vector<size_t> value_of(count, kNoPlace);
+  std::vector<size_t> value_of(count, kNoIndex);
   for (size_t i = 0; i < count;) {
     const size_t first = by_name[i];
     size_t last = first;
@@ -45,8 +45,8 @@ bool DocumentBuilder::open() {
   return true;
 }
 
-DocumentBuilder::Open DocumentBuilder::close() {
-  const Open closed = open_.back();
+DocumentBuilder::OpenContainer DocumentBuilder::close() {
+  const OpenContainer closed = open_.back();
   open_.pop_back();
   return closed;
 }
@@ -57,7 +57,7 @@ bool DocumentBuilder::key(std::string& name) {
 }
 
 bool DocumentBuilder::end_array() {
-  const Open closed = close();
+  const OpenContainer closed = close();
   const auto first = values_.begin() + static_cast<std::ptrdiff_t>(closed.first_value);
   Json::array_t elements(std::make_move_iterator(first), std::make_move_iterator(values_.end()));
   values_.erase(first, values_.end());
@@ -65,15 +65,15 @@ bool DocumentBuilder::end_array() {
 }
 
 bool DocumentBuilder::end_object() {
-  const Open closed = close();
+  const OpenContainer closed = close();
   const size_t count = values_.size() - closed.first_value;
   std::string* const names = keys_.data() + closed.first_key;
   Json* const values = values_.data() + closed.first_value;
-  const std::vector<size_t> value_of = counting_values(names, count);
+  const std::vector<size_t> value_of = value_indexes(names, count);
   Json::object_t members;
   members.reserve(count);
   for (size_t i = 0; i < count; ++i) {
-    if (value_of[i] == kNoPlace) continue;
+    if (value_of[i] == kNoIndex) continue;
     // This appends to the underlying vector. The object's own emplace() would search for the name.
     members.emplace_back(std::move(names[i]), std::move(values[value_of[i]]));
   }

@@ -38,19 +38,19 @@ class DocumentBuilder {
   bool parse_error(size_t, const std::string&, const nlohmann::detail::exception&) { return false; }
 
  private:
-  struct Open {
+  struct OpenContainer {
     size_t first_value;
     size_t first_key;
   };
 
   bool push(Json value);
   bool open();
-  Open close();
+  OpenContainer close();
 
   size_t count_ = 0;
   std::vector<Json> values_;       // of all open containers, the innermost last
   std::vector<std::string> keys_;  // of all open objects
-  std::vector<Open> open_;
+  std::vector<OpenContainer> open_;
 };
 
 }  // namespace es::json

@@ -1,6 +1,6 @@
 #include "services/json/json.h"
 
-#include "services/json/answer.h"
+#include "services/json/response.h"
 #include "services/json/document_builder.h"
 
 namespace es::json {
@@ -48,8 +48,8 @@ Result<Json> parse_within(std::string_view text, size_t max_bytes, const char* m
 }  // namespace
 
 Result<Json> parse(std::string_view text) { return parse_within(text, kMaxTextBytes, "4 MiB"); }
-Result<Json> parse_answer(std::string_view text) {
-  return parse_within(text, kMaxAnswerBytes, "8 MiB");
+Result<Json> parse_response(std::string_view text) {
+  return parse_within(text, kMaxResponseBytes, "8 MiB");
 }
 
 std::string print(const Json& value) {

@@ -11,8 +11,10 @@
 
 namespace es::json {
 
+// Equal to http::kMaxBodyBytes, so that every request body fits. Error messages repeat both limits.
 constexpr size_t kMaxTextBytes = 4 << 20;
-constexpr int kMaxDepth = 64;  // nested arrays and objects
+// Nested arrays and objects. Limits the stack that recursive functions on a document need.
+constexpr int kMaxDepth = 64;
 
 // Parses exactly one JSON value. If members of an object have the same name, the last one counts,
 // as in Go. Errors: kInvalid with one sentence, also if the text is nested too deeply; kLimit if it

@@ -6,7 +6,7 @@
 
 namespace es::json {
 
-// Objects keep the order in which their members were added, as Docker's answers do.
+// Objects keep the order in which their members were added, as Docker's responses do.
 using Json = nlohmann::ordered_json;
 
 }  // namespace es::json

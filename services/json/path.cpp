@@ -3,6 +3,7 @@
 namespace es::json {
 
 namespace {
+// Keeps error messages short, as the client chooses the names.
 constexpr size_t kMaxNameBytes = 64;
 }
 

@@ -11,7 +11,8 @@
 
 namespace es::json {
 
-// Paths of unknown members of a document. Only the first kMaxUnknownNames are recorded.
+// Paths of unknown members of a document. Only the first kMaxUnknownNames are recorded, because
+// each becomes a warning in the response.
 constexpr size_t kMaxUnknownNames = 8;
 using UnknownNames = std::vector<std::string>;
 

@@ -12,7 +12,7 @@ const Json* find_member(const Json& object, std::string_view name) {
   if (!object.is_object()) return similar;
   for (const auto& item : object.items()) {
     if (item.key() == name) return &item.value();
-    if (similar == nullptr && equal_in_any_case(item.key(), name)) similar = &item.value();
+    if (similar == nullptr && equal_ignoring_case(item.key(), name)) similar = &item.value();
   }
   return similar;
 }

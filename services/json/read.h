@@ -175,14 +175,14 @@ template <class T>
 int field_number(std::string_view name) {
   int exact = 0;
   int similar = 0;
-  [[maybe_unused]] const auto look = [&](const auto& one) {
+  [[maybe_unused]] const auto compare = [&](const auto& one) {
     if (is_hidden<T>(one.name)) return;
     if (one.name == name)
       exact = one.number;
-    else if (similar == 0 && equal_in_any_case(one.name, name))
+    else if (similar == 0 && equal_ignoring_case(one.name, name))
       similar = one.number;
   };
-  T::fields().for_each(look);
+  T::fields().for_each(compare);
   return exact != 0 ? exact : similar;
 }
 
@@ -192,7 +192,7 @@ Status read_unlisted(std::string_view name, const Json& in, const Path& at) {
   if (is_ignored<T>(name)) return {};
   const Refused* refused = find_refused<T>(name);
   if (refused == nullptr) return at.unknown();
-  return refused->is_harmless(in) ? Status() : at.error(Errc::kUnsupported, refused->why);
+  return refused->is_harmless(in) ? Status() : at.error(Errc::kUnsupported, refused->reason);
 }
 
 template <class T>

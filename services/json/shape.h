@@ -34,9 +34,11 @@ bool is_empty(const Json& value);
 // but accepts any case: docker-py writes "replicated".
 const Json* find_member(const Json& object, std::string_view name);
 
+// A member that is not supported. If is_harmless() is false for its value, read() fails with
+// kUnsupported and `reason`.
 struct Refused {
   std::string_view name;
-  std::string_view why;
+  std::string_view reason;
   bool (*is_harmless)(const Json& value) = is_empty;
 };
 
@@ -74,7 +76,7 @@ template <class T>
 constexpr bool is_ignored(std::string_view name) {
   if constexpr (requires { Shape<T>::kIgnored; }) {
     return std::ranges::any_of(Shape<T>::kIgnored,
-                               [&](std::string_view one) { return equal_in_any_case(one, name); });
+                               [&](std::string_view one) { return equal_ignoring_case(one, name); });
   } else {
     return false;
   }
@@ -85,7 +87,7 @@ template <class T>
 constexpr const Refused* find_refused(std::string_view name) {
   if constexpr (requires { Shape<T>::kRefused; }) {
     for (const Refused& one : Shape<T>::kRefused) {
-      if (equal_in_any_case(one.name, name)) return &one;
+      if (equal_ignoring_case(one.name, name)) return &one;
     }
   }
   return nullptr;

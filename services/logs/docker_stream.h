@@ -1,5 +1,5 @@
 #pragma once
-// The log stream format of Docker's API. Each piece is a frame with a header of 8 bytes and a
+// The log stream format of Docker's API. Each record is a frame with a header of 8 bytes and a
 // payload ("stdcopy"). The payload starts with the time and the details if the client requested
 // them; the CLI uses the details to identify the task.
 
@@ -18,9 +18,10 @@ struct DockerFormat {
   std::vector<std::pair<std::string, std::string>> details;
 };
 
-// Adds a newline if the record completes its line.
+// Formats a record. Adds a newline if the record completes its line.
 std::string docker_frame(const wire::LogRecord& record, const DockerFormat& format);
 
+// Returns `payload` with a frame header.
 std::string framed(std::string_view payload, bool from_stderr);
 
 }  // namespace es::logs

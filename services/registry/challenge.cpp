@@ -10,7 +10,8 @@ namespace es::registry {
 
 namespace {
 
-constexpr size_t kMaxTokenAnswerBytes = 256 << 10;
+// The response is kept in memory. It holds little more than a token, which must fit into a header.
+constexpr size_t kMaxTokenResponseBytes = 256 << 10;
 
 // Reads up to the next comma outside quotes.
 std::string take_value(std::string_view& text) {
@@ -29,11 +30,11 @@ std::string take_value(std::string_view& text) {
 
 Result<std::string> fetch_token(WebClient& client, WebRequest request) {
   ES_TRY(const auto download, client.send(std::move(request)));
-  if (!download->is_ok()) return refusal_in(download->answer());
-  ES_TRY(const std::string text, layers::read_all(*download, kMaxTokenAnswerBytes));
-  const json::Json answer = json::parse(text).value_or({});
+  if (!download->is_ok()) return error_from_response(download->response());
+  ES_TRY(const std::string text, layers::read_all(*download, kMaxTokenResponseBytes));
+  const json::Json response = json::parse(text).value_or({});
   for (const char* name : {"token", "access_token"}) {
-    const std::string token = images::text_member(answer, name).value_or("");
+    const std::string token = images::text_member(response, name).value_or("");
     if (!token.empty()) return "Bearer " + token;
   }
   return invalid("the registry's token server sent no token");
@@ -52,7 +53,7 @@ Challenge Challenge::parse(std::string_view header) {
   return challenge;
 }
 
-Result<std::string> answer_challenge(WebClient& client, const Url& registry, Challenge challenge,
+Result<std::string> authorization_for(WebClient& client, const Url& registry, Challenge challenge,
                                      const RegistryLogin& login, const std::string& scope) {
   const std::string basic =
       login.user.empty() ? "" : "Basic " + base64(login.user + ":" + login.password);
@@ -72,13 +73,13 @@ Result<std::string> answer_challenge(WebClient& client, const Url& registry, Cha
   return fetch_token(client, {.url = realm, .authorization = basic});
 }
 
-Error refusal_in(const http::Response& answer) {
-  const json::Json body = json::parse(answer.body).value_or({});
+Error error_from_response(const http::Response& response) {
+  const json::Json body = json::parse(response.body).value_or({});
   const auto errors = images::objects_member(body, "errors").value_or({});
   std::string text = errors.empty() ? "" : images::text_member(*errors[0], "message").value_or("");
   std::erase_if(text, [](unsigned char c) { return c < ' '; });
-  const int status = answer.status;
-  text = text.empty() ? "the server answers with status " + std::to_string(status)
+  const int status = response.status;
+  text = text.empty() ? "the server responded with status " + std::to_string(status)
                       : shortened(text, 256);
   if (status == 401 || status == 403) return {Errc::kUnauthorized, text};
   if (status == 404) return not_found(text);

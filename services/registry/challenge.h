@@ -1,5 +1,5 @@
 #pragma once
-// Answers the header WWW-Authenticate of a registry (RFC 9110 §11.6.1, and
+// Handles a registry's WWW-Authenticate header (RFC 9110 §11.6.1, and
 // distribution.github.io/distribution/spec/auth).
 
 #include <map>
@@ -14,16 +14,17 @@ struct Challenge {
   std::string scheme;                             // in lower case
   std::map<std::string, std::string> parameters;  // names in lower case
 
-  // Stops where it does not understand the header.
+  // Never fails: a malformed header gives incomplete parameters.
   static Challenge parse(std::string_view header);
 };
 
 // Returns the value for the header Authorization. `scope`: "repository:library/busybox:pull", or
 // empty. Errors: kUnauthorized, kInvalid; those of the client.
-Result<std::string> answer_challenge(WebClient& client, const Url& registry, Challenge challenge,
+Result<std::string> authorization_for(WebClient& client, const Url& registry, Challenge challenge,
                                      const RegistryLogin& login, const std::string& scope);
 
-// Describes an answer that is not 2xx. kUnavailable: it is worth another attempt.
-Error refusal_in(const http::Response& answer);
+// Converts a response that is not 2xx to an error: kUnauthorized (401, 403), kNotFound (404),
+// kUnavailable (408, 429, 5xx: worth a retry), or else kInvalid.
+Error error_from_response(const http::Response& response);
 
 }  // namespace es::registry

@@ -1,5 +1,5 @@
 #pragma once
-// Download: the answer to one HTTP request, read as it is needed.
+// Download: the response to one HTTP request, read as it is needed.
 
 #include <functional>
 #include <memory>
@@ -13,33 +13,33 @@ namespace es::registry {
 
 class Download final : public layers::ByteSource {
  public:
-  // Gets the connection back, if the answer is complete and another request may follow.
-  using Keep = std::function<void(std::unique_ptr<tls_client::Connection>)>;
+  // Gets the connection back, if the response is complete and another request may follow.
+  using ReleaseConnection = std::function<void(std::unique_ptr<tls_client::Connection>)>;
 
-  // Sends `request`, and reads the head of a 2xx answer, or all of another one. Errors (also of
+  // Sends `request`, and reads the head of a 2xx response, or all of another one. Errors (also of
   // next()): kCorrupt, kLimit, kUnavailable; those of the connection.
   static Result<std::unique_ptr<Download>> start(std::unique_ptr<tls_client::Connection> connection,
-                                                 const std::string& request, Keep keep);
+                                                 const std::string& request, ReleaseConnection release);
 
-  const http::Response& answer() const { return *parser_.head(); }
+  const http::Response& response() const { return *parser_.head(); }
   std::string_view header(std::string_view name) const {
-    return http::find_header(answer().headers, name).value_or("");
+    return http::find_header(response().headers, name).value_or("");
   }
-  bool is_ok() const { return answer().status / 100 == 2; }
-  // The body of a 2xx answer.
+  bool is_ok() const { return response().status / 100 == 2; }
+  // The body of a 2xx response.
   Result<std::string_view> next() override;
 
  private:
   explicit Download(bool is_tunnel);
   Status receive();
 
-  const bool is_tunnel_;  // CONNECT: the answer ends with its head
+  const bool is_tunnel_;  // CONNECT: the response ends with its head
   std::unique_ptr<tls_client::Connection> connection_;
-  Keep keep_;
+  ReleaseConnection release_;
   http::ResponseParser parser_;
-  size_t other_bytes_ = 0;  // since the last byte of the body
+  size_t overhead_bytes_ = 0;  // since the last byte of the body
   std::string body_;        // not returned yet
-  std::string piece_;
+  std::string chunk_;
 };
 
 }  // namespace es::registry

@@ -10,14 +10,16 @@ namespace es::registry {
 
 namespace {
 
-constexpr const char* kAccepted =
+constexpr const char* kAcceptedMediaTypes =
     "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
     "application/vnd.docker.distribution.manifest.list.v2+json, "
     "application/vnd.docker.distribution.manifest.v2+json, */*";
-constexpr int kMaxRetries = 9;       // in a row; the pauses add up to 128 s
-constexpr int kMaxFirstRetries = 3;  // a user may be waiting
+// Consecutive retries of a download. The backoffs add up to 128 s, to outlast a short outage.
+constexpr int kMaxRetries = 9;
+// Retries of the first request to a server. Few (1.75 s in all), because a user may be waiting.
+constexpr int kMaxResolveRetries = 3;
 
-bool is_passing(const Error& error) {
+bool is_transient(const Error& error) {
   return error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
 }
 
@@ -26,15 +28,15 @@ Duration backoff(int failures) { return milliseconds(250 << failures); }
 }  // namespace
 
 // Continues a broken download where it ended (RFC 9110 §14.2).
-class Repository::Resuming final : public layers::ByteSource {
+class Repository::ResumingDownload final : public layers::ByteSource {
  public:
-  Resuming(Repository& repository, std::string path, uint64_t max_bytes)
+  ResumingDownload(Repository& repository, std::string path, uint64_t max_bytes)
       : repository_(repository), path_(std::move(path)), max_bytes_(max_bytes) {}
 
   Result<std::string_view> next() override {
     for (int failures = 0;; ++failures) {
-      auto piece = try_next();
-      if (piece.ok() || !is_passing(piece.error()) || failures == kMaxRetries) return piece;
+      auto chunk = try_next();
+      if (chunk.ok() || !is_transient(chunk.error()) || failures == kMaxRetries) return chunk;
       download_.reset();
       ES_CHECK(repository_.cancellation_.sleep(backoff(failures)));
     }
@@ -46,19 +48,19 @@ class Repository::Resuming final : public layers::ByteSource {
     if (!download_) {
       if (offset_ == max_bytes_) return std::string_view();
       ES_TRY(download_, repository_.get(path_, offset_));
-      if (download_->answer().status != 206) repeated_bytes = offset_;
+      if (download_->response().status != 206) repeated_bytes = offset_;
     }
     for (;;) {
-      ES_TRY(const std::string_view piece, download_->next());
-      if (piece.empty()) return piece;
-      if (piece.size() > repeated_bytes) return count(piece.substr(repeated_bytes));
-      repeated_bytes -= piece.size();
+      ES_TRY(const std::string_view chunk, download_->next());
+      if (chunk.empty()) return chunk;
+      if (chunk.size() > repeated_bytes) return count(chunk.substr(repeated_bytes));
+      repeated_bytes -= chunk.size();
     }
   }
 
-  Result<std::string_view> count(std::string_view piece) {
-    offset_ += piece.size();
-    if (offset_ <= max_bytes_) return piece;
+  Result<std::string_view> count(std::string_view chunk) {
+    offset_ += chunk.size();
+    if (offset_ <= max_bytes_) return chunk;
     return Error{Errc::kLimit, "the registry sends more than the expected " +
                                    std::to_string(max_bytes_) + " bytes"};
   }
@@ -80,37 +82,37 @@ Repository::Repository(images::RemoteName name, RegistryLogin login, const Setti
 
 // A token expires after some minutes, so each request may need a new one.
 Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint64_t offset) {
-  WebRequest request{server_, {{"Accept", kAccepted}}, authorization_};
+  WebRequest request{server_, {{"Accept", kAcceptedMediaTypes}}, authorization_};
   request.url.target += (server_.target.ends_with('/') ? "v2/" : "/v2/") + path;
   if (offset > 0) request.headers.push_back({"Range", "bytes=" + std::to_string(offset) + "-"});
   ES_TRY(auto download, client_.send(request));
-  has_answered_ = true;
-  if (download->answer().status == 401) {
+  has_responded_ = true;
+  if (download->response().status == 401) {
     const std::string scope = name_.path.empty() ? "" : "repository:" + name_.path + ":pull";
-    ES_TRY(authorization_, answer_challenge(client_, server_,
+    ES_TRY(authorization_, authorization_for(client_, server_,
                                             Challenge::parse(download->header("WWW-Authenticate")),
                                             is_mirror_ ? RegistryLogin() : login_, scope));
     request.authorization = authorization_;
     ES_TRY(download, client_.send(request));
   }
   if (download->is_ok()) return download;
-  return refusal_in(download->answer());
+  return error_from_response(download->response());
 }
 
 Result<std::unique_ptr<Download>> Repository::get_from(const Url& server, const std::string& path) {
   server_ = server;
   authorization_.clear();
   for (int failures = 0;; ++failures) {
-    has_answered_ = false;
+    has_responded_ = false;
     auto download = get(path, 0);
-    if (download.ok() || !has_answered_ || !is_passing(download.error()) ||
-        failures == kMaxFirstRetries)
+    if (download.ok() || !has_responded_ || !is_transient(download.error()) ||
+        failures == kMaxResolveRetries)
       return download;
     ES_CHECK(cancellation_.sleep(backoff(failures)));
   }
 }
 
-Result<std::unique_ptr<Download>> Repository::get_first(const std::string& path) {
+Result<std::unique_ptr<Download>> Repository::get_from_any_server(const std::string& path) {
   const bool is_hub = name_.registry == "docker.io";
   is_mirror_ = is_hub && !name_.path.empty();
   for (const Url& mirror : is_mirror_ ? settings_.mirrors : std::vector<Url>()) {
@@ -121,7 +123,7 @@ Result<std::unique_ptr<Download>> Repository::get_first(const std::string& path)
   ES_TRY(const Url secure, Url::parse("https://" + host));
   ES_TRY(const Url plain, Url::parse("http://" + host));
   auto download = get_from(secure, path);
-  if (download.ok() || has_answered_) return download;
+  if (download.ok() || has_responded_) return download;
   if (settings_.is_insecure(plain)) return get_from(plain, path);
   if (download.error().code != Errc::kCorrupt) return download;
   return corrupt(download.error().message +
@@ -129,17 +131,17 @@ Result<std::unique_ptr<Download>> Repository::get_first(const std::string& path)
                  host);
 }
 
-Result<ports::RegistryEntry> Repository::find() {
+Result<ports::RegistryEntry> Repository::resolve() {
   const auto download =
-      get_first(name_.path + "/manifests/" + (name_.digest.empty() ? name_.tag : name_.digest));
+      get_from_any_server(name_.path + "/manifests/" + (name_.digest.empty() ? name_.tag : name_.digest));
   if (!download.ok()) {
     Error error = download.error();
-    // Clients know Docker's words for these two.
-    if (error.code == Errc::kUnauthorized && has_answered_)
+    // Clients recognize Docker's messages for these two.
+    if (error.code == Errc::kUnauthorized && has_responded_)
       return not_found(
           "pull access denied for " + name_.repository +
           ", repository does not exist or may require 'docker login': " + error.message);
-    if (error.code == Errc::kNotFound && has_answered_)
+    if (error.code == Errc::kNotFound && has_responded_)
       return not_found("manifest for " + name_.repository +
                        (name_.digest.empty() ? ":" + name_.tag : "@" + name_.digest) +
                        " not found: " + error.message);
@@ -148,23 +150,23 @@ Result<ports::RegistryEntry> Repository::find() {
   auto text = layers::read_all(**download, images::kMaxDocumentBytes);
   if (!text.ok())
     return Error{text.error().code, "cannot read the manifest: " + text.error().message};
-  found_ = std::move(*text);
-  const std::string digest = layers::digest_of(found_);
+  resolved_manifest_ = std::move(*text);
+  const std::string digest = layers::digest_of(resolved_manifest_);
   if (!name_.digest.empty() && digest != name_.digest)
     return invalid("the content of " + name_.digest + " does not match this digest");
   return ports::RegistryEntry{digest,
                               std::string(cut_at((*download)->header("Content-Type"), ';').first),
-                              found_.size(),
+                              resolved_manifest_.size(),
                               {}};
 }
 
 Result<std::string> Repository::document(const std::string& path) {
-  Resuming source(*this, name_.path + path, images::kMaxDocumentBytes);
+  ResumingDownload source(*this, name_.path + path, images::kMaxDocumentBytes);
   return layers::read_all(source, images::kMaxDocumentBytes);
 }
 
 Result<std::string> Repository::manifest(const std::string& digest) {
-  return digest == layers::digest_of(found_) ? found_ : document("/manifests/" + digest);
+  return digest == layers::digest_of(resolved_manifest_) ? resolved_manifest_ : document("/manifests/" + digest);
 }
 
 Result<std::string> Repository::config(const std::string& digest) {
@@ -172,7 +174,7 @@ Result<std::string> Repository::config(const std::string& digest) {
 }
 
 std::unique_ptr<layers::ByteSource> Repository::layer(const images::LayerBlob& blob) {
-  return std::make_unique<Resuming>(*this, name_.path + "/blobs/" + blob.digest, blob.size_bytes);
+  return std::make_unique<ResumingDownload>(*this, name_.path + "/blobs/" + blob.digest, blob.size_bytes);
 }
 
 Status try_login(const RegistryLogin& login, const Settings& settings,
@@ -180,10 +182,10 @@ Status try_login(const RegistryLogin& login, const Settings& settings,
   images::RemoteName name;
   name.registry = login.registry;
   Repository registry(name, login, settings, cancellation);
-  const auto answer = registry.get_first("");
-  if (answer.ok()) return {};
-  return Error{answer.error().code,
-               "cannot log in to " + login.registry + ": " + answer.error().message};
+  const auto response = registry.get_from_any_server("");
+  if (response.ok()) return {};
+  return Error{response.error().code,
+               "cannot log in to " + login.registry + ": " + response.error().message};
 }
 
 }  // namespace es::registry

@@ -5,14 +5,15 @@
 #include <memory>
 #include <string>
 
-#include "core/ports/image_supply.h"
+#include "core/ports/image_distribution.h"
 #include "services/images/image_source.h"
 #include "services/images/reference.h"
 #include "services/registry/web_client.h"
 
 namespace es::registry {
 
-// Logs in, to test the login. Errors: kUnauthorized; those of WebClient.
+// Checks the credentials with an authenticated request to the registry. Errors: kUnauthorized;
+// those of WebClient.
 Status try_login(const RegistryLogin& login, const Settings& settings,
                  const os::Cancellation& cancellation);
 
@@ -22,21 +23,23 @@ class Repository final : public images::ImageSource {
   Repository(images::RemoteName name, RegistryLogin login, const Settings& settings,
              const os::Cancellation& cancellation);
 
-  // Finds the digest of the name, or else its tag, at a mirror or at the registry. Returns no
+  // Resolves the name's digest, or else its tag, at a mirror or at the registry. Returns no
   // platforms. Does not wait for a server that cannot be reached: many clusters have no uplink.
-  Result<ports::RegistryEntry> find();
+  // Errors: kNotFound (also if access is denied), kInvalid; those of WebClient.
+  Result<ports::RegistryEntry> resolve();
 
-  // Pre: find() has succeeded. These try again for about two minutes after each progress.
+  // Pre: resolve() has succeeded. These retry transient errors until about two minutes have passed
+  // without progress.
   Result<std::string> manifest(const std::string& digest) override;
   Result<std::string> config(const std::string& digest) override;
   std::unique_ptr<layers::ByteSource> layer(const images::LayerBlob& blob) override;
 
  private:
-  class Resuming;
+  class ResumingDownload;
   friend Status try_login(const RegistryLogin&, const Settings&, const os::Cancellation&);
 
   // `path` follows "/v2/".
-  Result<std::unique_ptr<Download>> get_first(const std::string& path);
+  Result<std::unique_ptr<Download>> get_from_any_server(const std::string& path);
   Result<std::unique_ptr<Download>> get_from(const Url& server, const std::string& path);
   Result<std::unique_ptr<Download>> get(const std::string& path, uint64_t offset);
   Result<std::string> document(const std::string& path);
@@ -48,9 +51,9 @@ class Repository final : public images::ImageSource {
   WebClient client_;
   Url server_;
   bool is_mirror_ = false;  // gets no login
-  bool has_answered_ = false;
+  bool has_responded_ = false;
   std::string authorization_;
-  std::string found_;  // the document of find()
+  std::string resolved_manifest_;  // or index; fetched by resolve()
 };
 
 }  // namespace es::registry

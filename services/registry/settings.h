@@ -14,9 +14,12 @@ struct Settings {
   std::vector<std::string> insecure;                        // patterns of is_host_in()
   std::vector<Url> mirrors;                                 // of docker.io
   Proxies proxies;
-  Duration patience = seconds(30);  // with a silent server
+  // Limit for a server that makes no progress (see tls_client::connect_tcp()). Must be long enough
+  // for a slow uplink; a stalled download is retried only after it.
+  Duration timeout = seconds(30);
 
-  // Plain HTTP and any certificate are accepted. As with Docker, this includes the node itself.
+  // True if plain HTTP and any certificate are accepted for `url`. As with Docker, this includes
+  // the node itself.
   bool is_insecure(const Url& url) const {
     for (const std::string& pattern : insecure) {
       if (is_host_in(url, pattern)) return true;

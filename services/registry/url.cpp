@@ -83,8 +83,8 @@ bool is_host_in(const Url& url, std::string_view pattern) {
   const auto range = parse_subnet(pattern);
   const auto address = parse_ipv4(url.host);
   if (range && address) return range->contains(*address);
-  return pattern == "*" || equal_in_any_case(pattern, url.host) ||
-         equal_in_any_case(pattern, SocketAddress{url.host, url.port}.to_string());
+  return pattern == "*" || equal_ignoring_case(pattern, url.host) ||
+         equal_ignoring_case(pattern, SocketAddress{url.host, url.port}.to_string());
 }
 
 Proxies Proxies::from_environment() {
@@ -94,14 +94,14 @@ Proxies Proxies::from_environment() {
 
 Result<std::optional<Url>> Proxies::proxy_for(const Url& url) const {
   const std::string& proxy = url.is_secure ? https : http;
-  const bool is_exception =
-      std::ranges::any_of(parts_of(exceptions, ','), [&](std::string_view one) {
+  const bool is_excluded =
+      std::ranges::any_of(split_nonempty(no_proxy, ','), [&](std::string_view one) {
         one = trimmed(one);
         const std::string domain =
             lowered(one.substr(std::min(one.find_first_not_of("*."), one.size())));
         return is_host_in(url, one) || url.host.ends_with("." + domain);
       });
-  if (proxy.empty() || is_exception || url.is_loopback()) return std::optional<Url>();
+  if (proxy.empty() || is_excluded || url.is_loopback()) return std::optional<Url>();
   auto found = Url::parse((proxy.find("://") == proxy.npos ? "http://" : "") + proxy);
   if (!found.ok()) return invalid("the daemon's proxy setting is wrong: " + found.error().message);
   return std::optional(std::move(*found));

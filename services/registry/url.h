@@ -1,5 +1,5 @@
 #pragma once
-// Url: an address for HTTP (RFC 3986), and the proxy that leads there.
+// Url: an address for HTTP (RFC 3986), and the choice of a proxy for it.
 
 #include <cstdint>
 #include <optional>
@@ -17,10 +17,10 @@ struct Url {
   uint16_t port = 443;
   std::string target = "/";  // path and query, encoded
 
-  // No part of the result can end a line of a request. Errors: kInvalid, without the text, which
-  // may be secret.
+  // Parses an absolute URL. The result contains no CR or LF, so it cannot inject a header. Errors:
+  // kInvalid, without the text, which may be secret.
   static Result<Url> parse(std::string_view text);
-  // Where the header Location of an answer from here leads. Errors: kInvalid.
+  // Resolves a Location header against this URL (RFC 3986 §5). Errors: kInvalid.
   Result<Url> resolve(std::string_view location) const;
 
   std::string authority() const;  // "host:port", without the default port
@@ -28,17 +28,18 @@ struct Url {
   bool is_loopback() const;
 };
 
-// `pattern`: "*", a range of addresses, or a host with an optional port.
+// True if the URL's host matches `pattern`: "*", a range of addresses, or a host with an optional
+// port.
 bool is_host_in(const Url& url, std::string_view pattern);
 
 struct Proxies {
   std::string http;
   std::string https;
-  std::string exceptions;  // patterns and domains, with commas between them
+  std::string no_proxy;  // patterns and domains, with commas between them
 
-  // HTTP_PROXY, HTTPS_PROXY and NO_PROXY, or these names in lower case.
+  // Reads HTTP_PROXY, HTTPS_PROXY and NO_PROXY, or these names in lower case.
   static Proxies from_environment();
-  // Errors: kInvalid.
+  // Returns nothing for a direct connection. Errors: kInvalid if the proxy's URL is malformed.
   Result<std::optional<Url>> proxy_for(const Url& url) const;
 };
 

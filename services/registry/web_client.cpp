@@ -9,6 +9,7 @@ namespace es::registry {
 
 namespace {
 
+// As in Go's HTTP client, which Docker uses. The error message repeats the number.
 constexpr int kMaxRedirects = 10;
 
 std::string proxy_header(const Url& proxy) {
@@ -39,7 +40,7 @@ Result<std::unique_ptr<Download>> WebClient::send(WebRequest request) {
   const std::string origin = request.url.origin();
   for (int redirects = 0; redirects <= kMaxRedirects; ++redirects) {
     ES_TRY(auto download, send_once(request));
-    const int status = download->answer().status;
+    const int status = download->response().status;
     // Its challenge could name any server to receive the password.
     if (status == 401 && request.url.origin() != origin)
       return Error{Errc::kUnauthorized,
@@ -60,45 +61,45 @@ Result<std::unique_ptr<Download>> WebClient::send(WebRequest request) {
 Result<std::unique_ptr<Download>> WebClient::send_once(const WebRequest& request) {
   ES_TRY(const std::optional<Url> proxy, settings_.proxies.proxy_for(request.url));
   const std::string text = text_of(request, proxy);
-  const Download::Keep keep = [this, origin = request.url.origin()](auto connection) {
+  const Download::ReleaseConnection release = [this, origin = request.url.origin()](auto connection) {
     idle_origin_ = origin;
     idle_ = std::move(connection);
   };
   if (idle_ && idle_origin_ == request.url.origin()) {
-    auto download = Download::start(std::move(idle_), text, keep);
+    auto download = Download::start(std::move(idle_), text, release);
     // The server may have closed it meanwhile.
     if (download.ok() || download.error().code != Errc::kUnavailable) return download;
   }
   Connected connected = connect(request.url, proxy, tls_client::TlsVersions::kBoth);
   if (!connected.ok() && connected.error().code == Errc::kUnsupported)
-    connected = connect(request.url, proxy, tls_client::TlsVersions::kOnlyOlder);
+    connected = connect(request.url, proxy, tls_client::TlsVersions::kTls12Only);
   ES_TRY(auto connection, std::move(connected));
-  return Download::start(std::move(connection), text, keep);
+  return Download::start(std::move(connection), text, release);
 }
 
 WebClient::Connected WebClient::connect(const Url& url, const std::optional<Url>& proxy,
                                         tls_client::TlsVersions versions) const {
   const Url& first = proxy ? *proxy : url;
   ES_TRY(auto connection,
-         tls_client::connect_tcp(first.host, first.port, settings_.patience, cancellation_));
+         tls_client::connect_tcp(first.host, first.port, settings_.timeout, cancellation_));
   ES_TRY(connection, secure(std::move(connection), first, versions));
   if (!proxy || !url.is_secure) return connection;
   const std::string host = SocketAddress{url.host, url.port}.to_string();  // RFC 9110 §9.3.6
   std::unique_ptr<tls_client::Connection> tunnel;
-  ES_TRY(const auto answer, Download::start(std::move(connection),
+  ES_TRY(const auto download, Download::start(std::move(connection),
                                             "CONNECT " + host + " HTTP/1.1\r\nHost: " + host +
                                                 "\r\n" + proxy_header(*proxy) + "\r\n",
                                             [&](auto kept) { tunnel = std::move(kept); }));
-  if (answer->is_ok() && tunnel) return secure(std::move(tunnel), url, versions);
-  return unavailable("the proxy " + proxy->authority() + " answers with status " +
-                     std::to_string(answer->answer().status));
+  if (download->is_ok() && tunnel) return secure(std::move(tunnel), url, versions);
+  return unavailable("the proxy " + proxy->authority() + " responded with status " +
+                     std::to_string(download->response().status));
 }
 
 WebClient::Connected WebClient::secure(std::unique_ptr<tls_client::Connection> plain, const Url& url,
                                        tls_client::TlsVersions versions) const {
   if (!url.is_secure) return plain;
   ES_TRY(tls_client::Trust trust, tls_client::Trust::load(settings_.certificates_dir + "/" + url.authority()));
-  trust.accepts_any = settings_.is_insecure(url);
+  trust.skip_verify = settings_.is_insecure(url);
   return tls_client::start_tls(std::move(plain), url.host, trust, versions);
 }
 

@@ -24,7 +24,7 @@ class WebClient {
   WebClient(const Settings& settings, const os::Cancellation& cancellation)
       : settings_(settings), cancellation_(cancellation) {}
 
-  // Returns the answer, whatever its status is, unless it is a redirect. Errors: kUnavailable and
+  // Returns the response, whatever its status is, unless it is a redirect. Errors: kUnavailable and
   // kTimeout, which are worth another attempt; kUnauthorized, kCorrupt, kInvalid, kLimit.
   Result<std::unique_ptr<Download>> send(WebRequest request);
 

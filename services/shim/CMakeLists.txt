@@ -1,4 +1,4 @@
-# The monitor of one task: its own tiny static executable in every preset, without a C library, sanitizers or coverage,
+# The shim, which monitors one task: its own tiny static executable in every preset, without a C library, sanitizers or coverage,
 # since one runs for each task. docs/formats/shim.md has the figures.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 es_executable(edgeswarm-shim services/shim ${sources})

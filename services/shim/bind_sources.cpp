@@ -6,7 +6,8 @@ namespace es::shim {
 
 namespace {
 
-constexpr size_t kMaxMountOptions = 64;
+// Must cover all options that depend on the source: ,"ro","nosuid","nodev","noexec","rro"
+constexpr size_t kMaxMountOptionBytes = 64;
 
 // `options`: the rest of a JSON array of strings, and what follows it.
 void remove_option(char* options, size_t size, const char* quoted_name) {
@@ -20,7 +21,7 @@ void remove_option(char* options, size_t size, const char* quoted_name) {
 bool adjust_options(int config, const BindSource& source) {
   const long flags = mount_flags(source.path);
   if (flags < 0 || seek(config, source.options_offset) < 0) return false;
-  char options[kMaxMountOptions];
+  char options[kMaxMountOptionBytes];
   const long n = read(config, options, sizeof options);
   if (n <= 0) return false;
   const size_t size = static_cast<size_t>(n);
@@ -42,7 +43,7 @@ bool prepare_bind_mounts(const Options& options, Reason& reason) {
     BindSource source;
     if (!parse_source(*word, source)) continue;
     if (!exists(source.path)) {
-      // Docker's words
+      // Docker's message.
       reason.add("invalid mount config for type \"bind\": bind source path does not exist: ");
       reason.add(source.path);
       return false;

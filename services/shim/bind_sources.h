@@ -1,5 +1,5 @@
 #pragma once
-// Looks at the sources of bind mounts. This can block forever if a file server does not answer.
+// Inspects the sources of bind mounts. This can block forever if a file server does not respond.
 // That is why the shim does it, and not the daemon.
 
 #include "services/shim/options.h"

@@ -14,7 +14,7 @@ int run_exec(const Options& options, char** envp) {
   set_name("edgeswarm-exec");
   if (become_subreaper() != 0 || duplicate(kExecInput, 0) < 0) return kNotStarted;
   for (int file = kTaskDirectory; file <= kExecErrors; ++file) close_on_exec(file);
-  Reason unused;  // the client reads the engine's own message
+  Reason unused;  // the client reads the OCI runtime's own message
   const int command = run_runtime(options, envp, kExecOutput, kExecErrors, -1, unused);
   int status = 0;
   if (command <= 0 || wait_for(command, status, 0) != command) return kNotStarted;

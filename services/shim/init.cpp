@@ -12,7 +12,7 @@ constexpr const char* kInitPath = "/sbin/docker-init";
 constexpr const char* kPathVariable = "PATH=";
 constexpr const char* kDefaultDirectories =
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-constexpr size_t kMaxPath = 4096;
+constexpr size_t kMaxPathBytes = 4096;  // PATH_MAX
 
 constexpr uint64_t mask_of(int signal) { return uint64_t{1} << (signal - 1); }
 
@@ -42,7 +42,7 @@ void execute_by_name(char** command, char** envp) {
   const Bytes directories = directories_of(envp);
   for (size_t begin = 0, end = 0; begin <= directories.size; begin = end + 1) {
     for (end = begin; end < directories.size && directories.data[end] != ':';) ++end;
-    Text<kMaxPath> path;
+    Text<kMaxPathBytes> path;
     path.add({directories.data + begin, end - begin});
     if (end > begin) path.add('/');
     path.add(name);
@@ -50,10 +50,10 @@ void execute_by_name(char** command, char** envp) {
   }
 }
 
-[[noreturn]] void become_command(char** command, char** envp, uint64_t signals) {
+[[noreturn]] void exec_command(char** command, char** envp, uint64_t signals) {
   // Use a new process group, which also gets the terminal, if there is one. Otherwise the init
   // would get signals that the command sends to its group, and forward them to the command.
-  lead_group();
+  become_group_leader();
   set_signal_mask(signals);
   execute_by_name(command, envp);
   Text<512> failure;
@@ -70,15 +70,15 @@ bool is_init(const char* name) {
   return after_prefix(bytes_of(name), bytes_of(kInitPath)).data != nullptr;
 }
 
-int be_init(char** command, char** envp) {
+int run_init(char** command, char** envp) {
   const uint64_t signals = set_signal_mask(kForwarded);
   const int child = fork();
-  if (child == 0) become_command(command, envp, signals);
+  if (child == 0) exec_command(command, envp, signals);
   if (child < 0) return 127;
   for (;;) {
     const long signal = next_signal(kForwarded);
     int status = 0;
-    if (signal == SIGCHLD && collect_children(child, status)) return exit_of_status(status).code;
+    if (signal == SIGCHLD && reap_children(child, status)) return exit_of_status(status).code;
     if (signal > 0 && signal != SIGCHLD) send_signal(child, signal);
   }
 }

@@ -10,6 +10,6 @@ bool is_init(const char* name);
 
 // `command` ends with a null pointer. Returns the exit code: 128 + signal if a signal ended the
 // command, 127 if it cannot be executed.
-int be_init(char** command, char** envp);
+int run_init(char** command, char** envp);
 
 }  // namespace es::shim

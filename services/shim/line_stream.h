@@ -25,7 +25,7 @@ class LineStream {
   char name_ = 0;
   int fd_ = 0;
   size_t used_ = 0;
-  char buffer_[4096] = {};
+  char buffer_[4096] = {};  // the size is part of the log format
 };
 
 }  // namespace es::shim

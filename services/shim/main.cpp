@@ -1,5 +1,5 @@
 // edgeswarm-shim: the monitor of one task. It is the parent of the container, keeps its output, and
-// writes down how it ended. It does not need the daemon, never kills the container, and ends with
+// records how it ended. It does not need the daemon, never kills the container, and ends with
 // it. docs/formats/shim.md is its manual.
 
 #include "services/shim/bind_sources.h"
@@ -27,30 +27,30 @@ LineStream task_errors;
 int watch(int pid, int child_signals) {
   int status = 0;
   // Reap children before the first wait, because the process may already have ended. This also
-  // reaps processes that the engine left to this subreaper.
-  for (bool ended = collect_children(pid, status); !ended;) {
+  // reaps processes that the OCI runtime left to this subreaper.
+  for (bool ended = reap_children(pid, status); !ended;) {
     pollfd fds[] = {
         {child_signals, POLLIN, 0}, {task_output.fd(), POLLIN, 0}, {task_errors.fd(), POLLIN, 0}};
     poll(fds, 3);
     if (fds[1].revents != 0) task_output.pump(log);
     if (fds[2].revents != 0) task_errors.pump(log);
     if (fds[0].revents == 0) continue;
-    take_signal(child_signals);
-    ended = collect_children(pid, status);
+    read_signal(child_signals);
+    ended = reap_children(pid, status);
   }
   while (task_output.pump(log) || task_errors.pump(log)) {
   }
   return status;
 }
 
-bool offer_input(int fd) {
+bool expose_input(int fd) {
   return duplicate(fd, kInput) >= 0 && close_on_exec(kInput) == 0 && make_nonblocking(kInput) == 0;
 }
 
 // Gives the container a standard input that stays open, also while no client is attached.
 bool open_input() {
   int ends[2];
-  return make_pipe(ends) == 0 && duplicate(ends[0], 0) >= 0 && offer_input(ends[1]);
+  return make_pipe(ends) == 0 && duplicate(ends[0], 0) >= 0 && expose_input(ends[1]);
 }
 
 void start_failed(const Reason& reason) {
@@ -62,17 +62,17 @@ void start_failed(const Reason& reason) {
 
 int run(char** argv, char** envp) {
   if (is_init(argv[0]))
-    return argv[1] == nullptr || argv[2] == nullptr ? 2 : be_init(argv + 2, envp);
+    return argv[1] == nullptr || argv[2] == nullptr ? 2 : run_init(argv + 2, envp);
   Options options;
   if (!parse_options(argv, options)) return 2;
-  if (options.probe_ms != 0) return run_probe(options, envp);
+  if (options.probe_timeout_ms != 0) return run_probe(options, envp);
   if (options.is_exec) return run_exec(options, envp);
   if (close_on_exec(kTaskDirectory) != 0 || close_on_exec(kLogDirectory) != 0 ||
       close_on_exec(kStartingPipe) != 0 ||
       (options.has_terminal && close_on_exec(kConsoleSocket) != 0)) {
     return 2;
   }
-  close_on_exec(kNameSocket);  // if there is one
+  close_on_exec(kDnsSocket);  // if there is one
   set_name("edgeswarm-shim");
   write_shim_record(kTaskDirectory);
   reserve_exit_record(kTaskDirectory);
@@ -83,7 +83,7 @@ int run(char** argv, char** envp) {
   const int child_signals = static_cast<int>(open_child_signals());
   if (child_signals < 0 || become_subreaper() != 0 || make_pipe(out) != 0 || make_pipe(err) != 0 ||
       (options.has_input && !open_input())) {
-    reason.add("cannot start the task's monitor: not enough file descriptors or memory");
+    reason.add("cannot start the shim: not enough file descriptors or memory");
     start_failed(reason);
     return 1;
   }
@@ -98,7 +98,7 @@ int run(char** argv, char** envp) {
     return 1;
   }
   task_output.open('o', options.has_terminal ? receive_terminal(kConsoleSocket) : out[0]);
-  if (options.has_terminal) offer_input(task_output.fd());
+  if (options.has_terminal) expose_input(task_output.fd());
   task_errors.open('e', err[0]);
   write_started_record(kTaskDirectory, pid);
   close(kStartingPipe);

@@ -6,7 +6,7 @@ namespace es::shim {
 
 namespace {
 
-constexpr size_t kMaxOffset = 1 << 30;
+constexpr size_t kMaxOffset = 1 << 30;  // in config.json; fits into 32 bits
 
 bool parse_bounded(Bytes text, size_t min, size_t max, size_t& out) {
   const int64_t value = parse_number(text);
@@ -17,7 +17,7 @@ bool parse_bounded(Bytes text, size_t min, size_t max, size_t& out) {
 
 bool parse_option(Bytes text, Options& out) {
   if (const Bytes value = after_prefix(text, bytes_of("--probe-ms=")); value.data) {
-    return parse_bounded(value, 1, kMaxProbeMs, out.probe_ms);
+    return parse_bounded(value, 1, kMaxProbeTimeoutMs, out.probe_timeout_ms);
   }
   if (const Bytes value = after_prefix(text, bytes_of("--probe-pid-file=")); value.data) {
     out.probe_pid_file = value.data;

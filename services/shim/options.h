@@ -11,26 +11,30 @@ constexpr int kTaskDirectory = 3;  // locked with flock as long as the shim runs
 constexpr int kLogDirectory = 4;
 constexpr int kStartingPipe = 5;   // closed once `started` or `exit` has been written
 constexpr int kConsoleSocket = 6;  // only with --terminal
-constexpr int kNameSocket =
-    7;  // only for a task with a network; the next daemon takes it from here
+// Only for a task with a network. The shim holds it open for the next daemon.
+constexpr int kDnsSocket = 7;
 // The shim opens this one, for `docker attach`: what is written there is the container's input.
 constexpr int kInput = 32;
 
+// The daemon checks the same ranges. The minimum must exceed SegmentedLog's buffer, which is
+// written to one segment.
 constexpr size_t kMinSegmentBytes = 16 << 10;
 constexpr size_t kMaxSegmentBytes = 1 << 30;
 constexpr size_t kMaxSegments = 16;
 
-constexpr size_t kMaxProbeMs = 1 << 30;
+// Must exceed the daemon's limit of one day, and fit into 32 bits.
+constexpr size_t kMaxProbeTimeoutMs = 1 << 30;
 
 struct Options {
   bool is_exec = false;  // run a command for a client
-  size_t probe_ms = 0;   // 1..kMaxProbeMs: run a probe with this timeout; 0: monitor a container
-  const char* probe_pid_file = "";   // in the task's directory; the engine writes it
+  // 1..kMaxProbeTimeoutMs: run a probe with this timeout; 0: monitor a container.
+  size_t probe_timeout_ms = 0;
+  const char* probe_pid_file = "";   // in the task's directory; the OCI runtime writes it
   size_t segment_bytes = 1 << 20;    // kMinSegmentBytes..kMaxSegmentBytes
   size_t segments = 2;               // 0..kMaxSegments; 0: no output is kept
   const char* oom_events = nullptr;  // cgroup file with a line "oom_kill N"
   bool has_terminal = false;         // the container's output comes from a terminal
-  // The container's standard input stays open, without data
+  // The container's standard input stays open, without data.
   bool has_input = false;
   const char* hidden_mount = nullptr;  // unmounted in the runtime's own mount namespace
   char** words = nullptr;              // the whole command line, for parse_source()

@@ -6,8 +6,8 @@ namespace es::shim {
 
 namespace {
 
-constexpr size_t kMaxRecord = kMaxReason + 256;
-using Record = Text<kMaxRecord>;
+constexpr size_t kMaxRecordBytes = kMaxReasonBytes + 256;  // space for the numbers of `exit`
+using Record = Text<kMaxRecordBytes>;
 
 void add_line(Record& record, const char* key, uint64_t value) {
   record.add(key);
@@ -39,7 +39,7 @@ Bytes read_file(int directory, const char* path, char (&buffer)[kCapacity]) {
 
 void reserve_exit_record(int directory) {
   Record zeros;
-  while (zeros.room() > 0) zeros.add('\0');
+  while (zeros.available() > 0) zeros.add('\0');
   const int fd = open_at(directory, "exit.tmp", O_WRONLY | O_CREAT | O_TRUNC, 0600);
   if (fd < 0) return;
   write(fd, zeros.bytes().data, zeros.bytes().size);

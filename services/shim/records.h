@@ -8,8 +8,9 @@
 
 namespace es::shim {
 
-constexpr size_t kMaxReason = 1024;
-using Reason = Text<kMaxReason>;
+// Longer error messages are cut off. The exit record reserves this much space for each task.
+constexpr size_t kMaxReasonBytes = 1024;
+using Reason = Text<kMaxReasonBytes>;
 
 // Reserves disk space for the exit record, so that the exit code is not lost on a full disk.
 void reserve_exit_record(int directory);

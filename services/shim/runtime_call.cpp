@@ -29,7 +29,7 @@ void describe_failure(const Options& options, int wait_status, int errors, Reaso
     reason.add(options.runtime[0]);
     return;
   }
-  char buffer[kMaxReason];
+  char buffer[kMaxReasonBytes];
   make_nonblocking(errors);
   const long n = read(errors, buffer, sizeof buffer);
   if (n > 0) {
@@ -43,7 +43,7 @@ void describe_failure(const Options& options, int wait_status, int errors, Reaso
 
 }  // namespace
 
-void become_runtime(const Options& options, char** envp, int output_end, int error_end) {
+void exec_runtime(const Options& options, char** envp, int output_end, int error_end) {
   unblock_child_signals();
   duplicate(output_end, 1);
   duplicate(error_end, 2);
@@ -56,7 +56,7 @@ void become_runtime(const Options& options, char** envp, int output_end, int err
 int run_runtime(const Options& options, char** envp, int output_end, int error_end, int errors,
                 Reason& reason) {
   const int child = fork();
-  if (child == 0) become_runtime(options, envp, output_end, error_end);
+  if (child == 0) exec_runtime(options, envp, output_end, error_end);
   close(output_end);
   close(error_end);
   if (child < 0) {

@@ -1,5 +1,5 @@
 #pragma once
-// RuntimeCall: runs `crun run --detach` (or runc) once. The runtime writes to the container's
+// Runs `crun run --detach` (or runc) once. The runtime writes to the container's
 // output pipes, so its last output is the reason if it fails.
 
 #include "services/shim/options.h"
@@ -8,7 +8,7 @@
 namespace es::shim {
 
 // Replaces this process, a new child, with the runtime.
-[[noreturn]] void become_runtime(const Options& options, char** envp, int output_end,
+[[noreturn]] void exec_runtime(const Options& options, char** envp, int output_end,
                                  int error_end);
 
 // Returns the container's process id, or 0 or less if it does not run. In that case, `reason`

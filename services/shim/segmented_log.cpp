@@ -38,7 +38,7 @@ void SegmentedLog::start_segment() {
 }
 
 void SegmentedLog::append(char stream, bool complete, int64_t time_ns, Bytes text) {
-  if (pending_.room() < text.size + kFrameOverhead) flush();
+  if (pending_.available() < text.size + kFrameOverhead) flush();
   const uint64_t time = time_ns < 0 ? 0 : static_cast<uint64_t>(time_ns);
   pending_.add_number(time / 1'000'000'000, 10, 10);
   pending_.add('.');

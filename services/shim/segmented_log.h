@@ -16,7 +16,7 @@ class SegmentedLog {
   // `directory` stays open as long as the log is used.
   void open(int directory, size_t segment_bytes, size_t segments);
 
-  // Adds one piece of a line. `stream` is 'o' or 'e'; `complete`: the line ends here.
+  // Adds one chunk of a line. `stream` is 'o' or 'e'; `complete`: the line ends here.
   void append(char stream, bool complete, int64_t time_ns, Bytes text);
   void flush();
 
@@ -36,7 +36,7 @@ class SegmentedLog {
   uint64_t lost_bytes_ = 0;
   uint64_t starts_[kMaxSegments] = {};  // of the segments that exist, oldest first
   size_t start_count_ = 0;
-  Text<8192> pending_;  // complete frames
+  Text<8192> pending_;  // complete frames; must hold the longest one
 };
 
 }  // namespace es::shim

@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "services/shim/raw_call.h"
+#include "services/shim/raw_syscall.h"
 
 namespace es::shim {
 
@@ -25,77 +25,77 @@ namespace es::shim {
 inline long address(const void* pointer) { return reinterpret_cast<long>(pointer); }
 
 [[noreturn]] inline void exit_process(int code) {
-  for (;;) raw_call(__NR_exit_group, code);
+  for (;;) raw_syscall(__NR_exit_group, code);
 }
 
 // Repeats the call if a signal interrupts it.
 inline long read(int fd, void* bytes, size_t size) {
   long n;
-  do n = raw_call(__NR_read, fd, address(bytes), static_cast<long>(size));
+  do n = raw_syscall(__NR_read, fd, address(bytes), static_cast<long>(size));
   while (n == -EINTR);
   return n;
 }
 
 inline long write(int fd, const void* bytes, size_t size) {
   long n;
-  do n = raw_call(__NR_write, fd, address(bytes), static_cast<long>(size));
+  do n = raw_syscall(__NR_write, fd, address(bytes), static_cast<long>(size));
   while (n == -EINTR);
   return n;
 }
 
 inline int open_at(int directory, const char* path, int flags, int mode = 0) {
-  return static_cast<int>(raw_call(__NR_openat, directory, address(path), flags | O_CLOEXEC, mode));
+  return static_cast<int>(raw_syscall(__NR_openat, directory, address(path), flags | O_CLOEXEC, mode));
 }
 
 inline bool exists(const char* path) {
-  return raw_call(__NR_faccessat, AT_FDCWD, address(path), 0) == 0;
+  return raw_syscall(__NR_faccessat, AT_FDCWD, address(path), 0) == 0;
 }
 // The flags of the mount that contains `path`. For MS_RDONLY, MS_NOSUID, MS_NODEV and MS_NOEXEC,
 // statfs(2) uses the same bits as mount(2).
 inline long mount_flags(const char* path) {
 #if defined(__arm__)
-  statfs64 facts{};  // the 32-bit call fails on large file systems
-  const long result = raw_call(__NR_statfs64, address(path), sizeof facts, address(&facts));
+  statfs64 info{};  // the 32-bit call fails on large file systems
+  const long result = raw_syscall(__NR_statfs64, address(path), sizeof info, address(&info));
 #else
-  statfs facts{};
-  const long result = raw_call(__NR_statfs, address(path), address(&facts));
+  statfs info{};
+  const long result = raw_syscall(__NR_statfs, address(path), address(&info));
 #endif
-  return result < 0 ? result : static_cast<long>(facts.f_flags);
+  return result < 0 ? result : static_cast<long>(info.f_flags);
 }
-inline void close(int fd) { raw_call(__NR_close, fd); }
+inline void close(int fd) { raw_syscall(__NR_close, fd); }
 inline long rename_at(int directory, const char* from, const char* to) {
-  return raw_call(__NR_renameat, directory, address(from), directory, address(to));
+  return raw_syscall(__NR_renameat, directory, address(from), directory, address(to));
 }
 inline long unlink_at(int directory, const char* path) {
-  return raw_call(__NR_unlinkat, directory, address(path), 0);
+  return raw_syscall(__NR_unlinkat, directory, address(path), 0);
 }
 inline long truncate(int fd, size_t size) {
-  return raw_call(__NR_ftruncate, fd, static_cast<long>(size));
+  return raw_syscall(__NR_ftruncate, fd, static_cast<long>(size));
 }
 inline long seek(int fd, size_t offset) {
-  return raw_call(__NR_lseek, fd, static_cast<long>(offset), 0);
+  return raw_syscall(__NR_lseek, fd, static_cast<long>(offset), 0);
 }
-inline long close_on_exec(int fd) { return raw_call(__NR_fcntl, fd, F_SETFD, FD_CLOEXEC); }
-inline long make_nonblocking(int fd) { return raw_call(__NR_fcntl, fd, F_SETFL, O_NONBLOCK); }
-inline long duplicate(int fd, int as) { return raw_call(__NR_dup3, fd, as, 0); }
-inline long make_pipe(int ends[2]) { return raw_call(__NR_pipe2, address(ends), O_CLOEXEC); }
+inline long close_on_exec(int fd) { return raw_syscall(__NR_fcntl, fd, F_SETFD, FD_CLOEXEC); }
+inline long make_nonblocking(int fd) { return raw_syscall(__NR_fcntl, fd, F_SETFL, O_NONBLOCK); }
+inline long duplicate(int fd, int as) { return raw_syscall(__NR_dup3, fd, as, 0); }
+inline long make_pipe(int ends[2]) { return raw_syscall(__NR_pipe2, address(ends), O_CLOEXEC); }
 
-inline int fork() { return static_cast<int>(raw_call(__NR_clone, SIGCHLD)); }
-inline int process_id() { return static_cast<int>(raw_call(__NR_getpid)); }
+inline int fork() { return static_cast<int>(raw_syscall(__NR_clone, SIGCHLD)); }
+inline int process_id() { return static_cast<int>(raw_syscall(__NR_getpid)); }
 inline long execute(const char* path, char** argv, char** envp) {
-  return raw_call(__NR_execve, address(path), address(argv), address(envp));
+  return raw_syscall(__NR_execve, address(path), address(argv), address(envp));
 }
 constexpr int kNoHang = 1;  // WNOHANG
 // `pid` -1: any child.
 inline long wait_for(int pid, int& status, int flags) {
   long n;
-  do n = raw_call(__NR_wait4, pid, address(&status), flags, 0);
+  do n = raw_syscall(__NR_wait4, pid, address(&status), flags, 0);
   while (n == -EINTR);
   return n;
 }
 
 // Reaps all children that have ended. True if `pid` was one of them; `status` is its wait status.
-inline bool collect_children(int pid, int& status) {
+inline bool reap_children(int pid, int& status) {
   bool found = false;
   int child_status = 0;
   for (long child; (child = wait_for(-1, child_status, kNoHang)) > 0;) {
@@ -109,20 +109,20 @@ inline bool collect_children(int pid, int& status) {
 // Returns the previous mask.
 inline uint64_t set_signal_mask(uint64_t blocked) {
   uint64_t before = 0;
-  raw_call(__NR_rt_sigprocmask, SIG_SETMASK, address(&blocked), address(&before), sizeof blocked);
+  raw_syscall(__NR_rt_sigprocmask, SIG_SETMASK, address(&blocked), address(&before), sizeof blocked);
   return before;
 }
 // Waits for one of `signals`, which must be blocked.
 inline long next_signal(uint64_t signals) {
-  return raw_call(__NR_rt_sigtimedwait, address(&signals), 0, 0, sizeof signals);
+  return raw_syscall(__NR_rt_sigtimedwait, address(&signals), 0, 0, sizeof signals);
 }
-inline void send_signal(int pid, long signal) { raw_call(__NR_kill, pid, signal); }
+inline void send_signal(int pid, long signal) { raw_syscall(__NR_kill, pid, signal); }
 // Makes this process the leader of a new group. If it has a terminal, the group becomes the
 // terminal's foreground group. SIGTTOU must be blocked.
-inline void lead_group() {
-  raw_call(__NR_setpgid, 0, 0);
+inline void become_group_leader() {
+  raw_syscall(__NR_setpgid, 0, 0);
   const int group = process_id();
-  raw_call(__NR_ioctl, 0, TIOCSPGRP, address(&group));
+  raw_syscall(__NR_ioctl, 0, TIOCSPGRP, address(&group));
 }
 
 // Returns a descriptor that is readable after a child has ended. Blocks SIGCHLD, also in new
@@ -130,45 +130,45 @@ inline void lead_group() {
 constexpr uint64_t kChildSignal = uint64_t{1} << (SIGCHLD - 1);
 inline long open_child_signals() {
   const long blocked =
-      raw_call(__NR_rt_sigprocmask, SIG_BLOCK, address(&kChildSignal), 0, sizeof kChildSignal);
+      raw_syscall(__NR_rt_sigprocmask, SIG_BLOCK, address(&kChildSignal), 0, sizeof kChildSignal);
   if (blocked != 0) return blocked;
-  return raw_call(__NR_signalfd4, -1, address(&kChildSignal), sizeof kChildSignal,
+  return raw_syscall(__NR_signalfd4, -1, address(&kChildSignal), sizeof kChildSignal,
                   O_CLOEXEC | O_NONBLOCK);
 }
 inline void unblock_child_signals() {
-  raw_call(__NR_rt_sigprocmask, SIG_UNBLOCK, address(&kChildSignal), 0, sizeof kChildSignal);
+  raw_syscall(__NR_rt_sigprocmask, SIG_UNBLOCK, address(&kChildSignal), 0, sizeof kChildSignal);
 }
 // Reads the pending SIGCHLD. The kernel reports it once, even if several children have ended.
-inline void take_signal(int fd) {
+inline void read_signal(int fd) {
   char record[128];  // struct signalfd_siginfo
   read(fd, record, sizeof record);
 }
 
 inline long poll(pollfd* fds, unsigned count) {
   long n;
-  do n = raw_call(__NR_ppoll, address(fds), count, 0, 0);
+  do n = raw_syscall(__NR_ppoll, address(fds), count, 0, 0);
   while (n == -EINTR);
   return n;
 }
 
-// Returns 0 if the time runs out. The kernel subtracts the time that has passed from `rest`.
-inline long poll(pollfd* fds, unsigned count, __kernel_old_timespec& rest) {
+// Returns 0 if the time runs out. The kernel subtracts the time that has passed from `remaining`.
+inline long poll(pollfd* fds, unsigned count, __kernel_old_timespec& remaining) {
   long n;
-  do n = raw_call(__NR_ppoll, address(fds), count, address(&rest), 0);
+  do n = raw_syscall(__NR_ppoll, address(fds), count, address(&remaining), 0);
   while (n == -EINTR);
   return n;
 }
 
-inline int group_of(int pid) { return static_cast<int>(raw_call(__NR_getpgid, pid)); }
-inline void lead_session() { raw_call(__NR_setsid); }
-inline long become_subreaper() { return raw_call(__NR_prctl, PR_SET_CHILD_SUBREAPER, 1); }
-inline long set_name(const char* name) { return raw_call(__NR_prctl, PR_SET_NAME, address(name)); }
-inline long unshare_mounts() { return raw_call(__NR_unshare, CLONE_NEWNS); }
+inline int group_of(int pid) { return static_cast<int>(raw_syscall(__NR_getpgid, pid)); }
+inline void become_session_leader() { raw_syscall(__NR_setsid); }
+inline long become_subreaper() { return raw_syscall(__NR_prctl, PR_SET_CHILD_SUBREAPER, 1); }
+inline long set_name(const char* name) { return raw_syscall(__NR_prctl, PR_SET_NAME, address(name)); }
+inline long unshare_mounts() { return raw_syscall(__NR_unshare, CLONE_NEWNS); }
 inline long mount_propagation(const char* path, long flags) {
-  return raw_call(__NR_mount, 0, address(path), 0, flags, 0);
+  return raw_syscall(__NR_mount, 0, address(path), 0, flags, 0);
 }
 inline long unmount_lazily(const char* path) {
-  return raw_call(__NR_umount2, address(path), 2 /* MNT_DETACH */);
+  return raw_syscall(__NR_umount2, address(path), 2 /* MNT_DETACH */);
 }
 
 // Returns the wall clock's time. Uses 64-bit seconds on 32-bit ARM, too.
@@ -179,7 +179,7 @@ inline int64_t now_ns() {
   constexpr long kNumber = __NR_clock_gettime;
 #endif
   __kernel_timespec time{};
-  raw_call(kNumber, 0 /* CLOCK_REALTIME */, address(&time));
+  raw_syscall(kNumber, 0 /* CLOCK_REALTIME */, address(&time));
   return time.tv_sec * 1'000'000'000 + time.tv_nsec;
 }
 

@@ -45,14 +45,14 @@ class Text {
   Bytes bytes() const { return {data_, size_}; }
   // Zero-terminated: the last byte of the buffer is never written.
   const char* c_string() const { return data_; }
-  size_t room() const { return kCapacity - 1 - size_; }
+  size_t available() const { return kCapacity - 1 - size_; }
   void clear() { size_ = 0; }
 
   void add(char c) {
-    if (room() > 0) data_[size_++] = c;
+    if (available() > 0) data_[size_++] = c;
   }
   void add(Bytes text) {
-    const size_t n = text.size < room() ? text.size : room();
+    const size_t n = text.size < available() ? text.size : available();
     memcpy(data_ + size_, text.data, n);
     size_ += n;
   }

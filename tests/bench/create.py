@@ -26,17 +26,17 @@ def spec(name, replicas, is_full):
 
 def create(board, replicas, is_full=False):
     """Milliseconds from the request until the API reports that all tasks run."""
-    channel = Connection(board.socket_path, 60)
+    connection = Connection(board.socket_path, 60)
 
     def running():
         # The cheapest request, on one connection, so that polling does not distort the result.
-        channel.request("GET", "/services?status=true")
-        return json.loads(channel.getresponse().read())[0]["ServiceStatus"]["RunningTasks"]
+        connection.request("GET", "/services?status=true")
+        return json.loads(connection.getresponse().read())[0]["ServiceStatus"]["RunningTasks"]
     started = time.monotonic()
-    status, answer = board.request("POST", "/services/create", spec("bench", replicas, is_full))
-    assert status == 201, ("201", f"{status}: {answer}")
-    pause = 0.001 if replicas == 1 else 0.005
-    wait_for("the tasks", lambda: running() == replicas, 60, pause)
+    status, response = board.request("POST", "/services/create", spec("bench", replicas, is_full))
+    assert status == 201, ("201", f"{status}: {response}")
+    interval = 0.001 if replicas == 1 else 0.005
+    wait_for("the tasks", lambda: running() == replicas, 60, interval)
     took = time.monotonic() - started
     board.es("service", "rm", "bench")
     wait_for("the tasks to be gone", lambda: not board.task_ids(), 60)

@@ -44,9 +44,9 @@ class DockerEngines:
         for machine in self.machines.values():
             machine.power_off()
 
-    def docker(self, number, *words, **options):
+    def docker(self, number, *args, **options):
         socket = f"unix://{self.directory}/{number}/socket"
-        return self.machines[number].run(*self.environment, "docker", "-H", socket, *words, **options).stdout.strip()
+        return self.machines[number].run(*self.environment, "docker", "-H", socket, *args, **options).stdout.strip()
 
     def manager_pid(self):
         return children_of(self.processes[0].pid)[0]

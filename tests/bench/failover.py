@@ -7,7 +7,7 @@ from report import begin, median, row, runs
 from waiting_tasks import fill
 
 from lib.lab import Lab
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 from lib.writer import Writer
 
@@ -43,13 +43,13 @@ def kill_leaders(lab, count):
 def first_after(writers, moment):
     """When the first write was acknowledged that was requested after `moment`."""
     times = [pair for writer in writers for pair in list(writer.accepted_at)]
-    return min((answered for asked, answered in times if asked >= moment), default=None)
+    return min((acknowledged for sent, acknowledged in times if sent >= moment), default=None)
 
 
-def pull_plugs(lab, count):
+def power_off_workers(lab, count):
     """Seconds from each power loss until all tasks run on the other boards."""
     manager = lab.leader()
-    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "10", *STAYS)
+    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "10", *SLEEPER)
     manager.wait_running("web", 10)
     times = []
     for number in range(count):
@@ -58,7 +58,7 @@ def pull_plugs(lab, count):
         lab[victim].power_off()
         wait_for("ten tasks elsewhere",
                  lambda victim=victim: victim not in (spread := manager.placement("web")) and
-                 sum(spread.values()) == 10, 60, pause=0.02)
+                 sum(spread.values()) == 10, 60, interval=0.02)
         times.append(time.monotonic() - started)
         lab[victim].power_on()
         wait_for("the board to be back",
@@ -70,23 +70,23 @@ def pull_plugs(lab, count):
     return times
 
 
-def pull_plugs_of_idle_leaders(lab, count):
-    """Seconds from each power loss at rest until a write is accepted, and until the tasks run elsewhere."""
+def power_off_idle_leaders(lab, count):
+    """Seconds from each power loss of a quiescent leader until a write is accepted, and until the tasks run elsewhere."""
     times = []
     for _ in range(count):
         leader = lab.leader()
-        left = [lab[name] for name in MANAGERS if lab[name] is not leader]
-        leader.es("service", "create", "--name", "managed", "--replicas", "3", "--constraint", "node.role==manager", *STAYS)
-        wait_for("Raft to rest", lambda left=left: left[0].metric("edgeswarm_raft_resting"), 60)
+        survivors = [lab[name] for name in MANAGERS if lab[name] is not leader]
+        leader.es("service", "create", "--name", "managed", "--replicas", "3", "--constraint", "node.role==manager", *SLEEPER)
+        wait_for("Raft to quiesce", lambda survivors=survivors: survivors[0].metric("edgeswarm_raft_resting"), 60)
         time.sleep(random.random())  # any moment between two probes
         lab.lan.unplug(leader.port)  # or the kernel would close its connections
         started = time.monotonic()
         leader.power_off()
-        wait_for("a write", lambda left=left: left[0].es("node", "update", "--label-add", f"at={time.time_ns()}", "w1"), 30)
+        wait_for("a write", lambda survivors=survivors: survivors[0].es("node", "update", "--label-add", f"at={time.time_ns()}", "w1"), 30)
         written = time.monotonic()
-        wait_for("three tasks", lambda left=left: sum(len(board.shims()) for board in left) == 3, 60, pause=0.02)
+        wait_for("three tasks", lambda survivors=survivors: sum(len(board.shims()) for board in survivors) == 3, 60, interval=0.02)
         times.append((written - started, time.monotonic() - started))
-        left[0].es("service", "rm", "managed")
+        survivors[0].es("service", "rm", "managed")
         leader.power_on()
         lab.wait_ready(MANAGERS, 3)
     return zip(*times)
@@ -101,7 +101,7 @@ def main():
         row("leader killed → next write accepted, median", median(leaders), "s", 1, digits=2)
         row("worst", max(leaders), "s", digits=2)
         row(f"acknowledged writes lost, of {writes}", len(lost), "", 0)
-        writes, tasks = pull_plugs_of_idle_leaders(lab, count)
+        writes, tasks = power_off_idle_leaders(lab, count)
         row("idle leader without power → write, median", median(writes), "s", digits=2)
         row("worst", max(writes), "s", digits=2)
         row("→ its tasks run elsewhere, median", median(tasks), "s", 5, digits=2)
@@ -112,7 +112,7 @@ def main():
         row("acknowledged writes lost", len(lost), "", 0)
         for service in lab.leader().get("/services"):
             lab.leader().request("DELETE", f"/services/{service['ID']}")
-        boards = pull_plugs(lab, max(count // 2, 2))
+        boards = power_off_workers(lab, max(count // 2, 2))
         row("node killed → its tasks run elsewhere, median", median(boards), "s", 5, digits=2)
         row("worst", max(boards), "s", digits=2)
 

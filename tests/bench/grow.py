@@ -4,7 +4,7 @@ import time
 
 from report import begin, median, pss_mib, row, runs
 
-from waiting_tasks import ask, fill, spec
+from waiting_tasks import post, fill, spec
 
 from lib.lab import Lab
 
@@ -31,7 +31,7 @@ def update(board, number):
     """Milliseconds of processor time for a new label, including all consequences."""
     probe = board.get("/services/probe")
     started = processor_ms(board.pid)
-    ask(board, f"/services/probe/update?version={probe['Version']['Index']}", spec("probe", 1, {"n": str(number)}))
+    post(board, f"/services/probe/update?version={probe['Version']['Index']}", spec("probe", 1, {"n": str(number)}))
     wait_until_quiet(board.pid)
     return processor_ms(board.pid) - started
 
@@ -42,7 +42,7 @@ def main():
     with Lab() as lab:
         board = lab.board("m1")
         board.es("init")
-        ask(board, "/services/create", spec("probe", 1))
+        post(board, "/services/create", spec("probe", 1))
         tasks, empty = 1, None
         for size in SIZES:
             started = time.monotonic()

@@ -9,7 +9,7 @@ from report import begin, cpu_ns, median, pss_mib, row, runs, sent_bytes, writte
 from docker_engine import DockerEngines
 from lib.lab import Lab
 from lib.namespaces import children_of, command_of
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from peers import etcd_leader, serf_member
 
 MANAGERS, WORKERS = ("m1", "m2", "m3"), ("w1", "w2")
@@ -44,7 +44,7 @@ def containerd_of(pid):
             if command_of(child) == "containerd"]
 
 
-def watch(nodes, seconds):
+def measure_costs(nodes, seconds):
     """Returns, for each list of processes: % of a processor, bytes sent a second, and bytes written."""
     def read():
         return {name: (sum(map(cpu_ns, pids)) / seconds / 1e7, sent_bytes(pids[0]) / seconds, sum(map(written_bytes, pids)))
@@ -65,8 +65,8 @@ def three_managers(lab, seconds):
         leader = lab.leader()
         nodes = {LEADER: [leader.pid], FOLLOWER: [next(lab[name].pid for name in MANAGERS if lab[name] is not leader)],
                  **start_peers(stack, lab)}
-        watch(nodes, 10)  # they finish their start
-        costs = watch(nodes, seconds)
+        measure_costs(nodes, 10)  # they finish their start
+        costs = measure_costs(nodes, seconds)
         show("PSS", {name: sum(map(pss_mib, pids)) for name, pids in nodes.items()}, "MiB", 8, 1)
         for index, column in enumerate((("processor", "%", 0.1, 3), ("sent", "B/s", 600, 0), ("disk", "B", 0, 0))):
             show(column[0], {name: cost[index] for name, cost in costs.items()}, *column[1:])
@@ -75,20 +75,20 @@ def three_managers(lab, seconds):
 def workers(lab):
     for name in WORKERS:
         lab.board(name).es("join", lab["m1"].es("join-token", "-q", "worker"))
-    row("start → API answers, of a member, median", median([start_ms(lab["w2"]) for _ in range(5)]), "ms", 70)
+    row("start → API responds, of a member, median", median([start_ms(lab["w2"]) for _ in range(5)]), "ms", 70)
     lab.wait_ready(MANAGERS + WORKERS, 3)
     busy = lab["w1"]
     busy.es("load", "-i", lab.image())
     lab["m1"].es("service", "create", "--name", "fifty", "--replicas", "50", "--constraint", "node.hostname==w1",
-                 *STAYS, timeout=120)
-    processor, sent, written = watch({"w2": [lab["w2"].pid]}, 30)["w2"]
+                 *SLEEPER, timeout=120)
+    processor, sent, written = measure_costs({"w2": [lab["w2"].pid]}, 30)["w2"]
     row("PSS, worker", pss_mib(lab["w2"].pid), "MiB", 5, digits=1)
     row("processor, worker", processor, "%", digits=3)
     row("sent, worker", sent, "B/s")
     row("disk, worker", written, "B", 0)
     shims = [pss_mib(pid) for pid in busy.shims()]
-    row(f"PSS, worker with {len(shims)} tasks and their monitors", pss_mib(busy.pid) + sum(shims), "MiB", 18, digits=1)
-    row("PSS, one monitor", sum(shims) / len(shims), "MiB", 0.2, digits=3)
+    row(f"PSS, worker with {len(shims)} tasks and their shims", pss_mib(busy.pid) + sum(shims), "MiB", 18, digits=1)
+    row("PSS, one shim", sum(shims) / len(shims), "MiB", 0.2, digits=3)
 
 
 def main():

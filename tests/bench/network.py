@@ -14,19 +14,19 @@ from docker_engine import DockerEngines  # after `report`, which finds its libra
 from lib.connections import build_connections
 from lib.lab import Lab
 from lib.outside import Outside
-from lib.programs import STAYS, shell
-from lib.tasks import address_of, enter, stop, virtual_addresses
+from lib.programs import SLEEPER, shell
+from lib.tasks import address_of, enter_netns, stop, vips_of
 from lib.waiting import wait_for
 
 MANAGER, SERVER, CLIENT = NODES = ("m1", "w1", "w2")
 SERVICES, REPLICAS = 200, 5
 UPDATES = 40  # of one measurement
-SAVED = 72  # seconds until a node has written what is new, and no longer keeps it twice
-SECONDS = "1"  # of each measurement
+PERSIST_DELAY_S = 72  # seconds until a node has written what is new, and no longer keeps it twice
+DURATION_S = "1"  # of each measurement
 PAIRS = 5  # for each round: a single ratio varies by a tenth
 
 
-class Place:
+class Netns:
     """Runs programs on a machine, or in a network there."""
 
     def __init__(self, machine, *network):
@@ -40,8 +40,8 @@ class Place:
         return self.machine.start(*self.enter, *command, output=subprocess.DEVNULL)
 
 
-def place_of(board, task):
-    return Place(board.machine, f"--net={board.run_dir}/networks/{task['ID']}")
+def netns_of(board, task):
+    return Netns(board.machine, f"--net={board.run_dir}/networks/{task['ID']}")
 
 
 def ratio(rounds, first, second):
@@ -49,8 +49,8 @@ def ratio(rounds, first, second):
     return median([first() / second() for _ in range(PAIRS * rounds)])
 
 
-def create(manager, name, *words):
-    manager.es("service", "create", "-d", "--name", name, *words)
+def create(manager, name, *args):
+    manager.es("service", "create", "-d", "--name", name, *args)
 
 
 def on(node):
@@ -58,7 +58,7 @@ def on(node):
 
 
 def megabits(client, address):
-    report = json.loads(client.run("iperf3", "-J", "-t", SECONDS, "-c", address))
+    report = json.loads(client.run("iperf3", "-J", "-t", DURATION_S, "-c", address))
     return report["end"]["sum_received"]["bits_per_second"] / 1e6
 
 
@@ -66,56 +66,56 @@ def measure_paths(lab, tool, rounds):
     """Returns a function that measures the throughput between tasks again."""
     manager = lab[MANAGER]
     manager.es("network", "create", "front")
-    create(manager, "server", *on(SERVER), "--network", "front", "--publish", "8080:80", *STAYS)
-    create(manager, "client", *on(CLIENT), "--network", "front", *STAYS)
+    create(manager, "server", *on(SERVER), "--network", "front", "--publish", "8080:80", *SLEEPER)
+    create(manager, "client", *on(CLIENT), "--network", "front", *SLEEPER)
     task = manager.wait_running("server", 1)[0]
-    server = place_of(lab[SERVER], task)
-    client = place_of(lab[CLIENT], manager.wait_running("client", 1)[0])
+    server = netns_of(lab[SERVER], task)
+    client = netns_of(lab[CLIENT], manager.wait_running("client", 1)[0])
     address = address_of(task)
-    virtual = virtual_addresses(manager, "server")[0]
+    vip = vips_of(manager, "server")[0]
 
-    hosts = Place(lab[SERVER].machine), Place(lab[CLIENT].machine)
-    for place in (server, hosts[0]):
-        place.start("iperf3", "-s")
+    hosts = Netns(lab[SERVER].machine), Netns(lab[CLIENT].machine)
+    for netns in (server, hosts[0]):
+        netns.start("iperf3", "-s")
     server.start(tool, "serve", "80")
 
-    def per_second(place, where, port):
-        _, failed, speed = place.run(tool, "open", where, port, SECONDS).split()
+    def per_second(netns, where, port):
+        _, failed, speed = netns.run(tool, "open", where, port, DURATION_S).split()
         if failed != "0":
             raise SystemExit(f"{failed} connections to {where} failed")
         return float(speed)
     wait_for("the servers", lambda: megabits(client, address) and megabits(hosts[1], lab[SERVER].ip)
-             and per_second(client, virtual, "80"))
+             and per_second(client, vip, "80"))
     row("throughput between tasks / between nodes",
         ratio(rounds, lambda: megabits(client, address),
               lambda: megabits(hosts[1], lab[SERVER].ip)), "", least=0.74, digits=2)
-    row("connections/s to a virtual address / direct",
-        ratio(rounds, lambda: per_second(client, virtual, "80"),
+    row("connections/s to a VIP / direct",
+        ratio(rounds, lambda: per_second(client, vip, "80"),
               lambda: per_second(client, address, "80")), "", least=0.95, digits=2)
-    outside = Place(lab.lan.machine)
+    outside = Netns(lab.lan.machine)
     row("through another node / to the task's node",
         ratio(rounds, lambda: per_second(outside, lab[CLIENT].ip, "8080"),
               lambda: per_second(outside, lab[SERVER].ip, "8080")), "", digits=2)
-    answers = [client.run(tool, "ask", "127.0.0.11", "server", SECONDS).split()
+    results = [client.run(tool, "query", "127.0.0.11", "server", DURATION_S).split()
                for _ in range(rounds)]
-    row("DNS answers a second", median([float(speed) for speed, _ in answers]), "")
-    row("99 % of them within", median([float(late) for _, late in answers]), "µs")
+    row("DNS responses a second", median([float(speed) for speed, _ in results]), "")
+    row("99 % of them within", median([float(p99_us) for _, p99_us in results]), "µs")
     return lambda: megabits(client, address)
 
 
 def measure_docker(lab, tool, rounds, our_megabits):
-    """Containers in an overlay network of Docker Swarm. Its virtual addresses and published ports need IPVS,
+    """Containers in an overlay network of Docker Swarm. Its VIPs and published ports need IPVS,
     which few kernels for tests have."""
     root = os.environ.get("ES_DOCKER_ENGINE", "")
     if not os.path.isdir(root):
         return print("There is no Docker engine to compare with.")
     with DockerEngines(lab, root) as engines:
         address, processes = engines.run_in_swarm()
-        server, client = (Place(engines.machines[number], "--net", "--target", process)
+        server, client = (Netns(engines.machines[number], "--net", "--target", process)
                           for number, process in processes.items())
-        host = Place(engines.machines[202])
-        for place in (server, Place(engines.machines[201])):
-            place.start("iperf3", "-s")
+        host = Netns(engines.machines[202])
+        for netns in (server, Netns(engines.machines[201])):
+            netns.start("iperf3", "-s")
         wait_for("the servers", lambda: megabits(client, address) and megabits(host, "10.88.0.201"))
         row("Docker: throughput of containers / nodes",
             ratio(rounds, lambda: megabits(client, address), lambda: megabits(host, "10.88.0.201")), "",
@@ -123,9 +123,9 @@ def measure_docker(lab, tool, rounds, our_megabits):
         # Docker's firewall also slows its nodes down, so the two ratios do not say which is faster.
         row("throughput of our tasks / Docker's containers",
             ratio(rounds, our_megabits, lambda: megabits(client, address)), "", digits=2)
-        speeds = [client.run(tool, "ask", "127.0.0.11", "c201", SECONDS).split()[0]
+        speeds = [client.run(tool, "query", "127.0.0.11", "c201", DURATION_S).split()[0]
                   for _ in range(rounds)]
-        row("Docker: DNS answers a second", median([float(one) for one in speeds]), "")
+        row("Docker: DNS responses a second", median([float(one) for one in speeds]), "")
 
 
 def measure_delay(lab, rounds):
@@ -135,17 +135,17 @@ def measure_delay(lab, rounds):
     for number in range(rounds):
         reached = {}
 
-        def knock(name, port):
-            while lab.outside.ask(lab[name].ip, port) == "":
+        def poll(name, port):
+            while lab.outside.fetch(lab[name].ip, port) == "":
                 pass
             reached[name] = time.time()
         port = 9000 + number
-        knocking = [threading.Thread(target=knock, args=(name, port)) for name in NODES]
-        for thread in knocking:
+        pollers = [threading.Thread(target=poll, args=(name, port)) for name in NODES]
+        for thread in pollers:
             thread.start()
         create(lab[MANAGER], f"late{number}", "--publish", f"{port}:80",
                *shell("trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait"))
-        for thread in knocking:
+        for thread in pollers:
             thread.join()
         task = lab[MANAGER].running(f"late{number}")[0]
         began = datetime.datetime.fromisoformat(task["Status"]["Timestamp"][:26] + "+00:00")
@@ -169,16 +169,16 @@ while True:
 def measure_names(lab, rounds):
     """From the command, which is earlier than the start or end of the task, until another node knows."""
     manager, board = lab[MANAGER], lab[CLIENT]
-    watcher = board.machine.start(*enter(board, manager.running("client")[0]), "python3", "-c", WATCHER,
+    watcher = board.machine.start(*enter_netns(board, manager.running("client")[0]), "python3", "-c", WATCHER,
                                   output=subprocess.PIPE)
     watcher.stdout.readline()
     delays = {2: [], 1: []}
     for replicas in rounds * list(delays):
         # A new task would wait for the end of the one before it in its slot.
         wait_for("the earlier change", lambda: len(manager.tasks("server")) == 3 - replicas)
-        asked = time.time()
+        started = time.time()
         manager.es("service", "scale", "-d", f"server={replicas}")
-        delays[replicas].append((float(watcher.stdout.readline()) - asked) * 1000)
+        delays[replicas].append((float(watcher.stdout.readline()) - started) * 1000)
     stop(watcher)
     row("scale up → the name has the new task", median(delays[2]), "ms", 200)
     row("scale down → the name no longer has it", median(delays[1]), "ms", 200)
@@ -188,7 +188,7 @@ def measure_many(lab):
     """What a node with no task of a service pays for its endpoints and updates."""
     manager, board = lab[MANAGER], lab[CLIENT]
     manager.es("network", "create", "--subnet", "10.64.0.0/16", "large")
-    create(manager, "watcher", *on(CLIENT), "--network", "large", *STAYS)
+    create(manager, "watcher", *on(CLIENT), "--network", "large", *SLEEPER)
     manager.wait_running("watcher", 1)
 
     def run_all(change, replicas):
@@ -202,13 +202,13 @@ def measure_many(lab):
         wait_for(f"{count:,} tasks", running, 600, 1)
     begun = time.monotonic()
     run_all(lambda number: create(manager, f"many{number}", "--network", "large", "--constraint",
-                                  f"node.hostname!={CLIENT}", *STAYS), 1)
-    time.sleep(SAVED)
+                                  f"node.hostname!={CLIENT}", *SLEEPER), 1)
+    time.sleep(PERSIST_DELAY_S)
     before = pss_mib(board.pid)
     run_all(lambda number: manager.es("service", "scale", "-d", f"many{number}={REPLICAS}"),
             REPLICAS)
-    row(f"{SERVICES} services of {REPLICAS} tasks run after", time.monotonic() - begun - SAVED, "s")
-    time.sleep(SAVED)
+    row(f"{SERVICES} services of {REPLICAS} tasks run after", time.monotonic() - begun - PERSIST_DELAY_S, "s")
+    time.sleep(PERSIST_DELAY_S)
     row("memory of a node for a task on another node",
         (pss_mib(board.pid) - before) * 2**20 / (SERVICES * (REPLICAS - 1)), "B", 300)
     row("all memory of this node's daemon, PSS", pss_mib(board.pid), "MiB", digits=1)
@@ -227,8 +227,8 @@ def measure_updates(manager, board):
         known = board.metric("edgeswarm_network_endpoints")
         for number in range(first, first + UPDATES):
             manager.es("service", "scale", "-d", f"many{number}={REPLICAS - 1}")
-        wait_for("the node to hear all of it",
-                 lambda: board.metric("edgeswarm_network_endpoints") == known - UPDATES, pause=2)
+        wait_for("the node to receive all updates",
+                 lambda: board.metric("edgeswarm_network_endpoints") == known - UPDATES, interval=2)
     idle_s, idle_ms = spent(lambda: time.sleep(10))
     rounds = [spent(lambda: update(first)) for first in range(0, SERVICES, UPDATES)]
     row("processor time of the node for an update",

@@ -30,9 +30,9 @@ def etcd_leader(stack, lab, nodes):
 
     def leader():
         for ip, machine in members.items():
-            answer = machine.run("busybox", "wget", "-qO-", "-Y", "off", "--post-data", "{}",
+            result = machine.run("busybox", "wget", "-qO-", "-Y", "off", "--post-data", "{}",
                                  f"http://{ip}:2379/v3/maintenance/status", check=False)
-            status = json.loads(answer.stdout or "{}")
+            status = json.loads(result.stdout or "{}")
             if "leader" in status and status["leader"] == status["header"]["member_id"]:
                 return machine, children_of(processes[ip].pid)[0], ip
         return None

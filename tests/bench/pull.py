@@ -7,7 +7,7 @@ import time
 
 from report import begin, median, row, runs
 
-from lib.archives import archive_of_layers, digest, zipped_layer
+from lib.archives import archive_of_layers, digest, gzip_layer
 from lib.lab import Lab
 from lib.registry import Registry
 
@@ -30,7 +30,7 @@ def main():
     count = runs(5)
     begin(f"pull ({count} runs, medians)")
     tar = subprocess.run(["tar", "-c", "-C", "/", *DIRECTORIES], capture_output=True, check=True).stdout
-    layer = zipped_layer(tar)
+    layer = gzip_layer(tar)
     with Lab() as lab:
         registry = Registry(lab, is_private=False)
         image = registry.push(lab.write("image.tar", archive_of_layers([layer])), "bench:1")

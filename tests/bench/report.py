@@ -8,11 +8,11 @@ sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 
-from lib.lab import binary_path, missing  # noqa: E402
+from lib.lab import binary_path, missing_requirement  # noqa: E402
 
 
 def begin(title):
-    reason = missing()
+    reason = missing_requirement()
     if reason:
         sys.exit(f"bench: {reason}")
     sys.stdout.reconfigure(line_buffering=True)

@@ -10,7 +10,7 @@
 #              other nodes after a power cut
 #   grow       cost of one update in a cluster with 1 to 10,000 tasks, and the memory used
 #   idle       memory, processor time, traffic and disk writes of idle daemons, compared with dockerd,
-#              etcd and serf; size of the binary; time from start until the API answers
+#              etcd and serf; size of the binary; time from start until the API responds
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
 #   pull       time and disk writes of a pull, compared with `skopeo copy` and tar

@@ -12,22 +12,22 @@ from lib.lab import ROOT, Lab
 from peers import etcd_leader
 
 ROUND_SECONDS = 0.5  # short, because the speed of a shared machine changes within seconds
-WARM_UP = 3000  # commits of one client: then the store's log has its full size
+WARM_UP_COMMITS = 3000  # commits of one client: then the store's log has its full size
 
 
 class Server:
-    """The leader of a cluster. `words` say to tests/tools/commits.c where it is."""
+    """The leader of a cluster. `args` are its address for tests/tools/commits.c."""
 
-    def __init__(self, name, machine, pid, *words):
-        self.name, self.machine, self.pid, self.words = name, machine, pid, words
+    def __init__(self, name, machine, pid, *args):
+        self.name, self.machine, self.pid, self.args = name, machine, pid, args
 
     def load(self, program, clients, seconds):
         """Returns commits, seconds, and the bytes that the leader has written."""
         before = written_bytes(self.pid)
-        done = self.machine.run(program, *self.words, str(clients), str(seconds), check=False)
-        if done.returncode != 0:
-            raise SystemExit(f"bench: {self.name}: {done.stderr}")
-        return (*map(float, done.stdout.split()), written_bytes(self.pid) - before)
+        result = self.machine.run(program, *self.args, str(clients), str(seconds), check=False)
+        if result.returncode != 0:
+            raise SystemExit(f"bench: {self.name}: {result.stderr}")
+        return (*map(float, result.stdout.split()), written_bytes(self.pid) - before)
 
 
 def edgeswarm(lab, name, nodes):
@@ -77,7 +77,7 @@ def main():
                 servers.append(Server("etcd", machine, pid, "etcd", ip))
             for server in servers:
                 commits = 0
-                while commits < WARM_UP:
+                while commits < WARM_UP_COMMITS:
                     commits += server.load(program, 1, 0.5)[0]
             for clients in (1, 16, 64):
                 compare(servers, program, f"{nodes} node{'s'[:nodes - 1]}, {clients} client{'s'[:clients - 1]}", clients, count)

@@ -15,16 +15,16 @@ import pytest
 from report import pss_mib, sent_bytes, written_bytes
 
 from lib.lab import CACHE, PRESET, ROOT, Lab
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 # The bars of docs/BENCHMARKS.md
-MANAGER_MIB, WORKER_MIB, FIFTY_TASKS_MIB = 8, 5, 18
-SENT_BYTES_A_SECOND = 600
+MAX_MANAGER_MIB, MAX_WORKER_MIB, MAX_FIFTY_TASKS_MIB = 8, 5, 18
+MAX_SENT_BYTES_PER_SECOND = 600
 # A fifth to a third above what was measured. Raise one only in a commit that says why.
-ALLOCATIONS_A_SECOND = 85
-WAKEUPS_A_SECOND = 4.6  # they decide the processor time at idle
-INSTRUCTIONS_MILLIONS = 2200
+MAX_ALLOCATIONS_PER_SECOND = 85
+MAX_WAKEUPS_PER_SECOND = 4.6  # they decide the processor time at idle
+MAX_INSTRUCTIONS_MILLIONS = 2200
 
 MANAGERS = ("m1", "m2", "m3")
 PROBES = 21  # of a follower: ten seconds, in which each timer of an idle node fires
@@ -44,13 +44,13 @@ def at_most(limit, value, unit):
     return f"{value:.4g} of {limit} {unit}"
 
 
-def at_rest(lab, leader, *counters):
-    """By how much each counter grows in a second while Raft rests. On a busy machine, a late answer
-    can end a rest; such a period does not count."""
-    clock = next(lab[name] for name in MANAGERS if lab[name] is not leader)  # questions cost, too
+def rates_while_quiescent(lab, leader, *counters):
+    """By how much each counter grows in a second while Raft is quiescent. On a busy machine, a late
+    reply can end the quiescence; such a period does not count."""
+    clock = next(lab[name] for name in MANAGERS if lab[name] is not leader)  # requests cost, too
 
     def probes():
-        assert clock.metric("edgeswarm_raft_resting") == 1, "expected Raft at rest"
+        assert clock.metric("edgeswarm_raft_resting") == 1, "expected Raft to be quiescent"
         return clock.metric("edgeswarm_gossip_probes_total")
 
     def period():
@@ -58,7 +58,7 @@ def at_rest(lab, leader, *counters):
         while probes() < first + PROBES:
             time.sleep(0.2)  # the measurement itself, not a wait for something
         return [(counter() - then) / (time.monotonic() - began) for counter, then in zip(counters, before)]
-    periods = [wait_for("a period of rest", period, 180, 0.2) for _ in range(2)]
+    periods = [wait_for("a quiescent period", period, 180, 0.2) for _ in range(2)]
     return [min(column) for column in zip(*periods)]
 
 
@@ -70,8 +70,9 @@ def wakeups(pid):
 def test_traffic(lab):
     """An idle leader of three: network, wakeups and disk."""
     leader = lab.leader()
-    sent, woken, written = at_rest(lab, leader, *(functools.partial(one, leader.pid) for one in (sent_bytes, wakeups, written_bytes)))
-    print(", ".join((at_most(SENT_BYTES_A_SECOND, sent, "bytes sent"), at_most(WAKEUPS_A_SECOND, woken, "wakeups"),
+    sent, woken, written = rates_while_quiescent(lab, leader, *(
+        functools.partial(one, leader.pid) for one in (sent_bytes, wakeups, written_bytes)))
+    print(", ".join((at_most(MAX_SENT_BYTES_PER_SECOND, sent, "bytes sent"), at_most(MAX_WAKEUPS_PER_SECOND, woken, "wakeups"),
                      at_most(0, written, "bytes written a second"))))
 
 
@@ -82,16 +83,16 @@ def test_memory(lab):
     worker.es("load", "-i", lab.image())
     # A daemon gives memory back every ten seconds.
     print(wait_for("little memory", lambda: ", ".join((
-       at_most(MANAGER_MIB, max(pss_mib(lab[name].pid) for name in MANAGERS), "MiB"),
-       at_most(WORKER_MIB, pss_mib(worker.pid), "MiB"))), 30))
+       at_most(MAX_MANAGER_MIB, max(pss_mib(lab[name].pid) for name in MANAGERS), "MiB"),
+       at_most(MAX_WORKER_MIB, pss_mib(worker.pid), "MiB"))), 30))
 
 
 def test_fifty_tasks(lab):
-    """The memory of a worker with 50 tasks, and of their monitors."""
+    """The memory of a worker with 50 tasks, and of their shims."""
     worker = lab["w1"]
-    lab["m1"].es("service", "create", "-d", "--name", "fifty", "--replicas", "50", "--constraint", "node.role==worker", *STAYS)
+    lab["m1"].es("service", "create", "-d", "--name", "fifty", "--replicas", "50", "--constraint", "node.role==worker", *SLEEPER)
     lab["m1"].wait_running("fifty", 50, timeout=180)
-    print(at_most(FIFTY_TASKS_MIB, sum(map(pss_mib, [worker.pid, *worker.shims()])), "MiB"))
+    print(at_most(MAX_FIFTY_TASKS_MIB, sum(map(pss_mib, [worker.pid, *worker.shims()])), "MiB"))
 
 
 def test_allocations(lab):
@@ -111,15 +112,15 @@ def test_allocations(lab):
         lab.form(MANAGERS, (), with_image=False)
         leader = lab.leader()
         counter = pathlib.Path(leader.environment["ALLOCATIONS"])
-        (count,) = at_rest(lab, leader, lambda: int.from_bytes(counter.read_bytes(), "little"))
+        (count,) = rates_while_quiescent(lab, leader, lambda: int.from_bytes(counter.read_bytes(), "little"))
         assert count > 0
-        print(at_most(ALLOCATIONS_A_SECOND, count, "a second"))
+        print(at_most(MAX_ALLOCATIONS_PER_SECOND, count, "a second"))
 
 
 def test_instructions():
     """The instructions of the simulator's typical cluster."""
-    said = subprocess.run([f"{CACHE}/valgrind/usr/bin/valgrind.bin", "--tool=cachegrind", "--cache-sim=no",
-                           "--cachegrind-out-file=/dev/null", f"{ROOT}/build/{PRESET}/tests/simulate", "--speed"],
-                          env={**os.environ, "VALGRIND_LIB": f"{CACHE}/valgrind/usr/libexec/valgrind"},
-                          capture_output=True, text=True, check=True).stderr
-    print(at_most(INSTRUCTIONS_MILLIONS, int(re.search(r"I +refs: +([\d,]+)", said)[1].replace(",", "")) / 1e6, "million"))
+    output = subprocess.run([f"{CACHE}/valgrind/usr/bin/valgrind.bin", "--tool=cachegrind", "--cache-sim=no",
+                             "--cachegrind-out-file=/dev/null", f"{ROOT}/build/{PRESET}/tests/simulate", "--speed"],
+                            env={**os.environ, "VALGRIND_LIB": f"{CACHE}/valgrind/usr/libexec/valgrind"},
+                            capture_output=True, text=True, check=True).stderr
+    print(at_most(MAX_INSTRUCTIONS_MILLIONS, int(re.search(r"I +refs: +([\d,]+)", output)[1].replace(",", "")) / 1e6, "million"))

@@ -2,7 +2,7 @@
 
 So benchmarks measure the managers and not containers.
 """
-TASKS_OF_SERVICE = 50
+TASKS_PER_SERVICE = 50
 
 
 def spec(name, replicas, labels=None):
@@ -11,14 +11,14 @@ def spec(name, replicas, labels=None):
                              "Placement": {"Constraints": ["node.labels.nowhere==1"]}}}
 
 
-def ask(board, target, body):
-    status, answer = board.request("POST", target, body)
-    assert status in (200, 201), ("200 or 201", f"{status}: {answer}")
+def post(board, target, body):
+    status, response = board.request("POST", target, body)
+    assert status in (200, 201), ("200 or 201", f"{status}: {response}")
 
 
 def fill(board, begin, end):
     """Creates services for the tasks number `begin` to `end`."""
     while begin < end:
-        replicas = min(TASKS_OF_SERVICE, end - begin)
-        ask(board, "/services/create", spec(f"s{begin}", replicas))
+        replicas = min(TASKS_PER_SERVICE, end - begin)
+        post(board, "/services/create", spec(f"s{begin}", replicas))
         begin += replicas

@@ -15,7 +15,7 @@ def documents(root):
             yield from (os.path.relpath(os.path.join(directory, name), root) for name in sorted(names) if name.endswith(".md"))
 
 
-def breaches_of_document(root, path):
+def document_violations(root, path):
     """(line, what is wrong) of a document."""
     with open(os.path.join(root, path), encoding="utf-8") as file:
         text = file.read()

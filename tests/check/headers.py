@@ -66,11 +66,11 @@ def compiler_errors(root, includes, flags):
         for number, paths in enumerate(modules):
             print(f"module m{number} {{", *(f'header "{path}"' for path in paths), "export * }", file=file)
         print("}", file=file, flush=True)
-        done = subprocess.run([*COMPILER, "-I", root, *flags, file.name], capture_output=True, text=True,
-                              check=False)
-    if done.returncode == 0:
+        result = subprocess.run([*COMPILER, "-I", root, *flags, file.name], capture_output=True, text=True,
+                                check=False)
+    if result.returncode == 0:
         return []
-    return re.findall(".*error: .*", done.stderr.replace(root + "/", "")) or [done.stderr]
+    return re.findall(".*error: .*", result.stderr.replace(root + "/", "")) or [result.stderr]
 
 
 def text_errors(path, text, includes):

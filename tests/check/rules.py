@@ -3,7 +3,7 @@
 
 usage: rules.py [ROOT]
 
-Prints "path:line: what is wrong" for each breach, and exits with 1 if there is one.
+Prints "path:line: what is wrong" for each violation, and exits with 1 if there is one.
 
 Includes (docs/HACKING.md): core includes only the standard library and itself, and inside core
 base <- model <- wire <- {everything else} <- node <- driver. platform includes
@@ -15,22 +15,22 @@ import os
 import re
 import sys
 
-from documents import breaches_of_document, documents
+from documents import document_violations, documents
 
 # Which directories of core each directory of core may include, besides itself. All code that makes
 # decisions reads `state`.
 CORE = {"base": set(), "model": {"base"}, "wire": {"base", "model"}}
-for _room in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
-    CORE[_room] = {"base", "model", "wire"}
-for _room in ("scheduler", "allocator", "orchestrator", "dispatcher"):
-    CORE[_room] = {"base", "model", "wire", "state"}
+for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
+    CORE[_module] = {"base", "model", "wire"}
+for _module in ("scheduler", "allocator", "orchestrator", "dispatcher"):
+    CORE[_module] = {"base", "model", "wire", "state"}
 CORE["agent"].add("ports")  # the agent uses the types of the ports
 CORE["orchestrator"].add("allocator")  # a command must know whether a range is free
 CORE["node"] = set(CORE) | {"node"}
 CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 
-PLATFORM_SEES = {"base", "model", "wire", "dns", "ports"}
-PURE_TESTS = ("scenario", "sim", "judge")
+PLATFORM_MAY_INCLUDE = {"base", "model", "wire", "dns", "ports"}
+PURE_TESTS = ("scenario", "sim", "linearizability")
 DOCTEST = "doctest/doctest.h"
 
 # The pure part of the standard library: no clock, thread, lock, file, stream or entropy.
@@ -53,10 +53,10 @@ BANNED = [
      "streams cost the product 1 MB (docs/decisions/0003-no-streams.md)"),
 ]
 
-FILE_LINES_MAX = 800
-FILE_LINES_NOTED = 400
-FUNCTION_LINES_MAX = 70
-COLUMNS_NOTED = 100
+MAX_FILE_LINES = 800
+PREFERRED_FILE_LINES = 400
+MAX_FUNCTION_LINES = 70
+PREFERRED_COLUMNS = 100
 SOURCE_DIRECTORIES = ("core", "platform", "services", "tests")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 UNFINISHED = re.compile(r"\b(TO" + r"DO|FIX" + r"ME|XX" + r"X)\b")
@@ -71,22 +71,22 @@ def source_files(root):
                     yield os.path.relpath(os.path.join(directory, name), root)
 
 
-def core_room_of_test(parts):
+def core_module_of_test(parts):
     """The directory of core that tests/unit/<directory> tests, or None."""
     return parts[2] if parts[:2] == ["tests", "unit"] and len(parts) > 3 and parts[2] in CORE else None
 
 
-def breach_of_core(path, room, target):
-    """Why a file in core/`room` may not include `target`, another file of core, or None."""
+def core_include_violation(path, module, target):
+    """Why a file in core/`module` may not include `target`, another file of core, or None."""
     other = target.split("/")[1]
-    if room not in CORE:
-        return f"core/{room} is no room of core; give it its place in tests/check/rules.py"
-    if other != room and other not in CORE[room]:
-        return f"core/{room} may not include core/{other}"
+    if module not in CORE:
+        return f"core/{module} is not a module of core; add it to tests/check/rules.py"
+    if other != module and other not in CORE[module]:
+        return f"core/{module} may not include core/{other}"
     return None
 
 
-def breach_of_include(path, kind, target, exists):
+def include_violation(path, kind, target, exists):
     """Why `path` may not include `target`, or None. kind is '<' or '"'."""
     parts = path.split("/")
     ours = target.split("/")[0] in SOURCE_DIRECTORIES
@@ -104,21 +104,21 @@ def breach_of_include(path, kind, target, exists):
         return None if exists is None else f'"{target}": includes start at the root of the repository'
     if exists is False:
         return f'"{target}" does not exist'
-    return breach_of_direction(path, parts, target)
+    return layering_violation(path, parts, target)
 
 
-def breach_of_direction(path, parts, target):
+def layering_violation(path, parts, target):
     top = target.split("/")[0]
     if parts[0] == "core":
-        return breach_of_core(path, parts[1], target) if top == "core" else f"core may not include {top}"
+        return core_include_violation(path, parts[1], target) if top == "core" else f"core may not include {top}"
     if parts[0] == "platform":
-        if top == "core" and target.split("/")[1] not in PLATFORM_SEES:
+        if top == "core" and target.split("/")[1] not in PLATFORM_MAY_INCLUDE:
             return f"platform may not include core/{target.split('/')[1]}, only base, model, wire, dns and ports"
         return None if top in ("core", "platform") else f"platform may not include {top}"
     if parts[0] == "services":
         return f"services may not include {top}" if top == "tests" else None
     # tests
-    pure = parts[1] in PURE_TESTS or core_room_of_test(parts)
+    pure = parts[1] in PURE_TESTS or core_module_of_test(parts)
     if pure and top in ("platform", "services"):
         return f"{'/'.join(parts[:-1])} links only core and may not include {top}"
     return None
@@ -142,25 +142,25 @@ def long_functions(code):
         token, position = match.group(0), match.start()
         if token == "{":
             head = code[head_start:position]
-            inside = any(is_function for _, is_function in stack)
-            is_function = not inside and ")" in head and not NOT_A_FUNCTION.match(head) and "=" not in head.split("(")[0]
+            in_function = any(is_function for _, is_function in stack)
+            is_function = not in_function and ")" in head and not NOT_A_FUNCTION.match(head) and "=" not in head.split("(")[0]
             stack.append((position, is_function))
         elif token == "}" and stack:
             start, is_function = stack.pop()
             length = code.count("\n", start, position) + 1
-            if is_function and length > FUNCTION_LINES_MAX:
+            if is_function and length > MAX_FUNCTION_LINES:
                 found.append((code.count("\n", 0, start) + 1, length))
         head_start = match.end()
     return found
 
 
-def breaches_of_file(root, path):
+def file_violations(root, path):
     with open(os.path.join(root, path), encoding="utf-8", errors="replace") as file:
         text = file.read()
     lines = text.split("\n")
     code = without_comments_and_strings(text)
-    if len(lines) - 1 > FILE_LINES_MAX:
-        yield len(lines) - 1, f"a file has at most {FILE_LINES_MAX} lines, this one {len(lines) - 1}"
+    if len(lines) - 1 > MAX_FILE_LINES:
+        yield len(lines) - 1, f"a file has at most {MAX_FILE_LINES} lines, this one {len(lines) - 1}"
     if path.endswith(".h") and "#pragma once" not in text:
         yield 1, "a header starts with #pragma once"
     for number, line in enumerate(lines, 1):
@@ -171,7 +171,7 @@ def breaches_of_file(root, path):
             if not exists and target.split("/")[0] not in SOURCE_DIRECTORIES:
                 # Foreign, unless it is a file in the same directory that is named without the directory.
                 exists = False if os.path.isfile(os.path.join(root, os.path.dirname(path), target)) else None
-            why = breach_of_include(path, include.group(1), target, exists)
+            why = include_violation(path, include.group(1), target, exists)
             if why:
                 yield number, why
         if UNFINISHED.search(line):
@@ -183,7 +183,7 @@ def breaches_of_file(root, path):
             yield code.count("\n", 0, match.start()) + 1, f"'{match.group(0).strip()}' is banned here: {instead}"
     if not path.startswith("tests/"):
         for number, length in long_functions(code):
-            yield number, f"a function has at most {FUNCTION_LINES_MAX} lines, this one {length}"
+            yield number, f"a function has at most {MAX_FUNCTION_LINES} lines, this one {length}"
 
 
 def build_files(root):
@@ -222,12 +222,12 @@ def libraries_of_tests(root):
     return names
 
 
-def breaches_of_build_file(root, path, test_libraries):
+def build_file_violations(root, path, test_libraries):
     """The rules for includes also apply to the libraries that a target links."""
     parts = path.split("/")
-    room = parts[1] if parts[0] == "core" and len(parts) == 3 else None
-    pure = parts[0] == "tests" and (parts[1] in PURE_TESTS or core_room_of_test(parts))
-    if not (room in CORE or pure):
+    module = parts[1] if parts[0] == "core" and len(parts) == 3 else None
+    pure = parts[0] == "tests" and (parts[1] in PURE_TESTS or core_module_of_test(parts))
+    if not (module in CORE or pure):
         return
     with open(os.path.join(root, path), encoding="utf-8") as file:
         text = file.read()
@@ -235,38 +235,38 @@ def breaches_of_build_file(root, path, test_libraries):
         other = library[len("es_"):] if library.startswith("es_") else None
         if other not in CORE and not (pure and library in test_libraries):
             yield line, f"{'/'.join(parts[:-1])} links only core, not {library}"
-        elif room and other != room and other not in CORE[room]:
-            yield line, f"core/{room} may not link core/{other}"
+        elif module and other != module and other not in CORE[module]:
+            yield line, f"core/{module} may not link core/{other}"
 
 
-def breaches(root):
+def violations(root):
     """[(path, line, what is wrong)] of the whole tree."""
-    found = [(path, line, why) for path in source_files(root) for line, why in breaches_of_file(root, path)]
+    found = [(path, line, why) for path in source_files(root) for line, why in file_violations(root, path)]
     test_libraries = libraries_of_tests(root)
     for path in build_files(root):
-        found += [(path, line, why) for line, why in breaches_of_build_file(root, path, test_libraries)]
+        found += [(path, line, why) for line, why in build_file_violations(root, path, test_libraries)]
     for path in documents(root):
-        found += [(path, line, why) for line, why in breaches_of_document(root, path)]
+        found += [(path, line, why) for line, why in document_violations(root, path)]
     return found
 
 
 def notes(root):
-    """Things that need a reason but are not a breach, one line each."""
+    """Things that need a reason but are not a violation, one line each."""
     wide, wide_files = 0, 0
     for path in source_files(root):
         with open(os.path.join(root, path), encoding="utf-8", errors="replace") as file:
             lines = file.read().split("\n")
-        count = sum(len(line) > COLUMNS_NOTED for line in lines)
+        count = sum(len(line) > PREFERRED_COLUMNS for line in lines)
         wide, wide_files = wide + count, wide_files + (count > 0)
-        if len(lines) > FILE_LINES_NOTED:
+        if len(lines) > PREFERRED_FILE_LINES:
             yield f"note: {path} has {len(lines)} lines; one concept a file"
     if wide:
-        yield f"note: {wide} lines in {wide_files} files are wider than {COLUMNS_NOTED} columns; ./dev format wraps them"
+        yield f"note: {wide} lines in {wide_files} files are wider than {PREFERRED_COLUMNS} columns; ./dev format wraps them"
 
 
 def main():
     root = sys.argv[1] if len(sys.argv) > 1 else "."
-    found = breaches(root)
+    found = violations(root)
     for path, line, why in found:
         print(f"{path}:{line}: {why}")
     for note in notes(root):

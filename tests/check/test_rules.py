@@ -1,7 +1,7 @@
 """Proves that each rule of rules.py can fail.
 
-Each case is a small tree with one breach, which must be reported with its line. A tree without a
-breach must pass.
+Each case is a small tree with one violation, which must be reported with its line. A tree without a
+violation must pass.
 """
 import pytest
 
@@ -36,7 +36,7 @@ CLEAN = {
     "README.md": "See [the node](core/node) and [Raft](https://raft.github.io/), `core/raft/raft.h` and `tests/unit/<module>`.\n",
 }
 
-# (what is wrong, file, its text, line of the breach, part of the message)
+# (what is wrong, file, its text, line of the violation, part of the message)
 CASES = [
     ("a document links to a missing page", "docs/a.md", "One\n[two](../core/two.h)\n", 2, "leads nowhere"),
     ("a document names a missing file", "docs/a.md", "See `core/raft/two.h`.\n", 1, "there is no core/raft/two.h"),
@@ -50,7 +50,7 @@ CASES = [
     ("gossip includes ports", "core/gossip/x.cpp", '#include "core/ports/store.h"\n', 1, "may not include core/ports"),
     ("scheduler includes raft", "core/scheduler/x.cpp", '#include "core/raft/raft.h"\n', 1, "may not include core/raft"),
     ("state includes node", "core/state/x.cpp", '#include "core/node/local_node.h"\n', 1, "core/state may not include core/node"),
-    ("a new room of core", "core/helpers/x.cpp", '#include "core/base/id.h"\n', 1, "no room of core"),
+    ("a new module of core", "core/helpers/x.cpp", '#include "core/base/id.h"\n', 1, "not a module of core"),
     ("core includes a system header", "core/raft/x.cpp", "#include <sys/types.h>\n", 1, "not <sys/types.h>"),
     ("core includes unistd", "core/raft/x.cpp", "#include <unistd.h>\n", 1, "not <unistd.h>"),
     ("core includes a clock", "core/raft/x.cpp", "#include <chrono>\n", 1, "not <chrono>"),
@@ -96,7 +96,7 @@ CASES = [
 ]
 
 # Trees that look wrong but follow the rules.
-INNOCENT = [
+FALSE_POSITIVES = [
     ("a long table is no function", "services/api/x.cpp", "const int table[] = {\n" + "  1,\n" * 100 + "};\n"),
     ("a long namespace is no function", "services/api/x.cpp", "namespace es {\n" + "int a();\n" * 100 + "}\n"),
     ("a function of 70 lines", "services/api/x.cpp", "int f(int a) {\n" + "  ++a;\n" * 67 + "  return a;\n}\n"),
@@ -107,23 +107,23 @@ INNOCENT = [
 ]
 
 
-def found_in(root, files):
+def violations_in(root, files):
     for path, text in files.items():
         (root / path).parent.mkdir(parents=True, exist_ok=True)
         (root / path).write_text(text, encoding="utf-8")
-    return rules.breaches(str(root))
+    return rules.violations(str(root))
 
 
 def test_clean_tree(tmp_path):
-    assert found_in(tmp_path, CLEAN) == []
+    assert violations_in(tmp_path, CLEAN) == []
 
 
-@pytest.mark.parametrize("path, text, line, words", [pytest.param(*rest, id=name) for name, *rest in CASES])
-def test_breach(tmp_path, path, text, line, words):
-    found = found_in(tmp_path, {**CLEAN, path: text})
-    assert any((p, n) == (path, line) and words in why for p, n, why in found), found
+@pytest.mark.parametrize("path, text, line, message", [pytest.param(*rest, id=name) for name, *rest in CASES])
+def test_violation(tmp_path, path, text, line, message):
+    found = violations_in(tmp_path, {**CLEAN, path: text})
+    assert any((p, n) == (path, line) and message in why for p, n, why in found), found
 
 
-@pytest.mark.parametrize("path, text", [pytest.param(*rest, id=name) for name, *rest in INNOCENT])
-def test_innocent(tmp_path, path, text):
-    assert found_in(tmp_path, {**CLEAN, path: text}) == []
+@pytest.mark.parametrize("path, text", [pytest.param(*rest, id=name) for name, *rest in FALSE_POSITIVES])
+def test_no_false_positive(tmp_path, path, text):
+    assert violations_in(tmp_path, {**CLEAN, path: text}) == []

@@ -17,8 +17,8 @@ def shell_scripts():
 
 
 def findings_of(*command):
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    return (done.stdout + done.stderr or "no output") if done.returncode else ""
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    return (result.stdout + result.stderr or "no output") if result.returncode else ""
 
 
 def test_flake8():

@@ -77,10 +77,10 @@ def program(tmp_path_factory):
     return list(compiled(str(tmp_path_factory.mktemp("program")))), code
 
 
-def test_what_nobody_calls(program):
-    assert {(path, line) for path, line, _ in unreached.breaches(*program, {"core/lamp.cpp: kept": "why"})} == FOUND
+def test_finds_uncalled_functions(program):
+    assert {(path, line) for path, line, _ in unreached.violations(*program, {"core/lamp.cpp: kept": "why"})} == FOUND
 
 
-def test_exception_without_use(program):
+def test_stale_exception_is_reported(program):
     kept = {"core/lamp.cpp: kept": "why", "core/lamp.cpp: called": "why"}
-    assert any("core/lamp.cpp: called" in why for _, _, why in unreached.breaches(*program, kept))
+    assert any("core/lamp.cpp: called" in why for _, _, why in unreached.violations(*program, kept))

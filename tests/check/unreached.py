@@ -22,7 +22,7 @@ from rules import source_files, without_comments_and_strings
 
 # Functions that only tests call, and the reason.
 KEPT = {
-    "core/base/prng.h: chance": "to throw dice",
+    "core/base/prng.h: chance": "for random choices in the simulator",
     "core/node/local_node.h: refused_messages": "to see that a message was refused",
     "core/raft/raft.cpp: set_election_timeout": "for the command `timeout` of scenarios",
     "core/raft/raft.h: ignored_messages": "to see that a message was ignored",
@@ -33,12 +33,12 @@ KEPT = {
 OWN = ("core/", "platform/")
 PRODUCT = OWN + ("services/",)
 OTHER_BUILDS = "platform/linux-arm/"
-INLINED_BYTES_MAX = 64  # GCC at -O1 inlines nothing larger, unless it is declared inline
+MAX_INLINED_BYTES = 64  # GCC at -O1 inlines nothing larger, unless it is declared inline
 INLINE = re.compile(r"^ *(?!return |else |new )(?:[\w:]+(?:<[^;{}()\n]*>)?[&*]* +)+[&*]*(\w+)\(", flags=re.M)
 
 
-def output_of(*command, given=None):
-    return subprocess.run(command, input=given, capture_output=True, text=True, check=True).stdout
+def output_of(*command, stdin=None):
+    return subprocess.run(command, input=stdin, capture_output=True, text=True, check=True).stdout
 
 
 def objects_of_product(build):
@@ -78,15 +78,15 @@ def never_reached(objects, code, mentions):
     """(path, line, name) of unreached functions that have code."""
     files = {one.path: one for one in objects}
     found = unreached(objects)
-    names = output_of("c++filt", "-p", given="\n".join(found)).replace("[abi:cxx11]", "").split("\n")
-    last_words = [name.split("::")[-1] for name in names]
+    names = output_of("c++filt", "-p", stdin="\n".join(found)).replace("[abi:cxx11]", "").split("\n")
+    unqualified = [name.split("::")[-1] for name in names]
     elsewhere = set(re.findall(r"\w+", "".join(text for path, text in code.items() if path.startswith(OTHER_BUILDS))))
-    for (path, section, start), name, last in zip(found.values(), names, last_words):
+    for (path, section, start), name, last in zip(found.values(), names, unqualified):
         is_special = last.startswith(("operator", "~")) or name.endswith(f"{last}::{last}")
-        is_small = files[path].ends[section][start] - start <= INLINED_BYTES_MAX
+        is_small = files[path].ends[section][start] - start <= MAX_INLINED_BYTES
         # Each name occurs in its declaration and its definition. A further occurrence may be a
         # call.
-        if is_special or last in elsewhere or (is_small and mentions[last] > 2 * last_words.count(last)):
+        if is_special or last in elsewhere or (is_small and mentions[last] > 2 * unqualified.count(last)):
             continue
         source, line = line_of(files[path], section, start)
         if source.startswith(OWN):
@@ -101,7 +101,7 @@ def never_mentioned(code, mentions):
                 yield path, text.count("\n", 0, match.start(1)) + 1, match.group(1)
 
 
-def breaches(objects, code, kept):
+def violations(objects, code, kept):
     """[(path, line, what is wrong)]. `code`: the product's files, without comments."""
     mentions = Counter(word for text in code.values() for word in re.findall(r"\w+", text))
     found = {*never_reached(objects, code, mentions), *never_mentioned(code, mentions)}
@@ -121,7 +121,7 @@ def main():
         if path.startswith(PRODUCT):
             with open(path, encoding="utf-8") as file:
                 code[path] = without_comments_and_strings(file.read())
-    found = breaches(list(objects_of_product(sys.argv[1] if len(sys.argv) > 1 else "build/dev")), code, KEPT)
+    found = violations(list(objects_of_product(sys.argv[1] if len(sys.argv) > 1 else "build/dev")), code, KEPT)
     for path, line, why in found:
         print(f"{path}:{line}: {why}")
     return 1 if found else 0

@@ -10,8 +10,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.dirname(HERE)]
 sys.dont_write_bytecode = True
 
-from lib.lab import Lab, missing  # noqa: E402
-from lib.leftovers import identity, owner_of, remove_lab  # noqa: E402
+from lib.lab import Lab, missing_requirement  # noqa: E402
+from lib.leftovers import process_identity, owner_of, remove_lab  # noqa: E402
 from lib.waiting import wait_for  # noqa: E402
 from screen import Step, bold, dim, rule, say  # noqa: E402
 
@@ -29,21 +29,21 @@ SERVICE_TABLE = r"table {{.Name}}\t{{.Mode}}\t{{.Replicas}}\t{{.Image}}\t{{.Port
 TASK_TABLE = r"table {{.Name}}\t{{.Node}}\t{{.DesiredState}}\t{{.CurrentState}}"
 
 
-def ask(step, board, *words, hide=()):
+def run_and_show(step, board, *args, hide=()):
     """Runs a command on a board and shows its output. `hide`: options for the format."""
-    step.command(board, *words, *(["--format", "…"] if hide else []))
-    answer = board.es(*words, *hide)
-    step.show(answer)
-    return answer
+    step.command(board, *args, *(["--format", "…"] if hide else []))
+    output = board.es(*args, *hide)
+    step.show(output)
+    return output
 
 
 def show_nodes(step, board):
-    ask(step, board, "node", "ls", hide=("--format", NODE_TABLE))
+    run_and_show(step, board, "node", "ls", hide=("--format", NODE_TABLE))
 
 
 def show_tasks(step, board):
-    ask(step, board, "service", "ps", "web",
-        hide=("--filter", "desired-state=running", "--format", TASK_TABLE))
+    run_and_show(step, board, "service", "ps", "web",
+                 hide=("--filter", "desired-state=running", "--format", TASK_TABLE))
 
 
 def make_boards(lab):
@@ -56,7 +56,7 @@ def make_boards(lab):
 def form(lab):
     first = lab["pi-1"]
     with Step("Create a cluster on the first board") as step:
-        ask(step, first, "init")
+        run_and_show(step, first, "init")
     tokens = {role: first.es("join-token", "-q", role) for role in ("manager", "worker")}
     with Step("Join the other boards: all they need is the token") as step:
         for name in MANAGERS[1:] + WORKERS:
@@ -72,27 +72,27 @@ def load_images(lab):
     with Step("Load an image on each board: Debian's busybox as an OCI archive") as step:
         step.command(lab["pi-1"], "image", "load", "-i", "busybox.tar", "  (and on the others)")
         lab.load_everywhere(archive)
-        ask(step, lab["pi-5"], "image", "ls")
+        run_and_show(step, lab["pi-5"], "image", "ls")
 
 
 def create(lab):
     manager = lab["pi-1"]
     with Step("Create a web server of six tasks, each with 64 MiB and 0.1 CPU reserved") as step:
-        words = ["service", "create", "--name", "web", "--replicas", "6", "--publish", "8080:80",
-                 "--reserve-memory", "64m", "--reserve-cpu", "0.1"]
+        args = ["service", "create", "--name", "web", "--replicas", "6", "--publish", "8080:80",
+                "--reserve-memory", "64m", "--reserve-cpu", "0.1"]
         program = ["busybox", "sh", "-c", PROGRAM]
-        step.command(manager, *words[:8], "\\")
-        step.note("          " + " ".join(words[8:]) + " \\")
+        step.command(manager, *args[:8], "\\")
+        step.note("          " + " ".join(args[8:]) + " \\")
         step.note("          busybox sh -c '… httpd -f -p 80 -h /srv'")
         started = time.monotonic()
-        manager.es(*words, "--detach", *program)
+        manager.es(*args, "--detach", *program)
         manager.wait_running("web", 6)
         step.note(f"six containers run after {(time.monotonic() - started) * 1000:.0f} ms")
         show_tasks(step, manager)
 
 
 def read_page(lab, name):
-    """What a browser outside the cluster gets from a board; empty if nothing answers."""
+    """What a browser outside the cluster gets from a board; empty if nothing responds."""
     return lab.lan.machine.run("python3", "-c", FETCH, f"http://{lab[name].ip}:8080/",
                                check=False).stdout.strip()
 
@@ -104,7 +104,7 @@ def show_pages(step, lab, boards):
 
 
 def publish(lab):
-    with Step("Read the page from outside: every board answers, also for the tasks of others") as step:
+    with Step("Read the page from outside: every board responds, also for the tasks of others") as step:
         show_pages(step, lab, MANAGERS + WORKERS)
 
 
@@ -114,7 +114,7 @@ def kill_leader(lab):
         others = [lab[name] for name in MANAGERS if lab[name] is not leader]
         started = time.monotonic()
         leader.kill_daemon()
-        found = wait_for("a new leader", lambda: accepts_write(others), 30, pause=0.02)
+        found = wait_for("a new leader", lambda: accepts_write(others), 30, interval=0.02)
         step.note(f"{found.name} accepts writes {time.monotonic() - started:.2f} s later")
         show_nodes(step, found)
     with Step(f"Start the daemon on {leader.name} again: its containers kept running") as step:
@@ -133,7 +133,7 @@ def accepts_write(boards):
     return None
 
 
-def pull_plug(lab):
+def cut_power(lab):
     manager = lab.leader()
     victim = max(WORKERS, key=lambda name: manager.placement("web").get(name, 0))
     lost = manager.placement("web").get(victim, 0)
@@ -160,25 +160,25 @@ def scale_and_drain(lab):
         step.command(manager, "service", "scale", "web=10")
         manager.es("service", "scale", "--detach", "web=10")
         manager.wait_running("web", 10)
-        ask(step, manager, "service", "ls", hide=("--format", SERVICE_TABLE))
+        run_and_show(step, manager, "service", "ls", hide=("--format", SERVICE_TABLE))
     with Step("Drain pi-4, for example for maintenance: its tasks move to other boards") as step:
-        ask(step, manager, "node", "update", "--availability", "drain", "pi-4")
+        run_and_show(step, manager, "node", "update", "--availability", "drain", "pi-4")
         wait_for("pi-4 to be empty", lambda: "pi-4" not in manager.placement("web"), 60)
         manager.wait_running("web", 10)
         show_tasks(step, manager)
     with Step("Show the output of the tasks") as step:
-        ask(step, manager, "service", "logs", "--no-task-ids", "--tail", "1", "web")
+        run_and_show(step, manager, "service", "logs", "--no-task-ids", "--tail", "1", "web")
 
 
-def take_away(lab):
+def clean_up(lab):
     with Step("Clean up") as step:
-        ask(step, lab.leader(), "service", "rm", "web")
+        run_and_show(step, lab.leader(), "service", "rm", "web")
         lab.close()
         step.note("no process, namespace, mount or file is left")
 
 
 def keep(lab):
-    state = {"machines": [identity(machine.pid)
+    state = {"machines": [process_identity(machine.pid)
                           for machine in [lab.lan.machine,
                                           *(board.machine for board in lab.boards.values())]]}
     with open(STATE, "w") as file:
@@ -201,29 +201,29 @@ def stop_kept():
     with open(STATE) as file:
         machines = json.load(file)["machines"]
     for machine in machines:
-        if identity(machine[0]) == machine:
+        if process_identity(machine[0]) == machine:
             os.kill(machine[0], signal.SIGKILL)
             wait_for(f"process {machine[0]} to end",
-                     lambda machine=machine: identity(machine[0]) != machine, 10)
+                     lambda machine=machine: process_identity(machine[0]) != machine, 10)
     remove_lab(DIRECTORY)
     say("demo: stopped the cluster; no process, namespace, mount or file is left")
 
 
-def play(lab):
+def run_steps(lab):
     make_boards(lab)
     form(lab)
     load_images(lab)
     create(lab)
     publish(lab)
     kill_leader(lab)
-    pull_plug(lab)
+    cut_power(lab)
     scale_and_drain(lab)
 
 
 def main():
     if "--stop" in sys.argv:
         return stop_kept()
-    reason = missing()
+    reason = missing_requirement()
     if reason:
         sys.exit(f"demo: {reason}")
     if os.path.exists(STATE):
@@ -234,22 +234,22 @@ def main():
     # If a shell starts this with `&`, Ctrl-C is ignored. Restore the default.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     owner = owner_of(DIRECTORY)
-    if owner and identity(owner[0]) == owner:
+    if owner and process_identity(owner[0]) == owner:
         sys.exit(f"demo: another demo is running (process {owner[0]})")
     remove_lab(DIRECTORY)  # left over from a demo that was killed
-    lab = Lab(DIRECTORY, outlives=kept)
-    done = False
+    lab = Lab(DIRECTORY, persistent=kept)
+    completed = False
     try:
         size = os.path.getsize(lab.binary) / 1e6
-        said = f"   one binary of {size:.1f} MB, five boards made of namespaces"
-        say(bold("edgeswarm") + dim(said))
+        subtitle = f"   one binary of {size:.1f} MB, five boards made of namespaces"
+        say(bold("edgeswarm") + dim(subtitle))
         rule()
-        play(lab)
+        run_steps(lab)
         if kept:
             keep(lab)
         else:
-            take_away(lab)
-        done = True
+            clean_up(lab)
+        completed = True
         rule()
         say(f"The demo took {time.monotonic() - started:.0f} s.")
     except AssertionError as failure:
@@ -261,7 +261,7 @@ def main():
         say("\ndemo: interrupted; removing everything")
         sys.exit(130)
     finally:
-        if not (kept and done):
+        if not (kept and completed):
             signal.signal(signal.SIGINT,
                           signal.SIG_IGN)  # a second Ctrl-C must not stop the cleanup
             lab.close()

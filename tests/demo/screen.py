@@ -46,8 +46,8 @@ class Step:
         verdict = paint("32", "✓ " + took) if kind is None else paint("31", "✗ " + took)
         say(" " * (WIDTH - len(took) - 2) + verdict)
 
-    def command(self, board, *words):
-        line = shorten("edgeswarm " + " ".join(words), WIDTH - 6 - len(board.name))
+    def command(self, board, *args):
+        line = shorten("edgeswarm " + " ".join(args), WIDTH - 6 - len(board.name))
         say(f"    {paint('36', board.name + '$')} {line}")
 
     def show(self, text):

@@ -3,7 +3,7 @@
 # because sanitized code takes long to compile.
 function(es_fuzz name)
   cmake_parse_arguments(arg "" "" "SOURCES;LIBS" ${ARGN})
-  if(ES_LOOK_ONLY)
+  if(ES_LINT_ONLY)
     unset(arg_SOURCES) # they are checked with their modules
   endif()
   list(TRANSFORM arg_SOURCES PREPEND ${CMAKE_SOURCE_DIR}/)

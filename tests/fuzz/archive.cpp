@@ -26,26 +26,26 @@ const std::string& scratch() {
   return kScratch;
 }
 
-class Pieces final : public layers::ByteSource {
+class ChunkedSource final : public layers::ByteSource {
  public:
-  Pieces(std::string_view bytes, size_t piece) : rest_(bytes), piece_(piece) {}
+  ChunkedSource(std::string_view bytes, size_t chunk_bytes) : rest_(bytes), chunk_bytes_(chunk_bytes) {}
   Result<std::string_view> next() override {
-    const std::string_view now = rest_.substr(0, piece_);
+    const std::string_view now = rest_.substr(0, chunk_bytes_);
     rest_.remove_prefix(now.size());
     return now;
   }
 
  private:
   std::string_view rest_;
-  size_t piece_;
+  size_t chunk_bytes_;
 };
 
 void check_devices(const std::string& directory) {
   for (const auto& entry : fs::recursive_directory_iterator(directory)) {
-    struct stat there{};
-    ES_ASSERT(lstat(entry.path().c_str(), &there) == 0);
-    ES_ASSERT(!S_ISBLK(there.st_mode));
-    ES_ASSERT(!S_ISCHR(there.st_mode) || there.st_rdev == 0);
+    struct stat info{};
+    ES_ASSERT(lstat(entry.path().c_str(), &info) == 0);
+    ES_ASSERT(!S_ISBLK(info.st_mode));
+    ES_ASSERT(!S_ISCHR(info.st_mode) || info.st_rdev == 0);
   }
 }
 
@@ -53,7 +53,7 @@ void check_devices(const std::string& directory) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::Input input(data, size);
-  const size_t piece = 1 + input.below(1'000);
+  const size_t chunk_bytes = 1 + input.below(1'000);
   const std::string bytes = input.rest();
   const std::string inside = scratch() + "/inside";
   fs::create_directory(inside);
@@ -61,7 +61,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   limits.layer = {1 << 20, 200, 0};
   limits.max_files = 64;
   int directories = 0;
-  Pieces source(bytes, piece);
+  ChunkedSource source(bytes, chunk_bytes);
   const auto contents = layers::read_archive(source, limits, [&]() -> Result<std::string> {
     const std::string directory = inside + "/" + std::to_string(directories++);
     fs::create_directory(directory);

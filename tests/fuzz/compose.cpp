@@ -8,7 +8,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace es::cli::compose;
   Project project{"stack", "/", {{"A", "a: 'b'"}, {"B", ""}}, {}, {}};
-  for (const std::string_view text : es::parts_of(es::fuzz::Input(data, size).view(), '\f')) {
+  for (const std::string_view text : es::split_nonempty(es::fuzz::Input(data, size).view(), '\f')) {
     if (!project.add_file(text, "file").ok()) return 0;
   }
   const std::string whole = write_yaml(project.document);

@@ -10,18 +10,18 @@ namespace {
 
 using es::transport::FrameReader;
 
-struct Seen {
+struct Parsed {
   std::vector<std::pair<uint8_t, std::string>> frames;
   bool failed = false;
-  bool operator==(const Seen&) const = default;
+  bool operator==(const Parsed&) const = default;
 };
 
-void read_all(FrameReader& reader, Seen& seen) {
-  while (!seen.failed) {
+void read_all(FrameReader& reader, Parsed& parsed) {
+  while (!parsed.failed) {
     auto frame = reader.next();
-    seen.failed = !frame.ok();
-    if (seen.failed || !*frame) return;
-    seen.frames.emplace_back((*frame)->kind, std::string((*frame)->payload));
+    parsed.failed = !frame.ok();
+    if (parsed.failed || !*frame) return;
+    parsed.frames.emplace_back((*frame)->kind, std::string((*frame)->payload));
   }
 }
 
@@ -29,19 +29,19 @@ void read_all(FrameReader& reader, Seen& seen) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   es::fuzz::Input input(data, size);
-  const size_t piece = 1 + input.below(64);
+  const size_t chunk_bytes = 1 + input.below(64);
   const size_t max_payload = 1 + input.below(4'096);
   const std::string bytes = input.rest();
-  Seen whole;
+  Parsed whole;
   FrameReader at_once(max_payload);
   at_once.append(bytes);
   read_all(at_once, whole);
-  Seen pieces;
+  Parsed chunked;
   FrameReader reader(max_payload);
-  for (size_t i = 0; i < bytes.size() && !pieces.failed; i += piece) {
-    reader.append(std::string_view(bytes).substr(i, piece));
-    read_all(reader, pieces);
+  for (size_t i = 0; i < bytes.size() && !chunked.failed; i += chunk_bytes) {
+    reader.append(std::string_view(bytes).substr(i, chunk_bytes));
+    read_all(reader, chunked);
   }
-  ES_ASSERT(whole == pieces);
+  ES_ASSERT(whole == chunked);
   return 0;
 }

@@ -1,5 +1,5 @@
 // A gossip member that receives arbitrary messages from anybody: it respects its limits, never
-// believes that it is dead, and sends only messages that another member can decode.
+// considers itself dead, and sends only messages that another member can decode.
 
 #include "core/gossip/gossip.h"
 #include "core/wire/codec.h"

@@ -1,4 +1,4 @@
-// The answer of a registry. The first byte is the size of its pieces.
+// The response of a registry. The first byte is the size of its chunks.
 
 #include "services/registry/challenge.h"
 #include "services/registry/download.h"
@@ -8,15 +8,15 @@ namespace {
 
 struct FuzzedServer final : es::tls_client::Connection {
   explicit FuzzedServer(es::fuzz::Input input)
-      : piece(size_t{1} + input.byte()), rest(input.view()) {}
+      : chunk_size(size_t{1} + input.byte()), rest(input.view()) {}
   es::Status write(std::string_view) override { return {}; }
   es::Result<size_t> read(std::span<char> to) override {
-    const size_t size = rest.copy(to.data(), std::min(to.size(), piece));
+    const size_t size = rest.copy(to.data(), std::min(to.size(), chunk_size));
     rest.remove_prefix(size);
     return size;
   }
 
-  size_t piece;
+  size_t chunk_size;
   std::string_view rest;
 };
 
@@ -35,6 +35,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (download.is_ok())
     ES_ASSERT(es::layers::read_all(download, 2 * size).value_or("").size() < size);
   else
-    ES_ASSERT(!refusal_in(download.answer()).message.empty());
+    ES_ASSERT(!error_from_response(download.response()).message.empty());
   return 0;
 }

@@ -28,7 +28,7 @@ struct FuzzedRegistry final : es::images::ImageSource {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   FuzzedRegistry registry;
   std::string digest = es::layers::digest_of("");
-  for (const std::string_view line : es::parts_of(es::fuzz::Input(data, size).view(), '\n')) {
+  for (const std::string_view line : es::split_nonempty(es::fuzz::Input(data, size).view(), '\n')) {
     std::string text;
     for (const char c : line) text += c == '@' ? digest : std::string(1, c);
     digest = es::layers::digest_of(text);

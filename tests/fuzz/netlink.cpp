@@ -11,14 +11,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(dataplane::is_about_table(messages));
   static_cast<void>(dataplane::first_error(messages));
   static_cast<void>(dataplane::counted_packets(messages));
-  static_cast<void>(dataplane::family_number(messages));
+  static_cast<void>(dataplane::generic_family_id(messages));
   static_cast<void>(dataplane::chains_at_hook(messages, 2));
   static_cast<void>(dataplane::has_rule_that_drops_all(messages));
   dataplane::nft::Contents().read(messages);
   static_cast<void>(dataplane::wireguard_keys(messages));
   static_cast<void>(dataplane::route_destinations(messages));
-  static_cast<void>(dataplane::damaged_devices(messages));
-  for (const std::string& flow : dataplane::find_flows({{0x0a010002}, {53}}, messages))
-    ES_ASSERT(flow.size() <= messages.size());
+  static_cast<void>(dataplane::failed_devices(messages));
+  for (const std::string& entry : dataplane::find_conntrack_entries({{0x0a010002}, {53}}, messages))
+    ES_ASSERT(entry.size() <= messages.size());
   return 0;
 }

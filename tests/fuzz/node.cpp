@@ -84,7 +84,7 @@ class World {
     loaded.snapshot = first.snapshot;
     loaded.hard_state = *first.hard_state;
     loaded.entries = first.entries;
-    for (const auto& [name, value] : first.facts) loaded.facts[name] = *value;
+    for (const auto& [name, value] : first.records) loaded.records[name] = *value;
     node::LocalNodeOptions options;
     options.description = self.description;
     options.address = self.address;
@@ -95,12 +95,12 @@ class World {
   }
 
   bool over() const { return over_; }
-  void happen();
+  void inject_event();
 
  private:
   WallTime wall() const { return {now_.ns + 1'700'000'000'000'000'000}; }
   void step(node::EventBody body);
-  void note(const node::Effect& effect);
+  void record_effect(const node::Effect& effect);
   bool complete();
   orchestrator::Command command();
 
@@ -121,11 +121,11 @@ void World::step(node::EventBody body) {
   node::Effects effects;
   node_->step({now_, wall(), std::move(body)}, effects);
   ES_ASSERT(effects.list.size() <= kMaxEffects);
-  for (const node::Effect& effect : effects.list) note(effect);
+  for (const node::Effect& effect : effects.list) record_effect(effect);
   over_ = over_ || node_->has_left();
 }
 
-void World::note(const node::Effect& effect) {
+void World::record_effect(const node::Effect& effect) {
   if (const auto* persist = std::get_if<node::Persist>(&effect)) writes_.push_back(persist->id);
   if (const auto* prepare = std::get_if<agent::MountImage>(&effect)) {
     preparing_.push_back(prepare->task);
@@ -204,7 +204,7 @@ orchestrator::Command World::command() {
   return create;
 }
 
-void World::happen() {
+void World::inject_event() {
   now_ = now_ + (in_.byte() < 230 ? milliseconds(30) : seconds(in_.below(100)));
   const NodeId peer{id_bits(1 + in_.below(4))};
   const NodeRole role = in_.byte() % 2 == 0 ? NodeRole::kManager : NodeRole::kWorker;
@@ -214,7 +214,7 @@ void World::happen() {
     case 2:
       return step(node::PeerMessage{{cluster_, peer, role}, {"10.0.0.9", 2377}, message(in_)});
     case 3:
-      return step(node::StrangerMessage{1, "10.0.0.8", message(in_)});
+      return step(node::UnauthenticatedMessage{1, "10.0.0.8", message(in_)});
     case 4:
       switch (in_.below(4)) {
         case 0:
@@ -247,6 +247,6 @@ void World::happen() {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   Input in(data, size);
   World world(in);
-  for (int i = 0; i < kMaxSteps && !in.done() && !world.over(); ++i) world.happen();
+  for (int i = 0; i < kMaxSteps && !in.done() && !world.over(); ++i) world.inject_event();
   return 0;
 }

@@ -8,7 +8,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   es::cli::Settings settings;
-  static_cast<void>(es::cli::take_config(es::fuzz::Input(data, size).view(), settings));
+  static_cast<void>(es::cli::apply_config(es::fuzz::Input(data, size).view(), settings));
   const es::cli::BoardSettings& board = settings.board;
   for (const es::cli::BoardFile& file : es::cli::board_files(board)) {
     const auto lines = static_cast<size_t>(std::ranges::count(file.text, '\n'));

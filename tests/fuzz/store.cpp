@@ -36,7 +36,7 @@ void damage(fuzz::Input& in, std::string& bytes) {
 
 // Damage at the end of a log may leave an earlier state.
 void check(const ports::Loaded& loaded, const ports::Loaded& written) {
-  ES_ASSERT(loaded.hard_state == written.hard_state && loaded.facts == written.facts);
+  ES_ASSERT(loaded.hard_state == written.hard_state && loaded.records == written.records);
   ES_ASSERT(loaded.snapshot ? loaded.snapshot == written.snapshot : loaded.lost.has_value());
   ES_ASSERT(loaded.entries.size() <= written.entries.size());
   ES_ASSERT(std::equal(loaded.entries.begin(), loaded.entries.end(), written.entries.begin()));
@@ -64,7 +64,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return 0;
   }
   check(loaded, sample.content);
-  ports::Loaded again;  // settle() has removed all damage
+  ports::Loaded again;  // make_writable() has removed all damage
   ES_ASSERT(store::open_on(disk, again).value()->notices().empty() && store::same(again, loaded));
   return 0;
 }

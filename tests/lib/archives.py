@@ -35,29 +35,29 @@ def to_json(value):
     return json.dumps(value).encode()
 
 
-def documents_of(layers, settings=None):
+def config_and_manifest(layers, settings=None):
     """The configuration and the manifest of an image. `layers`: pairs of stored bytes and diff ID."""
-    def described(kind, data):
+    def descriptor(kind, data):
         return {"mediaType": "application/vnd.oci.image." + kind, "digest": digest(data), "size": len(data)}
     config = to_json({"architecture": "amd64", "os": "linux", "config": {"Cmd": ["sh"], **(settings or {})},
                       "rootfs": {"type": "layers", "diff_ids": [diff_id for _, diff_id in layers]}})
     return config, to_json({
-        "schemaVersion": 2, "config": described("config.v1+json", config),
-        "layers": [described("layer.v1.tar" + ("+gzip" if stored.startswith(b"\x1f\x8b") else ""), stored)
+        "schemaVersion": 2, "config": descriptor("config.v1+json", config),
+        "layers": [descriptor("layer.v1.tar" + ("+gzip" if stored.startswith(b"\x1f\x8b") else ""), stored)
                    for stored, _ in layers]})
 
 
-def zipped_layer(tar):
+def gzip_layer(tar):
     return gzip.compress(tar, 1, mtime=0), digest(tar)
 
 
 def random_layer(size):
-    return zipped_layer(tar_of([member("noise", data=os.urandom(size))]))
+    return gzip_layer(tar_of([member("noise", data=os.urandom(size))]))
 
 
 def busybox_layer(lab):
     with tarfile.open(lab.image(compress="none")) as archive:
-        return zipped_layer(archive.extractfile(max(archive, key=lambda one: one.size)).read())
+        return gzip_layer(archive.extractfile(max(archive, key=lambda one: one.size)).read())
 
 
 def archive_of(layer, name="hostile:latest", diff_id=None, compressed=None, labels=None):
@@ -71,7 +71,7 @@ def archive_of(layer, name="hostile:latest", diff_id=None, compressed=None, labe
 
 
 def archive_of_layers(layers, name="layers:latest", settings=None):
-    config, manifest = documents_of(layers, settings)
+    config, manifest = config_and_manifest(layers, settings)
     index = to_json({"schemaVersion": 2, "manifests": [{
         "mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": digest(manifest),
         "size": len(manifest),
@@ -89,14 +89,14 @@ def with_layer(*members):
 def bomb(unpacked_bytes):
     """A layer that is far larger than its archive: zeros, compressed with gzip.
 
-    After a full flush all pieces are equal, so making it takes no time.
+    After a full flush all chunks are equal, so making it takes no time.
     """
     info = tarfile.TarInfo("zeros")
     info.size = unpacked_bytes
     deflate = zlib.compressobj(9, zlib.DEFLATED, 31)
     begin = deflate.compress(info.tobuf(tarfile.GNU_FORMAT)) + deflate.flush(zlib.Z_FULL_FLUSH)
-    pieces = [deflate.compress(bytes(1 << 20)) + deflate.flush(zlib.Z_FULL_FLUSH) for _ in range(2)]
-    stored = begin + pieces[0] + pieces[1] * ((unpacked_bytes >> 20) - 1) + deflate.flush()
+    chunks = [deflate.compress(bytes(1 << 20)) + deflate.flush(zlib.Z_FULL_FLUSH) for _ in range(2)]
+    stored = begin + chunks[0] + chunks[1] * ((unpacked_bytes >> 20) - 1) + deflate.flush()
     return archive_of(b"", diff_id=digest(b"of a bomb"), compressed=stored)
 
 
@@ -107,7 +107,7 @@ def bad_archives(good, outside):
     half = len(good) // 2
     layout = member("oci-layout", data=b'{"imageLayoutVersion":"1.0.0"}')
     up = "../" * 40
-    zipped = gzip.compress(os.urandom(100_000))
+    gzipped = gzip.compress(os.urandom(100_000))
     directory, name = os.path.split(outside)
     return {
         "nothing at all": b"",
@@ -131,6 +131,6 @@ def bad_archives(good, outside):
         "a layer that ends in the middle of a file":
             archive_of(tar_of([member("a", data=bytes(100_000))])[:50_000]),
         "a gzip stream that breaks off":
-            archive_of(b"", diff_id=digest(b""), compressed=zipped[:5_000]),
+            archive_of(b"", diff_id=digest(b""), compressed=gzipped[:5_000]),
         "an archive that climbs out itself": tar_of([member(up + path, data=b"owned")]),
     }

@@ -59,7 +59,7 @@ class Board:
         self.ip = f"{PREFIX}.{number}"
 
     def power_on(self):
-        self.machine = Machine(self.name, self.lab.outlives)
+        self.machine = Machine(self.name, self.lab.persistent)
         self.port = self.lab.lan.plug_in(self.machine, self.number)
         self.start_daemon()
         return self
@@ -70,9 +70,9 @@ class Board:
                 self.binary, "daemon", "--data-dir", self.data_dir, "--run-dir", self.run_dir,
                 "--hostname", self.name, *self.daemon_flags, *flags, output=log,
                 network_of=self.machine, environment=self.environment)
-        self.pid = wait_for(f"a daemon on {self.name}", self._daemon_pid, timeout=10, pause=0.002)
+        self.pid = wait_for(f"a daemon on {self.name}", self._daemon_pid, timeout=10, interval=0.002)
         if wait:
-            wait_for(f"the API of {self.name}", self.answers, timeout=20, pause=0.005)
+            wait_for(f"the API of {self.name}", self.is_responding, timeout=20, interval=0.005)
 
     def _daemon_pid(self):
         if self._process.poll() is not None:
@@ -83,8 +83,8 @@ class Board:
                 return pid
         return None
 
-    def answers(self):
-        if not self.is_running:  # it will not answer later either
+    def is_responding(self):
+        if not self.is_running:  # it will not respond later either
             raise Failed(f"the daemon of {self.name} ended with status {self._process.returncode}: "
                          f"{self.log_tail(5)}")
         try:
@@ -117,7 +117,7 @@ class Board:
         self.get("/version")
         self.freeze_daemon()
         wait_for("nsenter to stop, too", lambda: os.waitid(
-            os.P_PID, self._process.pid, os.WSTOPPED | os.WNOHANG), pause=0.005)
+            os.P_PID, self._process.pid, os.WSTOPPED | os.WNOHANG), interval=0.005)
         try:
             yield
         finally:
@@ -127,7 +127,7 @@ class Board:
         self.kill_daemon(signal.SIGTERM)
 
     def power_off(self):
-        """Pulls the plug: every process dies, and everything that a real board keeps in memory is
+        """Cuts the power: every process dies, and everything that a real board keeps in memory is
         gone."""
         if self.machine is None:
             return
@@ -156,32 +156,32 @@ class Board:
 
     def has_in_memory(self, text):
         with open(f"/proc/{self.pid}/maps") as maps, open(f"/proc/{self.pid}/mem", "rb", 0) as memory:
-            for addresses, rights, *_ in map(str.split, maps):
+            for addresses, permissions, *_ in map(str.split, maps):
                 first, end = (int(one, 16) for one in addresses.split("-"))
-                if rights == "rw-p" and end - first < 2**27:
+                if permissions == "rw-p" and end - first < 2**27:
                     if text.encode() in os.pread(memory.fileno(), end - first, first):
                         return True
         return False
 
-    def remains_of_tasks(self):
+    def task_leftovers(self):
         """The firewall rules, network devices and mounts that the board has for tasks."""
         lines = self.machine.run("sh", "-c", "nft list ruleset; ip -o link | grep -E ' es-| edgeswarm'", check=False).stdout
         return lines.splitlines() + [mount for mount in self.mounts() if "/networks/" in mount or "/tasks/" in mount]
 
-    def has_no_remains_of_tasks(self):
+    def has_no_task_leftovers(self):
         """A condition for wait_for() that names what is left."""
-        assert self.remains_of_tasks() == []
+        assert self.task_leftovers() == []
         return True
 
     def shims(self):
-        """Process ids, as the host sees them, of the monitors of its tasks."""
+        """Process ids, as the host sees them, of the shims of its tasks."""
         machine = self.host or self.machine
-        space = os.readlink(f"/proc/{machine.pid}/ns/pid")
+        namespace = os.readlink(f"/proc/{machine.pid}/ns/pid")
         return [pid for pid in processes() if command_of(pid).startswith("edgeswarm-shi")
-                and namespace_of(pid) == space]
+                and namespace_of(pid) == namespace]
 
-    def watched_tasks(self):
-        """The tasks with a running monitor."""
+    def tasks_with_shims(self):
+        """The tasks with a running shim."""
         return sorted(filter(None, (task_of(pid) for pid in self.shims())))
 
     def cgroups(self):
@@ -190,53 +190,54 @@ class Board:
 
     # --- using it
 
-    def es(self, *words, check=True, timeout=60, **options):
+    def es(self, *args, check=True, timeout=60, **options):
         """Runs the binary against this board and returns its output."""
-        done = self.call(*words, timeout=timeout, **options)
-        if check and done.returncode != 0:
-            raise Failed(f"{shown('edgeswarm', *words)} on {self.name} ended with "
-                         f"{done.returncode}: "
-                         f"{(done.stderr or done.stdout).strip()}")
-        return done.stdout.strip()
+        result = self.call(*args, timeout=timeout, **options)
+        if check and result.returncode != 0:
+            raise Failed(f"{format_command('edgeswarm', *args)} on {self.name} ended with "
+                         f"{result.returncode}: "
+                         f"{(result.stderr or result.stdout).strip()}")
+        return result.stdout.strip()
 
-    def call(self, *words, timeout=60, **options):
-        """Like es(), but returns the exit code and both outputs."""
+    def call(self, *args, timeout=60, **options):
+        """Runs the binary against this board. Returns its CompletedProcess, whatever its status."""
         environment = {**os.environ, "COLUMNS": "80", "DOCKER_CONFIG": self.directory}
         environment.pop("EDGESWARM_HOST", None)
         options.setdefault("stdin", subprocess.DEVNULL)
         if "input" in options:
             options.pop("stdin")
         try:
-            return subprocess.run([self.lab.binary, "--run-dir", self.run_dir, *words],
+            return subprocess.run([self.lab.binary, "--run-dir", self.run_dir, *args],
                                   capture_output=True, text=True,
                                   timeout=timeout, env=environment, **options)
-        except subprocess.TimeoutExpired as late:
-            raise Failed(f"{shown('edgeswarm', *words)} on {self.name} has not ended within "
+        except subprocess.TimeoutExpired as expired:
+            raise Failed(f"{format_command('edgeswarm', *args)} on {self.name} has not ended within "
                          f"{timeout} s; it printed "
-                         f"{(late.stdout or b'')[-300:]!r}") from None
+                         f"{(expired.stdout or b'')[-300:]!r}") from None
 
-    def on_board(self, *words, before=()):
-        """Like call(), but the command sees the board's network and files, and is the board's binary."""
-        return self.machine.run(*before, self.binary, *words, check=False, stdin=subprocess.DEVNULL,
+    def on_board(self, *args, before=()):
+        """Runs the board's binary in the board's namespaces, and returns its CompletedProcess."""
+        return self.machine.run(*before, self.binary, *args, check=False, stdin=subprocess.DEVNULL,
                                 env={**os.environ, "EDGESWARM_HOST": f"unix://{self.socket_path}"})
 
-    def docker(self, *words, check=True, timeout=60, **options):
+    def docker(self, *args, check=True, timeout=60, **options):
         environment = {**os.environ, "DOCKER_HOST": f"unix://{self.socket_path}",
                        "DOCKER_CONFIG": self.directory}
         options.setdefault("stdin", subprocess.DEVNULL)
         if "input" in options:
             options.pop("stdin")
-        done = subprocess.run(["docker", *words], capture_output=True, text=True, timeout=timeout,
-                              env=environment, **options)
-        if check and done.returncode != 0:
-            raise Failed(f"{shown('docker', *words)} on {self.name} ended with {done.returncode}: "
-                         f"{(done.stderr or done.stdout).strip()}")
-        return done.stdout.strip() if check else done
+        result = subprocess.run(["docker", *args], capture_output=True, text=True, timeout=timeout,
+                                env=environment, **options)
+        if check and result.returncode != 0:
+            raise Failed(f"{format_command('docker', *args)} on {self.name} ended with {result.returncode}: "
+                         f"{(result.stderr or result.stdout).strip()}")
+        return result.stdout.strip() if check else result
 
-    def expect_refusal(self, reason, *words, **options):
+    def expect_refusal(self, reason, *args, **options):
         """Our client must fail, with `reason` in its message."""
-        done = self.call(*words, **options)
-        assert done.returncode != 0 and reason in done.stderr, (f"{reason!r} from {shown(*words)}", done.stderr or done.stdout)
+        result = self.call(*args, **options)
+        assert result.returncode != 0 and reason in result.stderr, \
+            (f"{reason!r} from {format_command(*args)}", result.stderr or result.stdout)
 
     def request(self, method, path, body=None, headers=None, timeout=30):
         """Sends one HTTP request. Returns the status and the body, parsed if it is JSON."""
@@ -247,8 +248,8 @@ class Board:
                                {"Content-Type": "application/json", **(headers or {})})
             response = connection.getresponse()
             raw = response.read()
-        except (OSError, http.client.HTTPException) as trouble:
-            raise Failed(f"{method} {path} on {self.name}: {trouble!r}") from None
+        except (OSError, http.client.HTTPException) as error:
+            raise Failed(f"{method} {path} on {self.name}: {error!r}") from None
         finally:
             connection.close()
         try:
@@ -257,15 +258,15 @@ class Board:
             return response.status, raw.decode(errors="replace")
 
     def get(self, path, **options):
-        status, answer = self.request("GET", path, **options)
-        assert status == 200, (f"200 from GET {path} on {self.name}", f"{status}: {answer}")
-        return answer
+        status, body = self.request("GET", path, **options)
+        assert status == 200, (f"200 from GET {path} on {self.name}", f"{status}: {body}")
+        return body
 
     # --- its state
 
-    def lines(self, *words):
-        """A listing as JSON objects."""
-        return [json.loads(line) for line in self.es(*words, "--format", "json").splitlines()]
+    def json_lines(self, *args):
+        """Runs a listing command with `--format json`, and returns its rows."""
+        return [json.loads(line) for line in self.es(*args, "--format", "json").splitlines()]
 
     def metric(self, name):
         found = re.search(f"^{name} (.*)$", self.get("/metrics"), re.M)
@@ -273,7 +274,7 @@ class Board:
         return float(found[1])
 
     def nodes(self):
-        return {node["Hostname"]: node for node in self.lines("node", "ls")}
+        return {node["Hostname"]: node for node in self.json_lines("node", "ls")}
 
     def tasks(self, service, **filters):
         """Tasks as the API returns them, the oldest slot first."""
@@ -325,9 +326,9 @@ class Board:
             return ""
 
 
-def shown(*words):
-    """A command for the message of a failed test, shortened, because a word may have a megabyte."""
-    return "`" + " ".join(word if len(word) <= 80 else word[:60] + "…" for word in words) + "`"
+def format_command(*args):
+    """A command for the message of a failed test, shortened, because an argument may have a megabyte."""
+    return "`" + " ".join(word if len(word) <= 80 else word[:60] + "…" for word in args) + "`"
 
 
 def quote(text):
@@ -339,7 +340,7 @@ def processes():
 
 
 def task_of(shim):
-    """The task id from the directory in a monitor's command line. None: the monitor has ended."""
+    """The task id from the directory in a shim's command line. None: the shim has ended."""
     try:
         with open(f"/proc/{shim}/cmdline") as file:
             directories = re.findall("/tasks/([0-9a-z]+)", file.read())

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import tarfile
 
-from .archives import archive_of_layers, busybox_layer, member, zipped_layer
+from .archives import archive_of_layers, busybox_layer, member, gzip_layer
 from .lab import CACHE
 
 POSTGRES_VERSION = max((path.rpartition("/")[2] for path in glob.glob(f"{CACHE}/examples/usr/lib/postgresql/*")), default="15")
@@ -68,5 +68,5 @@ def make_image(lab, name):
             info, _ = member(directory[1:], tarfile.DIRTYPE, mode=0o700)
             info.uid = info.gid = NOBODY
             tar.addfile(info)
-    layers = [busybox_layer(lab), zipped_layer(out.getvalue())]
+    layers = [busybox_layer(lab), gzip_layer(out.getvalue())]
     return lab.write("debian.tar", archive_of_layers(layers, settings=settings))

@@ -1,7 +1,7 @@
 /* A disk that fails on command, for a dynamically linked daemon (LD_PRELOAD).
  *
- * FAULTY_DISK names a directory and FAULTY_DISK_ORDER a file. The file contains an order for all calls on files below the
- * directory; empty: no fault.
+ * FAULTY_DISK names a directory and FAULTY_DISK_CONTROL a file. The file names the fault of all
+ * calls on files below the directory; empty or missing: no fault.
  *
  *     write N   writes fail with error number N
  *     sync N    syncs fail with error number N, and the written data may or may not be there
@@ -29,9 +29,9 @@ static int is_below(int fd) {
   return strncmp(path, directory, strlen(directory)) == 0;
 }
 
-/* The number in the order if it is for `word`, else 0. */
-static long order(int fd, const char* word) {
-  const char* file = getenv("FAULTY_DISK_ORDER");
+/* The number of the current fault if it applies to `fd` and its kind is `kind`, else 0. */
+static long fault_value(int fd, const char* kind) {
+  const char* file = getenv("FAULTY_DISK_CONTROL");
   char text[32] = {0}, verb[16];
   long number = 0;
   if (file == NULL || !is_below(fd)) return 0;
@@ -40,18 +40,18 @@ static long order(int fd, const char* word) {
   ssize_t length = read(from, text, sizeof text - 1);
   close(from);
   if (length <= 0 || sscanf(text, "%15s %ld", verb, &number) != 2) return 0;
-  return strcmp(verb, word) == 0 ? number : 0;
+  return strcmp(verb, kind) == 0 ? number : 0;
 }
 
-static int fails(int fd, const char* word) {
-  long number = order(fd, word);
+static int fails(int fd, const char* kind) {
+  long number = fault_value(fd, kind);
   if (number == 0) return 0;
   errno = (int)number;
   return 1;
 }
 
-static void wait_for_medium(int fd) {
-  long milliseconds = order(fd, "slow");
+static void delay_sync(int fd) {
+  long milliseconds = fault_value(fd, "slow");
   struct timespec time = {milliseconds / 1000, milliseconds % 1000 * 1000000};
   if (milliseconds > 0) nanosleep(&time, NULL);
 }
@@ -69,10 +69,10 @@ ssize_t write(int fd, const void* bytes, size_t count) {
 }
 int ftruncate64(int fd, off64_t size) { return fails(fd, "write") ? -1 : REAL(ftruncate64)(fd, size); }
 int fsync(int fd) {
-  wait_for_medium(fd);
+  delay_sync(fd);
   return fails(fd, "sync") ? -1 : REAL(fsync)(fd);
 }
 int fdatasync(int fd) {
-  wait_for_medium(fd);
+  delay_sync(fd);
   return fails(fd, "sync") ? -1 : REAL(fdatasync)(fd);
 }

@@ -8,13 +8,13 @@ for word in "$@"; do
   [ "$last" = --data-dir ] && directory=$word
   last=$word
 done
-export FAULTY_DISK="$directory/store" FAULTY_DISK_ORDER="$directory/../disk-order" LD_PRELOAD={library}
+export FAULTY_DISK="$directory/store" FAULTY_DISK_CONTROL="$directory/../disk-fault" LD_PRELOAD={library}
 exec {binary} "$@"
 """
 
 
 def use_faulty_disks(lab):
-    """From now on every daemon runs with a C library whose writes and syncs follow order()."""
+    """From now on every daemon runs with a C library whose writes and syncs follow set_disk_fault()."""
     library = os.path.join(lab.directory, "faulty_disk.so")
     source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "faulty_disk.c")
     subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library, source, "-ldl"], check=True)
@@ -25,8 +25,9 @@ def use_faulty_disks(lab):
     lab.binary = wrapper
 
 
-def order(board, text):
-    path = os.path.join(board.directory, "disk-order")
+def set_disk_fault(board, text):
+    """`text`: "write ERRNO", "sync ERRNO" or "slow MILLISECONDS"; "" ends the fault."""
+    path = os.path.join(board.directory, "disk-fault")
     if not text:
         return os.remove(path)
     with open(path + ".new", "w") as file:

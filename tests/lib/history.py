@@ -1,11 +1,11 @@
-"""The clients' history of requests and answers, in the format of tests/judge/history.h."""
+"""The clients' history of requests and responses, in the format of tests/linearizability/history.h."""
 import collections
 import hashlib
 import json
 import threading
 import time
 
-from .asking import Unanswered, is_no_manager, message_of
+from .api_requests import NoResponse, is_not_a_manager, message_of
 
 ABSENT = "absent"
 CLUSTER = "cluster"
@@ -19,11 +19,11 @@ class History:
 
     def add(self, begun, client, name, kind, outcome, made="", version=0, value=""):
         ended = "-" if outcome == "unknown" else time.monotonic_ns()
-        words = [begun, ended, client, name, kind]
-        words += [f"made={made}"] if made else []
-        words += [f"version={version}"] if version else []
-        words += [f"value={value}"] if value else []
-        line = " ".join(str(word) for word in (*words, outcome))
+        fields = [begun, ended, client, name, kind]
+        fields += [f"made={made}"] if made else []
+        fields += [f"version={version}"] if version else []
+        fields += [f"value={value}"] if value else []
+        line = " ".join(str(word) for word in (*fields, outcome))
         with self._lock:
             self._lines.append((begun, line))
             self.counts["reads" if kind == "read" else outcome] += 1
@@ -36,17 +36,17 @@ class History:
             file.writelines(line + "\n" for _, line in sorted(self._lines))
 
 
-def outcome_of(kind, status, answer):
-    """The outcome that an answer claims: see core/base/result.h and the API's table of errors."""
+def outcome_of(kind, status, response):
+    """The outcome that a response claims: see core/base/result.h and the API's table of errors."""
     if status in (200, 201):
         return "ok"
     if status == 409:
         return "exists" if kind == "create" else "failed"
     if status == 404:
         return "missing"
-    if status in (400, 403, 413, 429, 501) or is_no_manager(status, answer):
+    if status in (400, 403, 413, 429, 501) or is_not_a_manager(status, response):
         return "failed"
-    return "failed" if "out of sequence" in message_of(answer) else "unknown"
+    return "failed" if "out of sequence" in message_of(response) else "unknown"
 
 
 def digest(*parts):
@@ -67,11 +67,12 @@ def cluster_digest(spec):
                   spec["CAConfig"]["NodeCertExpiry"])
 
 
-class Ledger:
-    """Sends requests, and records them and their answers in the history.
+class HistoryRecorder:
+    """Sends requests, and records them and their responses in the history.
 
-    Each write has a number, which is in the labels of its object. The ledger keeps a digest of what
-    was sent with it. If a later read shows the number with other content, the judge finds out.
+    Each write has a number, which is in the labels of its object. The recorder keeps a digest of
+    what was sent with it. A later read that shows the number with other content fails the
+    linearizability check.
     """
 
     def __init__(self, managers):
@@ -87,17 +88,17 @@ class Ledger:
             return "first-" + seen[:8]
         return number if self._digests.get(number) == seen else f"{number}-changed-{seen[:8]}"
 
-    def note_made(self, begun, name, spec, digest_of):
+    def record_existing(self, begun, name, spec, digest_of):
         """Records an object with this specification that no client's write created."""
         self.history.add(begun, "first", name, "create", "ok",
                          value=self._value(spec.get("Labels"), digest_of(spec)))
 
     def _read(self, board, client, name, path, digest_of):
-        """Returns the object, ABSENT, or None if there was no clear answer."""
+        """Returns the object, ABSENT, or None if there was no clear response."""
         begun = time.monotonic_ns()
         try:
-            status, seen = self._managers.ask(board, "GET", path)
-        except Unanswered:
+            status, seen = self._managers.request(board, "GET", path)
+        except NoResponse:
             return None
         if status == 404:
             self.history.add(begun, client, name, "read", "absent")
@@ -118,28 +119,28 @@ class Ledger:
     def read_cluster(self, board, client):
         return self._read(board, client, CLUSTER, "/swarm", cluster_digest)
 
-    def sign(self, spec, digest_of, makes=False):
+    def tag_write(self, spec, digest_of, creates=False):
         """Puts the next write number into the labels, stores the digest, and returns the number.
 
-        `makes`: the number also distinguishes the object from others with the same name.
+        `creates`: the number also distinguishes the object from others with the same name.
         """
         with self._lock:
             self._numbers += 1
             number = f"w{self._numbers}"
         spec["Labels"] = {**(spec.get("Labels") or {}), "w": number}
-        if makes:
+        if creates:
             spec["Labels"]["made"] = number
         self._digests[number] = digest_of(spec)
         return number
 
     def write(self, board, client, name, kind, path, body=None, method="POST", **seen):
-        """Returns an outcome of tests/judge/history.h, or None if the request was never sent."""
+        """Returns an outcome of tests/linearizability/history.h, or None if the request was never sent."""
         begun = time.monotonic_ns()
         try:
-            status, answer = self._managers.ask(board, method, path, body)
-            outcome = outcome_of(kind, status, answer)
-        except Unanswered as lost:
-            if not lost.sent:
+            status, response = self._managers.request(board, method, path, body)
+            outcome = outcome_of(kind, status, response)
+        except NoResponse as error:
+            if not error.sent:
                 return None
             outcome = "unknown"
         self.history.add(begun, client, name, kind, outcome, **seen)
@@ -147,7 +148,7 @@ class Ledger:
 
     def update_node(self, board, client, seen, spec):
         """Pre: `seen` is the node as last read."""
-        number = self.sign(spec, node_digest)
+        number = self.tag_write(spec, node_digest)
         version = seen["Version"]["Index"]
         return self.write(board, client, f"node/{seen['ID']}", "update",
                           f"/nodes/{seen['ID']}/update?version={version}", spec,

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from .board import Board
 from .lan import Lan
-from .leftovers import identity, remove_dead_labs
+from .leftovers import process_identity, remove_dead_labs
 from .waiting import Failed, wait_for
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -27,7 +27,7 @@ def binary_path():
     sys.exit("there is no edgeswarm binary: run ./dev build, or set EDGESWARM")
 
 
-def missing():
+def missing_requirement():
     """Why this machine cannot run a cluster, or None."""
     if os.geteuid() != 0:
         return "network namespaces and containers need root"
@@ -43,15 +43,15 @@ def missing():
 class Lab:
     unclosed = []  # the labs of this process, the newest last
 
-    def __init__(self, directory=None, outlives=False, own_binaries=False):
-        self.outlives = outlives
+    def __init__(self, directory=None, persistent=False, own_binaries=False):
+        self.persistent = persistent
         self.own_binaries = own_binaries
         pattern = os.path.join(tempfile.gettempdir(), "edgeswarm-lab.")
         remove_dead_labs(pattern + "*")
         self.directory = directory or tempfile.mkdtemp(prefix=os.path.basename(pattern))
         os.makedirs(self.directory, exist_ok=True)
         with open(os.path.join(self.directory, "owner"), "w") as file:
-            print(*identity(os.getpid()), file=file)
+            print(*process_identity(os.getpid()), file=file)
         self.boards = {}
         self.binary = os.path.join(self.directory, "edgeswarm")
         self._images = {}
@@ -59,7 +59,7 @@ class Lab:
         Lab.unclosed.append(self)
         try:
             self._keep_binary(binary_path())
-            self.lan = Lan("lan", outlives)
+            self.lan = Lan("lan", persistent)
         except BaseException:
             self.close()
             raise
@@ -156,11 +156,11 @@ class Lab:
         wait_for(f"{len(names)} ready nodes, {managers} of them managers", ready, 30)
 
     def manager(self):
-        """A board that answers as a manager of a cluster with a leader."""
+        """A board that responds as a manager of a cluster with a leader."""
         for board in self.boards.values():
             if board.is_running and board.call("node", "ls", "-q").returncode == 0:
                 return board
-        raise Failed("no board answers as a manager")
+        raise Failed("no board responds as a manager")
 
     def leader(self, timeout=15):
         def find():
@@ -172,5 +172,5 @@ class Lab:
         return wait_for("a leader", find, timeout)
 
     def managers(self):
-        """The names of the running boards whose daemon says that it is a manager."""
+        """The host names of the managers in the list of nodes."""
         return [name for name, node in self.manager().nodes().items() if node["ManagerStatus"]]

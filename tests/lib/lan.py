@@ -9,8 +9,8 @@ SWITCH_ADDRESS = f"{PREFIX}.254"  # the address of tests that talk to the boards
 
 
 class Lan:
-    def __init__(self, name, outlives=False):
-        self.machine = Machine(name, outlives)
+    def __init__(self, name, persistent=False):
+        self.machine = Machine(name, persistent)
         self._cables = 0
         # Without an address of its own, a bridge uses that of a port, which may lose its power.
         self._ip("link add br0 address 02:00:0a:58:00:fe type bridge\nlink set br0 up\n"

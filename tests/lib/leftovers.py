@@ -8,7 +8,7 @@ from .waiting import wait_for
 CGROUPS = "/sys/fs/cgroup"
 
 
-def identity(pid):
+def process_identity(pid):
     """A process id and its start time, because the id alone may belong to a new process. None: it
     has ended."""
     try:
@@ -27,10 +27,10 @@ def cgroups_of(tasks):
 def remove_cgroups(tasks):
     """Pre: their processes were killed. The kernel may need a moment to remove them."""
     for path in cgroups_of(tasks):
-        wait_for(f"{path} to be empty", lambda path=path: is_removed(path), timeout=10)
+        wait_for(f"{path} to be empty", lambda path=path: try_remove(path), timeout=10)
 
 
-def is_removed(path):
+def try_remove(path):
     try:
         os.rmdir(path)
     except FileNotFoundError:
@@ -49,7 +49,7 @@ def remove_lab(directory):
 def remove_dead_labs(pattern):
     for directory in glob.glob(pattern):
         owner = owner_of(directory)
-        if owner and identity(owner[0]) != owner:
+        if owner and process_identity(owner[0]) != owner:
             remove_lab(directory)
 
 
@@ -57,7 +57,7 @@ def owner_of(directory):
     """The process that made this lab. None: not a lab, or not complete yet."""
     try:
         with open(os.path.join(directory, "owner")) as file:
-            pid, begun = (int(word) for word in file.read().split())
-            return [pid, begun]
+            pid, start_time = (int(word) for word in file.read().split())
+            return [pid, start_time]
     except (OSError, ValueError):
         return None

@@ -3,7 +3,7 @@ import contextlib
 import os
 import tempfile
 
-# Answers each query to ADDRESS with 192.0.2.1, over UDP and TCP. The name "silent" gets no answer.
+# Resolves each query to ADDRESS as 192.0.2.1, over UDP and TCP. The name "silent" gets no response.
 NAME_SERVER = """
 import socket, sys, threading
 ADDRESS = sys.argv[1]
@@ -14,8 +14,8 @@ def streams():
     server = socket.create_server((ADDRESS, 53))
     while True:
         client, _ = server.accept()
-        answer = response(client.recv(600)[2:])
-        client.sendall(len(answer).to_bytes(2, "big") + answer)
+        message = response(client.recv(600)[2:])
+        client.sendall(len(message).to_bytes(2, "big") + message)
         client.close()
 threading.Thread(target=streams, daemon=True).start()
 datagrams = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -28,7 +28,7 @@ while True:
 
 
 @contextlib.contextmanager
-def name_servers_of(board, text):
+def replaced_resolv_conf(board, text):
     """Replaces the resolv.conf(5) of a board for a while."""
     path = os.path.realpath("/etc/resolv.conf")
     with tempfile.NamedTemporaryFile("w") as file:

@@ -39,19 +39,19 @@ def command_of(pid):
 class Machine:
     """Has its own network, mounts, processes and host name.
 
-    `outlives`: for clusters that remain after this program ends.
+    `persistent`: for clusters that remain after this program ends.
     """
 
-    def __init__(self, name, outlives=False):
+    def __init__(self, name, persistent=False):
         self.name = name
-        self.outlives = outlives
+        self.persistent = persistent
         self._unshare = subprocess.Popen(
             ["unshare", "--net", "--mount", "--pid", "--uts", "--fork",
-             *([] if outlives else ["--kill-child=KILL"]),
+             *([] if persistent else ["--kill-child=KILL"]),
              "bash", "-c", f"hostname {name}; {HOLDER}"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-            preexec_fn=None if outlives else die_with_parent, start_new_session=True)
-        self.pid = wait_for(f"the namespaces of {name}", self._holder, timeout=10, pause=0.005)
+            preexec_fn=None if persistent else die_with_parent, start_new_session=True)
+        self.pid = wait_for(f"the namespaces of {name}", self._holder, timeout=10, interval=0.005)
 
     def _holder(self):
         children = children_of(self._unshare.pid)
@@ -73,14 +73,14 @@ class Machine:
         return subprocess.Popen(self.inside(*command, network_of=network_of),
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=output,
                                 env={**os.environ, **(environment or {})},
-                                preexec_fn=None if self.outlives else die_with_parent,
+                                preexec_fn=None if self.persistent else die_with_parent,
                                 start_new_session=True)
 
     def in_network(self, make):
         """Returns make(). The sockets that it creates belong to this machine."""
         def work():
-            with open(f"/proc/{self.pid}/ns/net") as space:
-                if LIBC.setns(space.fileno(), 0) != 0:
+            with open(f"/proc/{self.pid}/ns/net") as namespace:
+                if LIBC.setns(namespace.fileno(), 0) != 0:
                     raise OSError(ctypes.get_errno(), "setns")
             return make()
         with ThreadPoolExecutor(1) as thread:

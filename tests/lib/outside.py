@@ -6,8 +6,8 @@ from .waiting import wait_for
 
 PORT = 4000
 
-# Tells each client its address.
-GREETER = f"""
+# Sends each client its source address.
+ADDRESS_SERVER = f"""
 import socket
 server = socket.create_server(("", {PORT}))
 while True:
@@ -20,16 +20,16 @@ while True:
 class Outside:
     def __init__(self, lab):
         self.machine = lab.lan.machine
-        self.machine.start("python3", "-c", GREETER, output=subprocess.DEVNULL)
-        wait_for("the greeter", lambda: self.ask(SWITCH_ADDRESS, PORT) == SWITCH_ADDRESS)
+        self.machine.start("python3", "-c", ADDRESS_SERVER, output=subprocess.DEVNULL)
+        wait_for("the address server", lambda: self.fetch(SWITCH_ADDRESS, PORT) == SWITCH_ADDRESS)
 
     def run(self, *command, timeout=10):
         """Runs a program outside, and returns what it prints; "" if it fails."""
-        done = subprocess.run(self.machine.inside(*command, new_process_tree=False),
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              timeout=timeout, check=False)
-        return done.stdout.strip() if done.returncode == 0 else ""
+        result = subprocess.run(self.machine.inside(*command, new_process_tree=False),
+                                stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                                timeout=timeout, check=False)
+        return result.stdout.strip() if result.returncode == 0 else ""
 
-    def ask(self, address, port):
-        """Connects and returns what the server says; "" without a connection."""
+    def fetch(self, address, port):
+        """Connects by TCP, and returns what the server sends; "" without a connection."""
         return self.run("busybox", "nc", "-w", "2", address, str(port))

@@ -4,7 +4,7 @@ Process 1 ignores SIGTERM unless it sets a trap. Without one, each stop takes th
 period.
 """
 
-STAYS = ["busybox", "sh", "-c", "trap exit TERM; echo begun; sleep 1d & wait"]
+SLEEPER = ["busybox", "sh", "-c", "trap exit TERM; echo begun; sleep 1d & wait"]
 
 
 # Sends each datagram to port PORT back, with whatever address the kernel chooses.
@@ -22,14 +22,14 @@ def shell(script, image="busybox"):
     return [image, "sh", "-c", script]
 
 
-# Tells each client at port 80 which task this is.
-LISTENS = shell("trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait")
+# Sends each client at port 80 its host name, which is the short ID of its task.
+HOSTNAME_SERVER = shell("trap exit TERM; nc -ll -p 80 -e hostname & sleep 1d & wait")
 
 # Lists its connections for each client at port 80.
-SHOWS_CLIENTS = shell("trap exit TERM; nc -ll -p 80 -e netstat -tn & sleep 1d & wait")
+NETSTAT_SERVER = shell("trap exit TERM; nc -ll -p 80 -e netstat -tn & sleep 1d & wait")
 
 
-def clients_in(answer):
-    """The addresses in an answer of SHOWS_CLIENTS."""
-    return {line[4].rsplit(":", 1)[0].removeprefix("::ffff:") for line in map(str.split, answer.splitlines())
+def clients_in(response):
+    """The addresses in a response of NETSTAT_SERVER."""
+    return {line[4].rsplit(":", 1)[0].removeprefix("::ffff:") for line in map(str.split, response.splitlines())
             if line[-1] in ("ESTABLISHED", "CLOSE_WAIT")}

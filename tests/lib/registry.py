@@ -47,5 +47,5 @@ class Registry:
         return client("login", "-u", USER, "--password-stdin", self.address, input=PASSWORD)
 
     def sent_blobs(self):
-        """The bytes of each answer with a blob, from the access log."""
+        """The bytes of each response with a blob, from the access log."""
         return [int(size) for size in re.findall(r'"GET /v2/\S+/blobs/\S+ \S+" 20\d (\d+)', self._log())]

@@ -1,11 +1,11 @@
-"""A registry whose answers a test can replace. It also tunnels, as a proxy does."""
+"""A registry whose responses a test can replace. It also tunnels, as a proxy does."""
 import contextlib
 import http.server
 import select
 import socket
 import threading
 
-from .archives import digest, documents_of
+from .archives import digest, config_and_manifest
 from .lan import SWITCH_ADDRESS
 
 
@@ -24,29 +24,29 @@ class Request(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         registry = self.server.registry
-        registry.seen.append((self.path, self.headers))
+        registry.requests.append((self.path, self.headers))
         self.content = registry.contents.get(self.path.rpartition("/")[2])
         if registry.script(self):
             return
         if self.content is None:
-            self.answer(404, b'{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}')
+            self.respond(404, b'{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}')
         elif start := int(self.headers.get("Range", "bytes=0-")[6:-1]):
             size = len(self.content)
-            self.answer(206, self.content[start:], {"Content-Range": f"bytes {start}-{size - 1}/{size}"})
+            self.respond(206, self.content[start:], {"Content-Range": f"bytes {start}-{size - 1}/{size}"})
         else:
-            self.answer(200, self.content)
+            self.respond(200, self.content)
 
     def do_CONNECT(self):
         registry = self.server.registry
-        registry.seen.append((self.path, self.headers))
-        with registry.machine.in_network(lambda: socket.create_connection(self.path.split(":"))) as far:
+        registry.requests.append((self.path, self.headers))
+        with registry.machine.in_network(lambda: socket.create_connection(self.path.split(":"))) as upstream:
             self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
-            other = {far: self.connection, self.connection: far}
+            other = {upstream: self.connection, self.connection: upstream}
             while data := (ready := select.select(other, [], [])[0][0]).recv(65536):
                 other[ready].sendall(data)
         self.close_connection = True
 
-    def answer(self, status, body=b"", headers=None, length=None):
+    def respond(self, status, body=b"", headers=None, length=None):
         """Returns True. `length`: what to announce; the connection closes after the body then."""
         self.send_response(status)
         for name, value in {"Content-Length": length or len(body), **(headers or {})}.items():
@@ -58,7 +58,7 @@ class Request(http.server.BaseHTTPRequestHandler):
 
 
 class ScriptedRegistry:
-    """`script(request)` returns True if it has answered. All repositories have the same content."""
+    """`script(request)` returns True if it has responded. All repositories have the same content."""
 
     def __init__(self, lab, port, tls=None):
         self.address = f"{SWITCH_ADDRESS}:{port}"
@@ -73,7 +73,7 @@ class ScriptedRegistry:
 
     def reset(self):
         self.script = lambda request: False
-        self.seen = []
+        self.requests = []
 
     def publish(self, tag, manifest, *blobs):
         """Returns the full name."""
@@ -81,8 +81,8 @@ class ScriptedRegistry:
         return f"{self.address}/app:{tag}"
 
     def add(self, tag, *layers):
-        config, manifest = documents_of(layers)
+        config, manifest = config_and_manifest(layers)
         return self.publish(tag, manifest, config, *(stored for stored, _ in layers))
 
     def requests_for(self, blob):
-        return [headers for path, headers in self.seen if path.endswith(digest(blob))]
+        return [headers for path, headers in self.requests if path.endswith(digest(blob))]

@@ -7,9 +7,9 @@ from .namespaces import children_of
 from .waiting import wait_for
 
 
-def start_everywhere(lab, name, *words):
+def start_everywhere(lab, name, *args):
     """Starts a global service, and returns its tasks by the name of their board."""
-    lab["m1"].es("service", "create", "-d", "--name", name, "--mode", "global", *words)
+    lab["m1"].es("service", "create", "-d", "--name", name, "--mode", "global", *args)
     names = lab["m1"].node_names()
     return {names[task["NodeID"]]: task for task in lab["m1"].wait_running(name, len(names))}
 
@@ -23,43 +23,43 @@ def address_of(task):
     return addresses_of(task)[0]
 
 
-def virtual_addresses(manager, service):
+def vips_of(manager, service):
     return [one["Addr"].split("/")[0]
             for one in manager.get(f"/services/{service}")["Endpoint"]["VirtualIPs"]]
 
 
-def tunnel_end(board):
-    """The number of the virtual network, and the MAC of the board in it."""
+def vtep_of(board):
+    """The VNI and the MAC of the board's VXLAN tunnel endpoint (VTEP, RFC 7348)."""
     (device,) = json.loads(board.machine.run("ip", "-j", "-d", "link", "show", "edgeswarm").stdout)
     return device["linkinfo"]["info_data"]["id"], device["address"]
 
 
-def enter(board, task):
+def enter_netns(board, task):
     """The start of a command line that runs in the network of the task."""
     return ["nsenter", f"--net={board.run_dir}/networks/{task['ID']}"]
 
 
-def inside(board, task, *command):
+def run_in_netns(board, task, *command):
     """What a program prints in the network of the task, also if it fails."""
-    return board.machine.run(*enter(board, task), *command, check=False).stdout.strip()
+    return board.machine.run(*enter_netns(board, task), *command, check=False).stdout.strip()
 
 
-def ask_from(board, task, address, port=80):
-    """What the server says to the task; "" without a connection."""
-    return inside(board, task, "busybox", "nc", "-w", "2", address, str(port))
+def fetch_from(board, task, address, port=80):
+    """Connects by TCP from the task's network, and returns what the server sends; "" without a connection."""
+    return run_in_netns(board, task, "busybox", "nc", "-w", "2", address, str(port))
 
 
-def stop(program, how=signal.SIGKILL):
+def stop(program, sig=signal.SIGKILL):
     """Ends a program that Machine.start() has started."""
     for pid in children_of(program.pid):
-        os.kill(pid, how)
+        os.kill(pid, sig)
     program.wait()
 
 
-def output_of(client, *words):
-    """Runs a job with `board.es` or `board.docker`, and returns its lines. `words` follow `service create`."""
+def output_of(client, *args):
+    """Runs a job with `board.es` or `board.docker`, and returns its lines. `args` follow `service create`."""
     board = client.__self__
-    job = client("service", "create", "-d", "--mode", "replicated-job", "--restart-condition", "none", *words)
+    job = client("service", "create", "-d", "--mode", "replicated-job", "--restart-condition", "none", *args)
     (status,) = wait_for("the end of the job", lambda: [
         task["Status"] for task in board.tasks(job)
         if task["Status"]["State"] in ("complete", "failed", "rejected")])

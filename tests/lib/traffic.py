@@ -2,7 +2,7 @@
 import signal
 import tempfile
 
-from .tasks import enter, stop
+from .tasks import enter_netns, stop
 from .waiting import wait_for
 
 # Prints a line for each connection: "ok", or what went wrong.
@@ -14,7 +14,7 @@ while not stops:
     try:
         with socket.create_connection((sys.argv[1], 8080), 5) as connection:
             connection.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
-            print("ok" if connection.recv(100) else "no answer", flush=True)
+            print("ok" if connection.recv(100) else "no response", flush=True)
     except OSError as error:
         print(f"{error} at {time.strftime('%X')}", flush=True)
 """
@@ -29,7 +29,7 @@ class Traffic:
         self._programs = [lab.lan.machine.start("python3", "-c", CLIENT, lab[name].ip, output=log)
                           for name, log in zip(names, self._logs)]
         board, task, address = inner
-        self._programs.append(board.machine.start(*enter(board, task), "python3", "-c", CLIENT, address,
+        self._programs.append(board.machine.start(*enter_netns(board, task), "python3", "-c", CLIENT, address,
                                                   output=self._logs[-1]))
 
     def __enter__(self):

@@ -2,18 +2,18 @@
 import os
 import time
 
-PATIENCE = float(os.environ.get("ES_PATIENCE", "1"))  # more than 1 on a slow machine
+TIMEOUT_SCALE = float(os.environ.get("ES_TIMEOUT_SCALE", "1"))  # above 1 on a slow machine
 
 
 class Failed(AssertionError):
     """What was expected, and what was seen."""
 
 
-def wait_for(what, condition, timeout=20, pause=0.05):
-    """Polls `condition` until it is true, and returns its value. A failed assertion inside counts as
-    "not yet"."""
+def wait_for(what, condition, timeout=20, interval=0.05):
+    """Polls `condition` until it is true, and returns its value. A failed assertion inside counts
+    as "not yet". Raises Failed after `timeout` * TIMEOUT_SCALE. Both times are in seconds."""
     __tracebackhide__ = True  # pytest reports the line of the caller
-    timeout *= PATIENCE
+    timeout *= TIMEOUT_SCALE
     deadline = time.monotonic() + timeout
     seen = None
     while True:
@@ -27,4 +27,4 @@ def wait_for(what, condition, timeout=20, pause=0.05):
         if time.monotonic() > deadline:
             detail = f"; last seen: {seen}" if seen not in (None, False) else ""
             raise Failed(f"expected within {timeout:g} s: {what}{detail}")
-        time.sleep(pause)
+        time.sleep(interval)

@@ -5,7 +5,7 @@ import time
 
 from .waiting import Failed
 
-PATIENCE_S = 20  # more than the manager's own timeout, so that its answer arrives
+REQUEST_TIMEOUT_S = 20  # must exceed the 15 s of a forwarded request, so that its error arrives
 
 
 def spec(name, value):
@@ -14,16 +14,16 @@ def spec(name, value):
 
 
 def create(board, name, value):
-    status, _ = board.request("POST", "/services/create", spec(name, value), timeout=PATIENCE_S)
+    status, _ = board.request("POST", "/services/create", spec(name, value), timeout=REQUEST_TIMEOUT_S)
     return status
 
 
 def update(board, name, value):
-    status, service = board.request("GET", f"/services/{name}", timeout=PATIENCE_S)
+    status, service = board.request("GET", f"/services/{name}", timeout=REQUEST_TIMEOUT_S)
     if status != 200:
         return status
     path = f"/services/{service['ID']}/update?version={service['Version']['Index']}"
-    status, _ = board.request("POST", path, spec(name, value), timeout=PATIENCE_S)
+    status, _ = board.request("POST", path, spec(name, value), timeout=REQUEST_TIMEOUT_S)
     return status
 
 
@@ -33,15 +33,15 @@ class Writer(threading.Thread):
         super().__init__(daemon=True)
         self._boards = boards
         self._prefix = prefix
-        self._enough = threading.Event()
+        self._stopping = threading.Event()
         self.acknowledged = {}  # name -> value; the cluster must not lose any of them
-        self.uncertain = {}  # name -> values without an answer: both outcomes are right
-        self.accepted_at = []  # (asked, answered) of each acknowledged write
+        self.uncertain = {}  # name -> values without a response: both outcomes are right
+        self.accepted_at = []  # (sent, acknowledged) times of each acknowledged write
         self.refused = 0
 
     def run(self):
         number = 0
-        while not self._enough.is_set():
+        while not self._stopping.is_set():
             number += 1
             name = f"{self._prefix}-{number // 2}"
             if number % 2 == 0:
@@ -50,33 +50,33 @@ class Writer(threading.Thread):
                 self._write(name, str(number), update)
 
     def stop(self):
-        self._enough.set()
+        self._stopping.set()
         self.join(30)
 
-    def next_accepted_after(self, moment, timeout=20):
-        """Seconds from `moment` until the first answer to a write that began after it."""
+    def seconds_until_write_after(self, moment, timeout=20):
+        """Seconds from `moment` until the first response to a write that began after it."""
         deadline = time.monotonic() + timeout
         while time.monotonic() < deadline:
-            answers = [end for begin, end in list(self.accepted_at) if begin >= moment]
-            if answers:
-                return min(answers) - moment
+            times = [end for begin, end in list(self.accepted_at) if begin >= moment]
+            if times:
+                return min(times) - moment
             time.sleep(0.005)
         raise Failed(f"expected an accepted write within {timeout} s, saw none")
 
-    def _write(self, name, value, ask):
-        """Asks one manager after the other until one accepts the write."""
-        asked = time.monotonic()
+    def _write(self, name, value, send):
+        """Sends the write to one manager after the other, until one accepts it."""
+        sent_at = time.monotonic()
         for board in self._boards:
             if not board.is_running:
                 continue
             try:
-                status = ask(board, name, value)
+                status = send(board, name, value)
             except AssertionError:
                 self.uncertain.setdefault(name, set()).add(value)
                 continue
             if status in (200, 201):
                 self.acknowledged[name] = value
-                self.accepted_at.append((asked, time.monotonic()))
+                self.accepted_at.append((sent_at, time.monotonic()))
                 return
             if status == 409 and value in self.uncertain.get(name, ()):
                 return  # the first attempt had worked after all

@@ -1,6 +1,6 @@
 """Two boards with aarch64 and one with armv7 form a cluster, lose their leader, and change addresses.
 
-Processes, answers from the network and accepted writes are the evidence, not `node ls` or `service ps`.
+Processes, responses from the network and accepted writes are the evidence, not `node ls` or `service ps`.
 """
 import itertools
 import time
@@ -13,10 +13,10 @@ from lib.outside import Outside
 from lib.waiting import wait_for
 
 BOARDS = {"n1": "aarch64", "n2": "aarch64", "n3": "armv7"}
-IDLE_S = 20
-# Tells each client the name of its board and its processor.
+IDLE_PERIOD_S = 20
+# Sends each client the name of its board and its processor.
 SERVER = "nc -ll -p 80 -e uname -nm"
-ANSWERS = {"n1": "n1 aarch64", "n2": "n2 aarch64", "n3": "n3 armv7l"}
+RESPONSES = {"n1": "n1 aarch64", "n2": "n2 aarch64", "n3": "n3 armv7l"}
 TASK = "sleep 100000"
 QUICK = ("--restart-delay", "0s", "--stop-grace-period", "0s")
 numbers = itertools.count(100)
@@ -37,13 +37,13 @@ def power_on(boards):
         board.wait_booted()
 
 
-def write(board, *words):
+def write(board, *args):
     """Repeats a command until it is accepted: on a busy machine, emulated managers elect often."""
     def accepted():
-        done = board.call(*words)
-        assert done.returncode == 0 or "already" in done.stderr or "conflicts" in done.stderr, done.stderr
+        result = board.call(*args)
+        assert result.returncode == 0 or "already" in result.stderr or "conflicts" in result.stderr, result.stderr
         return True
-    wait_for(f"`{' '.join(words[:2])}` on {board.name}", accepted, 60, pause=1)
+    wait_for(f"`{' '.join(args[:2])}` on {board.name}", accepted, 60, interval=1)
 
 
 def set_heartbeat(board, period):
@@ -57,23 +57,23 @@ def expect_writes_through(boards):
         value = str(next(numbers))
         write(board, "node", "update", "--label-add", f"written={value}", "n1")
         wait_for(f"the write on {boards[at - 1].name}", lambda: value == boards[at - 1].es(
-            "node", "inspect", "--format", "{{.Spec.Labels.written}}", "n1"), 60, pause=1)
+            "node", "inspect", "--format", "{{.Spec.Labels.written}}", "n1"), 60, interval=1)
 
 
-def expect_answers(what, ask, boards):
-    """Asks until the server of each board has answered."""
-    heard, wanted = set(), {ANSWERS[board.name] for board in boards}
+def expect_responses(what, fetch, boards):
+    """Calls `fetch` until the server of each board has responded."""
+    received, wanted = set(), {RESPONSES[board.name] for board in boards}
 
-    def heard_all():
-        heard.add(ask())
-        assert wanted <= heard
+    def received_all():
+        received.add(fetch())
+        assert wanted <= received
         return True
-    wait_for(what, heard_all, 60, pause=0.1)
+    wait_for(what, received_all, 60, interval=0.1)
 
 
 def expect_published(lab, boards):
     for board in boards:
-        expect_answers(f"all servers at the port of {board.name}", lambda: lab.outside.ask(board.ip, 8080), boards)
+        expect_responses(f"all servers at the port of {board.name}", lambda: lab.outside.fetch(board.ip, 8080), boards)
 
 
 def count_tasks(boards):
@@ -98,10 +98,10 @@ def test_idle_disks(lab):
     """Idle nodes write nothing to their disks."""
     def is_quiet():
         before = [board.written_sectors() for board in lab.boards.values()]
-        time.sleep(IDLE_S)  # the measurement itself, not a wait for something
+        time.sleep(IDLE_PERIOD_S)  # the measurement itself, not a wait for something
         assert [board.written_sectors() for board in lab.boards.values()] == before
         return True
-    wait_for(f"{IDLE_S} s without a write", is_quiet, IDLE_S)  # the joins may not be over yet
+    wait_for(f"{IDLE_PERIOD_S} s without a write", is_quiet, IDLE_PERIOD_S)  # the joins may not be over yet
 
 
 def test_idle_memory(lab):
@@ -110,12 +110,12 @@ def test_idle_memory(lab):
         found = {name: round(board.pss_mib(), 2) for name, board in lab.boards.items()}
         assert found["n1"] <= 8 and found["n2"] <= 5 and found["n3"] <= 5, found
         return found
-    sizes = wait_for("little memory", small_sizes, 10, pause=2)  # a daemon gives it back every ten seconds
+    sizes = wait_for("little memory", small_sizes, 10, interval=2)  # a daemon gives it back every ten seconds
     print(f"manager {sizes['n1']} MiB; workers {sizes['n2']} MiB with aarch64, {sizes['n3']} MiB with armv7")
 
 
 def test_two_platforms(lab):
-    """One service runs on both processors, and each board answers at its published port."""
+    """One service runs on both processors, and each board responds at its published port."""
     first, boards = lab["n1"], list(lab.boards.values())
     for name in ("n1", "n3"):  # n2 copies its image
         lab[name].es("image", "load", "-i", "/files/busybox.tar")
@@ -134,12 +134,12 @@ def test_networks(lab):
     for board in (lab["n2"], lab["n3"]):
         (pid,) = board.wait_processes(SERVER, 1)
         for name in ("in-plain", "in-secret"):
-            ask = f"nsenter -t {pid} -n chroot /proc/{pid}/root /bin/nc -w 5 {name} 80"
-            expect_answers(f"all servers at {name} from {board.name}", lambda: board.run(ask).stdout.strip(),
-                           lab.boards.values())
+            command = f"nsenter -t {pid} -n chroot /proc/{pid}/root /bin/nc -w 5 {name} 80"
+            expect_responses(f"all servers at {name} from {board.name}", lambda: board.run(command).stdout.strip(),
+                             lab.boards.values())
 
 
-def test_leader_cut(lab):
+def test_leader_power_cut(lab):
     """After a power cut of the leader, the others accept writes and run its tasks."""
     boards = list(lab.boards.values())
     for name in ("n2", "n3"):
@@ -156,33 +156,33 @@ def test_leader_cut(lab):
     began = time.monotonic()
     expect_writes_through(others)
     written_s = time.monotonic() - began
-    wait_for("3 tasks on the others", lambda: count_tasks(others) == 3, 60, pause=0.5)
+    wait_for("3 tasks on the others", lambda: count_tasks(others) == 3, 60, interval=0.5)
     moved_s = time.monotonic() - began
     set_heartbeat(others[0], "60s")
     expect_published(lab, others)
     print(f"writes after {written_s:.0f} s, tasks after {moved_s:.0f} s")
 
 
-def expect_whole(lab):
+def expect_recovered(lab):
     boards = list(lab.boards.values())
     expect_writes_through(boards)
     expect_published(lab, boards)
-    wait_for("3 tasks, and none twice", lambda: count_tasks(boards) == 3, 60, pause=0.5)
+    wait_for("3 tasks, and none twice", lambda: count_tasks(boards) == 3, 60, interval=0.5)
 
 
-def test_one_moves(lab):
+def test_one_address_changes(lab):
     """The board returns at another address and in 1970, and is a manager again."""
     (board,) = [board for board in lab.boards.values() if not board.is_running]
     board.move_to(next(numbers))
     board.clock = "1970-01-01T00:00:10"
     board.power_on()
-    expect_whole(lab)
+    expect_recovered(lab)
 
 
-def test_all_move(lab):
+def test_all_addresses_change(lab):
     """All boards lose their power, and return at other addresses."""
     for board in lab.boards.values():
         board.power_off()
         board.move_to(next(numbers))
     power_on(lab.boards.values())
-    expect_whole(lab)
+    expect_recovered(lab)

@@ -5,8 +5,8 @@ from guests.virt import VirtGuest
 from lib.waiting import wait_for
 
 BOARDS = {"n1": "aarch64", "n2": "aarch64", "n3": "armv7"}
-IDLE_S = 40
-SENT_BYTES_A_SECOND = 600
+IDLE_PERIOD_S = 40
+MAX_SENT_BYTES_PER_SECOND = 600
 
 
 def counters(board):
@@ -25,9 +25,9 @@ def test_traffic(lab):
 
     def costs():
         before = [counters(board) for board in boards]
-        time.sleep(IDLE_S)  # the measurement itself, not a wait for something
+        time.sleep(IDLE_PERIOD_S)  # the measurement itself, not a wait for something
         growth = [[now - then for now, then in zip(counters(board), old)] for board, old in zip(boards, before)]
         found = ", ".join(f"{sent / seconds:.0f} B/s and {used_ns / seconds / 1e7:.2f} %" for seconds, sent, used_ns in growth)
-        assert all(sent / seconds <= SENT_BYTES_A_SECOND for seconds, sent, _ in growth), ("little traffic", found)
+        assert all(sent / seconds <= MAX_SENT_BYTES_PER_SECOND for seconds, sent, _ in growth), ("little traffic", found)
         return found
     print(wait_for("an idle period", costs, 15))  # the first one includes the end of the joins

@@ -51,12 +51,12 @@ def address_of(pi):
 
 def ssh(lab, command):
     """The first call remembers the host's key; later ones fail if it has changed."""
-    done = lab.lan.machine.run(
+    result = lab.lan.machine.run(
         "ssh", "-F", "none", "-i", f"{lab.directory}/key", "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new",
         "-o", f"UserKnownHostsFile={lab.directory}/known_hosts", "-o", "HostKeyAlias=pi", f"root@{address_of(lab['pi'])}",
         command, check=False, timeout=600)
-    assert done.returncode == 0, done.stderr
-    return done.stdout.strip()
+    assert result.returncode == 0, result.stderr
+    return result.stdout.strip()
 
 
 def expect_started(pi):
@@ -64,11 +64,11 @@ def expect_started(pi):
     assert pi.sh("systemctl --failed --plain --no-legend") == ""
 
 
-def expect_answer(lab):
-    wait_for("the task's answer at the manager's port", lambda: lab.outside.ask(lab["m1"].ip, 8080) == "aarch64", 60, pause=1)
+def expect_response(lab):
+    wait_for("the task's response at the manager's port", lambda: lab.outside.fetch(lab["m1"].ip, 8080) == "aarch64", 60, interval=1)
 
 
-def test_waits(lab):
+def test_waits_for_network(lab):
     """Without a network, the first boot waits and keeps its token."""
     pi = lab["pi"]
     expect_started(pi)
@@ -96,12 +96,12 @@ def test_joins(lab):
     """With a network, the board joins and runs a task with a memory limit."""
     pi = lab["pi"]
     lab.lan.replug(pi.port)
-    wait_for("the new node", lambda: len(lab["m1"].get("/nodes")) == 2, 120, pause=1)
+    wait_for("the new node", lambda: len(lab["m1"].get("/nodes")) == 2, 120, interval=1)
     lab["m1"].es("service", "create", "-d", "--name", "web", "--no-resolve-image", "--constraint", "node.hostname==pi",
                  "--limit-memory", "32m", "--publish", "8080:80", "--restart-delay", "0s", "busybox", *SERVER.split())
     (pid,) = pi.wait_processes(SERVER, 1)
     assert pi.sh(f"cat {pi.cgroup_of(pid)}/memory.max") == str(32 << 20)
-    expect_answer(lab)
+    expect_response(lab)
 
 
 def test_token_gone(lab):
@@ -115,31 +115,31 @@ def test_token_gone(lab):
 
 def test_login(lab):
     """Root logs in with the key of edgeswarm.conf."""
-    lab.machine_id = wait_for("SSH", lambda: ssh(lab, "cat /etc/machine-id"), pause=1)
+    lab.machine_id = wait_for("SSH", lambda: ssh(lab, "cat /etc/machine-id"), interval=1)
     assert len(lab.machine_id) == 32
 
 
 def test_multicast_dns(lab):
-    """The board answers at pi.local."""
+    """The board responds at pi.local."""
     address = socket.inet_aton(address_of(lab["pi"]))
     question = struct.pack(">6H", 1, 0, 1, 0, 0, 0) + b"\2pi\5local\0" + struct.pack(">2H", 1, 1)
-    with lab.lan.machine.in_network(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as asker:
-        asker.bind((SWITCH_ADDRESS, 0))
+    with lab.lan.machine.in_network(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as client:
+        client.bind((SWITCH_ADDRESS, 0))
 
-        def is_answered():
-            asker.sendto(question, ("224.0.0.251", 5353))
-            return select.select([asker], [], [], 1)[0] and address in asker.recv(1500)
-        wait_for("the address of the board", is_answered)
+        def has_response():
+            client.sendto(question, ("224.0.0.251", 5353))
+            return select.select([client], [], [], 1)[0] and address in client.recv(1500)
+        wait_for("the address of the board", has_response)
 
 
 def test_doctor(lab):
     """The doctor finds nothing wrong."""
-    done = lab["pi"].call("doctor")
-    assert "/usr/lib/edgeswarm/crun" in done.stdout
+    result = lab["pi"].call("doctor")
+    assert "/usr/lib/edgeswarm/crun" in result.stdout
     # On a busy machine, the emulated card is slow.
-    wrong = [line for line in done.stdout.splitlines() if line.startswith("WRONG")]
-    assert all("time to sync" in line for line in wrong), ("nothing wrong", done.stdout)
-    assert done.returncode == (1 if wrong else 0)
+    wrong = [line for line in result.stdout.splitlines() if line.startswith("WRONG")]
+    assert all("sync latency" in line for line in wrong), ("nothing wrong", result.stdout)
+    assert result.returncode == (1 if wrong else 0)
 
 
 def test_watchdog(lab):
@@ -147,10 +147,10 @@ def test_watchdog(lab):
     pi = lab["pi"]
     task, daemon = pi.wait_processes(SERVER, 1), pi.unit("MainPID")
     pi.sh(f"kill -STOP {daemon}")
-    wait_for("another daemon", lambda: pi.unit("MainPID") not in ("0", daemon), 60, pause=5)
+    wait_for("another daemon", lambda: pi.unit("MainPID") not in ("0", daemon), 60, interval=5)
     pi.wait_for_api()
     assert "Watchdog timeout" in pi.sh("journalctl -u edgeswarm -o cat")
-    expect_answer(lab)
+    expect_response(lab)
     assert pi.wait_processes(SERVER, 1) == task
 
 
@@ -183,7 +183,7 @@ def test_power_cut(lab):
     pi.power_on()
     pi.wait_processes(SERVER, 1)
     expect_started(pi)
-    expect_answer(lab)
-    assert wait_for("SSH", lambda: ssh(lab, "cat /etc/machine-id"), pause=1) == lab.machine_id
+    expect_response(lab)
+    assert wait_for("SSH", lambda: ssh(lab, "cat /etc/machine-id"), interval=1) == lab.machine_id
     assert pi.sh(f"readlink /proc/{pi.unit('MainPID')}/exe") == "/usr/local/bin/edgeswarm"
     assert int(pi.sh("date +%s")) >= LATER, pi.sh("date")

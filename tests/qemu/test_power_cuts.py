@@ -26,11 +26,11 @@ def board(lab, preset):
 
 
 def lost_writes(board, acknowledged):
-    names = wait_for("the services", lambda: board.es("service", "ls", "--format", "{{.Name}}").split(), 60, pause=0.5)
+    names = wait_for("the services", lambda: board.es("service", "ls", "--format", "{{.Name}}").split(), 60, interval=0.5)
     return sorted(acknowledged - set(names))
 
 
-def expect_whole(board):
+def expect_recovered(board):
     """The task runs again, an image that was being loaded is complete or absent, and writes succeed."""
     board.wait_processes(TASK, 1)
     if "other" in board.es("image", "ls"):
@@ -47,13 +47,13 @@ def test_power_cut(board):
     board.power_on()
     assert board.sh("date +%Y") == "1970"
     assert lost_writes(board, board.power_loss.acknowledged) == []
-    expect_whole(board)
+    expect_recovered(board)
     print(f"0 of {len(board.power_loss.acknowledged)} acknowledged writes lost")
 
 
 def restart_from(board, cut):
     """As good as a boot from this disk: the kernel recovers its file system, and no task runs."""
-    wait_for("the last task to go", lambda: not board.sh("ls /run/edgeswarm/tasks"), pause=0.2)
+    wait_for("the last task to go", lambda: not board.sh("ls /run/edgeswarm/tasks"), interval=0.2)
     board.kill_daemon()
     board.sh(f"umount {DATA_DIR} && rm -r /run/edgeswarm && mount -t ext4 $(disk {cut.disk}) {DATA_DIR}")
     board.start_daemon()
@@ -67,8 +67,8 @@ def test_unflushed(board):
     for cut in loss.cuts:
         restart_from(board, cut)
         lost = lost_writes(board, cut.acknowledged)
-        assert not lost, f"expected no loss on {cut.disk} ({cut.fate})"
-        expect_whole(board)
+        assert not lost, f"expected no loss on {cut.disk} ({cut.outcome})"
+        expect_recovered(board)
     restart_from(board, loss.control)
     assert lost_writes(board, loss.control.acknowledged), "expected a loss on a disk that ignores flushes"
     assert board.sh("dmesg | grep 'EXT4-fs error' || true") == ""

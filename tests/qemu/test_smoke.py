@@ -43,7 +43,7 @@ def test_limits(board):
     def has_settings():
         assert board.sh(script).splitlines() == [f"{name}:{value}" for name, value in wanted.items()]
         return True
-    wait_for("the settings", has_settings, pause=0.5)
+    wait_for("the settings", has_settings, interval=0.5)
     assert "Seccomp:\t2" in board.sh(f"cat /proc/{pid}/status")
 
 
@@ -51,7 +51,7 @@ def test_out_of_memory(board):
     """The kernel kills a task that exceeds its memory, and the task's status says so."""
     board.es("service", "create", "-d", "--name", "greedy", "--restart-condition", "none", "--limit-memory", "16m",
              "busybox", "sh", "-c", "x=x; while :; do x=$x$x; done")
-    wait_for("the reason", lambda: "out of memory" in board.es("service", "ps", "--no-trunc", "greedy"), 60, pause=0.5)
+    wait_for("the reason", lambda: "out of memory" in board.es("service", "ps", "--no-trunc", "greedy"), 60, interval=0.5)
     assert "Memory cgroup out of memory: Killed process" in board.sh("dmesg | grep 'out of memory'")
     board.es("service", "rm", "greedy")
 
@@ -63,8 +63,8 @@ def test_adoption(board):
     board.start_daemon()
     # Only a daemon that has adopted the task can run a program in it, and notices its end.
     task = os.path.basename(board.cgroup_of(pid))
-    inside = wait_for("exec", lambda: board.es("exec", task, "readlink", "/proc/self/ns/pid"), pause=0.5)
-    assert inside == board.sh(f"readlink /proc/{pid}/ns/pid")
+    namespace = wait_for("exec", lambda: board.es("exec", task, "readlink", "/proc/self/ns/pid"), interval=0.5)
+    assert namespace == board.sh(f"readlink /proc/{pid}/ns/pid")
     assert board.processes(TASK) == [pid]
     board.sh(f"kill -9 {pid}")
-    wait_for("a new process", lambda: set(board.processes(TASK)) - {pid}, 60, pause=0.5)
+    wait_for("a new process", lambda: set(board.processes(TASK)) - {pid}, 60, interval=0.5)

@@ -8,7 +8,7 @@ from guests.virt import VirtGuest
 from lib.lab import ROOT
 
 with open(os.path.join(ROOT, "tests/qemu/units.list")) as file:
-    COMMANDS = [words for line in file if (words := shlex.split(line, comments=True))]
+    COMMANDS = [args for line in file if (args := shlex.split(line, comments=True))]
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +22,7 @@ def board(lab, preset):
     board.power_off()
 
 
-@pytest.mark.parametrize("command", COMMANDS, ids=lambda words: words[0])
+@pytest.mark.parametrize("command", COMMANDS, ids=lambda args: args[0])
 def test_unit(board, command):
     output = board.sh(f"cd /files && ./{shlex.join([*command, '--no-colors'])}", 300)
     print(output)

@@ -5,7 +5,7 @@
 
 #include "core/orchestrator/slot.h"
 #include "core/state/reservations.h"
-#include "tests/scenario/cluster_story.h"
+#include "tests/scenario/cluster_scenario.h"
 #include "tests/scenario/cluster_values.h"
 
 namespace es::scenario {
@@ -24,19 +24,18 @@ uint64_t count(const Tasks& tasks, const std::function<bool(const Task&)>& match
       tasks.begin(), tasks.end(), [&](const Ref<Task>& task) { return matches(*task); }));
 }
 
-// Helps people to find the cause: lists the tasks that should run, and the last messages of those
-// that ended.
+// Lists the tasks with their states and errors, for failure messages.
 std::string listing(ClusterWorld& world, const Tasks& tasks) {
-  constexpr size_t kMost = 12;
+  constexpr size_t kMaxListed = 12;
   std::string text;
-  for (size_t i = 0; i < tasks.size() && i < kMost; ++i) {
+  for (size_t i = 0; i < tasks.size() && i < kMaxListed; ++i) {
     const Task& task = *tasks[i];
     text += (i == 0 ? "" : ", ") + task.service_name + "." + std::to_string(task.slot) + " " +
             std::string(to_string(task.status.state)) + "/" +
             std::string(to_string(task.desired_state)) + " on " + world.node_name(task.node_id);
     if (!task.status.err.empty()) text += " (" + task.status.err + ")";
   }
-  if (tasks.size() > kMost) text += ", and " + std::to_string(tasks.size() - kMost) + " more";
+  if (tasks.size() > kMaxListed) text += ", and " + std::to_string(tasks.size() - kMaxListed) + " more";
   return tasks.empty() ? "no tasks" : text;
 }
 
@@ -77,9 +76,9 @@ Status expect_name(Line& line, const std::string& key, const std::string& seen) 
 // Accepts any part of the sentence. An empty text only matches an empty sentence.
 Status expect_sentence(Line& line, const std::string& key, const std::string& seen) {
   ES_TRY(const auto expected, line.option(key));
-  const bool as_expected =
+  const bool matches =
       !expected || (expected->empty() ? seen.empty() : seen.find(*expected) != std::string::npos);
-  return as_expected ? Status() : compare(key, *expected, seen);
+  return matches ? Status() : compare(key, *expected, seen);
 }
 
 template <NamedEnum E>
@@ -94,7 +93,7 @@ Status expect_enum(Line& line, const std::string& key, E seen) {
 
 std::string addresses_of(const Service& service) {
   std::vector<std::string> texts;
-  for (const NetworkAddress& one : service.endpoint.virtual_addresses)
+  for (const NetworkAddress& one : service.endpoint.vips)
     texts.push_back(ipv4_text(one.address));
   return list_text(texts);
 }
@@ -112,23 +111,23 @@ std::string update_name(const Service& service) {
 
 }  // namespace
 
-Status ClusterStory::expect(Line& line) {
+Status ClusterScenario::expect(Line& line) {
   struct Handler {
     std::string_view what;
-    Status (ClusterStory::*handle)(Line&);
+    Status (ClusterScenario::*handle)(Line&);
   };
   constexpr std::array kHandlers = {
-      Handler{"service", &ClusterStory::expect_service},
-      Handler{"placement", &ClusterStory::expect_placement},
-      Handler{"spread", &ClusterStory::expect_spread},
-      Handler{"slots", &ClusterStory::expect_slots},
-      Handler{"task", &ClusterStory::expect_task},
-      Handler{"node", &ClusterStory::expect_node},
-      Handler{"network", &ClusterStory::expect_network},
-      Handler{"history", &ClusterStory::expect_history},
-      Handler{"moved", &ClusterStory::expect_moved},
-      Handler{"answers", &ClusterStory::expect_answers},
-      Handler{"board", &ClusterStory::expect_board},
+      Handler{"service", &ClusterScenario::expect_service},
+      Handler{"placement", &ClusterScenario::expect_placement},
+      Handler{"spread", &ClusterScenario::expect_spread},
+      Handler{"slots", &ClusterScenario::expect_slots},
+      Handler{"task", &ClusterScenario::expect_task},
+      Handler{"node", &ClusterScenario::expect_node},
+      Handler{"network", &ClusterScenario::expect_network},
+      Handler{"history", &ClusterScenario::expect_history},
+      Handler{"moved", &ClusterScenario::expect_moved},
+      Handler{"answers", &ClusterScenario::expect_answers},
+      Handler{"board", &ClusterScenario::expect_board},
   };
   ES_TRY(const std::string what, line.word("what to look at"));
   for (const Handler& handler : kHandlers) {
@@ -137,9 +136,9 @@ Status ClusterStory::expect(Line& line) {
   return invalid("'expect' does not know '" + what + "'");
 }
 
-Status ClusterStory::expect_service(Line& line) {
+Status ClusterScenario::expect_service(Line& line) {
   ES_TRY(const std::string name, line.word("a service"));
-  ES_TRY(const Ref<Service> service, world_.service_once(name));
+  ES_TRY(const Ref<Service> service, world_.service_or_removed(name));
   const Tasks tasks = (*world_.tables())->tasks_of_service(service->id);
   const auto in_state = [&](TaskState state) {
     return count(tasks, [state](const Task& task) { return task.status.state == state; });
@@ -172,9 +171,9 @@ Status ClusterStory::expect_service(Line& line) {
   return with_listing(check(), world_, tasks);
 }
 
-Status ClusterStory::expect_placement(Line& line) {
+Status ClusterScenario::expect_placement(Line& line) {
   ES_TRY(const std::string name, line.word("a service"));
-  ES_TRY(const Ref<Service> service, world_.service_once(name));
+  ES_TRY(const Ref<Service> service, world_.service_or_removed(name));
   const Tasks tasks = (*world_.tables())->tasks_of_service(service->id);
   const auto check = [&]() -> Status {
     for (const auto& [node, text] : line.options_below("")) {
@@ -187,9 +186,9 @@ Status ClusterStory::expect_placement(Line& line) {
   return with_listing(check(), world_, tasks);
 }
 
-Status ClusterStory::expect_spread(Line& line) {
+Status ClusterScenario::expect_spread(Line& line) {
   ES_TRY(const std::string name, line.word("a service"));
-  ES_TRY(const Ref<Service> service, world_.service_once(name));
+  ES_TRY(const Ref<Service> service, world_.service_or_removed(name));
   const Tasks tasks = (*world_.tables())->tasks_of_service(service->id);
   ES_TRY(const auto nodes, line.option("nodes"));
   if (!nodes) return invalid("'expect spread' needs nodes=");
@@ -216,12 +215,12 @@ Status ClusterStory::expect_spread(Line& line) {
   return with_listing(check(), world_, tasks);
 }
 
-Status ClusterStory::expect_slots(Line& line) {
+Status ClusterScenario::expect_slots(Line& line) {
   ES_TRY(const std::string name, line.word("a service"));
   const std::string text = line.optional_word().value_or("");
   ES_CHECK(line.finish());
   ES_TRY(const std::vector<uint64_t> listed, parse_numbers(text));
-  ES_TRY(const Ref<Service> service, world_.service_once(name));
+  ES_TRY(const Ref<Service> service, world_.service_or_removed(name));
   const Tasks tasks = (*world_.tables())->tasks_of_service(service->id);
   std::set<uint64_t> slots;
   for (const Ref<Task>& task : tasks) {
@@ -232,10 +231,10 @@ Status ClusterStory::expect_slots(Line& line) {
   return with_listing(invalid("expected slots " + text + ", saw " + seen), world_, tasks);
 }
 
-Status ClusterStory::expect_task(Line& line) {
-  ES_TRY(const std::string place, line.word("a task, as web.1 or web@n1"));
-  ES_TRY(const Tasks tasks, world_.tasks_of_place(place));
-  if (tasks.empty()) return invalid("there is no task in " + place);
+Status ClusterScenario::expect_task(Line& line) {
+  ES_TRY(const std::string slot_name, line.word("a task, as web.1 or web@n1"));
+  ES_TRY(const Tasks tasks, world_.tasks_of_slot(slot_name));
+  if (tasks.empty()) return invalid("there is no task in " + slot_name);
   const Task& task = *tasks.front();
   std::vector<std::string> addresses;
   for (const NetworkAddress& one : task.addresses) addresses.push_back(ipv4_text(one.address));
@@ -251,13 +250,13 @@ Status ClusterStory::expect_task(Line& line) {
   return with_listing(check(), world_, tasks);
 }
 
-Status ClusterStory::expect_node(Line& line) {
+Status ClusterScenario::expect_node(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(const Ref<Node> node, world_.node(name));
   ES_CHECK(expect_enum(line, "state", world_.node_state(node->id)));
   ES_CHECK(expect_enum(line, "availability", node->spec.availability));
   ES_CHECK(expect_enum(line, "role", node->spec.role));
-  const Resources taken = (*world_.tables())->use_of(node->id).reserved;
+  const Resources taken = (*world_.tables())->usage_of(node->id).reserved;
   ES_TRY(const auto cpus, line.option("reserved.cpus"));
   if (cpus) {
     ES_TRY(const int64_t expected, parse_decimal(*cpus, 1'000'000'000));
@@ -273,7 +272,7 @@ Status ClusterStory::expect_node(Line& line) {
   return line.finish();
 }
 
-Status ClusterStory::expect_network(Line& line) {
+Status ClusterScenario::expect_network(Line& line) {
   ES_TRY(const std::string name, line.word("a network"));
   ES_TRY(const Ref<Network> network, world_.network(name));
   const auto& addresses = (*world_.tables())->addresses();
@@ -283,17 +282,17 @@ Status ClusterStory::expect_network(Line& line) {
   return line.finish();
 }
 
-Status ClusterStory::expect_history(Line& line) {
-  ES_TRY(const std::string place, line.word("a slot, as web.1 or web@n1"));
+Status ClusterScenario::expect_history(Line& line) {
+  ES_TRY(const std::string slot_name, line.word("a slot, as web.1 or web@n1"));
   ES_TRY(const std::string text, line.word("a number of tasks"));
   ES_TRY(const uint64_t expected, parse_number(text));
   ES_CHECK(line.finish());
-  ES_TRY(const Tasks tasks, world_.tasks_of_place(place));
+  ES_TRY(const Tasks tasks, world_.tasks_of_slot(slot_name));
   return with_listing(compare("history", std::to_string(expected), std::to_string(tasks.size())),
                       world_, tasks);
 }
 
-Status ClusterStory::expect_moved(Line& line) {
+Status ClusterScenario::expect_moved(Line& line) {
   ES_TRY(const std::string name, line.word("a service"));
   ES_TRY(const std::string text, line.word("a number of containers"));
   ES_TRY(const uint64_t expected, parse_number(text));
@@ -302,12 +301,12 @@ Status ClusterStory::expect_moved(Line& line) {
                  std::to_string(world_.started_since_mark(name)));
 }
 
-Status ClusterStory::expect_answers(Line& line) {
-  const ClusterWorld::Answers& answers = world_.answers();
-  ES_CHECK(expect_number(line, "ok", answers.ok));
-  ES_CHECK(expect_number(line, "refused", answers.refused));
-  ES_CHECK(expect_number(line, "open", answers.open));
-  ES_CHECK(expect_number(line, "lost", world_.lost_answers()));
+Status ClusterScenario::expect_answers(Line& line) {
+  const ClusterWorld::Results& results = world_.results();
+  ES_CHECK(expect_number(line, "ok", results.ok));
+  ES_CHECK(expect_number(line, "refused", results.refused));
+  ES_CHECK(expect_number(line, "open", results.open));
+  ES_CHECK(expect_number(line, "lost", world_.lost_services()));
   ES_CHECK(expect_sentence(line, "error", world_.last_refusal()));
   return line.finish();
 }
@@ -326,18 +325,18 @@ std::vector<std::string> service_names(const node::LocalNode* node) {
 
 }  // namespace
 
-Status ClusterStory::expect_board(Line& line) {
+Status ClusterScenario::expect_board(Line& line) {
   ES_TRY(const std::string name, line.word("a board"));
   ES_TRY(const sim::Board* board, world_.board(name));
   const node::LocalNode* node = board->node();
   const auto yes = [](bool is_so) { return is_so ? "yes" : "no"; };
-  const std::string trouble =
-      node == nullptr ? "" : node->kept_out().value_or(node->disk_trouble().value_or(""));
+  const std::string condition =
+      node == nullptr ? "" : node->fence_reason().value_or(node->disk_error().value_or(""));
   ES_CHECK(expect_name(line, "up", yes(node != nullptr)));
   ES_CHECK(expect_name(line, "leads", yes(node != nullptr && node->leads())));
   ES_CHECK(expect_name(line, "manages", yes(node != nullptr && node->tables() != nullptr)));
   ES_CHECK(expect_number(line, "containers", board->runtime().running().size()));
-  ES_CHECK(expect_sentence(line, "trouble", trouble));
+  ES_CHECK(expect_sentence(line, "trouble", condition));
   ES_CHECK(expect_number(line, "signed", board->signer().signed_count()));
   ES_CHECK(expect_number(line, "alive", node == nullptr ? 0 : node->gossip().live_members()));
   ES_CHECK(expect_name(line, "keys", list_text(world_.gossip_keys(*board))));
@@ -345,10 +344,10 @@ Status ClusterStory::expect_board(Line& line) {
   return line.finish();
 }
 
-Status ClusterStory::expect_sound(Line& line) {
+Status ClusterScenario::expect_sound(Line& line) {
   ES_CHECK(line.finish());
-  const std::string unsound = world_.unsoundness();
-  return unsound.empty() ? Status() : invalid("expected a sound cluster, saw: " + unsound);
+  const std::string violation = world_.violation();
+  return violation.empty() ? Status() : invalid("expected all invariants to hold, saw: " + violation);
 }
 
 }  // namespace es::scenario

@@ -1,6 +1,6 @@
 // The faults of a cluster scenario: power, network, disks, and copied cards.
 
-#include "tests/scenario/cluster_story.h"
+#include "tests/scenario/cluster_scenario.h"
 #include "tests/scenario/cluster_values.h"
 
 namespace es::scenario {
@@ -15,7 +15,7 @@ Result<uint64_t> take_kept(Line& line) {
 
 }  // namespace
 
-Status ClusterStory::down(Line& line) {
+Status ClusterScenario::down(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_TRY(const uint64_t kept, take_kept(line));
@@ -24,7 +24,7 @@ Status ClusterStory::down(Line& line) {
   return {};
 }
 
-Status ClusterStory::up(Line& line) {
+Status ClusterScenario::up(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_CHECK(line.finish());
@@ -32,7 +32,7 @@ Status ClusterStory::up(Line& line) {
   return {};
 }
 
-Status ClusterStory::reboot(Line& line) {
+Status ClusterScenario::reboot(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_TRY(const uint64_t kept, take_kept(line));
@@ -44,7 +44,7 @@ Status ClusterStory::reboot(Line& line) {
 
 // Cuts one board from all others, or groups of boards from each other, as in raft scenarios:
 // manager/1,n1|manager/2.
-Status ClusterStory::cut(Line& line) {
+Status ClusterScenario::cut(Line& line) {
   ES_TRY(const std::string word, line.word("a node, or groups as n1,n2|n3"));
   ES_CHECK(line.finish());
   std::vector<std::vector<sim::Board*>> groups;
@@ -57,7 +57,7 @@ Status ClusterStory::cut(Line& line) {
   if (groups.size() == 1 && groups.front().size() == 1)
     world_.cut(*groups.front().front());
   else if (groups.size() == 1)
-    return invalid("'" + word + "' is one group: from whom shall it be cut?");
+    return invalid("'" + word + "' is only one group; a cut needs two");
   for (auto group = groups.begin(); group != groups.end(); ++group) {
     for (auto other = groups.begin(); other != group; ++other) {
       for (const sim::Board* a : *group) {
@@ -69,7 +69,7 @@ Status ClusterStory::cut(Line& line) {
 }
 
 // Limits the bandwidth to and from each other board, until `heal`.
-Status ClusterStory::slow(Line& line) {
+Status ClusterScenario::slow(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_TRY(const auto rate, line.option("rate"));
@@ -81,14 +81,14 @@ Status ClusterStory::slow(Line& line) {
   return {};
 }
 
-Status ClusterStory::heal(Line& line) {
+Status ClusterScenario::heal(Line& line) {
   ES_CHECK(line.finish());
   world_.heal();
   return {};
 }
 
 // Sets the board's time of day. Timers do not depend on it.
-Status ClusterStory::clock(Line& line) {
+Status ClusterScenario::clock(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_TRY(const auto ahead, line.option("ahead"));
@@ -101,7 +101,7 @@ Status ClusterStory::clock(Line& line) {
 }
 
 // Restarts a running board with its new lease. A board that is off uses it when it comes back.
-Status ClusterStory::readdress(Line& line) {
+Status ClusterScenario::readdress(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_TRY(const std::optional<std::string> ip, line.option("ip"));
@@ -114,7 +114,7 @@ Status ClusterStory::readdress(Line& line) {
   return {};
 }
 
-Status ClusterStory::gossip_blocked(Line& line) {
+Status ClusterScenario::gossip_blocked(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_CHECK(line.finish());
@@ -123,7 +123,7 @@ Status ClusterStory::gossip_blocked(Line& line) {
 }
 
 // Kills the daemon and starts it again at once; containers keep running.
-Status ClusterStory::restart(Line& line) {
+Status ClusterScenario::restart(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_CHECK(line.finish());
@@ -133,7 +133,7 @@ Status ClusterStory::restart(Line& line) {
   return {};
 }
 
-Status ClusterStory::disk(Line& line) {
+Status ClusterScenario::disk(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   sim::Disk& disk = board->disk();
@@ -154,13 +154,13 @@ Status ClusterStory::disk(Line& line) {
   ES_TRY(const auto queue, line.option("queue"));
   if (queue) {
     ES_TRY(const uint64_t writes, parse_number(*queue));
-    disk.max_set_queue(writes);
+    disk.set_max_queue(writes);
   }
   return line.finish();
 }
 
 // `save` keeps a copy of the card's content; `restore` and `rot` need a board without power.
-Status ClusterStory::card(Line& line) {
+Status ClusterScenario::card(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_TRY(const std::string word, line.word("save, restore or rot"));
@@ -177,10 +177,10 @@ Status ClusterStory::card(Line& line) {
     return {};
   }
   if (word != "rot") return invalid("'" + word + "' is none of save, restore and rot");
-  return board->disk().rot(0) ? Status() : invalid("'" + name + "' holds no entry that could rot");
+  return board->disk().corrupt_log(0) ? Status() : invalid("'" + name + "' has no entry to corrupt");
 }
 
-Status ClusterStory::copy(Line& line) {
+Status ClusterScenario::copy(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_TRY(const auto as, line.option("as"));
@@ -192,7 +192,7 @@ Status ClusterStory::copy(Line& line) {
 }
 
 // Does what an operator does on this manager: restarts the daemon, which then leads alone.
-Status ClusterStory::force_new_cluster(Line& line) {
+Status ClusterScenario::force_new_cluster(Line& line) {
   ES_TRY(const std::string name, line.word("a manager"));
   ES_TRY(sim::Board * board, world_.board(name));
   ES_CHECK(line.finish());

@@ -1,6 +1,6 @@
 // How boards join the cluster of a scenario, and how they send messages that they should not send.
 
-#include "tests/scenario/cluster_story.h"
+#include "tests/scenario/cluster_scenario.h"
 
 namespace es::scenario {
 
@@ -22,10 +22,10 @@ Result<node::Body> take_claim(Line& line, const sim::Board& from) {
 }
 
 Result<node::Body> take_register(Line& line, const sim::Board& from) {
-  wire::Register words{from.description(), from.address()};
+  wire::Register request{from.description(), from.address()};
   ES_TRY(const auto hostname, line.option("hostname"));
-  if (hostname) words.description.hostname = *hostname;
-  return node::Body(std::move(words));
+  if (hostname) request.description.hostname = *hostname;
+  return node::Body(std::move(request));
 }
 
 Result<node::Body> take_body(Line& line, const sim::Board& from) {
@@ -43,7 +43,7 @@ Result<node::Body> take_body(Line& line, const sim::Board& from) {
 }  // namespace
 
 // The token that was kept with that name, else the present one of the role.
-Result<std::string> ClusterStory::take_token(Line& line, NodeRole role) {
+Result<std::string> ClusterScenario::take_token(Line& line, NodeRole role) {
   ES_TRY(const auto name, line.option("token"));
   if (!name) return world_.join_secret(role);
   const auto known = tokens_.find(*name);
@@ -51,7 +51,7 @@ Result<std::string> ClusterStory::take_token(Line& line, NodeRole role) {
   return known->second;
 }
 
-Status ClusterStory::join_token(Line& line) {
+Status ClusterScenario::join_token(Line& line) {
   ES_TRY(const std::string word, line.word("worker or manager"));
   ES_TRY(const NodeRole role, parse_role(word));
   ES_TRY(const auto name, line.option("as"));
@@ -62,7 +62,7 @@ Status ClusterStory::join_token(Line& line) {
   } else {
     JoinSecrets fresh;
     (role == NodeRole::kManager ? fresh.manager : fresh.worker) = world_.draw_secret();
-    ES_CHECK(carry_out(line, [&]() -> Result<orchestrator::Command> {
+    ES_CHECK(submit_command(line, [&]() -> Result<orchestrator::Command> {
       ES_TRY(const state::Tables* known, world_.tables());
       return orchestrator::Command(orchestrator::UpdateCluster{known->cluster()->meta.version,
                                                                known->cluster()->spec, fresh});
@@ -74,23 +74,23 @@ Status ClusterStory::join_token(Line& line) {
   return {};
 }
 
-Status ClusterStory::join(Line& line) {
+Status ClusterScenario::join(Line& line) {
   ES_TRY(const std::string name, line.word("a board"));
   ES_TRY(const auto role_text, line.option("role"));
   ES_TRY(const NodeRole role, parse_role(role_text.value_or("worker")));
   ES_TRY(const std::string secret, take_token(line, role));
   ES_TRY(const bool refusal, take_refusal(line));
   ES_CHECK(line.finish());
-  return joined(refusal, world_.join(name, secret));
+  return check_join_outcome(refusal, world_.join(name, secret));
 }
 
-// Only a manager's "no" counts as a refusal; other errors fail the line.
-Status ClusterStory::joined(bool refusal, const Status& outcome) {
-  const bool is_answer = outcome.ok() || outcome.error().code == Errc::kUnauthorized;
-  return is_answer ? as_expected(refusal, outcome) : outcome;
+// Only a manager's rejection counts as a refusal; other errors fail the line.
+Status ClusterScenario::check_join_outcome(bool refusal, const Status& outcome) {
+  const bool is_reply = outcome.ok() || outcome.error().code == Errc::kUnauthorized;
+  return is_reply ? check_outcome(refusal, outcome) : outcome;
 }
 
-Status ClusterStory::message(Line& line) {
+Status ClusterScenario::message(Line& line) {
   ES_TRY(const auto to_name, line.option("to"));
   ES_TRY(const auto from_name, line.option("from"));
   if (!to_name || !from_name) return invalid("'message' needs to= and from=");
@@ -105,7 +105,7 @@ Status ClusterStory::message(Line& line) {
   ES_TRY(const state::Tables* known, world_.tables());
   const auto row = known->node(from->id());
   const uint64_t incarnation = row ? row->incarnation : 0;
-  if (auto* words = std::get_if<wire::Register>(&body)) words->incarnation = incarnation;
+  if (auto* request = std::get_if<wire::Register>(&body)) request->incarnation = incarnation;
   for (uint64_t i = 0; i < count; ++i)
     to->handle(node::PeerMessage{certificate, from->address(), {body, incarnation}});
   return {};

@@ -1,6 +1,6 @@
 // Networks of tasks.
 
-#include "tests/scenario/cluster_story.h"
+#include "tests/scenario/cluster_scenario.h"
 
 namespace es::scenario {
 
@@ -17,7 +17,7 @@ Result<std::optional<Subnet>> take_range(Line& line, std::string_view key) {
 
 }  // namespace
 
-Status ClusterStory::network(Line& line) {
+Status ClusterScenario::network(Line& line) {
   NetworkSpec spec;
   ES_TRY(spec.name, line.word("a name"));
   ES_TRY(spec.subnet, take_range(line, "subnet"));
@@ -28,13 +28,13 @@ Status ClusterStory::network(Line& line) {
   spec.internal = internal.value_or("no") == "yes";
   spec.encrypted = encrypted.value_or("no") == "yes";
   spec.ipv6 = ipv6.value_or("no") == "yes";
-  return carry_out(line,
+  return submit_command(line,
                    [&]() -> Result<Command> { return Command(orchestrator::CreateNetwork{spec}); });
 }
 
-Status ClusterStory::remove_network(Line& line) {
+Status ClusterScenario::remove_network(Line& line) {
   ES_TRY(const std::string name, line.word("a network"));
-  return carry_out(line, [&]() -> Result<Command> {
+  return submit_command(line, [&]() -> Result<Command> {
     ES_TRY(const state::Ref<Network> current, world_.network(name));
     return Command(orchestrator::RemoveNetwork{current->id});
   });

@@ -203,7 +203,7 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
   return {};
 }
 
-Status take_fate(Line& line, sim::Behaviour& behaviour) {
+Status take_outcome(Line& line, sim::Behaviour& behaviour) {
   ES_CHECK(take(line, "exits", behaviour.exits_with, as_count));
   ES_TRY(const auto healthy, line.option("healthy"));
   std::vector<std::string> delays = line.options("after");
@@ -216,7 +216,7 @@ Status take_fate(Line& line, sim::Behaviour& behaviour) {
   ES_TRY(const bool is_healthy, parse_switch(*healthy, "yes", "no"));
   ES_CHECK(take(line, "sickens", behaviour.healthy_until, parse_duration));
   if (!is_healthy) behaviour.healthy_until = Duration{};
-  // The first probe that counts gives the verdict.
+  // The first probe that counts decides the health.
   behaviour.health_check = {.test = {"CMD", "check"},
                             .interval = seconds(1),
                             .start_period = std::max(behaviour.healthy_from, milliseconds(1)),

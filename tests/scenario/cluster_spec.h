@@ -17,7 +17,7 @@ Status take_service_options(Line& line, ServiceSpec& spec);
 Status take_mode(Line& line, ServiceMode& mode);
 
 // Takes exits=, healthy=, their after=, and sickens= out of a line of `runtime`.
-Status take_fate(Line& line, sim::Behaviour& behaviour);
+Status take_outcome(Line& line, sim::Behaviour& behaviour);
 
 // Takes cpus=, memory=, arch=, os=, encrypts=, ipv6=, engine.KEY= and generic.KIND= out of the
 // line.

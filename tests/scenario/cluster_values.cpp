@@ -32,7 +32,7 @@ constexpr std::array kSizeUnits = {
 };
 
 Error unreadable(std::string_view text, const char* what) {
-  return invalid("'" + std::string(text) + "' is no " + what);
+  return invalid("'" + std::string(text) + "' is not a " + what);
 }
 
 // Parses digits[.digits] and multiplies it by `scale`, rounded down.

@@ -12,8 +12,10 @@ namespace es::scenario {
 namespace {
 
 constexpr Duration kObserveInterval = milliseconds(50);
-constexpr Duration kPatience = minutes(2);
-constexpr int kMaxAttempts = 20;
+// Virtual time for a cluster to form, a node to join or a leader to be elected. Far above what each
+// of them takes, so that only a stuck cluster reaches it.
+constexpr Duration kWaitTimeout = minutes(2);
+constexpr int kMaxAttempts = 20;  // of one command
 
 sim::ClusterOptions options() {
   sim::ClusterOptions made;
@@ -41,7 +43,7 @@ Status ClusterWorld::start_managers() {
     description.platform = {"arm64", "linux", ""};
     cluster_.add("manager/" + std::to_string(i), description, NodeRole::kManager);
   }
-  const bool formed = cluster_.run_until(kPatience, [&] {
+  const bool formed = cluster_.run_until(kWaitTimeout, [&] {
     sim::Board* leader = cluster_.leader();
     return leader && leader->node()->replica()->raft().config().voters.size() == manager_count_;
   });
@@ -76,7 +78,7 @@ Status ClusterWorld::add_node(const std::string& name, const NodeDescription& de
       const auto found = node(name);
       return found.ok() && node_state((*found)->id) == NodeState::kDown;
     };
-    if (!cluster_.run_until(kPatience, seen))
+    if (!cluster_.run_until(kWaitTimeout, seen))
       return Error{Errc::kTimeout, "node '" + name + "' is not seen as down"};
   }
   if (spec.labels.empty()) return {};
@@ -92,13 +94,13 @@ Status ClusterWorld::add_node(const std::string& name, const NodeDescription& de
 
 Status ClusterWorld::await_joined(sim::Board& board, const std::function<bool()>& joined) {
   const bool ended =
-      cluster_.run_until(kPatience, [&] { return joined() || !board.join_refusal().empty(); });
+      cluster_.run_until(kWaitTimeout, [&] { return joined() || !board.join_refusal().empty(); });
   if (!board.join_refusal().empty()) {
     board.give_up_joining();
     last_refusal_ = board.join_refusal();
     return Error{Errc::kUnauthorized, last_refusal_};
   }
-  if (!ended) return Error{Errc::kTimeout, "node '" + board.name() + "' does not get in"};
+  if (!ended) return Error{Errc::kTimeout, "node '" + board.name() + "' does not join"};
   first_certificates_[&board] = *board.signer().identity();
   return {};
 }
@@ -154,14 +156,14 @@ Result<state::Ref<Service>> ClusterWorld::service(const std::string& name) {
   ES_TRY(const state::Tables* known, tables());
   state::Ref<Service> found = known->service_by_name(name);
   if (!found) return invalid("there is no service '" + name + "'");
-  services_once_[name] = found;
+  last_seen_services_[name] = found;
   return found;
 }
 
-Result<state::Ref<Service>> ClusterWorld::service_once(const std::string& name) {
+Result<state::Ref<Service>> ClusterWorld::service_or_removed(const std::string& name) {
   const auto present = service(name);
-  const auto before = services_once_.find(name);
-  return present.ok() || before == services_once_.end() ? present : before->second;
+  const auto before = last_seen_services_.find(name);
+  return present.ok() || before == last_seen_services_.end() ? present : before->second;
 }
 
 NodeState ClusterWorld::node_state(NodeId id) {
@@ -180,41 +182,41 @@ Status ClusterWorld::command(const std::function<Result<orchestrator::Command>()
   ES_CHECK(start_managers());
   for (int attempt = 1;; ++attempt) {
     ES_TRY(orchestrator::Command made, make());
-    const auto answer = cluster_.command(std::move(made));
+    const auto result = cluster_.command(std::move(made));
     observe();
-    if (answer.ok()) return {};
+    if (result.ok()) return {};
     // Try again, as the CLI does, if the object changed or the leader was lost.
-    const Errc code = answer.error().code;
+    const Errc code = result.error().code;
     const bool again =
         code == Errc::kOutOfSequence || code == Errc::kUnavailable || code == Errc::kTimeout;
-    last_refusal_ = answer.error().message;
-    if (!again || attempt == kMaxAttempts) return answer.error();
+    last_refusal_ = result.error().message;
+    if (!again || attempt == kMaxAttempts) return result.error();
     run(milliseconds(200));
   }
 }
 
 void ClusterWorld::ask(sim::Board& board, orchestrator::Command command) {
   const bool makes = std::holds_alternative<orchestrator::CreateService>(command);
-  ++answers_.open;
+  ++results_.open;
   board.command(std::move(command),
-                [this, makes](const Result<orchestrator::CommandAnswer>& answer) {
-                  --answers_.open;
-                  if (answer.ok()) {
-                    ++answers_.ok;
-                    const auto id = makes ? ServiceId::parse(answer->id) : std::nullopt;
-                    if (id) answers_.made.push_back(*id);
+                [this, makes](const Result<orchestrator::CommandResult>& result) {
+                  --results_.open;
+                  if (result.ok()) {
+                    ++results_.ok;
+                    const auto id = makes ? ServiceId::parse(result->id) : std::nullopt;
+                    if (id) results_.created.push_back(*id);
                   } else {
-                    ++answers_.refused;
-                    last_refusal_ = answer.error().message;
+                    ++results_.refused;
+                    last_refusal_ = result.error().message;
                   }
                 });
 }
 
-uint64_t ClusterWorld::lost_answers() {
+uint64_t ClusterWorld::lost_services() {
   const auto known = tables();
-  if (!known.ok()) return answers_.made.size();
+  if (!known.ok()) return results_.created.size();
   const auto is_lost = [&](ServiceId id) { return !(*known)->service(id); };
-  return static_cast<uint64_t>(std::count_if(answers_.made.begin(), answers_.made.end(), is_lost));
+  return static_cast<uint64_t>(std::count_if(results_.created.begin(), results_.created.end(), is_lost));
 }
 
 void ClusterWorld::power_off(sim::Board& board, uint64_t kept) {
@@ -224,8 +226,8 @@ void ClusterWorld::power_off(sim::Board& board, uint64_t kept) {
 }
 
 void ClusterWorld::run(Duration time) {
-  if (const Status started = start_managers(); !started.ok() && unsound_.empty())
-    unsound_ = started.error().message;
+  if (const Status started = start_managers(); !started.ok() && violation_.empty())
+    violation_ = started.error().message;
   while (time.ns > 0) {
     const Duration step = std::min(time, kObserveInterval);
     cluster_.run(step);
@@ -244,7 +246,7 @@ void ClusterWorld::observe() {
 // With stop-first updates a slot has one running task at a time. Tasks on unreachable nodes do not
 // count, because the leader cannot know whether they run.
 void ClusterWorld::check_slots(const state::Tables& known) {
-  if (!unsound_.empty()) return;
+  if (!violation_.empty()) return;
   for (const auto& [id, one] : known.rows<Service>()) {
     const auto is_start_first = [](const std::optional<UpdateConfig>& config) {
       return config && config->order == UpdateOrder::kStartFirst;
@@ -259,14 +261,14 @@ void ClusterWorld::check_slots(const state::Tables& known) {
                    node_state(task->node_id) == NodeState::kReady;
           });
       if (owners > 1)
-        unsound_ =
+        violation_ =
             "slot " + std::to_string(slot.key.number) + " of " + one->spec.name + " runs twice";
     }
   }
 }
 
-std::string ClusterWorld::unsoundness() {
-  return unsound_.empty() ? cluster_.violation() : unsound_;
+std::string ClusterWorld::violation() {
+  return violation_.empty() ? cluster_.violation() : violation_;
 }
 
 void ClusterWorld::power_on(sim::Board& board) { cluster_.start(board); }
@@ -286,16 +288,16 @@ void ClusterWorld::slow(const sim::Board& board, uint64_t bytes_per_second) {
 
 Status ClusterWorld::take_leader_down() {
   ES_CHECK(start_managers());
-  cluster_.run_until(kPatience, [&] { return cluster_.leader() != nullptr; });
+  cluster_.run_until(kWaitTimeout, [&] { return cluster_.leader() != nullptr; });
   sim::Board* leader = cluster_.leader();
   if (!leader) return invalid("nobody leads");
-  fallen_leaders_.push_back(leader);
+  stopped_leaders_.push_back(leader);
   power_off(*leader);
   return {};
 }
 
 void ClusterWorld::bring_managers_up() {
-  for (sim::Board* fallen : std::exchange(fallen_leaders_, {})) cluster_.start(*fallen);
+  for (sim::Board* stopped : std::exchange(stopped_leaders_, {})) cluster_.start(*stopped);
 }
 
 Status ClusterWorld::kill_container(TaskId task, int64_t code) {
@@ -305,17 +307,17 @@ Status ClusterWorld::kill_container(TaskId task, int64_t code) {
   return invalid("task " + task.to_string() + " has no running container");
 }
 
-Result<std::vector<state::Ref<Task>>> ClusterWorld::tasks_of_place(const std::string& place) {
-  const size_t at = place.find_last_of(".@");
+Result<std::vector<state::Ref<Task>>> ClusterWorld::tasks_of_slot(const std::string& slot_name) {
+  const size_t at = slot_name.find_last_of(".@");
   if (at == std::string::npos)
-    return invalid("'" + place + "' is neither SERVICE.SLOT nor SERVICE@NODE");
-  ES_TRY(const state::Ref<Service> owner, service_once(place.substr(0, at)));
+    return invalid("'" + slot_name + "' is neither SERVICE.SLOT nor SERVICE@NODE");
+  ES_TRY(const state::Ref<Service> owner, service_or_removed(slot_name.substr(0, at)));
   std::vector<state::Ref<Task>> found = (*tables())->tasks_of_service(owner->id);
-  if (place[at] == '@') {
-    ES_TRY(const state::Ref<Node> where, node(place.substr(at + 1)));
+  if (slot_name[at] == '@') {
+    ES_TRY(const state::Ref<Node> where, node(slot_name.substr(at + 1)));
     std::erase_if(found, [&](const state::Ref<Task>& task) { return task->node_id != where->id; });
   } else {
-    ES_TRY(const uint64_t slot, parse_number(place.substr(at + 1)));
+    ES_TRY(const uint64_t slot, parse_number(slot_name.substr(at + 1)));
     std::erase_if(found, [&](const state::Ref<Task>& task) { return task->slot != slot; });
   }
   std::sort(found.begin(), found.end(), [](const state::Ref<Task>& a, const state::Ref<Task>& b) {

@@ -39,8 +39,8 @@ class ClusterWorld {
   Result<state::Ref<Network>> network(const std::string& name);
   // Replaces the names of the service's networks with their IDs.
   Status find_networks(ServiceSpec& spec);
-  // Like service(), but also finds a removed service.
-  Result<state::Ref<Service>> service_once(const std::string& name);
+  // Finds a service by name, even one that was removed since it was last looked up.
+  Result<state::Ref<Service>> service_or_removed(const std::string& name);
   // As the leader sees it; unknown if there is no leader.
   NodeState node_state(NodeId id);
   std::string node_name(NodeId id);
@@ -53,15 +53,15 @@ class ClusterWorld {
   // Sends the command to this board's daemon and does not wait.
   void ask(sim::Board& board, orchestrator::Command command);
   // The results of all commands sent with ask().
-  struct Answers {
+  struct Results {
     uint64_t ok = 0;
     uint64_t refused = 0;
     uint64_t open = 0;
-    std::vector<ServiceId> made;  // services that a manager reported as created
+    std::vector<ServiceId> created;  // services that a manager reported as created
   };
-  const Answers& answers() const { return answers_; }
+  const Results& results() const { return results_; }
   // How many services the cluster reported as created but does not have.
-  uint64_t lost_answers();
+  uint64_t lost_services();
   // The error message of the last refused command, with ask() or without.
   const std::string& last_refusal() const { return last_refusal_; }
 
@@ -94,7 +94,7 @@ class ClusterWorld {
   // up. Errors: kInvalid if there are none.
   Result<const state::Tables*> tables();
   // "web.1" names a slot, "web@n1" a node. The newest task comes first. Errors: kInvalid.
-  Result<std::vector<state::Ref<Task>>> tasks_of_place(const std::string& place);
+  Result<std::vector<state::Ref<Task>>> tasks_of_slot(const std::string& slot_name);
 
   // The keys of this board's gossip, as numbers in the order in which the scenario first saw them.
   // The board encrypts with the first one.
@@ -104,7 +104,7 @@ class ClusterWorld {
   uint64_t started_since_mark(const std::string& service);
 
   // The first violation of an invariant; empty: none.
-  std::string unsoundness();
+  std::string violation();
 
  private:
   Status start_managers();
@@ -113,20 +113,21 @@ class ClusterWorld {
   void observe();
   void check_slots(const state::Tables& tables);
 
-  Answers answers_;
+  Results results_;
   std::string last_refusal_;
-  sim::Cluster cluster_;  // destroyed before the answers, because it reports pending commands then
+  // Destroyed before results_, because its destructor completes pending commands
+  sim::Cluster cluster_;
   uint64_t manager_count_ = 1;
   bool managers_started_ = false;
-  std::vector<sim::Board*> fallen_leaders_;
+  std::vector<sim::Board*> stopped_leaders_;
   std::optional<state::Tables> last_tables_;  // from when a board was last powered off
   // By name, as last seen
-  std::map<std::string, state::Ref<Service>> services_once_;
+  std::map<std::string, state::Ref<Service>> last_seen_services_;
   std::map<const sim::Board*, PeerIdentity> first_certificates_;
   std::vector<std::string> known_keys_;
   std::map<TaskId, std::string> service_of_;  // of every task ever seen
   size_t mark_ = 0;                           // how many containers had started at mark()
-  std::string unsound_;
+  std::string violation_;
 };
 
 }  // namespace es::scenario

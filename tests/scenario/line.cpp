@@ -126,7 +126,7 @@ Result<uint64_t> parse_number(std::string_view text) {
   uint64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size()) {
-    return invalid("'" + std::string(text) + "' is no number");
+    return invalid("'" + std::string(text) + "' is not a number");
   }
   return value;
 }

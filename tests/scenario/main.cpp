@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "tests/planted.h"
-#include "tests/scenario/cluster_story.h"
+#include "tests/scenario/cluster_scenario.h"
 #include "tests/scenario/runner.h"
 
 namespace {

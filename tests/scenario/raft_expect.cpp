@@ -4,13 +4,13 @@
 #include <sstream>
 
 #include "tests/scenario/raft_message.h"
-#include "tests/scenario/raft_story.h"
+#include "tests/scenario/raft_scenario.h"
 
 namespace es::scenario {
 namespace {
 
 std::string text(uint64_t number) { return std::to_string(number); }
-std::string peer_text(PeerId peer) { return peer == raft::kNobody ? "none" : text(peer); }
+std::string peer_text(PeerId peer) { return peer == raft::kNoPeer ? "none" : text(peer); }
 std::string position_text(Index index, Term term) { return text(index) + ":" + text(term); }
 
 std::string role_text(const raft::Raft& node) {
@@ -50,12 +50,12 @@ Status check_role_name(const std::string& name) {
   for (const char* known : {"leader", "follower", "candidate", "precandidate", "learner"}) {
     if (name == known) return {};
   }
-  return invalid("'" + name + "' is no role");
+  return invalid("'" + name + "' is not a role");
 }
 
 }  // namespace
 
-Status RaftStory::expect(Line& line) {
+Status RaftScenario::expect(Line& line) {
   ES_TRY(const std::string word, line.word("a node"));
   ES_TRY(const PeerId id, parse_number(word));
   ES_TRY(const RaftWorld::Node* const found, world_.running(id));
@@ -95,7 +95,7 @@ Status RaftStory::expect(Line& line) {
   return first;
 }
 
-Status RaftStory::expect_config(Line& line) {
+Status RaftScenario::expect_config(Line& line) {
   ES_TRY(const std::string word, line.word("a node"));
   ES_TRY(const PeerId id, parse_number(word));
   ES_TRY(const RaftWorld::Node* const found, world_.running(id));
@@ -124,7 +124,7 @@ Status RaftStory::expect_config(Line& line) {
   return first;
 }
 
-Status RaftStory::expect_read(Line& line) {
+Status RaftScenario::expect_read(Line& line) {
   ES_TRY(const std::string name, line.word("the name of a read"));
   ES_TRY(const RaftWorld::Read read, world_.read(name));
   ES_TRY(const auto index, line.option("index"));
@@ -152,13 +152,13 @@ Status RaftStory::expect_read(Line& line) {
   return {};
 }
 
-Status RaftStory::expect_leader(Line& line) {
+Status RaftScenario::expect_leader(Line& line) {
   ES_TRY(const std::string expected, line.word("one, none or a node"));
   ES_TRY(const auto among_text, line.option("among"));
   ES_TRY(const std::vector<uint64_t> among, parse_numbers(among_text.value_or("")));
   ES_CHECK(line.finish());
-  std::vector<PeerId>
-      leaders;  // in the highest term that has any: an older leader may not know it yet
+  // In the highest term that has any: an older leader may not know of it yet
+  std::vector<PeerId> leaders;
   Term highest = 0;
   for (const auto& [id, node] : world_.nodes()) {
     const bool counts = among.empty() || std::find(among.begin(), among.end(), id) != among.end();
@@ -174,7 +174,7 @@ Status RaftStory::expect_leader(Line& line) {
   return {};
 }
 
-Status RaftStory::expect_reply(Line& line) {
+Status RaftScenario::expect_reply(Line& line) {
   ES_TRY(const RaftWorld::Filter envelope, take_filter(line));
   ES_TRY(const RaftWorld::Filter fields, take_field_filter(line, world_));
   ES_TRY(const auto count_text, line.option("count"));
@@ -194,7 +194,7 @@ Status RaftStory::expect_reply(Line& line) {
   return {};
 }
 
-Status RaftStory::expect_safe(Line& line) {
+Status RaftScenario::expect_safe(Line& line) {
   ES_CHECK(line.finish());
   const std::string& violation = world_.safety().violation();
   if (!violation.empty()) return invalid("expected the five properties to hold, saw " + violation);

@@ -92,9 +92,9 @@ uint64_t context_of(const std::string& value, RaftWorld& world) {
 }
 
 // Parses the options of a `message` line.
-class Given {
+class MessageOptions {
  public:
-  Given(Line& line, RaftWorld& world) : line_(line), world_(world) {}
+  MessageOptions(Line& line, RaftWorld& world) : line_(line), world_(world) {}
 
   Result<uint64_t> number(std::string_view key) {
     ES_TRY(const auto value, line_.option(key));
@@ -143,92 +143,92 @@ class Given {
 
 // index= or last= gives the acknowledged index. In a rejection, prev= gives the refused index and
 // last= the hint.
-Status fill(Given& given, raft::AppendReply& body) {
-  ES_TRY(body.reject, given.flag("reject"));
-  ES_TRY(const Position prev, given.position("prev"));
-  ES_TRY(const Position last, given.position("last"));
-  ES_TRY(const uint64_t index, given.number("index"));
-  ES_TRY(const Position hint, given.position("hint"));
+Status fill(MessageOptions& options, raft::AppendReply& body) {
+  ES_TRY(body.reject, options.flag("reject"));
+  ES_TRY(const Position prev, options.position("prev"));
+  ES_TRY(const Position last, options.position("last"));
+  ES_TRY(const uint64_t index, options.number("index"));
+  ES_TRY(const Position hint, options.position("hint"));
   body.index = std::max(index, body.reject ? prev.index : std::max(last.index, prev.index));
   if (!body.reject) return {};
   body.hint_index = hint.index != 0 ? hint.index : last.index;
   body.hint_term = hint.index != 0 ? hint.term : last.term;
   return {};
 }
-Status fill(Given& given, raft::Append& body) {
-  ES_TRY(const Position prev, given.position("prev"));
-  ES_TRY(const std::vector<uint64_t> terms, given.numbers("entries"));
-  ES_TRY(body.commit, given.number("commit"));
+Status fill(MessageOptions& options, raft::Append& body) {
+  ES_TRY(const Position prev, options.position("prev"));
+  ES_TRY(const std::vector<uint64_t> terms, options.numbers("entries"));
+  ES_TRY(body.commit, options.number("commit"));
   body.prev_index = prev.index;
   body.prev_term = prev.term;
   body.entries = entries_of_terms(prev.index + 1, terms);
   return {};
 }
-Status fill(Given& given, raft::Vote& body) {
-  ES_TRY(const Position last, given.position("last"));
-  ES_TRY(body.transfer, given.transfer());
+Status fill(MessageOptions& options, raft::Vote& body) {
+  ES_TRY(const Position last, options.position("last"));
+  ES_TRY(body.transfer, options.transfer());
   body.last_index = last.index;
   body.last_term = last.term;
   return {};
 }
-Status fill(Given& given, raft::PreVote& body) {
-  ES_TRY(const Position last, given.position("last"));
+Status fill(MessageOptions& options, raft::PreVote& body) {
+  ES_TRY(const Position last, options.position("last"));
   body.last_index = last.index;
   body.last_term = last.term;
   return {};
 }
-Status fill(Given& given, raft::VoteReply& body) {
-  ES_TRY(body.reject, given.flag("reject"));
+Status fill(MessageOptions& options, raft::VoteReply& body) {
+  ES_TRY(body.reject, options.flag("reject"));
   return {};
 }
-Status fill(Given& given, raft::PreVoteReply& body) {
-  ES_TRY(body.reject, given.flag("reject"));
+Status fill(MessageOptions& options, raft::PreVoteReply& body) {
+  ES_TRY(body.reject, options.flag("reject"));
   return {};
 }
-Status fill(Given& given, raft::Heartbeat& body) {
-  ES_TRY(body.commit, given.number("commit"));
-  ES_TRY(body.context, given.context());
-  ES_TRY(const Position acknowledged, given.position("acknowledged"));
+Status fill(MessageOptions& options, raft::Heartbeat& body) {
+  ES_TRY(body.commit, options.number("commit"));
+  ES_TRY(body.context, options.context());
+  ES_TRY(const Position acknowledged, options.position("acknowledged"));
   body.acknowledged_index = acknowledged.index;
   body.acknowledged_term = acknowledged.term;
   return {};
 }
-Status fill(Given& given, raft::HeartbeatReply& body) {
-  ES_TRY(const Position last, given.position("last"));
-  ES_TRY(body.context, given.context());
+Status fill(MessageOptions& options, raft::HeartbeatReply& body) {
+  ES_TRY(const Position last, options.position("last"));
+  ES_TRY(body.context, options.context());
   body.last_index = last.index;
-  ES_TRY(body.snapshot_index, given.number("index"));
-  ES_TRY(body.snapshot_offset_bytes, given.number("offset"));
+  ES_TRY(body.snapshot_index, options.number("index"));
+  ES_TRY(body.snapshot_offset_bytes, options.number("offset"));
   return {};
 }
 // The chunk is a whole snapshot, unless the line has offset= or done=no.
-Status fill(Given& given, raft::SnapshotChunk& body) {
-  ES_TRY(const Position snapshot, given.position("snapshot"));
-  ES_TRY(const Position last, given.position("last"));
-  ES_TRY(const Position prev, given.position("prev"));
-  ES_TRY(body.offset_bytes, given.number("offset"));
-  ES_TRY(const bool unfinished, given.flag("unfinished"));
-  ES_TRY(body.meta.config, given.config());
+Status fill(MessageOptions& options, raft::SnapshotChunk& body) {
+  ES_TRY(const Position snapshot, options.position("snapshot"));
+  ES_TRY(const Position last, options.position("last"));
+  ES_TRY(const Position prev, options.position("prev"));
+  ES_TRY(body.offset_bytes, options.number("offset"));
+  ES_TRY(const bool unfinished, options.flag("unfinished"));
+  ES_TRY(body.meta.config, options.config());
   body.meta.index = std::max({snapshot.index, last.index, prev.index});
   body.meta.term = std::max({snapshot.term, last.term, prev.term});
   body.data = "state up to " + field_text(body.meta.index);
   body.done = !unfinished;
   return {};
 }
-Status fill(Given& given, raft::SnapshotReply& body) {
-  ES_TRY(body.index, given.number("index"));
-  ES_TRY(body.next_offset_bytes, given.number("offset"));
+Status fill(MessageOptions& options, raft::SnapshotReply& body) {
+  ES_TRY(body.index, options.number("index"));
+  ES_TRY(body.next_offset_bytes, options.number("offset"));
   return {};
 }
-Status fill(Given&, raft::TimeoutNow&) { return {}; }
-Status fill(Given& given, raft::ReadIndex& body) {
-  ES_TRY(body.context, given.context());
+Status fill(MessageOptions&, raft::TimeoutNow&) { return {}; }
+Status fill(MessageOptions& options, raft::ReadIndex& body) {
+  ES_TRY(body.context, options.context());
   return {};
 }
-Status fill(Given& given, raft::ReadIndexReply& body) {
-  ES_TRY(body.context, given.context());
-  ES_TRY(body.index, given.number("index"));
-  ES_TRY(body.reject, given.flag("reject"));
+Status fill(MessageOptions& options, raft::ReadIndexReply& body) {
+  ES_TRY(body.context, options.context());
+  ES_TRY(body.index, options.number("index"));
+  ES_TRY(body.reject, options.flag("reject"));
   return {};
 }
 
@@ -239,7 +239,7 @@ raft::Body empty_body(size_t type, std::index_sequence<I...>) {
   return body;
 }
 
-// Adds the same facts as last= and prev=, for fields that hold a bare index in the message.
+// Adds last= and prev= as other names for fields that hold a bare index in the message.
 void add_positions(const raft::Message& message, FieldTexts& fields) {
   if (const auto* reply = std::get_if<raft::AppendReply>(&message.body)) {
     fields.emplace_back(reply->reject ? "prev" : "last", field_text(reply->index));
@@ -338,16 +338,16 @@ Result<RaftWorld::Filter> take_field_filter(Line& line, RaftWorld& world) {
 }
 
 Result<raft::Message> take_message(Line& line, RaftWorld& world) {
-  Given given(line, world);
+  MessageOptions options(line, world);
   raft::Message message;
   ES_TRY(const auto type_name, line.option("type"));
   if (!type_name) return invalid("'message' needs type=");
   ES_TRY(const size_t type, type_of(*type_name));
-  ES_TRY(message.to, given.needed_number("to"));
-  ES_TRY(message.from, given.needed_number("from"));
-  ES_TRY(message.term, given.needed_number("term"));
+  ES_TRY(message.to, options.needed_number("to"));
+  ES_TRY(message.from, options.needed_number("from"));
+  ES_TRY(message.term, options.needed_number("term"));
   message.body = empty_body(type, std::make_index_sequence<std::variant_size_v<raft::Body>>());
-  ES_CHECK(std::visit([&](auto& body) { return fill(given, body); }, message.body));
+  ES_CHECK(std::visit([&](auto& body) { return fill(options, body); }, message.body));
   // All messages may have these options, because all of etcd's messages have the fields. This type
   // ignores those that it does not use.
   for (const char* key : {"prev", "entries", "commit", "last", "context"}) line.options(key);

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "tests/scenario/raft_message.h"
-#include "tests/scenario/raft_story.h"
-#include "tests/scenario/raft_words.h"
+#include "tests/scenario/raft_scenario.h"
+#include "tests/scenario/raft_arguments.h"
 
 namespace es::scenario {
 namespace {
@@ -24,16 +24,16 @@ Result<raft::Options> take_options(Line& line) {
   bool lease_reads = false;
   ES_CHECK(take_switch(line, "lease_reads", lease_reads));
   if (lease_reads) return not_yet_supported("lease_reads=on");
-  ES_CHECK(take_bound(line, "election_ticks", options.election_ticks));
-  ES_CHECK(take_bound(line, "heartbeat_ticks", options.heartbeat_ticks));
-  ES_CHECK(take_bound(line, "max_inflight", options.max_inflight));
+  ES_CHECK(take_number(line, "election_ticks", options.election_ticks));
+  ES_CHECK(take_number(line, "heartbeat_ticks", options.heartbeat_ticks));
+  ES_CHECK(take_number(line, "max_inflight", options.max_inflight));
   // Bounds that the table in docs/scenarios.md does not list.
-  ES_CHECK(take_bound(line, "max_inflight_bytes", options.max_inflight_bytes));
-  ES_CHECK(take_bound(line, "max_append_bytes", options.max_append_bytes));
-  ES_CHECK(take_bound(line, "max_log_entries", options.max_log_entries));
-  ES_CHECK(take_bound(line, "max_pending_reads", options.max_pending_reads));
-  ES_CHECK(take_bound(line, "snapshot_chunk_bytes", options.snapshot_chunk_bytes));
-  ES_CHECK(take_bound(line, "max_snapshot_bytes", options.max_snapshot_bytes));
+  ES_CHECK(take_number(line, "max_inflight_bytes", options.max_inflight_bytes));
+  ES_CHECK(take_number(line, "max_append_bytes", options.max_append_bytes));
+  ES_CHECK(take_number(line, "max_log_entries", options.max_log_entries));
+  ES_CHECK(take_number(line, "max_pending_reads", options.max_pending_reads));
+  ES_CHECK(take_number(line, "snapshot_chunk_bytes", options.snapshot_chunk_bytes));
+  ES_CHECK(take_number(line, "max_snapshot_bytes", options.max_snapshot_bytes));
   ES_CHECK(raft::validate(options));
   return options;
 }
@@ -53,7 +53,7 @@ Result<raft::Configuration> checked(raft::Configuration config) {
 
 }  // namespace
 
-Status RaftStory::nodes(Line& line) {
+Status RaftScenario::nodes(Line& line) {
   if (!world_.nodes().empty()) return invalid("'nodes' was given already");
   if (!line.options("witness").empty()) return not_yet_supported("witnesses");
   ES_TRY(const raft::Options options, take_options(line));
@@ -76,7 +76,7 @@ Status RaftStory::nodes(Line& line) {
   return {};
 }
 
-Status RaftStory::state(Line& line) {
+Status RaftScenario::state(Line& line) {
   ES_TRY(const PeerId id, take_node(line));
   ES_TRY(const auto terms_text, line.option("terms"));
   ES_TRY(const auto snapshot_text, line.option("snapshot"));
@@ -97,11 +97,11 @@ Status RaftStory::state(Line& line) {
   }
   restored.entries = entries_of_terms(snapshot.index + 1, terms);
   restored.hard_state.term = terms.empty() ? snapshot.term : terms.back();
-  ES_CHECK(take_bound(line, "term", restored.hard_state.term));
+  ES_CHECK(take_number(line, "term", restored.hard_state.term));
   if (vote_text && *vote_text != "none") {
     ES_TRY(restored.hard_state.vote, parse_number(*vote_text));
   }
-  ES_CHECK(take_bound(line, "commit", restored.commit));
+  ES_CHECK(take_number(line, "commit", restored.commit));
   if (restored.commit > snapshot.index + terms.size()) return invalid("commit= is beyond the log");
   if (restored.commit > snapshot.index) {
     restored.commit_term = terms[restored.commit - snapshot.index - 1];

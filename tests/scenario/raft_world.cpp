@@ -43,15 +43,15 @@ Result<RaftWorld::Node*> RaftWorld::running(PeerId id) {
   return found;
 }
 
-Result<RaftWorld::Node*> RaftWorld::moving(PeerId id) {
+Result<RaftWorld::Node*> RaftWorld::mutable_node(PeerId id) {
   ES_TRY(Node* const found, running(id));
-  found->moved = true;
+  found->has_acted = true;
   return found;
 }
 
 Status RaftWorld::replace_state(PeerId id, raft::Restored restored) {
   ES_TRY(Node* const found, node(id));
-  if (found->moved)
+  if (found->has_acted)
     return invalid("'state' comes before anything else that " + named(id) + " does");
   raft::Options options = options_;
   options.id = id;
@@ -70,21 +70,21 @@ void RaftWorld::boot(PeerId id, Node& node, raft::Restored restored) {
   node.raft->set_election_timeout(node.timeout_ticks);
   node.disk_held = false;
   node.disk_fails = false;
-  settle(id);
+  process_output(id);
 }
 
-void RaftWorld::settle(PeerId id) {
+void RaftWorld::process_output(PeerId id) {
   Node& node = nodes_.at(id);
   if (!node.raft) return;
   safety_.observe(*node.raft);
   while (node.raft->has_output()) {
-    carry_out(id, node, node.raft->take_output());
+    apply_output(id, node, node.raft->take_output());
     if (!node.disk_held) complete_writes(node, std::numeric_limits<uint64_t>::max());
     safety_.observe(*node.raft);
   }
 }
 
-void RaftWorld::carry_out(PeerId id, Node& node, raft::Output output) {
+void RaftWorld::apply_output(PeerId id, Node& node, raft::Output output) {
   if (output.persist) node.disk.submit(*std::move(output.persist));
   for (raft::Message& message : output.messages) {
     if (cuts_.count({message.from, message.to}) == 0) pending_.push_back(std::move(message));
@@ -107,7 +107,7 @@ void RaftWorld::complete_writes(Node& node, uint64_t max_count) {
 
 Status RaftWorld::crash(PeerId id, bool keep_waiting) {
   if (is_down(id)) return {};
-  ES_TRY(Node* const found, moving(id));
+  ES_TRY(Node* const found, mutable_node(id));
   found->raft.reset();
   if (found->disk.has_lied())
     found->disk.crash_as_liar();
@@ -119,42 +119,42 @@ Status RaftWorld::crash(PeerId id, bool keep_waiting) {
 Status RaftWorld::restart(PeerId id) {
   ES_TRY(Node* const found, node(id));
   if (found->raft) ES_CHECK(crash(id));
-  found->moved = true;
+  found->has_acted = true;
   boot(id, *found, found->disk.read());
   return {};
 }
 
 Status RaftWorld::hold_disk(PeerId id) {
-  ES_TRY(Node* const found, moving(id));
+  ES_TRY(Node* const found, mutable_node(id));
   found->disk_held = true;
   return {};
 }
 
 // Without a count, the disk works normally again.
 Status RaftWorld::release_disk(PeerId id, std::optional<uint64_t> count) {
-  ES_TRY(Node* const found, moving(id));
+  ES_TRY(Node* const found, mutable_node(id));
   if (!count) found->disk_held = false;
   complete_writes(*found, count.value_or(std::numeric_limits<uint64_t>::max()));
-  settle(id);
+  process_output(id);
   return {};
 }
 
 Status RaftWorld::fail_disk(PeerId id) {
-  ES_TRY(Node* const found, moving(id));
+  ES_TRY(Node* const found, mutable_node(id));
   found->disk_fails = true;
   found->disk_held = false;
   complete_writes(*found, std::numeric_limits<uint64_t>::max());
-  settle(id);
+  process_output(id);
   return {};
 }
 
 // Drops messages to a node that is down. deliver() keeps messages to nodes that do not exist yet.
-void RaftWorld::hand_over(const raft::Message& message) {
+void RaftWorld::deliver_one(const raft::Message& message) {
   const auto to = nodes_.find(message.to);
   if (to == nodes_.end() || !to->second.raft) return;
-  to->second.moved = true;
+  to->second.has_acted = true;
   to->second.raft->step(message);
-  settle(message.to);
+  process_output(message.to);
 }
 
 void RaftWorld::deliver(const Filter& matches, uint64_t max_count) {
@@ -165,7 +165,7 @@ void RaftWorld::deliver(const Filter& matches, uint64_t max_count) {
     chosen.push_back(message);
     return true;
   });
-  for (const raft::Message& message : chosen) hand_over(message);
+  for (const raft::Message& message : chosen) deliver_one(message);
 }
 
 void RaftWorld::drop(const Filter& matches) { std::erase_if(pending_, matches); }
@@ -173,7 +173,7 @@ void RaftWorld::drop(const Filter& matches) { std::erase_if(pending_, matches); 
 void RaftWorld::duplicate(const Filter& matches) {
   std::vector<raft::Message> chosen;
   std::copy_if(pending_.begin(), pending_.end(), std::back_inserter(chosen), matches);
-  for (const raft::Message& message : chosen) hand_over(message);
+  for (const raft::Message& message : chosen) deliver_one(message);
 }
 
 void RaftWorld::cut(PeerId from, PeerId to) {
@@ -190,7 +190,7 @@ Status RaftWorld::stabilize(const std::set<PeerId>& among) {
     if (next == pending_.end()) return {};
     const raft::Message message = std::move(*next);
     pending_.erase(next);
-    hand_over(message);
+    deliver_one(message);
   }
   return invalid("the nodes still send after " + std::to_string(kMaxDeliveries) + " deliveries");
 }
@@ -205,14 +205,14 @@ const raft::Entry* RaftWorld::find_entry(Index index, Term term) const {
 }
 
 Status RaftWorld::inject(raft::Message message) {
-  ES_TRY(Node* const to, moving(message.to));
+  ES_TRY(Node* const to, mutable_node(message.to));
   if (auto* append = std::get_if<raft::Append>(&message.body)) {
     for (raft::Entry& entry : append->entries) {
       if (const raft::Entry* known = find_entry(entry.index, entry.term)) entry = *known;
     }
   }
   to->raft->step(message);
-  settle(message.to);
+  process_output(message.to);
   return {};
 }
 
@@ -232,9 +232,9 @@ Status RaftWorld::start_read(PeerId id, const std::string& name) {
     reads_[context].state = ReadState::kRefused;
     return {};
   }
-  ES_TRY(Node* const reader, moving(id));
+  ES_TRY(Node* const reader, mutable_node(id));
   if (!reader->raft->read(context).ok()) reads_[context].state = ReadState::kRefused;
-  settle(id);
+  process_output(id);
   return {};
 }
 

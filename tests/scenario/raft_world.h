@@ -29,7 +29,7 @@ class RaftWorld {
     sim::RaftDisk disk;
     bool disk_held = false;
     bool disk_fails = false;
-    bool moved = false;  // it did something, so its first state cannot change any more
+    bool has_acted = false;  // its initial state cannot be replaced any more
     int timeout_ticks = 0;
   };
   enum class ReadState { kPending, kConfirmed, kRefused };
@@ -45,17 +45,17 @@ class RaftWorld {
   Result<Node*> running(PeerId id);
   // The node exists, but does not run.
   bool is_down(PeerId id) { return node(id).ok() && !running(id).ok(); }
-  // Like running(), before a change to the node; call settle() afterwards.
-  Result<Node*> moving(PeerId id);
+  // Returns a running node that the caller is about to change; call process_output() afterwards.
+  Result<Node*> mutable_node(PeerId id);
   const std::map<PeerId, Node>& nodes() const { return nodes_; }
-  // Gives a node another initial state. Errors: also kInvalid if it has moved.
+  // Gives a node another initial state. Errors: also kInvalid if it has already acted.
   Status replace_state(PeerId id, raft::Restored restored);
   // Adds a machine that is switched on for the first time, with an empty disk. Does nothing if the
   // node exists.
   void ensure_blank_node(PeerId id);
 
-  // Carries out the node's output after a change, and records it.
-  void settle(PeerId id);
+  // Applies the node's output after a change, and checks the safety properties.
+  void process_output(PeerId id);
 
   Status crash(PeerId id, bool keep_waiting = false);
   Status restart(PeerId id);
@@ -86,9 +86,9 @@ class RaftWorld {
 
  private:
   void boot(PeerId id, Node& node, raft::Restored restored);
-  void carry_out(PeerId id, Node& node, raft::Output output);
+  void apply_output(PeerId id, Node& node, raft::Output output);
   void complete_writes(Node& node, uint64_t max_count);
-  void hand_over(const raft::Message& message);
+  void deliver_one(const raft::Message& message);
   const raft::Entry* find_entry(Index index, Term term) const;
 
   raft::Options options_;

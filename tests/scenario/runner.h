@@ -1,6 +1,6 @@
 #pragma once
 // Runs a scenario file, and returns "ok" or the line that failed. Each grammar of docs/scenarios.md
-// is a Story.
+// is a LineHandler.
 
 #include <functional>
 #include <string>
@@ -13,16 +13,16 @@ namespace es::scenario {
 
 // Runs one line. Errors: what was expected and what was seen, or why the line is invalid. An error
 // ends the scenario.
-using Story = std::function<Status(Line&)>;
+using LineHandler = std::function<Status(Line&)>;
 
 struct Verdict {
   bool passed = false;
   std::string text;  // "ok FILE" or "FAIL FILE:LINE: …"
 };
 
-Verdict run_file(const std::string& path, const Story& story);
-// For tests of the runner: `name` is the file name in messages.
-Verdict run_text(const std::string& name, std::string_view text, const Story& story);
+Verdict run_file(const std::string& path, const LineHandler& handler);
+// Runs a scenario from `text`; `name` is the file name in messages.
+Verdict run_text(const std::string& name, std::string_view text, const LineHandler& handler);
 
 // Runs a file of the raft grammar (docs/scenarios.md) in a new world.
 Verdict run_raft_file(const std::string& path);

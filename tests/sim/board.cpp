@@ -10,8 +10,10 @@ namespace es::sim {
 
 namespace {
 
-constexpr Duration kJoinRetry = seconds(2);
-constexpr Duration kCommandPatience = seconds(20);
+constexpr Duration kJoinRetryInterval = seconds(2);
+// Must exceed the daemon's own timeout for a request (15 s), so that it only fires if the daemon
+// died.
+constexpr Duration kCommandTimeout = seconds(20);
 
 }  // namespace
 
@@ -60,15 +62,15 @@ void Board::join(size_t manager, const std::string& secret, NodeAvailability ava
     disk_.wipe();
     signer_.erase();
   }
-  if (!asks_again_) ask_to_join();
+  if (!has_join_timer_) send_join_request();
 }
 
-void Board::ask_to_join() {
+void Board::send_join_request() {
   if (!joining_ || driver_) return;
-  asks_again_ = true;
-  world_.schedule.after(kJoinRetry, [this] {
-    asks_again_ = false;
-    ask_to_join();
+  has_join_timer_ = true;
+  world_.schedule.after(kJoinRetryInterval, [this] {
+    has_join_timer_ = false;
+    send_join_request();
   });
   if (!powered_) return;
   wire::JoinRequest request;
@@ -85,13 +87,13 @@ void Board::ask_to_join() {
                         .send(index_, manager.index_, ports::Channel::kControl, size_bytes,
                               [this, &manager, bytes = std::move(bytes)] {
                                 if (manager.driver_)
-                                  manager.driver_->on_stranger(index_, address_, bytes);
+                                  manager.driver_->on_unauthenticated_message(index_, address_, bytes);
                               })
                         .ok());  // the next attempt repeats it
 }
 
-void Board::joined(std::string_view answer) {
-  const auto envelope = wire::decode<driver::Envelope>(answer);
+void Board::on_join_reply(std::string_view bytes) {
+  const auto envelope = wire::decode<driver::Envelope>(bytes);
   ES_ASSERT(envelope.ok());
   const auto* reply =
       std::get_if<wire::JoinReply>(&std::get<node::Message>(envelope->content).body);
@@ -114,7 +116,7 @@ void Board::start() {
   const auto membership = node::LocalNode::membership_on(loaded);
   ES_ASSERT(membership.ok());
   if (!*membership) return;  // the board never joined a cluster
-  ++life_;
+  ++generation_;
   changed_at_ = world_.schedule.now();
   id_ = (*membership)->node;
   std::vector<size_t>& same = world_.boards_by_node[id_];
@@ -152,13 +154,13 @@ void Board::force_new_cluster() {
 void Board::copy_card(const Board& other) {
   ES_ASSERT(!is_up() && other.signer_.identity().has_value());
   disk_.insert(other.disk_.content());
-  signer_.set_identity(*other.signer_.identity(), other.signer_.span());
+  signer_.set_identity(*other.signer_.identity(), other.signer_.validity());
 }
 
 void Board::kill_daemon() {
-  ++life_;
+  ++generation_;
   if (driver_) changed_at_ = world_.schedule.now();
-  news_.clear();
+  events_.clear();
   touch();
   dialled_.clear();
   world_.network.daemon_died(index_);
@@ -178,20 +180,20 @@ void Board::power_off() {
   runtime_.power_off();
 }
 
-void Board::command(orchestrator::Command command, Answer answer) {
-  if (!driver_) return answer(unavailable("no daemon"));
-  const auto waiting = std::make_shared<Answer>(std::move(answer));
-  const auto give = [waiting, exists = exists_](Result<orchestrator::CommandAnswer> outcome) {
+void Board::command(orchestrator::Command command, CommandCallback done) {
+  if (!driver_) return done(unavailable("no daemon"));
+  const auto waiting = std::make_shared<CommandCallback>(std::move(done));
+  const auto complete = [waiting, exists = exists_](Result<orchestrator::CommandResult> outcome) {
     if (*exists && *waiting) std::exchange(*waiting, nullptr)(std::move(outcome));
   };
-  world_.schedule.after(kCommandPatience, [give] { give(Error{Errc::kTimeout, "no answer"}); });
-  driver_->submit(std::move(command), give);
+  world_.schedule.after(kCommandTimeout, [complete] { complete(Error{Errc::kTimeout, "no response"}); });
+  driver_->submit(std::move(command), complete);
 }
 
-void Board::read(std::function<void(Status)> answer) {
-  if (!driver_) return answer(unavailable("no daemon"));
-  driver_->barrier([exists = exists_, answer = std::move(answer)](Status status) {
-    if (*exists) answer(std::move(status));
+void Board::read(std::function<void(Status)> done) {
+  if (!driver_) return done(unavailable("no daemon"));
+  driver_->barrier([exists = exists_, done = std::move(done)](Status status) {
+    if (*exists) done(std::move(status));
   });
 }
 
@@ -199,21 +201,21 @@ void Board::handle(node::EventBody body) {
   if (driver_) driver_->handle(std::move(body));
 }
 
-void Board::working_on(const node::Event& event) {
+void Board::before_event(const node::Event& event) {
   ++world_.steps;
   world_.trace.add(static_cast<uint64_t>(event.now.ns));
   world_.trace.add(index_);
   world_.trace.add(event.body.index());
   touch();
-  world_.note(name_, [&] { return "<- " + describe(event.body); });
+  world_.add_to_trace(name_, [&] { return "<- " + describe(event.body); });
 }
 
-void Board::carrying_out(const node::Effect& effect) {
-  world_.note(name_, [&] { return "   -> " + describe(effect); });
+void Board::before_effect(const node::Effect& effect) {
+  world_.add_to_trace(name_, [&] { return "   -> " + describe(effect); });
 }
 
 void Board::log(std::string line) {
-  world_.note(name_, [&] { return "says: " + line; });
+  world_.add_to_trace(name_, [&] { return "log: " + line; });
 }
 
 void Board::touch() {
@@ -233,19 +235,19 @@ void Board::wake_at(Instant at) {
 }
 
 std::function<void()> Board::while_alive(std::function<void()> action) {
-  return [this, life = life_, action = std::move(action)] {
-    if (life == life_ && driver_) action();
+  return [this, generation = generation_, action = std::move(action)] {
+    if (generation == generation_ && driver_) action();
   };
 }
 
-void Board::peer_broke(size_t peer, ports::Channel channel) {
+void Board::on_connection_lost(size_t peer, ports::Channel channel) {
   const NodeId who = peers_(peer).id_;
   if (driver_ && !who.empty() && connected_with(who, channel).empty())
     driver_->on_peer_lost(who, channel);
 }
 
-// Managers on the LAN answer and prove their identity with their certificates.
-void Board::seek_managers() {
+// Managers on the LAN respond and prove their identity with their certificates.
+void Board::discover_managers() {
   for (const auto& [ip, index] : world_.board_by_ip) {
     if (index == index_) continue;
     world_.schedule.after(milliseconds(2), while_alive([this, at = index] {
@@ -275,8 +277,8 @@ std::vector<size_t> Board::connected_with(NodeId node, ports::Channel channel) c
   return boards;
 }
 
-// Chooses like platform/linux/transport: of several connections with one identity the newest; without a
-// connection, the board at the address where the node was dialled last.
+// Chooses like platform/linux/transport: of several connections with one identity the newest;
+// without a connection, the board at the address where the node was dialled last.
 std::optional<size_t> Board::recipient(NodeId to, ports::Channel channel) const {
   const auto known = world_.boards_by_node.find(to);
   if (known == world_.boards_by_node.end()) return std::nullopt;
@@ -303,7 +305,7 @@ Status Board::send(NodeId to, const SocketAddress& address, ports::Channel chann
     if (known == dialled_.end()) return unavailable("there is no address of the node");
     const auto there = world_.board_by_ip.find(known->second.ip);
     if (there == world_.board_by_ip.end() || there->second != *peer) {
-      return world_.network.dial_nobody(index_, *peer, channel);
+      return world_.network.dial_unreachable(index_, *peer, channel);
     }
   }
   return send_to(*peer, to, channel, std::move(bytes));
@@ -317,7 +319,7 @@ Status Board::send_to(size_t board, NodeId to, ports::Channel channel, std::stri
                               bytes = std::move(bytes)] { peer.deliver(from, to, bytes); });
 }
 
-void Board::send_everywhere(NodeId to, const SocketAddress& address, std::string bytes) {
+void Board::send_on_all_connections(NodeId to, const SocketAddress& address, std::string bytes) {
   const std::vector<size_t> connected = connected_with(to, ports::Channel::kControl);
   if (connected.empty())
     return static_cast<void>(send(to, address, ports::Channel::kControl, std::move(bytes)).ok());
@@ -353,15 +355,15 @@ void Board::wipe() {
 }
 
 void Board::reply(uint64_t connection, std::string bytes) {
-  Board& stranger = peers_(connection);
+  Board& joiner = peers_(connection);
   const size_t size_bytes = bytes.size();
   static_cast<void>(world_.network
-                        .send(index_, stranger.index_, ports::Channel::kControl, size_bytes,
-                              [&stranger, bytes = std::move(bytes)] { stranger.joined(bytes); })
+                        .send(index_, joiner.index_, ports::Channel::kControl, size_bytes,
+                              [&joiner, bytes = std::move(bytes)] { joiner.on_join_reply(bytes); })
                         .ok());  // the board repeats its request
 }
 
-bool Board::opens(const std::string& key) const {
+bool Board::can_decrypt(const std::string& key) const {
   return std::find(gossip_keys_.begin(), gossip_keys_.end(), key) != gossip_keys_.end();
 }
 
@@ -372,7 +374,7 @@ void Board::send_datagram(const SocketAddress& to, std::string_view bytes) {
   const SocketAddress from{address_.ip, to.port};
   world_.network.send_datagram(
       index_, peer.index_, [&peer, from, key = gossip_keys_.front(), bytes = std::string(bytes)] {
-        if (peer.driver_ && peer.opens(key)) peer.driver_->on_datagram(from, bytes);
+        if (peer.driver_ && peer.can_decrypt(key)) peer.driver_->on_datagram(from, bytes);
       });
 }
 
@@ -382,7 +384,7 @@ void Board::send_sync(const SocketAddress& to, std::string_view bytes) {
   Board& peer = peers_(found->second);
   world_.network.send_datagram(index_, peer.index_,
                                [&peer, key = gossip_keys_.front(), bytes = std::string(bytes)] {
-                                 if (peer.driver_ && peer.opens(key)) peer.driver_->on_sync(bytes);
+                                 if (peer.driver_ && peer.can_decrypt(key)) peer.driver_->on_sync(bytes);
                                });
 }
 

@@ -37,16 +37,16 @@ struct World {
   WallTime wall_zero{1'700'000'000'000'000'000};
 
   World(uint64_t seed, NetworkOptions options) : network(schedule, seed, options) {}
-  template <class Words>
-  void note(std::string_view who, Words words) {
-    if (readable) readable->add(schedule.now(), who, words());
+  template <class MakeText>
+  void add_to_trace(std::string_view who, MakeText make_text) {
+    if (readable) readable->add(schedule.now(), who, make_text());
   }
   WallTime wall() const { return wall_zero + (schedule.now() - Instant{0}); }
 };
 
 class Board : private ports::Transport, private ports::Clock, private driver::Host {
  public:
-  using Answer = std::function<void(Result<orchestrator::CommandAnswer>)>;
+  using CommandCallback = std::function<void(Result<orchestrator::CommandResult>)>;
   using Peers = std::function<Board&(size_t)>;
 
   Board(World& world, size_t index, std::string name, NodeDescription description,
@@ -55,7 +55,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
 
   // Creates a new cluster with this board as its first manager.
   void init(const Cluster& cluster, NodeAvailability availability);
-  // Asks `manager` to let this board in, and repeats the request until it does. A second call
+  // Asks `manager` to admit this board, and repeats the request until it does. A second call
   // replaces the manager and the secret.
   void join(size_t manager, const std::string& secret, NodeAvailability availability);
   // Why a manager refused this board since the last join(); empty: none did.
@@ -75,8 +75,12 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
     return !membership_lost_ && node::LocalNode::membership_on(disk_.content()).value().has_value();
   }
 
-  void command(orchestrator::Command command, Answer answer);
-  void read(std::function<void(Status)> answer);
+  // Submits the command to this board's daemon. Besides the command's own errors, `done` gets
+  // kUnavailable if no daemon runs, and kTimeout after 20 s.
+  void command(orchestrator::Command command, CommandCallback done);
+  // A read barrier: calls `done` when this board's tables are current. Errors: kUnavailable if no
+  // daemon runs, and those of the barrier.
+  void read(std::function<void(Status)> done);
 
   const std::string& name() const { return name_; }
   size_t index() const { return index_; }
@@ -91,8 +95,9 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   const std::string& violation() const { return violation_; }
 
   void handle(node::EventBody body);
-  void looked_at() { touched_ = false; }
-  void peer_broke(size_t peer, ports::Channel channel);
+  // The invariants were checked for all events so far.
+  void mark_checked() { touched_ = false; }
+  void on_connection_lost(size_t peer, ports::Channel channel);
 
   // --- faults
   // Gives the board a new address, as a new DHCP lease does: its connections end, and the old
@@ -110,43 +115,43 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   const Disk& disk() const { return disk_; }
   const NodeDescription& description() const { return description_; }
   // Increases with each start and each death of the daemon.
-  uint64_t life() const { return life_; }
+  uint64_t generation() const { return generation_; }
   // When the daemon last started or stopped, or the board last moved.
   Instant changed_at() const { return changed_at_; }
   // Changes in this manager's tables since the last call.
-  std::vector<state::Event> take_news() { return std::exchange(news_, {}); }
+  std::vector<state::Event> take_events() { return std::exchange(events_, {}); }
   bool has_power() const { return powered_; }
 
  private:
   // ports::Transport
   Status send(NodeId to, const SocketAddress& address, ports::Channel channel,
               std::string bytes) override;
-  void send_everywhere(NodeId to, const SocketAddress& address, std::string bytes) override;
+  void send_on_all_connections(NodeId to, const SocketAddress& address, std::string bytes) override;
   void reply(uint64_t connection, std::string bytes) override;
   void disconnect(NodeId node) override;
   void close() override { world_.network.daemon_died(index_); }  // others see the daemon die
   void send_datagram(const SocketAddress& to, std::string_view bytes) override;
   void send_sync(const SocketAddress& to, std::string_view bytes) override;
   void use_gossip_keys(const std::vector<std::string>& keys) override { gossip_keys_ = keys; }
-  void answer_seekers(Managers) override {}
-  void seek_managers() override;
+  void serve_discovery(Managers) override {}
+  void discover_managers() override;
   // ports::Clock
   Instant now() const override { return world_.schedule.now(); }
   WallTime wall() const override { return world_.wall() + wall_error_; }
   void wake_at(Instant at) override;
   // driver::Host
   void log(std::string line) override;
-  void changed(const state::Event& change) override { news_.push_back(change); }
-  void received_aside(NodeId, driver::Envelope) override {}
+  void changed(const state::Event& change) override { events_.push_back(change); }
+  void received_out_of_band(NodeId, driver::Envelope) override {}
   void bulk_lost(NodeId) override {}
   void ended(std::string reason) override;
-  void working_on(const node::Event& event) override;
-  void carrying_out(const node::Effect& effect) override;
+  void before_event(const node::Event& event) override;
+  void before_effect(const node::Effect& effect) override;
 
   void touch();
-  bool opens(const std::string& key) const;
-  void ask_to_join();
-  void joined(std::string_view answer);
+  bool can_decrypt(const std::string& key) const;
+  void send_join_request();
+  void on_join_reply(std::string_view bytes);
   // boards_of: the other boards with this identity. connected_with: those with an open connection.
   std::vector<size_t> boards_of(NodeId node) const;
   std::vector<size_t> connected_with(NodeId node, ports::Channel channel) const;
@@ -168,8 +173,8 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   ScriptedRuntime runtime_;
   ScriptedImages images_;
   NodeId id_;
-  std::vector<std::string> gossip_keys_;  // the initial keys; all of them open messages
-  uint64_t life_ = 0;                     // starts and deaths of the daemon
+  std::vector<std::string> gossip_keys_;  // the initial keys; each of them decrypts
+  uint64_t generation_ = 0;                     // starts and deaths of the daemon
   Instant wake_at_ = kNever;
   bool powered_ = true;
   bool membership_lost_ = false;
@@ -177,7 +182,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   Duration wall_error_;
   uint32_t feature_level_ = kFeatureLevel;
   Instant changed_at_;
-  std::vector<state::Event> news_;
+  std::vector<state::Event> events_;
   std::map<NodeId, SocketAddress> dialled_;  // the last known address of each node
   struct Joining {
     size_t manager = 0;
@@ -185,10 +190,10 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
     NodeAvailability availability = NodeAvailability::kActive;
   };
   std::optional<Joining> joining_;
-  bool asks_again_ = false;  // a timer runs
+  bool has_join_timer_ = false;  // for the next join request
   std::string join_refusal_;
   std::string violation_;
-  // False once the board is destroyed: pending answers are dropped then.
+  // False once the board is destroyed: pending results are dropped then.
   std::shared_ptr<bool> exists_ = std::make_shared<bool>(true);
   std::shared_ptr<driver::Driver> driver_;
 };

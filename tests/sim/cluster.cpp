@@ -7,8 +7,8 @@ namespace es::sim {
 
 namespace {
 
-constexpr Duration kCheckInterval = milliseconds(5);
-constexpr Duration kLivenessInterval = milliseconds(500);
+constexpr Duration kCheckInterval = milliseconds(5);  // the resolution of run_until()
+constexpr Duration kLivenessInterval = milliseconds(500);  // far below kMaxLivenessLag
 
 std::string random_bytes(Prng& prng, size_t count) {
   std::string bytes;
@@ -27,7 +27,7 @@ Cluster::Cluster(const ClusterOptions& options)
   world_->max_store_queue = options.max_store_queue;
   secrets_ = {random_bytes(prng_, 16), random_bytes(prng_, 16)};
   world_->network.on_break([this](size_t at, size_t peer, ports::Channel channel) {
-    boards_[at]->peer_broke(peer, channel);
+    boards_[at]->on_connection_lost(peer, channel);
   });
 }
 
@@ -78,9 +78,9 @@ Board* Cluster::find(const std::string& name) {
 }
 
 // Checks the boards that did something, before anything else happens.
-void Cluster::look() {
+void Cluster::check_invariants() {
   for (const size_t index : std::exchange(world_->touched, {})) {
-    boards_[index]->looked_at();
+    boards_[index]->mark_checked();
     invariants_.check(*boards_[index]);
   }
 }
@@ -88,10 +88,10 @@ void Cluster::look() {
 void Cluster::run(Duration time) {
   Schedule& schedule = world_->schedule;
   const Instant end = schedule.now() + time;
-  look();
+  check_invariants();
   while (schedule.has_before(end)) {
     schedule.step();
-    if (!world_->touched.empty()) look();
+    if (!world_->touched.empty()) check_invariants();
     if (schedule.now() < next_liveness_check_) continue;
     next_liveness_check_ = schedule.now() + kLivenessInterval;
     invariants_.check_liveness(boards_, *world_);
@@ -128,16 +128,16 @@ const state::Tables* Cluster::tables() {
   return nullptr;
 }
 
-Result<orchestrator::CommandAnswer> Cluster::command(orchestrator::Command command) {
-  auto outcome = std::make_shared<std::optional<Result<orchestrator::CommandAnswer>>>();
+Result<orchestrator::CommandResult> Cluster::command(orchestrator::Command command) {
+  auto outcome = std::make_shared<std::optional<Result<orchestrator::CommandResult>>>();
   run_until(seconds(10), [&] { return leader() != nullptr; });
   Board* board = leader();
   if (board == nullptr) return unavailable("nobody leads");
-  board->command(std::move(command), [outcome](Result<orchestrator::CommandAnswer> answer) {
-    *outcome = std::move(answer);
+  board->command(std::move(command), [outcome](Result<orchestrator::CommandResult> result) {
+    *outcome = std::move(result);
   });
   run_until(seconds(30), [&] { return outcome->has_value(); });
-  if (!*outcome) return Error{Errc::kTimeout, "no answer"};
+  if (!*outcome) return Error{Errc::kTimeout, "no response"};
   return std::move(**outcome);
 }
 

@@ -28,7 +28,7 @@ class Cluster {
   explicit Cluster(const ClusterOptions& options);
 
   // The first board creates the cluster. Each later one joins with this secret, or with the first
-  // secret of its role if none is given. Returns at once: call run() until the board is in.
+  // secret of its role if none is given. Returns at once: call run() until the board has joined.
   Board& add(const std::string& name, NodeDescription description, NodeRole role,
              NodeAvailability availability = NodeAvailability::kActive, std::string ip = {},
              std::string secret = {});
@@ -44,15 +44,16 @@ class Cluster {
   bool run_until(Duration time, const std::function<bool()>& condition);
   World& world() { return *world_; }
 
-  // Null if there is no leader. If two boards believe that they lead, the one with the higher term.
+  // Null if there is no leader. If two boards act as leader, the one with the higher term.
   Board* leader();
   // The leader's tables, else those of any manager that is up, else null.
   const state::Tables* tables();
-  // Sends the command to the leader and waits for the answer.
-  Result<orchestrator::CommandAnswer> command(orchestrator::Command command);
+  // Sends the command to the leader and waits for the result. Errors: those of the command;
+  // kUnavailable without a leader for 10 s; kTimeout.
+  Result<orchestrator::CommandResult> command(orchestrator::Command command);
 
-  // Boards that are no longer members (removed, or with an empty card) ask the leader to let them
-  // in again, in their first role.
+  // Boards that are no longer members (removed, or with an empty card) ask the leader to admit them
+  // again, in their first role.
   void readmit();
   // Whether one of the boards has this node id now.
   bool has(NodeId id) const;
@@ -71,7 +72,7 @@ class Cluster {
 
  private:
   Board& make(const std::string& name, NodeDescription description, NodeRole role, std::string ip);
-  void look();
+  void check_invariants();
 
   ClusterOptions options_;
   Prng prng_;

@@ -20,7 +20,7 @@ bool runs(Cluster& cluster, const Task& task) {
   return board != nullptr && board->id() == task.node_id && board->runtime().runs(task.id);
 }
 
-std::string kind_of(const state::Tables& tables, wire::FactId id) {
+std::string kind_of(const state::Tables& tables, wire::NetworkStateId id) {
   if (tables.node(NodeId{id.bits})) return "node";
   if (tables.service(ServiceId{id.bits})) return "service";
   if (tables.task(TaskId{id.bits})) return "task";
@@ -28,7 +28,7 @@ std::string kind_of(const state::Tables& tables, wire::FactId id) {
 }
 
 // Whether the board knows exactly the tasks that its own ones can reach, and where they are.
-std::string wrong_facts_of(const Board& board, const state::Tables& tables) {
+std::string network_divergence(const Board& board, const state::Tables& tables) {
   std::set<NetworkId> networks;
   for (const auto& task : tables.tasks_of_node(board.id())) {
     if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
@@ -42,12 +42,12 @@ std::string wrong_facts_of(const Board& board, const state::Tables& tables) {
     if (!service->endpoint.ports.empty()) published.insert(id);
   }
   if (!published.empty()) networks.insert(tables.network_by_name(kIngressName)->id);
-  std::set<wire::FactId> expected;
+  std::set<wire::NetworkStateId> expected;
   for (const NetworkId network : networks) {
-    if (tables.rows<es::Network>().contains(network)) expected.insert(wire::FactId{network.bits});
+    if (tables.rows<es::Network>().contains(network)) expected.insert(wire::NetworkStateId{network.bits});
   }
   if (!networks.empty()) {
-    for (const auto& [id, node] : tables.rows<es::Node>()) expected.insert(wire::FactId{id.bits});
+    for (const auto& [id, node] : tables.rows<es::Node>()) expected.insert(wire::NetworkStateId{id.bits});
   }
   for (const auto& [id, task] : tables.rows<Task>()) {
     if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
@@ -55,18 +55,18 @@ std::string wrong_facts_of(const Board& board, const state::Tables& tables) {
       return one.prefix_bits < 32 && networks.contains(one.network);
     });
     const bool is_published = published.contains(task->service_id) && !task->addresses.empty();
-    if (shares || is_published) expected.insert(wire::FactId{id.bits});
+    if (shares || is_published) expected.insert(wire::NetworkStateId{id.bits});
   }
   for (const auto& [id, service] : tables.rows<Service>()) {
-    if (published.contains(id)) expected.insert(wire::FactId{id.bits});
+    if (published.contains(id)) expected.insert(wire::NetworkStateId{id.bits});
     for (const NetworkId network : networks) {
-      if (is_in(*service->spec.task, network.to_string())) expected.insert(wire::FactId{id.bits});
+      if (is_attached_to(*service->spec.task, network.to_string())) expected.insert(wire::NetworkStateId{id.bits});
     }
   }
-  std::set<wire::FactId> known;
-  for (const auto& [id, fact] : board.runtime().network_facts()) {
+  std::set<wire::NetworkStateId> known;
+  for (const auto& [id, item] : board.runtime().network_state()) {
     known.insert(id);
-    const auto* endpoint = std::get_if<wire::Endpoint>(&fact);
+    const auto* endpoint = std::get_if<wire::Endpoint>(&item);
     const auto task = endpoint != nullptr ? tables.task(endpoint->id) : nullptr;
     if (task && endpoint->is_running != is_serving(task->status))
       return "board " + board.name() + " does not know the state of task " + task->id.to_string();
@@ -74,16 +74,16 @@ std::string wrong_facts_of(const Board& board, const state::Tables& tables) {
   if (known == expected) return {};
   std::string difference;
   for (const auto* one : {&known, &expected}) {
-    for (const wire::FactId id : *one) {
+    for (const wire::NetworkStateId id : *one) {
       const auto& other = one == &known ? expected : known;
       if (!other.contains(id))
         difference += (one == &known ? " +" : " -") + kind_of(tables, id) + " " + id.to_string();
     }
   }
-  return "board " + board.name() + " has wrong facts about networks:" + difference;
+  return "board " + board.name() + " has wrong network state:" + difference;
 }
 
-bool has_just_its_secrets(const Board& board, const state::Tables& tables) {
+bool has_exactly_needed_secrets(const Board& board, const state::Tables& tables) {
   std::set<FileId> needed;
   for (const auto& task : tables.tasks_of_node(board.id())) {
     if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
@@ -104,7 +104,7 @@ std::string leak_in(const state::Tables& tables) {
     if (!is_terminal(task->status.state)) std::ranges::for_each(task->addresses, count);
   }
   for (const auto& [id, service] : tables.rows<Service>()) {
-    std::ranges::for_each(service->endpoint.virtual_addresses, count);
+    std::ranges::for_each(service->endpoint.vips, count);
     for (const PublishedPort& port : service->endpoint.ports) {
       if (port.mode == PublishMode::kIngress) ports[key_of(port)] = id;
     }
@@ -116,10 +116,10 @@ std::string leak_in(const state::Tables& tables) {
   return {};
 }
 
-std::string unrest_of(const Board& board, const Board& leader) {
-  if (!board.is_up()) return "board " + board.name() + " never got in";
-  // The board tries its disk again after a pause, and serves no requests until then.
-  if (board.disk().has_trouble() || board.node()->disk_trouble())
+std::string divergence_of(const Board& board, const Board& leader) {
+  if (!board.is_up()) return "board " + board.name() + " never joined";
+  // The board tries its disk again after a backoff, and serves no requests until then.
+  if (board.disk().is_faulty() || board.node()->disk_error())
     return "the disk of board " + board.name() + " does not work yet";
   if (leader.node()->liveness(board.id()) != NodeState::kReady)
     return "board " + board.name() + " is not ready";
@@ -132,16 +132,16 @@ std::string unrest_of(const Board& board, const Board& leader) {
                                  node->manager ? node->manager->raft_id : 0)) {
     return "board " + board.name() + " is not in raft yet";
   }
-  if (!has_just_its_secrets(board, *leader.node()->tables()))
+  if (!has_exactly_needed_secrets(board, *leader.node()->tables()))
     return "board " + board.name() + " has other secrets than its tasks need";
-  return wrong_facts_of(board, *leader.node()->tables());
+  return network_divergence(board, *leader.node()->tables());
 }
 
 // Whether the slot used up its restart attempts and stays down.
 bool has_given_up(const orchestrator::Slot& slot) {
   const Task& newest = *slot.tasks.back();
-  const uint64_t most = newest.spec->restart.max_attempts;
-  return most > 0 && newest.attempt >= most && is_terminal(newest.status.state);
+  const uint64_t max_attempts = newest.spec->restart.max_attempts;
+  return max_attempts > 0 && newest.attempt >= max_attempts && is_terminal(newest.status.state);
 }
 
 bool is_served(Cluster& cluster, const Service& service, const orchestrator::Slot& slot) {
@@ -177,7 +177,7 @@ std::string text_of(Cluster& cluster, const Task& task) {
          ", agent " + std::string(to_string(local->second.status.state)) + ")";
 }
 
-std::string unrest_of(Cluster& cluster, const state::Tables& tables, const Service& service) {
+std::string divergence_of(Cluster& cluster, const state::Tables& tables, const Service& service) {
   size_t served = 0;
   size_t given_up = 0;
   const auto tasks = tables.tasks_of_service(service.id);
@@ -200,7 +200,7 @@ std::string unrest_of(Cluster& cluster, const state::Tables& tables, const Servi
   return text;
 }
 
-std::string unrest_of_containers(Cluster& cluster, const state::Tables& tables) {
+std::string container_divergence(Cluster& cluster, const state::Tables& tables) {
   std::set<TaskId> running;
   for (size_t i = 0; i < cluster.size(); ++i) {
     for (const TaskId id : cluster.board(i).runtime().running()) {
@@ -228,15 +228,15 @@ std::string not_converged(Cluster& cluster) {
   if (leader == nullptr) return "nobody leads";
   const state::Tables& tables = *leader->node()->tables();
   for (size_t i = 0; i < cluster.size(); ++i) {
-    if (std::string missing = unrest_of(cluster.board(i), *leader); !missing.empty())
+    if (std::string missing = divergence_of(cluster.board(i), *leader); !missing.empty())
       return missing;
   }
   for (const auto& [id, service] : tables.rows<Service>()) {
-    if (std::string missing = unrest_of(cluster, tables, *service); !missing.empty())
+    if (std::string missing = divergence_of(cluster, tables, *service); !missing.empty())
       return missing;
   }
   if (std::string leak = leak_in(tables); !leak.empty()) return leak;
-  return unrest_of_containers(cluster, tables);
+  return container_divergence(cluster, tables);
 }
 
 }  // namespace es::sim

@@ -9,7 +9,7 @@
 
 namespace es::sim {
 
-// What is missing; empty: nothing.
+// Describes the first difference from that state; empty if the cluster has converged.
 std::string not_converged(Cluster& cluster);
 
 }  // namespace es::sim

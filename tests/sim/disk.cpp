@@ -6,7 +6,7 @@ namespace es::sim {
 
 namespace {
 
-// The same as in the product's store (platform/linux/store/directory_disk.cpp).
+// The error of the product's store (platform/linux/store/directory_disk.cpp).
 const Error kFull{Errc::kIo, "the data disk is full"};
 
 }  // namespace
@@ -22,15 +22,15 @@ void Disk::reopen(std::function<void(Result<ports::Loaded>)> done) {
 void Disk::queue(Write write) {
   busy_until_ = std::max(busy_until_, schedule_.now()) + sync_time_;
   waiting_.push_back(std::move(write));
-  schedule_.at(busy_until_, [this, life = life_] {
-    if (life == life_) complete();
+  schedule_.at(busy_until_, [this, generation = generation_] {
+    if (generation == generation_) complete();
   });
 }
 
 void Disk::complete() {
   if (schedule_.now() < stalled_until_) {
-    schedule_.at(stalled_until_, [this, life = life_] {
-      if (life == life_) complete();
+    schedule_.at(stalled_until_, [this, generation = generation_] {
+      if (generation == generation_) complete();
     });
     return;
   }
@@ -60,7 +60,7 @@ void Disk::crash(size_t kept) {
     --kept;
   }
   waiting_.clear();
-  ++life_;
+  ++generation_;
   busy_until_ = schedule_.now();
   stalled_until_ = schedule_.now();
   failed_ = false;
@@ -68,15 +68,15 @@ void Disk::crash(size_t kept) {
   die_ = nullptr;
 }
 
-bool Disk::rot(size_t place) {
-  if (place >= content_.entries.size()) return false;
+bool Disk::corrupt_log(size_t position) {
+  if (position >= content_.entries.size()) return false;
   const ports::StoredEntry last = content_.entries.back();
-  content_.entries.resize(place);
+  content_.entries.resize(position);
   content_.lost = ports::LostEntries{last.index, last.term};
   return true;
 }
 
-bool Disk::rot_snapshot() {
+bool Disk::corrupt_snapshot() {
   if (!content_.snapshot) return false;
   const bool bare = content_.entries.empty();
   content_.lost =
@@ -127,11 +127,11 @@ void Disk::apply(const ports::Batch& batch) {
     check(*batch.hard_state);
     content_.hard_state = *batch.hard_state;
   }
-  for (const auto& [name, value] : batch.facts) {
+  for (const auto& [name, value] : batch.records) {
     if (value)
-      content_.facts[name] = *value;
+      content_.records[name] = *value;
     else
-      content_.facts.erase(name);
+      content_.records.erase(name);
   }
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Disk: the simulated store of a board. Batches become durable after a delay, in order, each as a
 // whole or not at all. A crash keeps the first few of the pending batches, although their callers
-// never got an answer.
+// never got a result.
 
 #include <deque>
 #include <functional>
@@ -15,7 +15,7 @@ namespace es::sim {
 
 class Disk final : public ports::Store {
  public:
-  // The same as in the product's store (platform/linux/store/sqlite_store.h).
+  // Equal to the limit of the product's store (platform/linux/store/sqlite_store.h).
   static constexpr size_t kMaxQueue = 4096;
 
   Disk(Schedule& schedule, Duration sync_time, size_t max_queue = kMaxQueue)
@@ -41,18 +41,19 @@ class Disk final : public ports::Store {
   // How long each write takes from now on.
   void set_sync_time(Duration time) { sync_time_ = time; }
   // How many writes the store's queue holds from now on.
-  void max_set_queue(size_t writes) { max_queue_ = writes; }
+  void set_max_queue(size_t writes) { max_queue_ = writes; }
   // The disk does nothing for `time`.
   void stall(Duration time);
   // If true, every write fails from now on, as with EIO or a full disk. After one failed write all
   // others fail, too, until the store is reopened on a medium that works again.
   void set_refusing(bool refusing) { refusing_ = refusing; }
-  bool has_trouble() const { return refusing_ || failed_ || schedule_.now() < stalled_until_; }
-  // Makes the entry at `place` and all later ones unreadable. Returns false if the log is shorter.
-  bool rot(size_t place);
+  bool is_faulty() const { return refusing_ || failed_ || schedule_.now() < stalled_until_; }
+  // Makes the entry at `position` and all later ones unreadable. Returns false if the log is
+  // shorter.
+  bool corrupt_log(size_t position);
   // Makes the snapshot unreadable; the entries after it are useless without it. Returns false if
   // there is no snapshot.
-  bool rot_snapshot();
+  bool corrupt_snapshot();
   // Calls `die` at the `write`-th write from now (1: the next) instead of its callback. If
   // `durable`, that write is on the medium; else it is lost.
   void die_at(uint64_t write, bool durable, std::function<void()> die);
@@ -83,7 +84,7 @@ class Disk final : public ports::Store {
   size_t max_queue_;
   bool refusing_ = false;
   bool failed_ = false;   // a write failed, and the store was not reopened since
-  uint64_t life_ = 0;     // increases with each crash
+  uint64_t generation_ = 0;     // increases with each crash
   uint64_t dies_at_ = 0;  // counts down; 0: off
   bool dies_durable_ = false;
   std::function<void()> die_;

@@ -17,7 +17,7 @@ class FakeSigner final : public ports::Signer {
   FakeSigner(Schedule& schedule, size_t board) : schedule_(schedule), board_(board) {}
 
   Result<std::string> sign(const std::string& signing_request, const PeerIdentity& subject,
-                           const ports::CertificateSpan& span, const RootCa&) override {
+                           const ports::CertificateValidity& span, const RootCa&) override {
     if (!signing_request.starts_with(kRequest)) return invalid("no request for a certificate");
     ++signed_;
     Certificate made{subject, span.not_after};
@@ -33,8 +33,8 @@ class FakeSigner final : public ports::Signer {
   // The old certificate stays on the disk until the new one is there.
   void install(const std::string& certificate, NodeRole role, const std::vector<std::string>&,
                std::function<void(Status)> done) override {
-    schedule_.after(kSaveTime, [this, life = life_, certificate, role, done = std::move(done)] {
-      if (life == life_) done(take(certificate, role));
+    schedule_.after(kSaveTime, [this, generation = generation_, certificate, role, done = std::move(done)] {
+      if (generation == generation_) done(take(certificate, role));
     });
   }
 
@@ -55,7 +55,7 @@ class FakeSigner final : public ports::Signer {
     return secret.substr(secret.size() - bytes);
   }
 
-  ports::CertificateSpan span() const override { return span_; }
+  ports::CertificateValidity validity() const override { return span_; }
   std::optional<NodeRole> role() const override {
     return identity_ ? std::optional(identity_->role) : std::nullopt;
   }
@@ -64,7 +64,7 @@ class FakeSigner final : public ports::Signer {
   const std::optional<PeerIdentity>& identity() const { return identity_; }
   // How many certificates it made for others.
   uint64_t signed_count() const { return signed_; }
-  void set_identity(PeerIdentity identity, const ports::CertificateSpan& span = {}) {
+  void set_identity(PeerIdentity identity, const ports::CertificateValidity& span = {}) {
     identity_ = identity;
     span_ = span;
   }
@@ -72,7 +72,7 @@ class FakeSigner final : public ports::Signer {
   // The key of a pending request exists only in memory.
   void daemon_died() {
     asked_ = false;
-    ++life_;
+    ++generation_;
   }
 
  private:
@@ -91,9 +91,9 @@ class FakeSigner final : public ports::Signer {
 
   Schedule& schedule_;
   size_t board_;
-  uint64_t life_ = 0;  // increases with each death of the daemon
+  uint64_t generation_ = 0;  // increases with each death of the daemon
   std::optional<PeerIdentity> identity_;
-  ports::CertificateSpan span_;
+  ports::CertificateValidity span_;
   bool asked_ = false;
   uint64_t signed_ = 0;
   uint64_t drawn_ = 0;

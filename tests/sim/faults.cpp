@@ -12,7 +12,7 @@ constexpr std::array<std::string_view, kFaultKinds> kNames = {
     "kill",        "power off",    "die at write", "restart loop", "cut off",
     "cut one way", "cut pair",     "split",        "clog",         "slow",
     "disk stalls", "disk refuses", "clock jumps",  "1970",         "starts hang",
-    "exits lost",  "move",         "rot",          "wiped"};
+    "exits lost",  "move",         "corruption",          "wiped"};
 
 // The first kinds are the most common on real boards.
 constexpr std::array<uint64_t, kFaultKinds> kWeights = {6, 6, 6, 2, 4, 3, 3, 3, 2, 2,
@@ -37,7 +37,7 @@ uint64_t draw_amount(Prng& prng, FaultKind kind) {
       return 1 + prng.below(24);
     case FaultKind::kSplit:
       return prng.next();
-    case FaultKind::kRots:
+    case FaultKind::kCorruption:
       return prng.below(40);
     case FaultKind::kClog:
       return 2'000 + prng.below(200'000);
@@ -66,8 +66,8 @@ Duration draw_length(Prng& prng) {
   return milliseconds(static_cast<int64_t>(100 + prng.below(most_ms)));
 }
 
-bool loses_what_was_held(FaultKind kind) {
-  return kind == FaultKind::kRots || kind == FaultKind::kWiped;
+bool loses_data(FaultKind kind) {
+  return kind == FaultKind::kCorruption || kind == FaultKind::kWiped;
 }
 
 std::vector<Fault> draw_faults(Prng& prng, size_t boards, Duration span, size_t count,
@@ -80,7 +80,7 @@ std::vector<Fault> draw_faults(Prng& prng, size_t boards, Duration span, size_t 
     fault.lasts = draw_length(prng);
     fault.kind = draw_kind(prng);
     if (fault.kind == FaultKind::kWiped && !may_wipe) fault.kind = FaultKind::kPowerOff;
-    if (loses_what_was_held(fault.kind) && std::exchange(lost, true)) fault.kind = FaultKind::kKill;
+    if (loses_data(fault.kind) && std::exchange(lost, true)) fault.kind = FaultKind::kKill;
     fault.board = prng.below(boards);
     fault.other = (fault.board + 1 + prng.below(boards - 1)) % boards;
     fault.amount = draw_amount(prng, fault.kind);
@@ -91,25 +91,25 @@ std::vector<Fault> draw_faults(Prng& prng, size_t boards, Duration span, size_t 
   return list;
 }
 
-void Faults::begin() {
+void FaultInjector::begin() {
   Schedule& schedule = cluster_.world().schedule;
   for (const Fault& fault : list_) {
     schedule.after(fault.at, [this, &fault] {
-      if (!over_) strike(fault);
+      if (!ended_) inject(fault);
     });
     schedule.after(fault.at + fault.lasts, [this, &fault] {
-      if (!over_) pass(fault);
+      if (!ended_) repair(fault);
     });
   }
 }
 
-void Faults::end() {
-  over_ = true;
+void FaultInjector::end() {
+  ended_ = true;
   cluster_.heal();
   for (size_t i = 0; i < cluster_.size(); ++i) {
     Board& board = cluster_.board(i);
     board.set_wall_error({});
-    board.runtime().set_trouble({});
+    board.runtime().set_faults({});
     board.disk().die_at(0, false, nullptr);  // cancelled
     board.disk().set_refusing(false);
     cluster_.start(board);
@@ -117,19 +117,19 @@ void Faults::end() {
 }
 
 template <class Act>
-void Faults::for_each_other(size_t board, Act act) {
+void FaultInjector::for_each_other(size_t board, Act act) {
   for (size_t other = 0; other < cluster_.size(); ++other) {
     if (other != board) act(other);
   }
 }
 
-void Faults::crash(Board& board, uint64_t kept) {
+void FaultInjector::crash(Board& board, uint64_t kept) {
   board.disk().crash(kept);
   cluster_.kill_daemon(board);
 }
 
-void Faults::strike(const Fault& fault) {
-  cluster_.world().note("fault", [&] { return to_string(fault, cluster_); });
+void FaultInjector::inject(const Fault& fault) {
+  cluster_.world().add_to_trace("fault", [&] { return to_string(fault, cluster_); });
   switch (fault.kind) {
     case FaultKind::kCutOff:
     case FaultKind::kCutOneWay:
@@ -137,13 +137,13 @@ void Faults::strike(const Fault& fault) {
     case FaultKind::kSplit:
     case FaultKind::kClog:
     case FaultKind::kSlow:
-      return strike_network(fault);
+      return inject_network(fault);
     default:
-      return strike_board(fault);
+      return inject_board(fault);
   }
 }
 
-void Faults::strike_network(const Fault& fault) {
+void FaultInjector::inject_network(const Fault& fault) {
   Network& network = cluster_.world().network;
   switch (fault.kind) {
     case FaultKind::kCutOff:
@@ -171,16 +171,16 @@ void Faults::strike_network(const Fault& fault) {
   }
 }
 
-void Faults::strike_board(const Fault& fault) {
+void FaultInjector::inject_board(const Fault& fault) {
   Board& board = cluster_.board(fault.board);
   switch (fault.kind) {
     case FaultKind::kKill:
       return crash(board, fault.amount);
-    case FaultKind::kRots:
+    case FaultKind::kCorruption:
     case FaultKind::kWiped:
       // If the only manager loses its log, the cluster is lost. Count the managers before this
       // board goes down: it may be the only one that knows them.
-      may_lose_ = managers() >= 3;
+      may_lose_data_ = count_managers() >= 3;
       [[fallthrough]];
     case FaultKind::kPowerOff:
     case FaultKind::kMoves:
@@ -204,22 +204,22 @@ void Faults::strike_board(const Fault& fault) {
       return cluster_.world().schedule.after(milliseconds(300),
                                              [this, &board] { cluster_.start(board); });
     case FaultKind::kStartsHang:
-      return board.runtime().set_trouble({.starts_hang = true});
+      return board.runtime().set_faults({.starts_hang = true});
     default:
-      return board.runtime().set_trouble({.exits_are_lost = true});
+      return board.runtime().set_faults({.exits_are_lost = true});
   }
 }
 
 // Ends one fault. Damage from other faults stays until they end, too.
-void Faults::pass(const Fault& fault) {
-  cluster_.world().note("over", [&] { return to_string(fault, cluster_); });
+void FaultInjector::repair(const Fault& fault) {
+  cluster_.world().add_to_trace("over", [&] { return to_string(fault, cluster_); });
   Network& network = cluster_.world().network;
   Board& board = cluster_.board(fault.board);
   switch (fault.kind) {
     case FaultKind::kCutOneWay:
     case FaultKind::kCutPair:
-      network.mend(fault.board, fault.other);
-      return network.mend(fault.other, fault.board);
+      network.reconnect(fault.board, fault.other);
+      return network.reconnect(fault.other, fault.board);
     case FaultKind::kCutOff:
     case FaultKind::kSplit:
     case FaultKind::kClog:
@@ -229,13 +229,13 @@ void Faults::pass(const Fault& fault) {
       board.disk().set_refusing(false);
       if (fault.amount % 2 == 1) cluster_.kill_daemon(board);
       return cluster_.start(board);
-    case FaultKind::kRots:
+    case FaultKind::kCorruption:
       // If one of two managers heals and the other one restarts, neither can win: the quorum is
       // lost.
-      if (!board.is_up() && may_lose_ && managers() >= 3) rot(board, fault.amount);
+      if (!board.is_up() && may_lose_data_ && count_managers() >= 3) corrupt_disk(board, fault.amount);
       return cluster_.start(board);
     case FaultKind::kWiped:
-      if (!board.is_up() && may_lose_ && managers() >= 3) board.wipe();
+      if (!board.is_up() && may_lose_data_ && count_managers() >= 3) board.wipe();
       return cluster_.start(board);
     case FaultKind::kDiskStalls:
       return;
@@ -247,7 +247,7 @@ void Faults::pass(const Fault& fault) {
       return board.set_wall_error({});
     case FaultKind::kStartsHang:
     case FaultKind::kExitsLost:
-      return board.runtime().set_trouble({});
+      return board.runtime().set_faults({});
     case FaultKind::kMoves:
       if (board.is_up()) cluster_.power_off(board);  // the end of another fault started it
       board.move("10.78." + std::to_string(moves_ / 250) + "." + std::to_string(moves_ % 250 + 1));
@@ -258,14 +258,14 @@ void Faults::pass(const Fault& fault) {
   }
 }
 
-void Faults::rot(Board& board, uint64_t place) {
-  if (place % 4 == 0 && board.disk().rot_snapshot()) return;
-  board.disk().rot(place);
+void FaultInjector::corrupt_disk(Board& board, uint64_t position) {
+  if (position % 4 == 0 && board.disk().corrupt_snapshot()) return;
+  board.disk().corrupt_log(position);
 }
 
 // Counts the nodes that are managers in the tables and voters in the longest Raft log. During a
 // role change they are only one of the two.
-size_t Faults::managers() {
+size_t FaultInjector::count_managers() {
   const state::Tables* tables = cluster_.tables();
   if (tables == nullptr) return 0;
   const raft::Raft* longest = nullptr;
@@ -288,8 +288,8 @@ size_t Faults::managers() {
   }));
 }
 
-void Faults::loop_restarts(Board& board, Instant until) {
-  if (over_ || cluster_.world().schedule.now() >= until) return;
+void FaultInjector::loop_restarts(Board& board, Instant until) {
+  if (ended_ || cluster_.world().schedule.now() >= until) return;
   if (board.is_up())
     crash(board, 1);
   else

@@ -1,6 +1,6 @@
 #pragma once
-// Faults: a storm's faults, drawn as a list before the storm begins. So a failing seed can be
-// played again with only some of them, which is how it is shrunk.
+// FaultInjector: applies the faults of a simulation run. They are drawn as a list in advance, so
+// that a failing seed can run again with only some of them, which is how it is shrunk.
 
 #include <cstdint>
 #include <string>
@@ -29,7 +29,7 @@ enum class FaultKind : uint8_t {
   kStartsHang,   // containers do not start
   kExitsLost,    // of containers, until the daemon restarts or the fault ends
   kMoves,        // reboots with a new address
-  kRots,         // after a power cut, part of the log or the snapshot is unreadable
+  kCorruption,         // after a power cut, part of the log or the snapshot is unreadable
   // After a power cut the card is empty, as when its votes are unreadable and the operator starts
   // over
   kWiped,
@@ -37,7 +37,7 @@ enum class FaultKind : uint8_t {
 constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kWiped) + 1;
 
 struct Fault {
-  Duration at;  // since the storm began
+  Duration at;  // since begin()
   Duration lasts;
   FaultKind kind = FaultKind::kKill;
   size_t board = 0;
@@ -47,17 +47,17 @@ struct Fault {
 
 std::string to_string(const Fault& fault, Cluster& cluster);
 
-// Draws `count` faults within `span`, sorted by time. At most one of them is rot or a wiped card:
-// if two of three managers lost their data, acknowledged writes could be lost. `may_wipe`: set it
-// only if no roles change; else the only other manager could be demoted while this one loses its
-// card.
+// Draws `count` faults within `span`, sorted by time. At most one of them is corruption or a wiped
+// card: if two of three managers lost their data, acknowledged writes could be lost. `may_wipe`:
+// set it only if no roles change; else the only other manager could be demoted while this one loses
+// its card.
 std::vector<Fault> draw_faults(Prng& prng, size_t boards, Duration span, size_t count,
                                bool may_wipe);
 
-class Faults {
+class FaultInjector {
  public:
   // Must outlive all actions in the cluster's schedule. The cluster must outlive this object.
-  Faults(Cluster& cluster, std::vector<Fault> list) : cluster_(cluster), list_(std::move(list)) {}
+  FaultInjector(Cluster& cluster, std::vector<Fault> list) : cluster_(cluster), list_(std::move(list)) {}
 
   // Schedules all faults, counted from now.
   void begin();
@@ -67,12 +67,12 @@ class Faults {
   const std::vector<Fault>& list() const { return list_; }
 
  private:
-  void strike(const Fault& fault);
-  void strike_network(const Fault& fault);
-  void strike_board(const Fault& fault);
-  void pass(const Fault& fault);
-  static void rot(Board& board, uint64_t place);
-  size_t managers();
+  void inject(const Fault& fault);
+  void inject_network(const Fault& fault);
+  void inject_board(const Fault& fault);
+  void repair(const Fault& fault);
+  static void corrupt_disk(Board& board, uint64_t position);
+  size_t count_managers();
   void loop_restarts(Board& board, Instant until);
   void crash(Board& board, uint64_t kept);
   template <class Act>
@@ -81,9 +81,9 @@ class Faults {
   Cluster& cluster_;
   std::vector<Fault> list_;
   uint64_t moves_ = 0;
-  // Enough managers were left when the last board with rot or a wiped card lost its power
-  bool may_lose_ = false;
-  bool over_ = false;
+  // Enough managers were left when the last board with corruption or a wiped card lost its power
+  bool may_lose_data_ = false;
+  bool ended_ = false;
 };
 
 }  // namespace es::sim

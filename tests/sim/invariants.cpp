@@ -9,7 +9,7 @@ namespace es::sim {
 
 namespace {
 
-// Writes that a board already promised before its queue was full.
+// Writes that a board had already accepted when its queue became full.
 constexpr size_t kPromisedWrites = 64;
 
 uint64_t hash_of(const raft::Entry& entry, uint64_t salt) {
@@ -39,14 +39,14 @@ std::string text_of(const Resources& resources) {
 
 }  // namespace
 
-void Invariants::broken(std::string what) {
+void Invariants::report_violation(std::string what) {
   if (violation_.empty()) violation_ = std::move(what);
 }
 
 void Invariants::check(Board& board) {
-  const std::vector<state::Event> news = board.take_news();
-  if (!board.violation().empty()) broken(board.violation());
-  if (!board.disk().violation().empty()) broken(board.name() + ": " + board.disk().violation());
+  const std::vector<state::Event> events = board.take_events();
+  if (!board.violation().empty()) report_violation(board.violation());
+  if (!board.disk().violation().empty()) report_violation(board.name() + ": " + board.disk().violation());
   check_reservations(board);
   check_queues(board);
   if (!board.is_up() || board.node()->replica() == nullptr) {
@@ -54,7 +54,7 @@ void Invariants::check(Board& board) {
     return;
   }
   check_raft(board);
-  check_tables(board, news);
+  check_tables(board, events);
 }
 
 void Invariants::check_raft(const Board& board) {
@@ -65,12 +65,12 @@ void Invariants::check_raft(const Board& board) {
   if (leads && !(seen.led && seen.term == raft.term())) {
     const auto [leader, first] = leader_of_term_.emplace(raft.term(), board.id());
     if (!first && leader->second != board.id()) {
-      broken("two leaders in term " + std::to_string(raft.term()));
+      report_violation("two leaders in term " + std::to_string(raft.term()));
     }
   }
   // Leader Append-Only (Raft §5.3): a leader never shortens its log.
   if (leads && seen.led && seen.term == raft.term() && raft.log().last_index() < seen.last_index) {
-    broken("the leader " + board.name() + " shortened its log");
+    report_violation("the leader " + board.name() + " shortened its log");
   }
   check_log(board, seen);
   seen.term = raft.term();
@@ -80,7 +80,7 @@ void Invariants::check_raft(const Board& board) {
   if (leads && !committed_.empty()) {
     const auto& [index, entry] = *committed_.rbegin();
     if (entry.first < raft.term() && raft.log().last_index() < index) {
-      broken("the leader " + board.name() + " lacks a committed entry");
+      report_violation("the leader " + board.name() + " lacks a committed entry");
     }
   }
 }
@@ -97,7 +97,7 @@ void Invariants::check_log(const Board& board, Seen& seen) {
     const uint64_t hash = hash_of(entry, log.term(index - 1).value_or(0));
     const auto [known, first] = entries_.emplace(std::pair{index, entry.term}, hash);
     if (!first && known->second != hash) {
-      broken("two entries of index " + std::to_string(index) + " and term " +
+      report_violation("two entries of index " + std::to_string(index) + " and term " +
              std::to_string(entry.term));
     }
   }
@@ -116,7 +116,7 @@ void Invariants::check_committed(const Board& board) {
     const std::pair found{entry.term, hash_of(entry, 0)};
     const auto [known, first] = committed_.emplace(index, found);
     if (!first && known->second != found) {
-      broken("two entries committed at index " + std::to_string(index));
+      report_violation("two entries committed at index " + std::to_string(index));
     }
     checked = index;
   }
@@ -124,69 +124,69 @@ void Invariants::check_committed(const Board& board) {
 
 // The same log gives the same tables (state/tables.h): all managers have equal tables at an equal
 // index.
-void Invariants::check_tables(const Board& board, const std::vector<state::Event>& news) {
+void Invariants::check_tables(const Board& board, const std::vector<state::Event>& events) {
   const node::Replica& replica = *board.node()->replica();
   Copy& copy = copies_[board.index()];
   const state::Tables& tables = replica.tables();
-  const bool whole = copy.replica != &replica || copy.life != board.life() ||
+  const bool whole = copy.replica != &replica || copy.generation != board.generation() ||
                      replica.raft().log().base_index() > copy.index;
   if (!whole && copy.index == replica.applied_index()) return;
   if (whole) {
-    copy = {&replica, board.life(), 0, TablesHash(tables)};
+    copy = {&replica, board.generation(), 0, TablesHash(tables)};
   } else {
-    for (const state::Event& event : news) copy.rows.follow(event);
+    for (const state::Event& event : events) copy.rows.follow(event);
   }
   copy.index = replica.applied_index();
   const uint64_t hash = copy.rows.value(tables);
   const auto [known, first] = tables_at_.emplace(copy.index, hash);
   if (!first && known->second != hash) {
-    broken("the tables of " + board.name() + " differ from another manager's at index " +
+    report_violation("the tables of " + board.name() + " differ from another manager's at index " +
            std::to_string(copy.index));
   }
-  check_state(board, news, whole);
+  check_state(board, events, whole);
 }
 
 // What an object holds: addresses, which are unique in the whole cluster, and published ports.
-std::vector<Invariants::Holding> Invariants::holdings_of(const Task& task) {
-  std::vector<Holding> holdings;
-  if (task.status.state < TaskState::kAssigned || is_terminal(task.status.state)) return holdings;
-  for (const NetworkAddress& one : task.addresses) holdings.emplace_back("address", one.address);
-  return holdings;
+std::vector<Invariants::Allocation> Invariants::allocations_of(const Task& task) {
+  std::vector<Allocation> allocations;
+  if (task.status.state < TaskState::kAssigned || is_terminal(task.status.state)) return allocations;
+  for (const NetworkAddress& one : task.addresses) allocations.emplace_back("address", one.address);
+  return allocations;
 }
 
-std::vector<Invariants::Holding> Invariants::holdings_of(const Service& service) {
-  std::vector<Holding> holdings;
-  for (const NetworkAddress& one : service.endpoint.virtual_addresses)
-    holdings.emplace_back("address", one.address);
+std::vector<Invariants::Allocation> Invariants::allocations_of(const Service& service) {
+  std::vector<Allocation> allocations;
+  for (const NetworkAddress& one : service.endpoint.vips)
+    allocations.emplace_back("address", one.address);
   for (const PublishedPort& port : service.endpoint.ports)
-    if (port.published != 0) holdings.emplace_back(to_string(port.protocol), port.published);
-  return holdings;
+    if (port.published != 0) allocations.emplace_back(to_string(port.protocol), port.published);
+  return allocations;
 }
 
-std::vector<Invariants::Holding> Invariants::holdings_of(const es::Node& node) {
+std::vector<Invariants::Allocation> Invariants::allocations_of(const es::Node& node) {
   if (node.network_address.address == 0) return {};
   return {{"address", node.network_address.address}};
 }
 
 template <class Object>
 void Invariants::claim(const Object& object) {
-  for (const Holding& holding : holdings_of(object)) {
-    const auto [owner, first] = owners_.emplace(holding, object.id.bits);
+  for (const Allocation& allocation : allocations_of(object)) {
+    const auto [owner, first] = owners_.emplace(allocation, object.id.bits);
     if (!first && owner->second != object.id.bits)
-      broken("two objects have the same " + std::string(holding.first) + ": " +
-             std::to_string(holding.second));
+      report_violation("two objects have the same " + std::string(allocation.first) + ": " +
+             std::to_string(allocation.second));
   }
 }
 
 template <class Object>
 void Invariants::release(const Object& object) {
-  for (const Holding& holding : holdings_of(object)) {
-    const auto owner = owners_.find(holding);
+  for (const Allocation& allocation : allocations_of(object)) {
+    const auto owner = owners_.find(allocation);
     if (owner != owners_.end() && owner->second == object.id.bits) owners_.erase(owner);
   }
 }
 
-void Invariants::check_state(const Board& board, const std::vector<state::Event>& news,
+void Invariants::check_state(const Board& board, const std::vector<state::Event>& events,
                              bool whole) {
   // A follower may lag, and so may a leader that was cut off and replaced. Only the newest leader
   // has the present state of the cluster.
@@ -205,7 +205,7 @@ void Invariants::check_state(const Board& board, const std::vector<state::Event>
     return;
   }
   // An address or port may move from one object to another in one change.
-  for (const state::Event& event : news) {
+  for (const state::Event& event : events) {
     const auto* task = std::get_if<state::Altered<Task>>(&event);
     const auto* service = std::get_if<state::Altered<Service>>(&event);
     const auto* node = std::get_if<state::Altered<es::Node>>(&event);
@@ -214,7 +214,7 @@ void Invariants::check_state(const Board& board, const std::vector<state::Event>
     if (service != nullptr && service->before) release(*service->before);
   }
   std::set<NodeId> nodes;
-  for (const state::Event& event : news) {
+  for (const state::Event& event : events) {
     if (const auto* task = std::get_if<state::Altered<Task>>(&event); task && task->after) {
       check_task(*task->after);
       check_slot(board, *task->after);
@@ -235,7 +235,7 @@ void Invariants::check_state(const Board& board, const std::vector<state::Event>
 void Invariants::check_task(const Task& task) {
   TaskState& seen = observed_[task.id];
   if (task.status.state < seen) {
-    broken("the observed state of task " + task.id.to_string() + " went back from " +
+    report_violation("the observed state of task " + task.id.to_string() + " went back from " +
            std::string(to_string(seen)) + " to " + std::string(to_string(task.status.state)));
   }
   seen = task.status.state;
@@ -253,12 +253,12 @@ void Invariants::check_node(const state::Tables& tables, NodeId id) {
     state::add(promised, task->spec->resources.reservations);
     for (const PublishedPort& port : task->host_ports) {
       if (!ports.insert(key_of(port)).second || tables.published_ports().contains(key_of(port)))
-        broken("port " + std::to_string(port.published) + " of node " + node->description.hostname +
+        report_violation("port " + std::to_string(port.published) + " of node " + node->description.hostname +
                " is given out twice");
     }
   }
   if (!is_within(promised, node->description.resources)) {
-    broken("node " + node->description.hostname + " is promised " + text_of(promised));
+    report_violation("node " + node->description.hostname + " is promised " + text_of(promised));
   }
 }
 
@@ -281,7 +281,7 @@ void Invariants::check_slot(const Board& board, const Task& task) {
               board.node()->liveness(other->node_id) == NodeState::kReady;
   }
   if (owners > 1) {
-    broken("slot " + std::to_string(task.slot) + " of " + service->spec.name + " runs twice");
+    report_violation("slot " + std::to_string(task.slot) + " of " + service->spec.name + " runs twice");
   }
 }
 
@@ -293,14 +293,14 @@ void Invariants::check_queues(const Board& board) {
   const node::LocalNode& node = *board.node();
   const auto within = [&](const char* what, size_t size, size_t bound) {
     if (size > bound)
-      broken(board.name() + " holds " + std::to_string(size) + " " + what + ", more than " +
+      report_violation(board.name() + " holds " + std::to_string(size) + " " + what + ", more than " +
              std::to_string(bound));
   };
   within("writes that wait", node.writes().waiting(), node::kMaxWaitingWrites + kPromisedWrites);
   const size_t snapshot_bytes = node.writes().holds_snapshot() ? node::kMaxSnapshotBytes : 0;
   within("bytes that wait to be written", node.writes().waiting_bytes(),
-         node::kMaxWaitingWriteBytes + node::kWriteBytesUnderWay + snapshot_bytes);
-  within("writes under way", board.disk().waiting(), node::kWritesUnderWay + kPromisedWrites);
+         node::kMaxWaitingWriteBytes + node::kMaxWriteBytesInFlight + snapshot_bytes);
+  within("writes under way", board.disk().waiting(), node::kMaxWritesInFlight + kPromisedWrites);
   within("members in gossip", node.gossip().members().size(), gossip::kMaxMembers);
   if (node.replica() != nullptr)
     within("bytes of the log", node.replica()->raft().log().bytes(), node::kMaxLogBytes);
@@ -315,7 +315,7 @@ void Invariants::check_reservations(const Board& board) {
   const Resources& offered = board.description().resources;
   const Resources& reserved = board.runtime().reserved();
   if (!is_within(reserved, offered))
-    broken("board " + board.name() + " runs tasks with " + text_of(reserved) + " reserved");
+    report_violation("board " + board.name() + " runs tasks with " + text_of(reserved) + " reserved");
 }
 
 void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& boards, World& world) {
@@ -328,7 +328,7 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
   for (const auto& board : boards) {
     if (!board->is_up() || !board->node()->leads()) continue;
     if (leader != nullptr) {
-      leader_term_ = 0;  // two boards believe that they lead
+      leader_term_ = 0;  // two boards act as leader
       return;
     }
     leader = board.get();
@@ -342,20 +342,20 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     return;
   }
   const Instant since = std::max(leader_since_, world.network.changed_at());
-  if (now - since < kLivenessBound || !world.network.is_calm()) return;
+  if (now - since < kMaxLivenessLag || !world.network.is_healthy()) return;
   for (const auto& board : boards) {
-    if (board->id().empty() || now - board->changed_at() < kLivenessBound) continue;
+    if (board->id().empty() || now - board->changed_at() < kMaxLivenessLag) continue;
     if (!leader->node()->tables()->node(board->id())) continue;
-    if (board->is_up() && board->disk().has_trouble()) continue;
+    if (board->is_up() && board->disk().is_faulty()) continue;
     // The board may need time to find out that none of the managers that it knew is still a manager
     // (docs/decisions/0005).
-    const bool searches = board->is_up() && now - without_leader_at_[board.get()] < kLivenessBound;
-    if (searches && now - board->changed_at() < kLivenessBound + node::kForsakenAfter) continue;
-    const NodeState believed = leader->node()->liveness(board->id());
-    const NodeState truth = board->is_up() ? NodeState::kReady : NodeState::kDown;
-    if (believed == truth) continue;
-    broken(leader->name() + " believes " + board->name() + " to be " +
-           std::string(to_string(believed)) + " and it is " + std::string(to_string(truth)) +
+    const bool is_discovering = board->is_up() && now - without_leader_at_[board.get()] < kMaxLivenessLag;
+    if (is_discovering && now - board->changed_at() < kMaxLivenessLag + node::kIsolationTimeout) continue;
+    const NodeState reported = leader->node()->liveness(board->id());
+    const NodeState actual = board->is_up() ? NodeState::kReady : NodeState::kDown;
+    if (reported == actual) continue;
+    report_violation(leader->name() + " sees " + board->name() + " as " +
+           std::string(to_string(reported)) + " and it is " + std::string(to_string(actual)) +
            " since " + std::to_string((now - board->changed_at()).ms() / 1'000) + " s");
   }
 }

@@ -17,15 +17,15 @@
 
 namespace es::sim {
 
-// How long the leader may have a wrong belief about a node (alive or dead) while nothing else
-// changes.
-constexpr Duration kLivenessBound = seconds(15);
+// How long the leader's status of a node (ready or down) may be wrong while nothing else changes.
+// Must exceed the time that the leader takes to notice a dead node (core/node/node_liveness.h).
+constexpr Duration kMaxLivenessLag = seconds(15);
 
 class Invariants {
  public:
   // Call it after each step of `board`.
   void check(Board& board);
-  // Compares the leader's beliefs with the boards' true state. Call it now and then.
+  // Compares the leader's node statuses with the boards' true state. Call it now and then.
   void check_liveness(const std::vector<std::unique_ptr<Board>>& boards, World& world);
   const std::string& violation() const { return violation_; }
 
@@ -33,7 +33,7 @@ class Invariants {
   // The checked state of one manager's tables.
   struct Copy {
     const node::Replica* replica = nullptr;
-    uint64_t life = 0;
+    uint64_t generation = 0;
     uint64_t index = 0;
     TablesHash rows;
   };
@@ -48,22 +48,22 @@ class Invariants {
   void check_raft(const Board& board);
   void check_log(const Board& board, Seen& seen);
   void check_committed(const Board& board);
-  void check_tables(const Board& board, const std::vector<state::Event>& news);
-  using Holding = std::pair<std::string_view, uint32_t>;
-  static std::vector<Holding> holdings_of(const Task& task);
-  static std::vector<Holding> holdings_of(const Service& service);
-  static std::vector<Holding> holdings_of(const es::Node& node);
+  void check_tables(const Board& board, const std::vector<state::Event>& events);
+  using Allocation = std::pair<std::string_view, uint32_t>;
+  static std::vector<Allocation> allocations_of(const Task& task);
+  static std::vector<Allocation> allocations_of(const Service& service);
+  static std::vector<Allocation> allocations_of(const es::Node& node);
   template <class Object>
   void claim(const Object& object);
   template <class Object>
   void release(const Object& object);
-  void check_state(const Board& board, const std::vector<state::Event>& news, bool whole);
+  void check_state(const Board& board, const std::vector<state::Event>& events, bool whole);
   void check_task(const Task& task);
   void check_node(const state::Tables& tables, NodeId id);
   void check_slot(const Board& board, const Task& task);
   void check_reservations(const Board& board);
   void check_queues(const Board& board);
-  void broken(std::string what);
+  void report_violation(std::string what);
 
   std::map<uint64_t, NodeId> leader_of_term_;                    // Election Safety
   std::map<uint64_t, std::pair<uint64_t, uint64_t>> committed_;  // index -> (term, hash)
@@ -75,7 +75,7 @@ class Invariants {
   std::map<size_t, Copy> copies_;           // by board
   std::map<uint64_t, uint64_t> tables_at_;  // index -> hash of the tables there
   std::map<size_t, uint64_t> runtime_changes_;
-  std::map<Holding, Uint128> owners_;
+  std::map<Allocation, Uint128> owners_;
   std::map<TaskId, TaskState> observed_;  // the last state seen; it must never go back
   uint64_t newest_term_ = 0;
   // the leader's term at the last check; 0: there was no single leader

@@ -9,7 +9,7 @@
 // --seed runs one seed. --twice runs each K-th seed a second time and compares the traces. --jobs
 // runs the seeds in J processes. If a seed fails, simulate shrinks it and prints the end of its
 // trace; --trace always prints the end of the trace. --hash prints each seed's trace hash. --raft
-// runs Raft alone (tests/sim/raft_run.h), with more trouble and many more seeds a second.
+// runs Raft alone (tests/sim/raft_run.h), with more faults and many more seeds a second.
 
 #include <malloc.h>
 #include <sys/resource.h>
@@ -25,19 +25,20 @@
 #include <vector>
 
 #include "tests/planted.h"
-#include "tests/sim/crowd.h"
+#include "tests/sim/large_cluster.h"
 #include "tests/sim/raft_run.h"
 #include "tests/sim/shrink.h"
 #include "tests/sim/speed.h"
-#include "tests/sim/storm.h"
+#include "tests/sim/simulation.h"
 
 namespace {
 
-using es::sim::StormPlan;
-using es::sim::StormResult;
+using es::sim::SimulationPlan;
+using es::sim::SimulationResult;
 
 constexpr size_t kTraceLines = 60;
-constexpr int kShrinkRuns = 120;
+// Bounds the time for shrinking: each attempt is a whole simulation run.
+constexpr int kMaxShrinkRuns = 120;
 
 struct Arguments {
   bool raft = false;
@@ -65,9 +66,9 @@ bool parse_number(const char* text, uint64_t& out) {
   return std::from_chars(text, end, out).ptr == end;
 }
 
-bool parse(int count, char** words, Arguments& out) {
-  for (int i = 1; i < count; ++i) {
-    const std::string_view option = words[i];
+bool parse(int argc, char** argv, Arguments& out) {
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view option = argv[i];
     if (option == "--raft" || option == "--speed") {
       (option == "--raft" ? out.raft : out.speed) = true;
       continue;
@@ -80,7 +81,7 @@ bool parse(int count, char** words, Arguments& out) {
       continue;
     }
     uint64_t value = 0;
-    const bool has_value = i + 1 < count && parse_number(words[i + 1], value);
+    const bool has_value = i + 1 < argc && parse_number(argv[i + 1], value);
     if (option == "--trace") {
       out.trace = has_value ? value : kTraceLines;
       i += has_value;
@@ -111,18 +112,18 @@ bool parse(int count, char** words, Arguments& out) {
 
 unsigned long long number(uint64_t value) { return static_cast<unsigned long long>(value); }
 
-void print_trace(const StormResult& result) {
+void print_trace(const SimulationResult& result) {
   for (const std::string& line : result.trace) std::printf("  %s\n", line.c_str());
 }
 
 // Prints the shrunk plan and how it fails.
-void tell(StormPlan plan, const StormResult& failed, const Arguments& arguments) {
+void report_failure(SimulationPlan plan, const SimulationResult& failed, const Arguments& arguments) {
   std::printf("FAIL seed %llu: %s\n", number(plan.seed), failed.violation.c_str());
   std::fflush(stdout);
-  if (arguments.shrink != 0) plan = es::sim::shrink(std::move(plan), failed, kShrinkRuns);
+  if (arguments.shrink != 0) plan = es::sim::shrink(std::move(plan), failed, kMaxShrinkRuns);
   plan.trace_lines = arguments.trace == 0 ? kTraceLines : arguments.trace;
-  const StormResult shortest = es::sim::run_storm(plan);
-  std::printf("  shortest story: clients act for %lld ms; %zu of %zu faults\n",
+  const SimulationResult shortest = es::sim::run_simulation(plan);
+  std::printf("  shortest run: clients act for %lld ms; %zu of %zu faults\n",
               static_cast<long long>(shortest.load_time.ms()),
               plan.faults ? plan.faults->size() : failed.faults.size(), failed.faults.size());
   for (size_t i = 0; i < failed.faults.size(); ++i) {
@@ -137,21 +138,21 @@ void tell(StormPlan plan, const StormResult& failed, const Arguments& arguments)
 // The current seed, for the message of a process that crashes.
 volatile sig_atomic_t current_seed = 0;
 
-StormResult run_seed(uint64_t seed, const Arguments& arguments) {
-  StormPlan plan;
+SimulationResult run_seed(uint64_t seed, const Arguments& arguments) {
+  SimulationPlan plan;
   plan.seed = seed;
   current_seed = static_cast<sig_atomic_t>(seed);
   plan.trace_lines = arguments.trace;
-  StormResult result = es::sim::run_storm(plan);
+  SimulationResult result = es::sim::run_simulation(plan);
   if (result.violation.empty() && arguments.twice != 0 && seed % arguments.twice == 0) {
-    if (es::sim::run_storm(plan).trace_hash != result.trace_hash) {
+    if (es::sim::run_simulation(plan).trace_hash != result.trace_hash) {
       result.violation = "the same seed gave another trace";
       std::printf("FAIL seed %llu: %s\n", number(seed), result.violation.c_str());
       return result;
     }
   }
   if (!result.violation.empty())
-    tell(plan, result, arguments);
+    report_failure(plan, result, arguments);
   else if (arguments.trace != 0)
     print_trace(result);
   if (arguments.seeds == 1 || arguments.hash != 0) {
@@ -175,7 +176,7 @@ Totals run_job(uint64_t job, const Arguments& arguments) {
   Totals totals;
   const double began = cpu_seconds();
   for (uint64_t i = job; i < arguments.seeds; i += arguments.jobs) {
-    const StormResult result = run_seed(arguments.from + i, arguments);
+    const SimulationResult result = run_seed(arguments.from + i, arguments);
     ++(result.violation.empty() ? totals.passed : totals.failed);
     totals.steps += result.steps;
     totals.virtual_s += static_cast<double>(result.virtual_time.ms()) / 1e3;
@@ -195,8 +196,8 @@ Totals run_jobs(const Arguments& arguments) {
     const pid_t child = fork();
     if (child == 0) {
       const Totals totals = run_job(job, arguments);
-      const bool told = write(ends[1], &totals, sizeof totals) == sizeof totals;
-      _exit(told ? 0 : 1);
+      const bool sent = write(ends[1], &totals, sizeof totals) == sizeof totals;
+      _exit(sent ? 0 : 1);
     }
     close(ends[1]);
     jobs.emplace_back(child, ends[0]);
@@ -218,10 +219,10 @@ Totals run_jobs(const Arguments& arguments) {
 }
 
 int measure_speed() {
-  es::sim::Speed speed;
+  es::sim::SpeedBenchmark speed;
   constexpr es::Duration kTime = es::minutes(20);
   const double began = cpu_seconds();
-  const uint64_t steps = speed.play(kTime);
+  const uint64_t steps = speed.run(kTime);
   const double took = cpu_seconds() - began;
   std::printf(
       "three managers and five agents: %llu steps in %.2f s, %.0f times real time on one core\n",
@@ -229,17 +230,17 @@ int measure_speed() {
   return 0;
 }
 
-int run_crowd(uint64_t nodes) {
+int check_large_cluster(uint64_t nodes) {
   const double began = cpu_seconds();
-  const std::string trouble = es::sim::play_crowd(nodes);
+  const std::string error = es::sim::run_large_cluster(nodes);
   std::printf("%s a cluster of %llu nodes (%.1f s of processor time)%s%s\n",
-              trouble.empty() ? "ok" : "FAIL", number(nodes), cpu_seconds() - began,
-              trouble.empty() ? "" : ": ", trouble.c_str());
-  std::printf("%d passed, %d failed\n", trouble.empty() ? 1 : 0, trouble.empty() ? 0 : 1);
-  return trouble.empty() ? 0 : 1;
+              error.empty() ? "ok" : "FAIL", number(nodes), cpu_seconds() - began,
+              error.empty() ? "" : ": ", error.c_str());
+  std::printf("%d passed, %d failed\n", error.empty() ? 1 : 0, error.empty() ? 0 : 1);
+  return error.empty() ? 0 : 1;
 }
 
-void last_words(int signal) {
+void report_crash(int signal) {
   char text[64];
   const int size = std::snprintf(text, sizeof text, "FAIL seed %lld: signal %d\n",
                                  static_cast<long long>(current_seed), signal);
@@ -250,14 +251,14 @@ void last_words(int signal) {
 
 }  // namespace
 
-int main(int count, char** words) {
+int main(int argc, char** argv) {
   // The simulator often allocates and frees blocks of half a megabyte. Keeping the memory costs
   // less than asking the kernel for new pages each time.
   mallopt(M_MMAP_THRESHOLD, 256 << 20);
   mallopt(M_TRIM_THRESHOLD, 256 << 20);
   if (const int status = es::plant_from_environment(); status >= 0) return status;
   Arguments arguments;
-  if (!parse(count, words, arguments)) {
+  if (!parse(argc, argv, arguments)) {
     std::fprintf(stderr,
                  "usage: simulate [--raft | --speed | --nodes N] [--seeds N] [--from S] [--seed S] "
                  "[--twice K] [--jobs J] "
@@ -266,9 +267,9 @@ int main(int count, char** words) {
   }
   if (arguments.raft) return es::sim::run_raft_seeds(arguments.from, arguments.seeds);
   if (arguments.speed) return measure_speed();
-  if (arguments.nodes != 0) return run_crowd(arguments.nodes);
-  std::signal(SIGABRT, last_words);
-  std::signal(SIGSEGV, last_words);
+  if (arguments.nodes != 0) return check_large_cluster(arguments.nodes);
+  std::signal(SIGABRT, report_crash);
+  std::signal(SIGSEGV, report_crash);
   const Totals totals = run_jobs(arguments);
   std::printf(
       "%llu steps in %llu seeds, %.0f times real time on one core\n%llu passed, %llu failed\n",

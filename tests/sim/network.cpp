@@ -8,12 +8,12 @@ namespace es::sim {
 
 namespace {
 
-// The pause after a failed dial; it doubles as in the product.
+// The first backoff after a failed dial; it doubles as in the product.
 constexpr Duration kMinBackoff = milliseconds(50);
 constexpr int kMaxDoublings = 5;
 // How much a slow wire's bottleneck buffers. Connections fill this buffer, and the rest of their
 // data waits in the senders' queues. Datagrams wait only behind the buffer.
-constexpr Duration kBottleneck = milliseconds(500);
+constexpr Duration kMaxBufferDelay = milliseconds(500);
 
 }  // namespace
 
@@ -41,7 +41,7 @@ Status Network::dial(Board from, Board to, Channel channel) {
   Connection& link = connection(from, to, channel);
   if (backs_off(from, to, channel)) return unavailable("the last dial failed");
   if (!passes(from, to) || !passes(to, from) || !at(to).powered) {
-    give_up_later(from, to, channel);  // no answer comes
+    start_timeout(from, to, channel);  // no response comes
     return {};
   }
   if (!at(to).listens) {
@@ -49,11 +49,11 @@ Status Network::dial(Board from, Board to, Channel channel) {
     return {};
   }
   link.open = true;
-  link.ghost = false;
+  link.half_open = false;
   wire(from, to).backoffs[number(channel)].failures = 0;
-  const Instant greeted = schedule_.now() + draw_delay() + draw_delay();
+  const Instant established = schedule_.now() + draw_delay() + draw_delay();
   Flow& flow = wire(from, to).flows[number(channel)];
-  flow.last_arrival = std::max(flow.last_arrival, greeted);
+  flow.last_arrival = std::max(flow.last_arrival, established);
   return {};
 }
 
@@ -61,9 +61,9 @@ Status Network::send(Board from, Board to, Channel channel, size_t size_bytes,
                      std::function<void()> deliver) {
   if (!connection(from, to, channel).open) {
     if (const Connection& link = connection(from, to, channel);
-        link.ghost && link.believer == from) {
+        link.half_open && link.survivor == from) {
       if (!at(to).powered)
-        give_up_later(from, to, channel);
+        start_timeout(from, to, channel);
       else
         refuse(from, to, channel);
       return {};
@@ -86,11 +86,11 @@ Status Network::send(Board from, Board to, Channel channel, size_t size_bytes,
   if (!passes(from, to) || !flow.stalled.empty()) {
     flow.stalled.push_back({size_bytes, std::move(deliver)});
     flow.stalled_bytes += size_bytes;
-    give_up_later(from, to, channel);
+    start_timeout(from, to, channel);
     return {};
   }
   transmit(from, to, channel, {size_bytes, std::move(deliver)});
-  if (!passes(to, from)) give_up_later(from, to, channel);  // acknowledgements cannot return
+  if (!passes(to, from)) start_timeout(from, to, channel);  // acknowledgements cannot return
   return {};
 }
 
@@ -120,11 +120,11 @@ void Network::arrive(Board from, Board to, Channel channel, uint64_t epoch) {
   if (passes(from, to)) return message.deliver();
   flow.stalled_bytes += message.size_bytes;
   flow.stalled.push_back(std::move(message));
-  give_up_later(from, to, channel);
+  start_timeout(from, to, channel);
 }
 
-// Plans the messages on the wire again, at the wire's new speed.
-void Network::plan_again(Board from, Board to, Channel channel) {
+// Reschedules the messages on the wire at the wire's new speed.
+void Network::reschedule(Board from, Board to, Channel channel) {
   Flow& flow = wire(from, to).flows[number(channel)];
   ++flow.epoch;
   flow.last_arrival = flow.busy_until = schedule_.now();
@@ -133,7 +133,7 @@ void Network::plan_again(Board from, Board to, Channel channel) {
 }
 
 void Network::send_datagram(Board from, Board to, std::function<void()> deliver) {
-  if (deaf_.contains(from) || deaf_.contains(to)) return;
+  if (datagrams_blocked_.contains(from) || datagrams_blocked_.contains(to)) return;
   if (!passes(from, to) || prng_.below(1'000) < options_.datagram_loss_per_mille) return;
   const auto carry = [&](std::function<void()> what) {
     const Wire& way = wire(from, to);
@@ -145,7 +145,7 @@ void Network::send_datagram(Board from, Board to, std::function<void()> deliver)
     }
     const Instant busy = std::max(way.flows[0].busy_until, way.flows[1].busy_until);
     if (way.bytes_per_second != 0 && busy > schedule_.now()) {
-      delay = delay + std::min(busy - schedule_.now(), kBottleneck);
+      delay = delay + std::min(busy - schedule_.now(), kMaxBufferDelay);
     }
     schedule_.after(delay, [this, from, to, what = std::move(what)] {
       if (passes(from, to)) what();
@@ -159,33 +159,33 @@ void Network::send_datagram(Board from, Board to, std::function<void()> deliver)
 
 // The peer cannot acknowledge what a cut wire drops. TCP retries for a while. Then it breaks the
 // connection with everything sent since, unless the wire works again.
-void Network::give_up_later(Board from, Board to, Channel channel) {
+void Network::start_timeout(Board from, Board to, Channel channel) {
   Connection& link = connection(from, to, channel);
-  if (link.giving_up) return;
-  link.giving_up = true;
+  if (link.has_timeout) return;
+  link.has_timeout = true;
   schedule_.after(kSilenceTimeout, [this, from, to, channel, generation = link.generation] {
     Connection& now = connection(from, to, channel);
     if (now.generation != generation) return;
-    now.giving_up = false;
+    now.has_timeout = false;
     const bool usable = passes(from, to) && passes(to, from) && at(from).powered && at(to).powered;
     if (now.open && usable) return;
     failed_dial(from, to, channel);
     if (now.open)
       break_connection(from, to, channel);
     else {
-      lose(from, to, channel);
-      tell(from, to, channel);
+      drop_connection(from, to, channel);
+      notify_broken(from, to, channel);
     }
   });
 }
 
 // Drops the connection and all messages on it.
-void Network::lose(Board a, Board b, Channel channel) {
+void Network::drop_connection(Board a, Board b, Channel channel) {
   Connection& link = connection(a, b, channel);
   ++link.generation;
   link.open = false;
-  link.ghost = false;
-  link.giving_up = false;
+  link.half_open = false;
+  link.has_timeout = false;
   for (Flow* flow : {&wire(a, b).flows[number(channel)], &wire(b, a).flows[number(channel)]}) {
     flow->stalled.clear();
     flow->stalled_bytes = 0;
@@ -195,23 +195,23 @@ void Network::lose(Board a, Board b, Channel channel) {
   }
 }
 
-void Network::tell(Board at, Board peer, Channel channel) {
+void Network::notify_broken(Board at, Board peer, Channel channel) {
   schedule_.after(options_.min_delay, [this, at, peer, channel] {
     if (broken_) broken_(at, peer, channel);
   });
 }
 
 void Network::break_connection(Board a, Board b, Channel channel) {
-  lose(a, b, channel);
-  tell(a, b, channel);
-  tell(b, a, channel);
+  drop_connection(a, b, channel);
+  notify_broken(a, b, channel);
+  notify_broken(b, a, channel);
 }
 
 // No daemon listens at `to`, and its kernel tells `from` so.
 void Network::refuse(Board from, Board to, Channel channel) {
-  lose(from, to, channel);
+  drop_connection(from, to, channel);
   failed_dial(from, to, channel);
-  tell(from, to, channel);
+  notify_broken(from, to, channel);
 }
 
 void Network::failed_dial(Board from, Board to, Channel channel) {
@@ -220,17 +220,17 @@ void Network::failed_dial(Board from, Board to, Channel channel) {
   backoff.failures = std::min(backoff.failures + 1, kMaxDoublings);
 }
 
-Status Network::dial_nobody(Board from, Board to, Channel channel) {
+Status Network::dial_unreachable(Board from, Board to, Channel channel) {
   Connection& link = connection(from, to, channel);
   if (backs_off(from, to, channel)) return unavailable("the last dial failed");
-  if (link.giving_up) return {};
-  link.giving_up = true;
+  if (link.has_timeout) return {};
+  link.has_timeout = true;
   schedule_.after(kSilenceTimeout, [this, from, to, channel, generation = link.generation] {
     Connection& now = connection(from, to, channel);
     if (now.generation != generation) return;
-    now.giving_up = false;
+    now.has_timeout = false;
     failed_dial(from, to, channel);
-    if (!now.open) tell(from, to, channel);
+    if (!now.open) notify_broken(from, to, channel);
   });
   return {};
 }
@@ -238,8 +238,8 @@ Status Network::dial_nobody(Board from, Board to, Channel channel) {
 void Network::close(Board a, Board b) {
   for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
     if (!connection(a, b, channel).open) continue;
-    lose(a, b, channel);
-    tell(b, a, channel);
+    drop_connection(a, b, channel);
+    notify_broken(b, a, channel);
   }
 }
 
@@ -253,7 +253,7 @@ void Network::slow(Board from, Board to, Duration delay) {
   wire(from, to).delay = delay;
 }
 
-bool Network::is_calm() const {
+bool Network::is_healthy() const {
   for (const auto& row : wires_) {
     for (const Wire& way : row) {
       if (way.cut || way.bytes_per_second != 0 || way.delay.ns != 0) return false;
@@ -262,7 +262,7 @@ bool Network::is_calm() const {
   return options_.datagram_loss_per_mille < 100;
 }
 
-void Network::mend(Board from, Board to) {
+void Network::reconnect(Board from, Board to) {
   changed_at_ = schedule_.now();
   wire(from, to).cut = false;
   for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
@@ -272,14 +272,14 @@ void Network::mend(Board from, Board to) {
     std::ranges::move(flow.on_wire, std::back_inserter(flow.stalled));
     flow.on_wire = std::exchange(flow.stalled, {});
     flow.stalled_bytes = 0;
-    plan_again(from, to, channel);
+    reschedule(from, to, channel);
   }
 }
 
 void Network::clog(Board from, Board to, uint64_t bytes_per_second) {
   changed_at_ = schedule_.now();
   wire(from, to).bytes_per_second = bytes_per_second;
-  for (const Channel channel : {Channel::kControl, Channel::kBulk}) plan_again(from, to, channel);
+  for (const Channel channel : {Channel::kControl, Channel::kBulk}) reschedule(from, to, channel);
 }
 
 void Network::heal() {
@@ -290,7 +290,7 @@ void Network::heal() {
       // Messages on their way arrive soon, too. Otherwise, all later ones would wait behind them.
       const bool was_slow = std::exchange(way.delay, {}).ns != 0 || way.bytes_per_second != 0;
       if (was_slow) clog(from, to, 0);
-      if (way.cut) mend(from, to);
+      if (way.cut) reconnect(from, to);
     }
   }
 }
@@ -303,9 +303,9 @@ void Network::cut_off(Board board, Board boards) {
   }
 }
 
-void Network::leave_ghost(Board gone, Board believer, Channel channel) {
-  connection(gone, believer, channel).ghost = true;
-  connection(gone, believer, channel).believer = believer;
+void Network::leave_half_open(Board gone, Board survivor, Channel channel) {
+  connection(gone, survivor, channel).half_open = true;
+  connection(gone, survivor, channel).survivor = survivor;
 }
 
 void Network::power_off(Board board) {
@@ -314,8 +314,8 @@ void Network::power_off(Board board) {
   for (Board other = 0; other < boards; ++other) {
     for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
       if (other == board || !connection(board, other, channel).open) continue;
-      lose(board, other, channel);
-      leave_ghost(board, other, channel);
+      drop_connection(board, other, channel);
+      leave_half_open(board, other, channel);
     }
   }
 }
@@ -326,12 +326,12 @@ void Network::daemon_died(Board board) {
     if (other == board) continue;
     for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
       if (!connection(board, other, channel).open) continue;
-      const bool heard = passes(board, other);
-      lose(board, other, channel);
-      if (heard)
-        tell(other, board, channel);
+      const bool is_notified = passes(board, other);
+      drop_connection(board, other, channel);
+      if (is_notified)
+        notify_broken(other, board, channel);
       else
-        leave_ghost(board, other, channel);
+        leave_half_open(board, other, channel);
     }
   }
 }

@@ -17,7 +17,7 @@
 
 namespace es::sim {
 
-// The same as in the product's transport (platform/linux/transport).
+// These two limits equal those of the product's transport (platform/linux/transport).
 constexpr Duration kSilenceTimeout = seconds(3);  // until TCP gives up on a silent peer
 constexpr size_t kSendQueueBytes = 8 << 20;
 
@@ -50,13 +50,13 @@ class Network {
   void on_break(Broken broken) { broken_ = std::move(broken); }
   bool connected(Board a, Board b, Channel channel) { return connection(a, b, channel).open; }
   // Dials an address with no daemon, or with another one; `from` learns that it failed.
-  Status dial_nobody(Board from, Board to, Channel channel);
+  Status dial_unreachable(Board from, Board to, Channel channel);
 
   // Drops all packets in this direction. Messages on connections wait.
   void cut(Board from, Board to);
   bool reaches(Board from, Board to) { return passes(from, to) && passes(to, from); }
   void cut_off(Board board, Board boards);
-  void mend(Board from, Board to);
+  void reconnect(Board from, Board to);
   // Limits the bandwidth in this direction; 0: no limit.
   void clog(Board from, Board to, uint64_t bytes_per_second);
   // Adds `delay` to everything in this direction.
@@ -74,10 +74,10 @@ class Network {
   // Breaks the connection and drops its messages. Both ends notice.
   void break_connection(Board a, Board b, Channel channel);
   // Drops all datagrams to and from the board, like a firewall that passes TCP but not UDP.
-  void block_datagrams(Board board) { deaf_.insert(board); }
+  void block_datagrams(Board board) { datagrams_blocked_.insert(board); }
   void set_options(NetworkOptions options) { options_ = options; }
   // No wire is cut, clogged or slow, and few packets are lost.
-  bool is_calm() const;
+  bool is_healthy() const;
   // When a wire last got better or worse.
   Instant changed_at() const { return changed_at_; }
 
@@ -97,9 +97,9 @@ class Network {
   };
   struct Connection {
     bool open = false;
-    bool ghost = false;  // one end vanished without notice, and the other does not know yet
-    Board believer = 0;  // the end that does not know, if `ghost`
-    bool giving_up = false;
+    bool half_open = false;  // one end vanished without notice, and the other does not know yet
+    Board survivor = 0;  // the end that does not know, if `half_open`
+    bool has_timeout = false;
     uint64_t generation = 0;  // increases with each lost connection
   };
   // Kept by the side that dials: the two directions back off separately.
@@ -131,23 +131,23 @@ class Network {
   Status dial(Board from, Board to, Channel channel);
   void transmit(Board from, Board to, Channel channel, Message message);
   void arrive(Board from, Board to, Channel channel, uint64_t epoch);
-  void plan_again(Board from, Board to, ports::Channel channel);
+  void reschedule(Board from, Board to, ports::Channel channel);
   void refuse(Board from, Board to, Channel channel);
   void failed_dial(Board from, Board to, Channel channel);
   bool backs_off(Board from, Board to, Channel channel) {
     return schedule_.now() < wire(from, to).backoffs[number(channel)].until;
   }
-  void give_up_later(Board from, Board to, Channel channel);
-  void lose(Board a, Board b, Channel channel);
-  void leave_ghost(Board gone, Board believer, Channel channel);
-  void tell(Board at, Board peer, Channel channel);
+  void start_timeout(Board from, Board to, Channel channel);
+  void drop_connection(Board a, Board b, Channel channel);
+  void leave_half_open(Board gone, Board survivor, Channel channel);
+  void notify_broken(Board at, Board peer, Channel channel);
 
   Schedule& schedule_;
   Prng prng_;
   NetworkOptions options_;
   std::vector<std::vector<Wire>> wires_;  // [from][to]
   std::vector<Host> hosts_;
-  std::set<Board> deaf_;
+  std::set<Board> datagrams_blocked_;
   Broken broken_;
   Instant changed_at_;
 };

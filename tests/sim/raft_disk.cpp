@@ -15,10 +15,10 @@ uint64_t RaftDisk::complete_one() {
   waiting_.pop_front();
   const bool only_entries = !batch.hard_state && !batch.snapshot && batch.truncate_from == 0;
   if (lies_ && only_entries) {
-    lied_.push_back(batch);
+    unsynced_.push_back(batch);
     return batch.id;
   }
-  confess();
+  flush_unsynced();
   apply(batch);
   return batch.id;
 }
@@ -31,7 +31,7 @@ uint64_t RaftDisk::fail(size_t done) {
 }
 
 void RaftDisk::crash(size_t done) {
-  confess();
+  flush_unsynced();
   for (; done > 0 && busy(); --done) {
     apply(waiting_.front());
     waiting_.pop_front();
@@ -40,18 +40,18 @@ void RaftDisk::crash(size_t done) {
 }
 
 void RaftDisk::crash_as_liar() {
-  lied_.clear();
+  unsynced_.clear();
   waiting_.clear();
 }
 
-void RaftDisk::confess() {
-  for (const raft::Persist& batch : lied_) apply(batch);
-  lied_.clear();
+void RaftDisk::flush_unsynced() {
+  for (const raft::Persist& batch : unsynced_) apply(batch);
+  unsynced_.clear();
 }
 
 void RaftDisk::check_monotone(const raft::HardState& next) {
   const bool term_falls = next.term < hard_state_.term;
-  const bool vote_changes = next.term == hard_state_.term && hard_state_.vote != raft::kNobody &&
+  const bool vote_changes = next.term == hard_state_.term && hard_state_.vote != raft::kNoPeer &&
                             next.vote != hard_state_.vote;
   if (term_falls) violation_ = "the durable term goes back";
   if (vote_changes) violation_ = "the durable vote of a term changes";
@@ -65,25 +65,25 @@ void RaftDisk::apply(const raft::Persist& batch) {
   if (batch.truncate_from != 0) erase_from(batch.truncate_from);
   for (const raft::Entry& entry : batch.entries) {
     entries_.insert_or_assign(entry.index, entry);
-    rotten_.erase(entry.index);
+    corrupt_.erase(entry.index);
   }
   if (batch.snapshot) {
     snapshot_ = *batch.snapshot;
     const raft::Index after = snapshot_.meta.index + 1;
     entries_.erase(entries_.begin(), entries_.lower_bound(after));
-    rotten_.erase(rotten_.begin(), rotten_.lower_bound(after));
+    corrupt_.erase(corrupt_.begin(), corrupt_.lower_bound(after));
   }
 }
 
 void RaftDisk::erase_from(raft::Index index) {
   entries_.erase(entries_.lower_bound(index), entries_.end());
-  rotten_.erase(rotten_.lower_bound(index), rotten_.end());
+  corrupt_.erase(corrupt_.lower_bound(index), corrupt_.end());
 }
 
 bool RaftDisk::corrupt(raft::Index index) {
-  confess();
+  flush_unsynced();
   if (entries_.count(index) == 0) return false;
-  rotten_.insert(index);
+  corrupt_.insert(index);
   return true;
 }
 
@@ -92,7 +92,7 @@ raft::Restored RaftDisk::read() {
   restored.hard_state = hard_state_;
   restored.snapshot = snapshot_;
   for (const auto& [index, entry] : entries_) {
-    if (rotten_.count(index) != 0) {
+    if (corrupt_.count(index) != 0) {
       restored.lost_index =
           entries_.rbegin()->first;  // the store keeps its log's bounds apart from the entries
       restored.lost_term = forgets_lost_term_ ? 0 : entries_.rbegin()->second.term;

@@ -1,8 +1,8 @@
 #pragma once
 // RaftDisk: the storage of one Raft node under test. It keeps Persist's promises, and nothing more.
 // Writes wait in order until they complete. A crash drops the pending writes, or keeps some that
-// were never reported as done. Rot stays until it is read. A lying disk reports entries as durable
-// and loses them with the power.
+// were never reported as done. Corruption stays until it is read. A lying disk reports entries as
+// durable and loses them with the power.
 
 #include <cstdint>
 #include <deque>
@@ -36,7 +36,7 @@ class RaftDisk {
 
   // If true, completed writes of entries reach the medium only with the next honest write.
   void lie(bool lies) { lies_ = lies; }
-  bool has_lied() const { return !lied_.empty(); }
+  bool has_lied() const { return !unsynced_.empty(); }
   // The power fails, and all writes that the disk lied about are lost.
   void crash_as_liar();
 
@@ -46,7 +46,7 @@ class RaftDisk {
   // Makes the entry unreadable. Returns false if the disk has no such entry.
   bool corrupt(raft::Index index);
   // Whether there is an unreadable entry that nobody has read yet.
-  bool has_rot() const { return !rotten_.empty(); }
+  bool has_corruption() const { return !corrupt_.empty(); }
   // If true, the store does not know the term of the lost entries.
   void forget_lost_term(bool forgets) { forgets_lost_term_ = forgets; }
   // Returns what a starting node reads. The log ends before the first unreadable entry.
@@ -54,19 +54,19 @@ class RaftDisk {
 
  private:
   void apply(const raft::Persist& batch);
-  void confess();
+  void flush_unsynced();
   void check_monotone(const raft::HardState& next);
   void erase_from(raft::Index index);
 
   std::deque<raft::Persist> waiting_;
-  std::deque<raft::Persist> lied_;
+  std::deque<raft::Persist> unsynced_;
   bool lies_ = false;
   bool forgets_lost_term_ = false;
   std::string violation_;
   raft::HardState hard_state_;
   raft::Snapshot snapshot_;
   std::map<raft::Index, raft::Entry> entries_;
-  std::set<raft::Index> rotten_;
+  std::set<raft::Index> corrupt_;
 };
 
 }  // namespace es::sim

@@ -10,7 +10,7 @@ RaftSimReport& RaftSimReport::operator+=(const RaftSimReport& other) {
   committed += other.committed;
   elections += other.elections;
   crashes += other.crashes;
-  rot += other.rot;
+  corruptions += other.corruptions;
   lies += other.lies;
   snapshots_installed += other.snapshots_installed;
   changes += other.changes;
@@ -19,9 +19,9 @@ RaftSimReport& RaftSimReport::operator+=(const RaftSimReport& other) {
   return *this;
 }
 
-std::string RaftSimReport::trouble() const {
+std::string RaftSimReport::summary() const {
   return "committed " + std::to_string(committed) + ", elections " + std::to_string(elections) +
-         ", crashes " + std::to_string(crashes) + ", rot " + std::to_string(rot) + ", lies " +
+         ", crashes " + std::to_string(crashes) + ", corruptions " + std::to_string(corruptions) + ", lies " +
          std::to_string(lies) + ", snapshots " + std::to_string(snapshots_installed) +
          ", changes " + std::to_string(changes) + ", reads " + std::to_string(reads_confirmed) +
          ", lost quorums " + std::to_string(lost_quorums);

@@ -15,7 +15,7 @@ uint64_t content(const raft::Entry& entry) {
 
 }  // namespace
 
-void RaftSafety::broken(std::string what) {
+void RaftSafety::report_violation(std::string what) {
   if (violation_.empty()) violation_ = std::move(what);
 }
 
@@ -23,7 +23,7 @@ void RaftSafety::observe(const raft::Raft& node) {
   Seen& seen = nodes_[node.id()];
   leader_append_only(node, seen);
   log_matching(node, seen);
-  note_commits(node, seen);
+  record_commits(node, seen);
   seen.leads = 0;
   if (node.role() != raft::Role::kLeader) return;
   seen.leads = node.term();
@@ -35,7 +35,7 @@ void RaftSafety::observe(const raft::Raft& node) {
 void RaftSafety::election_safety(const raft::Raft& node) {
   const auto [leader, is_new] = leaders_.try_emplace(node.term(), Leader{node.id()});
   if (is_new || leader->second.node == node.id()) return;
-  broken("Election Safety: nodes " + text(leader->second.node) + " and " + text(node.id()) +
+  report_violation("Election Safety: nodes " + text(leader->second.node) + " and " + text(node.id()) +
          " both led term " + text(node.term()));
 }
 
@@ -46,7 +46,7 @@ void RaftSafety::leader_append_only(const raft::Raft& node, const Seen& seen) {
   // by Log Matching it is enough to check the last one
   const auto& [index, term] = *seen.log.rbegin();
   if (index <= node.log().base_index() || node.log().matches(index, term)) return;
-  broken("Leader Append-Only: leader " + text(node.id()) + " of term " + text(node.term()) +
+  report_violation("Leader Append-Only: leader " + text(node.id()) + " of term " + text(node.term()) +
          " lost its entry " + text(index));
 }
 
@@ -66,13 +66,13 @@ void RaftSafety::log_matching(const raft::Raft& node, Seen& seen) {
     const auto [known, is_new] = entries_.try_emplace({index, entry.term}, now);
     if (is_new) continue;
     if (known->second.previous_term != now.previous_term || known->second.content != now.content) {
-      broken("Log Matching: entry " + text(index) + " of term " + text(entry.term) + " on node " +
+      report_violation("Log Matching: entry " + text(index) + " of term " + text(entry.term) + " on node " +
              text(node.id()) + " differs from another node's");
     }
   }
 }
 
-void RaftSafety::note_commits(const raft::Raft& node, Seen& seen) {
+void RaftSafety::record_commits(const raft::Raft& node, Seen& seen) {
   const raft::Log& log = node.log();
   if (node.commit_index() < seen.commit) seen.commit = 0;  // restarted
   for (raft::Index index = std::max(seen.commit, log.base_index()) + 1;
@@ -80,7 +80,7 @@ void RaftSafety::note_commits(const raft::Raft& node, Seen& seen) {
     const raft::Term term = *log.term(index);
     const auto [known, is_new] = committed_.try_emplace(index, Committed{term, node.term()});
     if (!is_new && known->second.term != term) {
-      broken("State Machine Safety: entry " + text(index) + " was committed with term " +
+      report_violation("State Machine Safety: entry " + text(index) + " was committed with term " +
              text(known->second.term) + " and, on node " + text(node.id()) + ", with term " +
              text(term));
     }
@@ -99,7 +99,7 @@ void RaftSafety::leader_completeness(const raft::Raft& node) {
     if (committed.committed_in >= node.term()) break;
     leader.checked = index;
     if (index <= node.log().base_index() || node.log().matches(index, committed.term)) continue;
-    broken("Leader Completeness: leader " + text(node.id()) + " of term " + text(node.term()) +
+    report_violation("Leader Completeness: leader " + text(node.id()) + " of term " + text(node.term()) +
            " lacks entry " + text(index) + ", committed in term " + text(committed.committed_in));
   }
 }
@@ -110,7 +110,7 @@ void RaftSafety::applied(raft::PeerId node, const raft::Entry& entry) {
   const auto now = std::pair{entry.term, content(entry)};
   const auto [known, is_new] = applied_.try_emplace(entry.index, now);
   if (is_new || known->second == now) return;
-  broken("State Machine Safety: node " + text(node) + " applied another entry at index " +
+  report_violation("State Machine Safety: node " + text(node) + " applied another entry at index " +
          text(entry.index));
 }
 

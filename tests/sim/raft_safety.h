@@ -47,9 +47,9 @@ class RaftSafety {
   void election_safety(const raft::Raft& node);
   void leader_append_only(const raft::Raft& node, const Seen& seen);
   void log_matching(const raft::Raft& node, Seen& seen);
-  void note_commits(const raft::Raft& node, Seen& seen);
+  void record_commits(const raft::Raft& node, Seen& seen);
   void leader_completeness(const raft::Raft& node);
-  void broken(std::string what);
+  void report_violation(std::string what);
 
   std::map<raft::PeerId, Seen> nodes_;
   std::map<raft::Term, Leader> leaders_;

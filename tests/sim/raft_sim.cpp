@@ -7,11 +7,11 @@
 namespace es::sim {
 namespace {
 
-constexpr size_t kMaxNetwork = 400;
+constexpr size_t kMaxMessagesInFlight = 400;
 constexpr size_t kMaxLogEntries = 60;
 // Without pre-vote, a node with the longest log that is being removed and a node with an old log
 // may collide in elections for hundreds of ticks (seed 206541).
-constexpr int kCalmRounds = 2'000;
+constexpr int kMaxRecoveryRounds = 2'000;
 
 raft::Options node_options(const RaftSimOptions& options, raft::PeerId id) {
   raft::Options result;
@@ -40,7 +40,7 @@ std::string describe(const raft::Raft& node) {
   const raft::Log& log = node.log();
   return "node " + std::to_string(node.id()) +
          (node.role() == raft::Role::kLeader ? " leads" : " follows ") +
-         (node.leader() == raft::kNobody ? "none" : std::to_string(node.leader())) + " term " +
+         (node.leader() == raft::kNoPeer ? "none" : std::to_string(node.leader())) + " term " +
          std::to_string(node.term()) + " last " + std::to_string(log.last_index()) + ":" +
          std::to_string(log.last_term()) + " commit " + std::to_string(node.commit_index()) +
          " voters " + list(node.config().voters) + " learners " + list(node.config().learners) +
@@ -65,7 +65,7 @@ RaftSim::RaftSim(const RaftSimOptions& options) : options_(options), prng_(optio
   for (int i = 1; i <= options.voters; ++i) {
     first.snapshot.meta.config.voters.push_back(static_cast<raft::PeerId>(i));
   }
-  for (int i = 1; i <= options.voters + options.strangers; ++i) {
+  for (int i = 1; i <= options.voters + options.spare_nodes; ++i) {
     const auto id = static_cast<raft::PeerId>(i);
     const raft::Restored restored = i <= options.voters ? first : raft::Restored();
     nodes_[id].disk = RaftDisk(restored);
@@ -73,31 +73,31 @@ RaftSim::RaftSim(const RaftSimOptions& options) : options_(options), prng_(optio
   }
 }
 
-void RaftSim::problem(std::string what) {
-  if (report_.problem.empty()) report_.problem = std::move(what);
+void RaftSim::report_violation(std::string what) {
+  if (report_.violation.empty()) report_.violation = std::move(what);
 }
 
 void RaftSim::boot(raft::PeerId id, const raft::Restored& restored) {
   auto raft = raft::Raft::start(node_options(options_, id), restored);
   if (!raft.ok())
-    return problem("node " + std::to_string(id) + " does not start: " + raft.error().message);
+    return report_violation("node " + std::to_string(id) + " does not start: " + raft.error().message);
   nodes_[id].raft.emplace(std::move(raft).value());
-  settle(id);
+  process_output(id);
 }
 
-void RaftSim::settle(raft::PeerId id) {
+void RaftSim::process_output(raft::PeerId id) {
   raft::Raft& raft = *nodes_[id].raft;
   safety_.observe(raft);
   while (raft.has_output()) {
-    carry_out(id, raft.take_output());
-    if (calm_) {
+    apply_output(id, raft.take_output());
+    if (recovering_) {
       while (nodes_[id].disk.busy()) complete_write(id, false);
     }
     safety_.observe(raft);
   }
 }
 
-void RaftSim::carry_out(raft::PeerId id, raft::Output output) {
+void RaftSim::apply_output(raft::PeerId id, raft::Output output) {
   if (output.persist) nodes_[id].disk.submit(*std::move(output.persist));
   for (raft::Message& message : output.messages) {
     trace_.add(wire::encode(message));
@@ -106,11 +106,11 @@ void RaftSim::carry_out(raft::PeerId id, raft::Output output) {
   for (const raft::Entry& entry : output.committed) safety_.applied(id, entry);
   // No node here votes twice, so these must stay empty.
   if (output.diverged != 0)
-    problem("node " + std::to_string(id) + " finds another log committed than its own");
-  if (!output.rivals.empty())
-    problem("node " + std::to_string(id) + " hears two leaders in one term");
+    report_violation("node " + std::to_string(id) + " finds another log committed than its own");
+  if (!output.conflicting_leaders.empty())
+    report_violation("node " + std::to_string(id) + " sees two leaders in one term");
   if (output.restore) ++report_.snapshots_installed;
-  if (output.standing && output.standing->role == raft::Role::kLeader) ++report_.elections;
+  if (output.soft_state && output.soft_state->role == raft::Role::kLeader) ++report_.elections;
   for (const raft::ReadResult& read : output.reads) {
     if (!read.confirmed) continue;
     ++report_.reads_confirmed;
@@ -118,7 +118,7 @@ void RaftSim::carry_out(raft::PeerId id, raft::Output output) {
     // Linearizability: a read sees everything that was committed before the read began (thesis
     // §6.4).
     if (asked == reads_.end() || read.index < asked->second)
-      problem("a read was confirmed that misses a commit");
+      report_violation("a read was confirmed that misses a commit");
   }
 }
 
@@ -141,9 +141,9 @@ void RaftSim::deliver(size_t position, bool keep) {
   // Passes through the codec, as on a real wire.
   const auto decoded = wire::decode<raft::Message>(wire::encode(message));
   if (!decoded.ok() || !(decoded.value() == message))
-    return problem("a message changes on the wire");
+    return report_violation("a message changes on the wire");
   to.raft->step(*decoded);
-  settle(message.to);
+  process_output(message.to);
 }
 
 raft::PeerId RaftSim::any_leader() {
@@ -155,8 +155,8 @@ raft::PeerId RaftSim::any_leader() {
 }
 
 // Does one random thing. Most of them are normal progress; otherwise the cluster would never reach
-// an interesting state for the trouble.
-void RaftSim::trouble() {
+// an interesting state for the faults.
+void RaftSim::random_step() {
   const uint64_t what = prng_.below(1000);
   if (what < 480 && !network_.empty()) {
     // Mostly nearly in order, as with TCP; sometimes in any order.
@@ -168,24 +168,24 @@ void RaftSim::trouble() {
   if (what < 700) {
     if (nodes_[id].disk.busy() && nodes_[id].raft) {
       complete_write(id, false);
-      settle(id);
+      process_output(id);
     }
   } else if (what < 850) {
     if (!nodes_[id].raft) return;
     nodes_[id].raft->tick();
-    settle(id);
+    process_output(id);
   } else if (what < 950) {
-    ask(any_leader());
+    send_request(any_leader());
   } else if (what < 970) {
-    disturb_network();
+    inject_network_fault();
   } else if (what < 990) {
-    disturb_node(id);
+    inject_node_fault(id);
   } else {
-    disturb_disk(id);
+    inject_disk_fault(id);
   }
 }
 
-void RaftSim::disturb_network() {
+void RaftSim::inject_network_fault() {
   const raft::PeerId a = any_node();
   const raft::PeerId b = any_node();
   switch (prng_.below(6)) {
@@ -202,14 +202,14 @@ void RaftSim::disturb_network() {
       network_.clear();
       break;
     case 3:
-      return damage();
+      return corrupt_term();
     default:
       cuts_.clear();
       break;
   }
 }
 
-void RaftSim::disturb_node(raft::PeerId id) {
+void RaftSim::inject_node_fault(raft::PeerId id) {
   Node& node = nodes_[id];
   if (!node.raft) return boot(id, node.disk.read());
   switch (prng_.below(10)) {
@@ -220,7 +220,7 @@ void RaftSim::disturb_node(raft::PeerId id) {
       node.raft->peer_lost(node.raft->leader());
       break;
     case 2:
-      return rot(id);
+      return corrupt_entry(id);
     case 3:
       if (!node.raft->has_failed() && node.raft->applied_index() > node.raft->log().base_index())
         compact(id);
@@ -231,19 +231,19 @@ void RaftSim::disturb_node(raft::PeerId id) {
     case 5:
     case 6:
     case 7:
-      return lose_lies(id);
+      return lose_unsynced_entries(id);
     default:
       ++report_.crashes;
       node.raft.reset();
       node.disk.crash(prng_.below(node.disk.waiting() + 1));
       return;
   }
-  settle(id);
+  process_output(id);
 }
 
 // Puts an impossible term into a message on its way. It only damages terms: only a leader can send
 // a wrong index within the bounds, and nodes trust their leader.
-void RaftSim::damage() {
+void RaftSim::corrupt_term() {
   if (network_.empty()) return;
   const raft::Term bits[] = {~raft::Term{0}, raft::Term{1} << 62, raft::Term{1} << 40,
                              raft::kMaxTermJump << 1};
@@ -258,20 +258,20 @@ void RaftSim::compact(raft::PeerId id) {
       "state up to " + std::to_string(raft.applied_index()) + std::string(prng_.below(90), '.');
   const Status compacted = raft.compact(raft.applied_index(), state, prng_.below(8));
   if (compacted.ok() || compacted.error().code == Errc::kPrecondition) return;
-  problem("an applied index cannot be compacted");
+  report_violation("an applied index cannot be compacted");
 }
 
-void RaftSim::disturb_disk(raft::PeerId id) {
+void RaftSim::inject_disk_fault(raft::PeerId id) {
   Node& node = nodes_[id];
   if (!node.raft || !node.disk.busy() || !prng_.chance(1, 4)) return;
   complete_write(id, true);
-  settle(id);
+  process_output(id);
 }
 
 // Only one node at a time may lose entries: if two of three copies are lost, Raft cannot recover.
 bool RaftSim::may_lose_entries(raft::PeerId id) const {
   for (const auto& [other, node] : nodes_) {
-    if (node.disk.has_rot() || !node.raft || node.raft->is_healing()) return false;
+    if (node.disk.has_corruption() || !node.raft || node.raft->is_healing()) return false;
     if (raft::is_member(node.raft->config(), other) && node.raft->config().voters.size() < 3)
       return false;
   }
@@ -281,7 +281,7 @@ bool RaftSim::may_lose_entries(raft::PeerId id) const {
 // The power fails, and the disk loses the entries that it lied about. Raft survives this only if
 // the node learns of the loss before it votes, from a leader that got its acknowledgements. So this
 // needs a leader, and its heartbeat comes first.
-void RaftSim::lose_lies(raft::PeerId id) {
+void RaftSim::lose_unsynced_entries(raft::PeerId id) {
   if (!may_lose_entries(id)) return;
   Node& node = nodes_[id];
   const auto found = nodes_.find(node.raft->leader());
@@ -289,7 +289,7 @@ void RaftSim::lose_lies(raft::PeerId id) {
   raft::Raft& leader = *found->second.raft;
   if (leader.role() != raft::Role::kLeader || leader.term() != node.raft->term()) return;
   leader.tick();
-  settle(leader.id());
+  process_output(leader.id());
   const auto counted = leader.progress(id);
   if (!counted || counted->match < node.raft->log().durable_index()) return;
   const auto heartbeat = std::find_if(network_.rbegin(), network_.rend(), [&](const auto& message) {
@@ -305,27 +305,27 @@ void RaftSim::lose_lies(raft::PeerId id) {
   node.disk.lie(false);
   boot(id, node.disk.read());
   node.raft->step(first);
-  settle(id);
+  process_output(id);
   // The node must store that it lost entries before anything else happens. Otherwise it forgets the
   // loss and votes as if its log were whole.
   while (node.disk.busy()) complete_write(id, false);
-  settle(id);
+  process_output(id);
 }
 
-void RaftSim::rot(raft::PeerId id) {
+void RaftSim::corrupt_entry(raft::PeerId id) {
   if (!may_lose_entries(id)) return;
   Node& node = nodes_[id];
   const raft::Log& log = node.raft->log();
   if (log.count() == 0) return;
   if (!node.disk.corrupt(log.base_index() + 1 + prng_.below(log.count()))) return;
-  ++report_.rot;
+  ++report_.corruptions;
   node.raft.reset();
   node.disk.crash(prng_.below(node.disk.waiting() + 1));
   node.disk.forget_lost_term(prng_.chance(1, 2));
   boot(id, node.disk.read());
 }
 
-void RaftSim::ask(raft::PeerId id) {
+void RaftSim::send_request(raft::PeerId id) {
   Node& node = nodes_[id];
   if (!node.raft) return;
   const raft::PeerId other = any_node();
@@ -345,23 +345,23 @@ void RaftSim::ask(raft::PeerId id) {
       const uint64_t context = next_context_++;
       reads_[context] = safety_.committed_index();
       static_cast<void>(nodes_[reader].raft->read(context).ok());
-      return settle(reader);
+      return process_output(reader);
     }
     default:
       static_cast<void>(node.raft->propose("write " + std::to_string(next_write_++)).ok());
       break;
   }
-  settle(id);
+  process_output(id);
 }
 
 // Delivers all messages, completes all writes, and ticks and compacts every node.
-void RaftSim::calm_round() {
-  for (size_t i = 0; i < kMaxNetwork * 10 && !network_.empty(); ++i) deliver(0, false);
+void RaftSim::recovery_round() {
+  for (size_t i = 0; i < kMaxMessagesInFlight * 10 && !network_.empty(); ++i) deliver(0, false);
   for (auto& [id, node] : nodes_) {
     node.raft->tick();
     const bool can_compact = node.raft->applied_index() > node.raft->log().base_index();
     if (can_compact && node.raft->log().count() >= kMaxLogEntries / 2) compact(id);
-    settle(id);
+    process_output(id);
   }
 }
 
@@ -410,7 +410,7 @@ bool RaftSim::nobody_can_win() const {
 }
 
 void RaftSim::recover() {
-  calm_ = true;
+  recovering_ = true;
   cuts_.clear();
   for (auto& [id, node] : nodes_) {
     node.disk.lie(false);
@@ -420,43 +420,43 @@ void RaftSim::recover() {
       boot(id, node.disk.read());
     } else {
       while (node.disk.busy()) complete_write(id, false);
-      settle(id);
+      process_output(id);
     }
   }
-  for (int round = 0; round < kCalmRounds && report_.problem.empty(); ++round) {
-    calm_round();
+  for (int round = 0; round < kMaxRecoveryRounds && report_.violation.empty(); ++round) {
+    recovery_round();
     // A node that lost entries with an unknown term waits until the log is as long as before.
     if (round % 10 == 9) {
       raft::Raft& leader = *nodes_[any_leader()].raft;
       static_cast<void>(leader.propose("a write in the calm").ok());
-      settle(leader.id());
+      process_output(leader.id());
     }
     if (!converged()) continue;
     // Check that the cluster still works: one more write must reach all nodes.
     raft::Raft& leader = *nodes_[any_leader()].raft;
     if (!leader.propose("the last write").ok()) continue;  // a transfer is under way
-    settle(leader.id());
-    for (int i = 0; i < 20; ++i) calm_round();
-    if (!converged()) problem("a write in the calm is not applied everywhere" + states());
+    process_output(leader.id());
+    for (int i = 0; i < 20; ++i) recovery_round();
+    if (!converged()) report_violation("a write after recovery is not applied everywhere" + states());
     return;
   }
   if (nobody_can_win()) {
     ++report_.lost_quorums;
     return;
   }
-  problem("the cluster does not converge" + states());
+  report_violation("the cluster does not converge" + states());
 }
 
 RaftSimReport RaftSim::run() {
-  for (int i = 0; i < options_.steps && report_.problem.empty(); ++i) {
-    trouble();
-    while (network_.size() > kMaxNetwork) network_.erase(network_.begin());
+  for (int i = 0; i < options_.steps && report_.violation.empty(); ++i) {
+    random_step();
+    while (network_.size() > kMaxMessagesInFlight) network_.erase(network_.begin());
   }
-  if (report_.problem.empty()) recover();
-  if (!safety_.violation().empty()) report_.problem = safety_.violation();
+  if (report_.violation.empty()) recover();
+  if (!safety_.violation().empty()) report_.violation = safety_.violation();
   for (const auto& [id, node] : nodes_) {
     if (!node.disk.violation().empty()) {
-      report_.problem = "node " + std::to_string(id) + ": " + node.disk.violation();
+      report_.violation = "node " + std::to_string(id) + ": " + node.disk.violation();
     }
   }
   report_.committed = safety_.committed_index();

@@ -1,9 +1,9 @@
 #pragma once
-// RaftSim: a cluster of Raft nodes alone, with one seed. First come all kinds of trouble: lost,
+// RaftSim: a cluster of Raft nodes alone, with one seed. First come all kinds of faults: lost,
 // duplicated and reordered messages, cuts, slow, failing and lying disks, power loss before and
-// after an unreported write, rot, membership changes, transfers, and messages with impossible
-// numbers. Then everything works again, and the cluster must agree. The same seed gives the same
-// trace hash on every machine.
+// after an unreported write, corruption, membership changes, transfers, and messages with
+// impossible numbers. Then everything works again, and the cluster must agree. The same seed gives
+// the same trace hash on every machine.
 
 #include <cstdint>
 #include <map>
@@ -24,30 +24,30 @@ namespace es::sim {
 struct RaftSimOptions {
   uint64_t seed = 0;
   int voters = 3;
-  int strangers = 2;  // machines that membership changes may add
-  int steps = 3000;   // of trouble
+  int spare_nodes = 2;  // machines that membership changes may add
+  int steps = 3000;   // with faults
   bool pre_vote = true;
   bool check_quorum = true;
 };
 
 struct RaftSimReport {
-  std::string problem;  // empty: every property held and the cluster converged
+  std::string violation;  // empty: every property held and the cluster converged
   uint64_t trace_hash = 0;
-  // How much trouble there was. It shows that the test tests something.
+  // Counters of what happened. They show that the run has exercised these paths.
   uint64_t committed = 0;
   uint64_t elections = 0;
   uint64_t crashes = 0;
-  uint64_t rot = 0;
+  uint64_t corruptions = 0;
   uint64_t lies = 0;  // disks that lost entries after they reported them as durable
   uint64_t snapshots_installed = 0;
   uint64_t changes = 0;
   uint64_t reads_confirmed = 0;
-  uint64_t lost_quorums =
-      0;  // nodes that lost entries are needed for a majority: no leader may be elected
+  // Runs in which a majority needs nodes that lost entries, so that no leader may be elected
+  uint64_t lost_quorums = 0;
 
   // Adds the counters of another run.
   RaftSimReport& operator+=(const RaftSimReport& other);
-  std::string trouble() const;
+  std::string summary() const;
 };
 
 // Chooses the options of the cluster for a seed.
@@ -65,30 +65,30 @@ class RaftSim {
   };
 
   void boot(raft::PeerId id, const raft::Restored& restored);
-  void settle(raft::PeerId id);
-  void carry_out(raft::PeerId id, raft::Output output);
+  void process_output(raft::PeerId id);
+  void apply_output(raft::PeerId id, raft::Output output);
   void complete_write(raft::PeerId id, bool fails);
   void deliver(size_t position, bool keep);
   raft::PeerId any_node() { return 1 + prng_.below(nodes_.size()); }
   raft::PeerId any_leader();
 
-  void trouble();
-  void disturb_network();
-  void disturb_node(raft::PeerId id);
-  void disturb_disk(raft::PeerId id);
-  void ask(raft::PeerId id);
-  void rot(raft::PeerId id);
+  void random_step();
+  void inject_network_fault();
+  void inject_node_fault(raft::PeerId id);
+  void inject_disk_fault(raft::PeerId id);
+  void send_request(raft::PeerId id);
+  void corrupt_entry(raft::PeerId id);
   bool may_lose_entries(raft::PeerId id) const;
-  void lose_lies(raft::PeerId id);
-  void damage();
+  void lose_unsynced_entries(raft::PeerId id);
+  void corrupt_term();
   void compact(raft::PeerId id);
 
   void recover();
   bool nobody_can_win() const;
-  void calm_round();
+  void recovery_round();
   bool converged() const;
   std::string states() const;
-  void problem(std::string what);
+  void report_violation(std::string what);
 
   RaftSimOptions options_;
   Prng prng_;
@@ -99,7 +99,7 @@ class RaftSim {
   std::map<uint64_t, raft::Index> reads_;  // by context: the commit index when the read began
   uint64_t next_context_ = 1;
   uint64_t next_write_ = 1;
-  bool calm_ = false;
+  bool recovering_ = false;
   FastHash trace_;
   RaftSimReport report_;
 };

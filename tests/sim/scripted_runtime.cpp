@@ -65,7 +65,7 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
 void ScriptedRuntime::started(TaskId task, uint64_t run) {
   const auto found = containers_.find(task);
   if (found == containers_.end() || found->second.run != run || found->second.last) return;
-  if (trouble_.starts_hang) {
+  if (faults_.starts_hang) {
     found->second.held_back = true;
     return;
   }
@@ -101,7 +101,7 @@ void ScriptedRuntime::exited(TaskId task, uint64_t run, int64_t code) {
   if (found->second.last && !is_running(found->second.last)) return;
   found->second.last = exit_event(code);
   hold(found->second, false);
-  if (trouble_.exits_are_lost) {
+  if (faults_.exits_are_lost) {
     found->second.held_back = true;
     return;
   }
@@ -125,10 +125,10 @@ bool ScriptedRuntime::kill(TaskId task, int64_t exit_code) {
 }
 
 Result<std::vector<ports::AdoptedContainer>> ScriptedRuntime::adopt() {
-  facts_.clear();  // the first update of the new daemon removes them
+  network_state_.clear();  // the first update of the new daemon removes them
   std::vector<ports::AdoptedContainer> found;
   for (const auto& [task, state] : containers_) {
-    // If the container is still starting, report it as running. An event with its fate follows
+    // If the container is still starting, report it as running. An event with its outcome follows
     // later.
     found.push_back({task, state.last.value_or(ports::ContainerStarted{})});
   }
@@ -152,8 +152,8 @@ void ScriptedRuntime::hold(ContainerState& state, bool holds) {
     state::subtract(reserved_, state.reserved);
 }
 
-void ScriptedRuntime::set_trouble(Trouble trouble) {
-  trouble_ = trouble;
+void ScriptedRuntime::set_faults(Faults faults) {
+  faults_ = faults;
   for (auto& [task, state] : containers_) {
     if (!state.held_back) continue;
     state.held_back = false;
@@ -188,10 +188,10 @@ bool ScriptedRuntime::runs(TaskId task) const {
   return found != containers_.end() && is_running(found->second.last);
 }
 
-void ScriptedRuntime::update_network(const std::vector<wire::NetworkFact>& facts,
-                                     const std::vector<wire::FactId>& removed, wire::FactScope) {
-  for (const wire::NetworkFact& fact : facts) facts_.insert_or_assign(wire::id_of(fact), fact);
-  for (const wire::FactId id : removed) facts_.erase(id);
+void ScriptedRuntime::update_network(const std::vector<wire::NetworkState>& put,
+                                     const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope) {
+  for (const wire::NetworkState& item : put) network_state_.insert_or_assign(wire::id_of(item), item);
+  for (const wire::NetworkStateId id : removed) network_state_.erase(id);
 }
 
 }  // namespace es::sim

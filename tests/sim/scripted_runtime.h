@@ -43,15 +43,15 @@ class ScriptedRuntime final : public ports::Runtime {
  public:
   ScriptedRuntime(Schedule& schedule, Script& script) : schedule_(schedule), script_(script) {}
 
-  // No listener hears events while the daemon is down; adopt() reports the result later.
+  // No listener gets events while the daemon is down; adopt() reports the result later.
   void set_listener(Listener listener) override { listener_ = std::move(listener); }
   Result<std::vector<ports::AdoptedContainer>> adopt() override;
   void start(ports::ContainerConfig config) override;
   void stop(TaskId task) override;
   void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
-  void update_network(const std::vector<wire::NetworkFact>& facts,
-                      const std::vector<wire::FactId>& removed, wire::FactScope scope) override;
+  void update_network(const std::vector<wire::NetworkState>& put,
+                      const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) override;
   void mark_node(NodeId, bool) override {}
 
   // Prepares the image for the task, and decides what its container will do.
@@ -64,19 +64,19 @@ class ScriptedRuntime final : public ports::Runtime {
   bool kill(TaskId task, int64_t exit_code);
   void power_off();
 
-  // Sets what is wrong with the runtime now. Delayed starts and exits happen when the trouble ends.
-  struct Trouble {
+  // Sets what is wrong with the runtime now. Delayed starts and exits happen when the fault ends.
+  struct Faults {
     bool starts_hang = false;
     bool exits_are_lost = false;  // adopt() of the next daemon reports them, too
   };
-  void set_trouble(Trouble trouble);
+  void set_faults(Faults faults);
 
   // The resources reserved by containers that exist and have not exited.
   const Resources& reserved() const { return reserved_; }
   // Increases with each change of reserved().
   uint64_t changes() const { return changes_; }
 
-  const std::map<wire::FactId, wire::NetworkFact>& network_facts() const { return facts_; }
+  const std::map<wire::NetworkStateId, wire::NetworkState>& network_state() const { return network_state_; }
 
   // The tasks whose containers run.
   std::set<TaskId> running() const;
@@ -92,7 +92,7 @@ class ScriptedRuntime final : public ports::Runtime {
     uint64_t run = 0;  // distinguishes it from an earlier container of the same task
     Resources reserved;
     bool holds = false;      // its reservation counts in reserved()
-    bool held_back = false;  // its start or its exit event is delayed by trouble
+    bool held_back = false;  // its start or its exit event is delayed by a fault
   };
 
   void hold(ContainerState& state, bool holds);
@@ -106,8 +106,8 @@ class ScriptedRuntime final : public ports::Runtime {
   std::map<TaskId, ContainerState> containers_;
   uint64_t next_run_ = 1;
   uint64_t started_total_ = 0;
-  Trouble trouble_;
-  std::map<wire::FactId, wire::NetworkFact> facts_;  // about networks
+  Faults faults_;
+  std::map<wire::NetworkStateId, wire::NetworkState> network_state_;
   Resources reserved_;
   uint64_t changes_ = 0;
 };

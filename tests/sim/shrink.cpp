@@ -29,15 +29,15 @@ std::string kind_of(const std::string& violation) {
 }
 
 std::vector<size_t> without(const std::vector<size_t>& list, size_t from, size_t count) {
-  std::vector<size_t> rest(list.begin(), list.begin() + static_cast<std::ptrdiff_t>(from));
+  std::vector<size_t> remaining(list.begin(), list.begin() + static_cast<std::ptrdiff_t>(from));
   const size_t end = std::min(list.size(), from + count);
-  rest.insert(rest.end(), list.begin() + static_cast<std::ptrdiff_t>(end), list.end());
-  return rest;
+  remaining.insert(remaining.end(), list.begin() + static_cast<std::ptrdiff_t>(end), list.end());
+  return remaining;
 }
 
 class Shrinker {
  public:
-  Shrinker(StormPlan plan, const StormResult& failed, int runs)
+  Shrinker(SimulationPlan plan, const SimulationResult& failed, int runs)
       : plan_(std::move(plan)), kind_(failed.violation), runs_(runs) {
     plan_.trace_lines = 0;
     if (!plan_.faults) {
@@ -47,7 +47,7 @@ class Shrinker {
     load_time_ = failed.load_time;
   }
 
-  StormPlan run() {
+  SimulationPlan run() {
     shorten_load();
     drop_faults();
     shorten_load();
@@ -55,15 +55,15 @@ class Shrinker {
   }
 
  private:
-  bool fails(const StormPlan& plan) {
+  bool fails(const SimulationPlan& plan) {
     if (runs_ <= 0) return false;
     --runs_;
-    return same_kind(run_storm(plan).violation, kind_);
+    return same_kind(run_simulation(plan).violation, kind_);
   }
 
   void shorten_load() {
     for (const int64_t part : {0, 1, 2, 3}) {
-      StormPlan shorter = plan_;
+      SimulationPlan shorter = plan_;
       shorter.load_time = load_time_ * part / 4;
       if (!fails(shorter)) continue;
       load_time_ = *shorter.load_time;
@@ -77,7 +77,7 @@ class Shrinker {
   void drop_faults() {
     for (size_t run = std::max<size_t>(1, plan_.faults->size() / 2);; run /= 2) {
       for (size_t from = 0; from < plan_.faults->size();) {
-        StormPlan fewer = plan_;
+        SimulationPlan fewer = plan_;
         fewer.faults = without(*plan_.faults, from, run);
         if (fails(fewer))
           plan_ = std::move(fewer);
@@ -88,7 +88,7 @@ class Shrinker {
     }
   }
 
-  StormPlan plan_;
+  SimulationPlan plan_;
   std::string kind_;
   int runs_;
   Duration load_time_;
@@ -100,7 +100,7 @@ bool same_kind(const std::string& a, const std::string& b) {
   return !a.empty() && kind_of(a) == kind_of(b);
 }
 
-StormPlan shrink(StormPlan plan, const StormResult& failed, int max_runs) {
+SimulationPlan shrink(SimulationPlan plan, const SimulationResult& failed, int max_runs) {
   return Shrinker(std::move(plan), failed, max_runs).run();
 }
 

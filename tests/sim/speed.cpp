@@ -4,17 +4,17 @@
 
 namespace es::sim {
 
-struct Speed::Scene {
+struct SpeedBenchmark::Impl {
   Cluster cluster{ClusterOptions{}};
   uint64_t written = 0;
 };
 
-Speed::Speed() : scene_(std::make_unique<Scene>()) {
+SpeedBenchmark::SpeedBenchmark() : impl_(std::make_unique<Impl>()) {
   NodeDescription description;
   description.platform = {"arm64", "linux", "v8"};
   description.resources.cpu_nano = 4'000'000'000;
   description.resources.memory_bytes = 1'024 << 20;
-  Cluster& cluster = scene_->cluster;
+  Cluster& cluster = impl_->cluster;
   for (size_t i = 0; i < 8; ++i) {
     cluster.add("n" + std::to_string(i), description,
                 i < 3 ? NodeRole::kManager : NodeRole::kWorker);
@@ -31,16 +31,16 @@ Speed::Speed() : scene_(std::make_unique<Scene>()) {
   cluster.run(seconds(5));
 }
 
-Speed::~Speed() = default;
+SpeedBenchmark::~SpeedBenchmark() = default;
 
-uint64_t Speed::play(Duration time) {
-  Cluster& cluster = scene_->cluster;
+uint64_t SpeedBenchmark::run(Duration time) {
+  Cluster& cluster = impl_->cluster;
   const uint64_t before = cluster.world().steps;
   const Instant end = cluster.world().schedule.now() + time;
   while (cluster.world().schedule.now() < end) {
     const auto service = cluster.tables()->service_by_name("s0");
     ServiceSpec spec = service->spec;
-    spec.labels["written"] = std::to_string(++scene_->written);
+    spec.labels["written"] = std::to_string(++impl_->written);
     cluster.leader()->command(
         orchestrator::UpdateService{service->id, service->meta.version, spec, false},
         [](const auto&) {});

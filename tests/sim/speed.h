@@ -1,6 +1,6 @@
 #pragma once
-// Speed: measures how much faster than real time the simulator runs a typical cluster: three
-// managers, five workers, four services with 16 tasks, and a write every five seconds.
+// SpeedBenchmark: measures how much faster than real time the simulator runs a typical cluster:
+// three managers, five workers, four services with 16 tasks, and a write every five seconds.
 
 #include <cstdint>
 #include <memory>
@@ -9,17 +9,17 @@
 
 namespace es::sim {
 
-// Forms the cluster in the constructor. The caller measures how long play() takes.
-class Speed {
+// Forms the cluster in the constructor. The caller measures how long run() takes.
+class SpeedBenchmark {
  public:
-  Speed();
-  ~Speed();
+  SpeedBenchmark();
+  ~SpeedBenchmark();
   // Runs for `time` of virtual time. Returns how many events the nodes handled.
-  uint64_t play(Duration time);
+  uint64_t run(Duration time);
 
  private:
-  struct Scene;
-  std::unique_ptr<Scene> scene_;
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace es::sim

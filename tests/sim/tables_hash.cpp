@@ -20,11 +20,11 @@ uint64_t salted_hash(const T& object, uint64_t salt) {
 
 template <class T>
 void TablesHash::replace(const state::Ref<T>& before, const state::Ref<T>& after) {
-  const auto place = rows_.try_emplace((after ? after : before)->id.bits).first;
-  Row& row = place->second;
+  const auto entry = rows_.try_emplace((after ? after : before)->id.bits).first;
+  Row& row = entry->second;
   sum_ -= row.whole;
   if (!after) {
-    rows_.erase(place);
+    rows_.erase(entry);
     return;
   }
   if constexpr (std::is_same_v<T, Task>) {

@@ -129,7 +129,7 @@ std::string batch_text(const ports::Batch& batch) {
     out += " term " + std::to_string(batch.hard_state->term) + " vote " +
            std::to_string(batch.hard_state->vote);
   }
-  for (const auto& [name, value] : batch.facts) out += " " + name + (value ? "" : " gone");
+  for (const auto& [name, value] : batch.records) out += " " + name + (value ? "" : " gone");
   return out;
 }
 

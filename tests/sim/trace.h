@@ -25,7 +25,7 @@ class Trace {
   std::deque<std::string> lines_;
 };
 
-// The kind of an event or effect, and its most important details.
+// Each returns the type of the event or effect, and its most important details.
 std::string describe(const node::EventBody& event);
 std::string describe(const node::Effect& effect);
 

@@ -11,7 +11,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("EDGESWARM_CACHE") or Path.home() / ".cache/edgeswarm")
-ALL_WELL = "All of these are up to date."
+UP_TO_DATE = "All of these are up to date."
 
 # Names our mirror as that of the machine, and trusts it without a signature.
 APT_GET = """#!/bin/sh
@@ -90,7 +90,7 @@ def test_passes_if_nothing_is_newer(debian):
     result = debian.audit()
     assert result.returncode == 0, result.stdout + result.stderr
     assert re.search(r"^openssl +3\.5\.1-1 += +< +4\.0-1$", result.stdout, flags=re.M)
-    assert ALL_WELL in result.stdout
+    assert UP_TO_DATE in result.stdout
 
 
 @pytest.mark.parametrize("suite", ["stable", "stable-security"])
@@ -103,7 +103,7 @@ def test_fails_with_the_remedy_for_each_kind_of_update(debian, suite):
     assert f"openssl: {suite} has 9:1-1" in result.stdout
     for remedy in ("Update toolchains/third_party.list", "up-to-date Debian stable", "./dev image --update"):
         assert remedy in result.stdout
-    assert ALL_WELL not in result.stdout
+    assert UP_TO_DATE not in result.stdout
 
 
 def test_sid_counts_only_for_what_we_take_from_it(debian):

@@ -17,9 +17,9 @@ def checkout(tmp_path_factory):
 
 
 def errors_in(path):
-    done = subprocess.run(["clangd-19", f"--check={path}", "--check-locations=false"], capture_output=True, text=True, check=False)
-    assert "All checks completed" in done.stderr, done.stderr
-    return re.findall(r"^E\[.*", done.stderr, re.M)
+    result = subprocess.run(["clangd-19", f"--check={path}", "--check-locations=false"], capture_output=True, text=True, check=False)
+    assert "All checks completed" in result.stderr, result.stderr
+    return re.findall(r"^E\[.*", result.stderr, re.M)
 
 
 @pytest.mark.parametrize("name", ["core/raft/raft.h", "services/daemon/main.cpp", "tests/unit/third_party/libraries_test.cpp"])

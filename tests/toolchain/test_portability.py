@@ -10,12 +10,12 @@ EMULATORS = {"aarch64": "qemu-aarch64-static", "armv7": "qemu-arm-static"}
 UNITS = ["unit_base", "unit_wire", "unit_model", "unit_state", "unit_identity", "unit_third_party", "unit_json"]
 
 
-def run(preset, program, *words):
+def run(preset, program, *args):
     subprocess.run(["./dev", "build", preset, program], cwd=ROOT, check=True)
     emulator = [EMULATORS[preset]] if preset in EMULATORS else []
-    done = subprocess.run([*emulator, f"build/{preset}/tests/{program}", *words], cwd=ROOT, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout[-3000:] + done.stderr
-    return done.stdout
+    result = subprocess.run([*emulator, f"build/{preset}/tests/{program}", *args], cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout[-3000:] + result.stderr
+    return result.stdout
 
 
 def traces(preset):

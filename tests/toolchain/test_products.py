@@ -21,8 +21,8 @@ def built(preset, name):
     return pathlib.Path(ROOT, "build", preset, name)
 
 
-def readelf(*words):
-    return subprocess.check_output(["readelf", *words], text=True, env={**os.environ, "LC_ALL": "C"})
+def readelf(*args):
+    return subprocess.check_output(["readelf", *args], text=True, env={**os.environ, "LC_ALL": "C"})
 
 
 def test_size(preset):

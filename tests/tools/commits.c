@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { kClientsMax = 256, kEtcdPort = 2379 };
+enum { kMaxClients = 256, kEtcdPort = 2379 };
 // HTTP/2 (RFC 9113 §4.1, §6)
 enum { kFrameHeaderBytes = 9 };
 enum { kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kPing = 6, kGoAway = 7, kWindow = 8 };
@@ -49,7 +49,7 @@ static void send_all(const struct Client* client, const void* bytes, size_t coun
   require(write(client->socket, bytes, count) == (ssize_t)count, "cannot send");
 }
 
-static void ask_edgeswarm(struct Client* client) {
+static void send_to_edgeswarm(struct Client* client) {
   const int creates = client->requests % 2 == 0;
   const char* body = creates ? client->spec : "";
   char out[512];
@@ -61,8 +61,8 @@ static void ask_edgeswarm(struct Client* client) {
   send_all(client, out, (size_t)count);
 }
 
-// These two return 1 if the answer is complete.
-static int hear_edgeswarm(struct Client* client) {
+// Returns 1 if the HTTP response in the client's buffer is complete. Exits unless it is a 2xx.
+static int parse_edgeswarm_response(struct Client* client) {
   const char* text = (const char*)client->in;
   const char* body = strstr(text, "\r\n\r\n");
   if (body == NULL) return 0;
@@ -89,7 +89,7 @@ static unsigned char* put_text(unsigned char* at, int first, const char* text) {
   return mempcpy(at, text, count);
 }
 
-static void ask_etcd(struct Client* client) {
+static void send_to_etcd(struct Client* client) {
   const int creates = client->requests % 2 == 0;
   // The numbers are those of HPACK's static table (RFC 7541, appendix A).
   unsigned char fields[128] = {0x80 | 3, 0x80 | 6};  // POST, http
@@ -113,13 +113,14 @@ static void ask_etcd(struct Client* client) {
   client->has_message = 0;
 }
 
-static int hear_etcd(struct Client* client) {
+// Consumes the HTTP/2 frames in the client's buffer. Returns 1 if the gRPC response is complete.
+static int parse_etcd_response(struct Client* client) {
   int is_complete = 0;
   for (unsigned char* in = client->in; client->in_bytes >= kFrameHeaderBytes;) {
     const size_t count = (size_t)in[1] << 8 | in[2];
     if (client->in_bytes < kFrameHeaderBytes + count) break;
     const int type = in[3], flags = in[4];
-    // A server that has answered may reset the stream without an error (RFC 9113 §8.1).
+    // A server that has responded may reset the stream without an error (RFC 9113 §8.1).
     require(type != kReset || in[kFrameHeaderBytes + 3] == 0, "etcd has ended a stream");
     require(type != kGoAway, "etcd has ended a connection");
     if ((type == kSettings || type == kPing) && !(flags & kAck)) {
@@ -150,18 +151,18 @@ static void connect_to_etcd(struct Client* client, const char* ip) {
   setsockopt(client->socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   require(!connect(client->socket, (struct sockaddr*)&address, sizeof address), "cannot connect");
   unsigned char out[64] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-  const unsigned window = htonl(1 << 30);  // for all answers of a run
+  const unsigned window = htonl(1 << 30);  // for all responses of a run
   unsigned char* at = put_frame(out + strlen((char*)out), kSettings, 0, 0, "", 0);
   send_all(client, out, put_frame(at, kWindow, 0, 0, &window, 4) - out);
 }
 
 int main(int argc, char** argv) {
-  static struct Client clients[kClientsMax];
+  static struct Client clients[kMaxClients];
   require(argc == 5, "usage: commits edgeswarm|etcd WHERE CLIENTS SECONDS");
   const int is_etcd = strcmp(argv[1], "etcd") == 0;
-  void (*ask)(struct Client*) = is_etcd ? ask_etcd : ask_edgeswarm;
+  void (*send_request)(struct Client*) = is_etcd ? send_to_etcd : send_to_edgeswarm;
   int active = atoi(argv[3]);
-  require(active >= 1 && active <= kClientsMax, "there must be 1 to 256 clients");
+  require(active >= 1 && active <= kMaxClients, "there must be 1 to 256 clients");
   const int poller = epoll_create1(0);
   for (struct Client* client = clients; client < clients + active; ++client) {
     snprintf(client->name, sizeof client->name, "bench-%d", (int)(client - clients));
@@ -175,23 +176,23 @@ int main(int argc, char** argv) {
 
   const double began = now(), end = began + atof(argv[4]);
   unsigned long commits = 0;
-  for (int i = 0; i < active; ++i) ask(&clients[i]);
+  for (int i = 0; i < active; ++i) send_request(&clients[i]);
   while (active > 0) {
-    struct epoll_event events[kClientsMax];
-    const int ready = epoll_wait(poller, events, kClientsMax, 30000);
-    require(ready > 0, "no answer within 30 s");
+    struct epoll_event events[kMaxClients];
+    const int ready = epoll_wait(poller, events, kMaxClients, 30000);
+    require(ready > 0, "no response within 30 s");
     for (int i = 0; i < ready; ++i) {
       struct Client* client = events[i].data.ptr;
       const ssize_t count = read(client->socket, client->in + client->in_bytes,
                                  sizeof client->in - 1 - client->in_bytes);
       require(count > 0, "the server has closed a connection");
       client->in[client->in_bytes += (size_t)count] = 0;
-      if (!(is_etcd ? hear_etcd : hear_edgeswarm)(client)) continue;
+      if (!(is_etcd ? parse_etcd_response : parse_edgeswarm_response)(client)) continue;
       ++commits;
       if (++client->requests % 2 == 0 && now() >= end)
         --active;
       else
-        ask(client);
+        send_request(client);
     }
   }
   printf("%lu %.3f\n", commits, now() - began);

@@ -9,8 +9,8 @@
 //   connections hold ADDRESS PORT COUNT     opens COUNT connections to an echo server, and prints
 //                                           "open"; after each line of its input, it uses all of
 //                                           them, and prints how many work
-//   connections ask ADDRESS NAME SECONDS    prints how many answers a name server gave in a second,
-//                                           and how long the slowest percent of them took, in µs
+//   connections query ADDRESS NAME SECONDS  prints how many responses a name server gave a second,
+//                                           and the 99th percentile of their latency, in µs
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
@@ -22,8 +22,8 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { kAnswersMax = 4000000 };
-static float times_us[kAnswersMax];
+enum { kMaxSamples = 4000000 };
+static float times_us[kMaxSamples];
 
 static double now(void) {
   struct timespec time;
@@ -72,11 +72,11 @@ static void echo(int port) {
 
 static void hold(const char* ip, int port, int count) {
   const struct sockaddr_in address = address_of(ip, port);
-  const struct timeval patience = {5, 0};
+  const struct timeval timeout = {5, 0};
   int* const clients = calloc((size_t)count, sizeof *clients);
   for (int i = 0; i < count; ++i) {
     clients[i] = socket(AF_INET, SOCK_STREAM, 0);
-    setsockopt(clients[i], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    setsockopt(clients[i], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     if (connect(clients[i], (const struct sockaddr*)&address, sizeof address)) exit(1);
   }
   puts("open");
@@ -114,40 +114,41 @@ static int compare(const void* a, const void* b) {
   return (*(const float*)a > *(const float*)b) - (*(const float*)a < *(const float*)b);
 }
 
-static void ask(const char* ip, const char* name, double seconds) {
-  unsigned char query[512] = {1, 2, 1, 0, 0, 1}, answer[512];
+static void query_dns(const char* ip, const char* name, double seconds) {
+  unsigned char query[512] = {1, 2, 1, 0, 0, 1}, response[512];
   size_t size = 12;
   const size_t length = strlen(name);
   query[size++] = (unsigned char)length;
   memcpy(query + size, name, length);
   size += length + 1;
-  query[size + 1] = query[size + 3] = 1;  // an address, on the Internet
+  query[size + 1] = query[size + 3] = 1;  // QTYPE A, QCLASS IN
   size += 4;
   const struct sockaddr_in server = address_of(ip, 53);
   const int client = socket(AF_INET, SOCK_DGRAM, 0);
-  const struct timeval patience = {2, 0};
-  setsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+  const struct timeval timeout = {2, 0};
+  setsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
   if (connect(client, (const struct sockaddr*)&server, sizeof server)) exit(1);
   const double start = now();
   long count = 0;
-  while (now() < start + seconds && count < kAnswersMax) {
+  while (now() < start + seconds && count < kMaxSamples) {
     const double sent = now();
-    if (send(client, query, size, 0) < 0 || recv(client, answer, sizeof answer, 0) < 12) exit(1);
+    if (send(client, query, size, 0) < 0) exit(1);
+    if (recv(client, response, sizeof response, 0) < 12) exit(1);
     times_us[count++] = (float)((now() - sent) * 1e6);
   }
   qsort(times_us, (size_t)count, sizeof *times_us, compare);
   printf("%.0f %.0f\n", (double)count / (now() - start), (double)times_us[count * 99 / 100]);
 }
 
-int main(int count, char** words) {
+int main(int count, char** argv) {
   const struct rlimit files = {100000, 100000};
   setrlimit(RLIMIT_NOFILE, &files);
-  if (count == 3 && !strcmp(words[1], "serve")) serve(atoi(words[2]));
-  if (count == 3 && !strcmp(words[1], "echo")) echo(atoi(words[2]));
+  if (count == 3 && !strcmp(argv[1], "serve")) serve(atoi(argv[2]));
+  if (count == 3 && !strcmp(argv[1], "echo")) echo(atoi(argv[2]));
   if (count < 5) return 2;
-  if (!strcmp(words[1], "open"))
-    open_connections(words[2], atoi(words[3]), atof(words[4]), count == 6 ? atoi(words[5]) : 0);
-  if (!strcmp(words[1], "hold")) hold(words[2], atoi(words[3]), atoi(words[4]));
-  if (!strcmp(words[1], "ask")) ask(words[2], words[3], atof(words[4]));
+  if (!strcmp(argv[1], "open"))
+    open_connections(argv[2], atoi(argv[3]), atof(argv[4]), count == 6 ? atoi(argv[5]) : 0);
+  if (!strcmp(argv[1], "hold")) hold(argv[2], atoi(argv[3]), atoi(argv[4]));
+  if (!strcmp(argv[1], "query")) query_dns(argv[2], argv[3], atof(argv[4]));
   return 0;
 }

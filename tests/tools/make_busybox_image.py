@@ -96,7 +96,7 @@ def docker_files(name, config, layer):
     return [(layer_name, layer), (config_name, config), ("manifest.json", manifest)]
 
 
-def image_for(arch, settings, zipped):
+def image_for(arch, settings, gzipped):
     """The platform, the configuration and the layer."""
     arch, _, program = arch.partition("=")
     architecture, _, variant = arch.partition("/")
@@ -111,7 +111,7 @@ def image_for(arch, settings, zipped):
         "rootfs": {"type": "layers", "diff_ids": [digest(tar)]},
         "history": [{"created": CREATED, "created_by": "make_busybox_image.py"}],
     })
-    return platform, config, gzip.compress(tar, compresslevel=6, mtime=0) if zipped else tar
+    return platform, config, gzip.compress(tar, compresslevel=6, mtime=0) if gzipped else tar
 
 
 def main():
@@ -125,10 +125,10 @@ def main():
     options = parser.parse_args()
     name = options.name if ":" in options.name.rpartition("/")[2] else options.name + ":latest"
 
-    zipped = options.compress == "gzip"
-    images = [image_for(one, json.loads(options.config), zipped) for one in options.arch.split(",")]
+    gzipped = options.compress == "gzip"
+    images = [image_for(one, json.loads(options.config), gzipped) for one in options.arch.split(",")]
     if options.format == "oci":
-        files = oci_files(name, images, "layer.v1.tar+gzip" if zipped else "layer.v1.tar")
+        files = oci_files(name, images, "layer.v1.tar+gzip" if gzipped else "layer.v1.tar")
     else:
         ((_, config, layer),) = images
         files = docker_files(name, config, layer)

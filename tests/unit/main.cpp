@@ -6,9 +6,9 @@
 #include "tests/planted.h"
 #include "tests/unit/skip.h"
 
-int main(int count, char** words) {
+int main(int argc, char** argv) {
   if (const int status = es::plant_from_environment(); status >= 0) return status;
-  doctest::Context context(count, words);
+  doctest::Context context(argc, argv);
   // unit_raft may be a link to a program with more tests (toolchains/cmake/modules.cmake).
   const std::string name = program_invocation_short_name;
   if (name.starts_with("unit_"))

@@ -2,28 +2,28 @@
 # The file is not touched if it contains them already. Without git or a repository, the version is 0.0.0, and the other
 # texts are empty.
 
-function(ask_git out)
-  set(answer "")
+function(run_git out)
+  set(output "")
   # Otherwise, git would describe a repository around unpacked sources.
   if(EXISTS ${SOURCE}/.git)
     execute_process(COMMAND ${CMAKE_COMMAND} -E env GIT_OPTIONAL_LOCKS=0 TZ=UTC git -C ${SOURCE} ${ARGN}
-                    OUTPUT_VARIABLE answer OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+                    OUTPUT_VARIABLE output OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
   endif()
-  set(${out} "${answer}" PARENT_SCOPE)
+  set(${out} "${output}" PARENT_SCOPE)
 endfunction()
 
 # X.Y.Z of the highest tag vX.Y.Z that the options of `git tag` select, or "".
 function(highest_release out)
-  ask_git(tags tag --no-column --sort=-version:refname ${ARGN})
+  run_git(tags tag --no-column --sort=-version:refname ${ARGN})
   set(${out} "" PARENT_SCOPE)
   if("\n${tags}\n" MATCHES "\nv([0-9]+\\.[0-9]+\\.[0-9]+)\n")
     set(${out} ${CMAKE_MATCH_1} PARENT_SCOPE)
   endif()
 endfunction()
 
-ask_git(commit log -1 --format=%h --abbrev=7)
-ask_git(time log -1 --format=%cI)
-ask_git(changes status --porcelain --untracked-files=no)
+run_git(commit log -1 --format=%h --abbrev=7)
+run_git(time log -1 --format=%cI)
+run_git(changes status --porcelain --untracked-files=no)
 if(changes)
   string(APPEND commit "-dirty")
 endif()
@@ -35,7 +35,7 @@ if(changes OR version STREQUAL "")
   if(version STREQUAL "")
     set(version 0.0.0)
   endif()
-  ask_git(suffix log -1 --format=+%cd --date=format-local:%Y%m%d%H%M%S)
+  run_git(suffix log -1 --format=+%cd --date=format-local:%Y%m%d%H%M%S)
   string(APPEND version "${suffix}")
 endif()
 

@@ -20,7 +20,7 @@ es_embedded_@symbol@_end:
   target_sources(${target} PRIVATE ${assembler})
 endfunction()
 
-# es_embed_program(TARGET SYMBOL PROGRAM): the same for an executable from es_program.
+# es_embed_program(TARGET SYMBOL PROGRAM): embeds an executable from es_program, as es_embed_file does.
 function(es_embed_program target symbol program)
   get_target_property(directory ${program} RUNTIME_OUTPUT_DIRECTORY) # $<TARGET_FILE:> is not known yet
   es_embed_file(${target} ${symbol} ${directory}/${program})

@@ -2,11 +2,11 @@
 
 option(ES_PRODUCT "the static binary that is shipped" OFF)
 option(ES_TESTS "build tests/" ON)
-option(ES_LOOK_ONLY "warn, and generate nothing" OFF)
-option(ES_IN_PIECES "compile several files as one (modules.cmake)" ON)
+option(ES_LINT_ONLY "run clang-tidy, and generate no code" OFF)
+option(ES_UNITY_BUILD "compile several files as one (modules.cmake)" ON)
 option(ES_WHOLE "compile each layer as one file (modules.cmake)" OFF)
 option(ES_COVERAGE "count executed lines" OFF)
-option(ES_PLANTED_BUGS "let ES_PLANTED_BUG switch on a planted bug (core/base/planted_bug.h)" OFF)
+option(ES_PLANTED_BUGS "let ES_PLANTED_BUG enable a mutant (core/base/planted_bug.h)" OFF)
 set(ES_OPTIMIZE 1 CACHE STRING "as -O takes it; not for products")
 set(ES_DEBUG_INFO 1 CACHE STRING "1: names and lines; 2: variables too, for gdb, in half as much time again")
 set(ES_SANITIZE "" CACHE STRING "sanitizers, as -fsanitize= takes them; empty for none")
@@ -75,7 +75,7 @@ endif()
 
 if(ES_PLANTED_BUGS)
   if(ES_PRODUCT)
-    message(FATAL_ERROR "a product has no planted bugs")
+    message(FATAL_ERROR "a product has no mutants")
   endif()
   add_compile_definitions(ES_PLANTED_BUGS)
 endif()
@@ -112,9 +112,9 @@ if(ES_SANITIZE AND NOT ES_SANITIZE MATCHES fuzzer)
   set(ES_OWN_FLAGS -w -ffile-prefix-map=../../=)
 endif()
 
-# What the rules of CMake become where nobody runs the result: a file of ours is read to its end, all else is an empty file.
+# ES_LINT_ONLY replaces CMake's rules: clang-tidy checks each C++ file, and every output is an empty file.
 # clang-tidy reports clang's own warnings, too. It does not write dependencies, so the preprocessor does.
-if(ES_LOOK_ONLY)
+if(ES_LINT_ONLY)
   set(CMAKE_CXX_COMPILE_OBJECT
       "<CMAKE_CXX_COMPILER> <DEFINES> <INCLUDES> <FLAGS> -E <SOURCE> -o /dev/null"
       "clang-tidy-19 --quiet <SOURCE> -- <DEFINES> <INCLUDES> <FLAGS>"

@@ -8,7 +8,7 @@
 function(es_own_target target)
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
   target_compile_options(${target} PRIVATE ${ES_OWN_FLAGS})
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${ES_IN_PIECES})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${ES_UNITY_BUILD})
   if(ES_WHOLE)
     set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   endif()

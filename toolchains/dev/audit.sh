@@ -45,7 +45,7 @@ deb-src [$debian_keyring] $main stable main non-free-firmware
 deb-src [$debian_keyring] $security stable-security main non-free-firmware
 deb-src [$debian_keyring] $main sid main non-free-firmware
 SOURCES
-  # Without the option, apt only warns if a mirror does not answer.
+  # Without the option, apt only warns if a mirror does not respond.
   private_apt_get --error-on=any update >&2 || cannot_compare "cannot fetch Debian's indexes"
 }
 

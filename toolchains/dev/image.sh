@@ -2,7 +2,7 @@
 #
 # Make build/images/edgeswarm-ARCH.img, an image for the SD card of a Raspberry Pi (default: arm64), from the product and
 # Debian's packages. This needs no root once the tools are installed. The packages are downloaded once; --update downloads
-# their newest versions. config/image contains the recipe, and docs/boards.md explains how to use the image.
+# their newest versions. config/image defines its content, and docs/boards.md explains how to use the image.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/debian.bash
 architecture=arm64

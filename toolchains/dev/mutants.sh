@@ -1,8 +1,8 @@
 # usage: ./dev mutants [--only WORD] [--rewrite]
 #
-# Check that each planted bug (core/base/planted_bug.h) is caught by the tests that
-# tests/mutants/mutants.txt lists for it, and that these tests pass without the bug.
-#   --only WORD   test only bugs with WORD in their name
+# Check that each mutant (core/base/planted_bug.h) is caught by the tests that
+# tests/mutants/mutants.txt lists for it, and that these tests pass without it.
+#   --only WORD   test only mutants with WORD in their name
 #   --rewrite     update the table in docs/MUTATIONS.md
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac

@@ -69,4 +69,4 @@ case $test in
     ;;
 esac
 # Emulated processors are some ten times slower, and this machine may be busy.
-ES_PATIENCE=${ES_PATIENCE:-10} exec /usr/bin/python3 -B -m pytest -v -rA "tests/qemu/test_$test.py" "$@"
+ES_TIMEOUT_SCALE=${ES_TIMEOUT_SCALE:-10} exec /usr/bin/python3 -B -m pytest -v -rA "tests/qemu/test_$test.py" "$@"

@@ -1,4 +1,4 @@
-# Every board reports its temperature to an MQTT broker at port 1883, which is open to the whole LAN.
+# Every board reports its temperature to an MQTT broker at port 1883, which is open to the LAN.
 #   mosquitto_sub -h NODE -v -t 'boards/#'
 services:
   broker:

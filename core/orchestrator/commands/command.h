@@ -72,8 +72,8 @@ struct RemoveNode {
 struct UpdateCluster {
   Version version;
   ClusterSpec spec;
-  JoinSecrets fresh_secrets;  // a set secret (16 random bytes) replaces the old one; empty: keep it
-  std::string fresh_unlock_key = {};  // the same; needed to turn autolock on
+  JoinSecrets fresh_secrets;  // 16 random bytes replace the old secret; empty: keep it
+  std::string fresh_unlock_key = {};  // empty: keep it; needed to turn autolock on
   RootCa fresh_ca = {};               // needed to change spec.force_rotate
 
   static constexpr auto fields() {
@@ -148,15 +148,15 @@ using Command =
     state::MadeOf<std::variant, state::Itself, LaterCommands, CreateService, UpdateService,
                   RemoveService, UpdateNode, RemoveNode, UpdateCluster>::type;
 
-struct CommandAnswer {
+struct CommandResult {
   std::string id;  // of the object that was created, changed or removed
   std::vector<std::string> warnings;
 
   static constexpr auto fields() {
-    return field_list(field(1, "ID", &CommandAnswer::id),
-                      field(2, "Warnings", &CommandAnswer::warnings));
+    return field_list(field(1, "ID", &CommandResult::id),
+                      field(2, "Warnings", &CommandResult::warnings));
   }
-  bool operator==(const CommandAnswer&) const = default;
+  bool operator==(const CommandResult&) const = default;
 };
 
 struct CommandContext {
@@ -176,9 +176,9 @@ struct CommandContext {
 //                   changed the object
 //   kPrecondition   the cluster's state does not allow it (the last manager, a node that is not
 //                   down, no previous spec)
-//   kUnsupported    Swarm refuses this, too: another mode, another name
-//   kLimit          there would be too much of something (state/bounds.h)
-Result<CommandAnswer> execute(const Command& command, state::Draft& draft,
+//   kUnsupported    a change that Swarm refuses, too, such as another mode or name
+//   kLimit          a limit on count or size would be exceeded (state/bounds.h)
+Result<CommandResult> execute(const Command& command, state::Draft& draft,
                               const CommandContext& context);
 
 // Finds errors that do not depend on the cluster's state. Used for dry runs of the API. Errors:

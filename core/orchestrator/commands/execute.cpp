@@ -23,14 +23,14 @@ namespace {
 
 using state::Draft;
 using state::Ref;
-using Outcome = Result<CommandAnswer>;
+using Outcome = Result<CommandResult>;
 
-constexpr size_t kSecretBytes = 16;
+constexpr size_t kSecretBytes = 16;  // of a join secret
 // Limit for all services together. With the history of each slot, the tables contain several times
-// as many tasks.
-constexpr uint64_t kMaxReplicasInAll = 10'000;
+// as many tasks, which must stay below state::kMaxRows.
+constexpr uint64_t kMaxClusterReplicas = 10'000;
 // Limit for the tables after a rollback or scaling, which must also work in a full cluster.
-constexpr size_t kMaxBytesInOrder = state::kMaxStateBytes + state::kReservedStateBytes;
+constexpr size_t kMaxStateBytesWithReserve = state::kMaxStateBytes + state::kReservedStateBytes;
 
 Error out_of_sequence() { return {Errc::kOutOfSequence, "update out of sequence"}; }
 Error precondition(std::string message) { return {Errc::kPrecondition, std::move(message)}; }
@@ -64,9 +64,10 @@ uint64_t replicas_of(const ServiceSpec& spec) {
   return job.total_completions.value_or(job.max_concurrent.value_or(1));
 }
 
-// A new manager, or one that was away for long, receives the tables as one snapshot, which has a
-// limited size. Commands that shrink the tables are never refused.
-Status take_room(const CommandContext& context, int64_t growth_bytes, size_t bound_bytes) {
+// Adds the growth to the size of the tables, or returns kLimit above `bound_bytes`. A new or
+// lagging manager receives the tables as one snapshot, which has a limited size. Commands that
+// shrink the tables are never refused.
+Status reserve_state_bytes(const CommandContext& context, int64_t growth_bytes, size_t bound_bytes) {
   if (growth_bytes <= 0) return {};
   const size_t grown = context.state_bytes + static_cast<size_t>(growth_bytes);
   if (grown > bound_bytes) {
@@ -78,56 +79,56 @@ Status take_room(const CommandContext& context, int64_t growth_bytes, size_t bou
   return {};
 }
 
-// Returns the size of the parts that can have any length. The other parts are small, and are needed
-// to put a full cluster in order: drains, promotions, limits, scaling.
-size_t written_bytes(NodeSpec spec) {
+// Returns the size of the parts that can have any length. The other parts are small, and must stay
+// changeable in a full cluster: drains, promotions, limits, scaling.
+size_t unbounded_bytes(NodeSpec spec) {
   spec.role = {};
   spec.availability = {};
   return wire::encoded_size(spec);
 }
 
-size_t written_bytes(ClusterSpec spec) {
+size_t unbounded_bytes(ClusterSpec spec) {
   spec.task_history = {};
   spec.node_certificate_validity = {};
   return wire::encoded_size(spec);
 }
 
-size_t written_bytes(ServiceSpec spec) {
+size_t unbounded_bytes(ServiceSpec spec) {
   spec.mode = {};
   spec.update = {};
   spec.rollback = {};
   return wire::encoded_size(spec);
 }
 
-size_t written_bytes(const FileSpec& spec) { return wire::encoded_size(spec); }
+size_t unbounded_bytes(const FileSpec& spec) { return wire::encoded_size(spec); }
 
 template <class Spec>
-Status take_room(const CommandContext& context, const Spec& before, const Spec& after) {
-  return take_room(
+Status reserve_state_bytes(const CommandContext& context, const Spec& before, const Spec& after) {
+  return reserve_state_bytes(
       context,
-      static_cast<int64_t>(written_bytes(after)) - static_cast<int64_t>(written_bytes(before)),
+      static_cast<int64_t>(unbounded_bytes(after)) - static_cast<int64_t>(unbounded_bytes(before)),
       state::kMaxStateBytes);
 }
 
-// The same for a service, whose own size is limited, too.
-Status take_room_for(const CommandContext& context, const Draft& draft, const Service& before,
+// Checks the size of the changed service, and reserves the growth of the tables.
+Status reserve_for_service(const CommandContext& context, const Draft& draft, const Service& before,
                      const Service& after, size_t bound_bytes) {
   ES_CHECK(checked_size(after));
-  return take_room(context, state::growth_bytes(draft.base(), before, after), bound_bytes);
+  return reserve_state_bytes(context, state::growth_bytes(draft.base(), before, after), bound_bytes);
 }
 
 // The tables are limited, and a service that does not fit must not block other requests. If an
 // automatic rollback has led to too many replicas, their number may still be reduced.
-Status check_room(const Draft& draft, ServiceId id, const ServiceSpec& spec) {
+Status check_replica_limit(const Draft& draft, ServiceId id, const ServiceSpec& spec) {
   uint64_t replicas = replicas_of(spec);
   const Ref<Service> before = draft.service(id);
   if (before && replicas <= replicas_of(before->spec)) return {};
   for (const Ref<Service>& other : draft.services()) {
     if (other->id != id) replicas += replicas_of(other->spec);
   }
-  if (replicas <= kMaxReplicasInAll) return {};
+  if (replicas <= kMaxClusterReplicas) return {};
   return Error{Errc::kLimit, "all services together would have " + std::to_string(replicas) +
-                                 " replicas; the limit is " + std::to_string(kMaxReplicasInAll)};
+                                 " replicas; the limit is " + std::to_string(kMaxClusterReplicas)};
 }
 
 Status check_networks(const Draft& draft, const ServiceSpec& spec) {
@@ -150,7 +151,7 @@ Outcome run(const CreateService& command, Draft& draft, const CommandContext& co
   ES_CHECK(check_files(draft, command.spec));
   if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
   for (const Ref<Service>& other : draft.services()) {
-    const bool is_taken = equal_in_any_case(other->spec.name, command.spec.name);
+    const bool is_taken = equal_ignoring_case(other->spec.name, command.spec.name);
     if (is_taken && !ES_PLANTED(name_taken_twice))
       return name_conflict("service", other->spec.name);
   }
@@ -158,26 +159,26 @@ Outcome run(const CreateService& command, Draft& draft, const CommandContext& co
     return Error{Errc::kLimit, "the cluster has reached its limit of " +
                                    std::to_string(state::kMaxRows) + " services"};
   }
-  ES_CHECK(check_room(draft, ServiceId(), command.spec));
+  ES_CHECK(check_replica_limit(draft, ServiceId(), command.spec));
   Service service;
   service.id = ServiceId::draw(context.prng);
   service.spec = command.spec;
   if (is_job(service)) service.job_status = JobStatus{{}, context.wall};
   ES_TRY(const size_t bytes, checked_size(service));
-  ES_CHECK(take_room(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
-  CommandAnswer answer{service.id.to_string(), warnings_about(*service.spec.task, draft)};
+  ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
+  CommandResult result{service.id.to_string(), warnings_about(*service.spec.task, draft)};
   draft.put(std::move(service));
-  return answer;
+  return result;
 }
 
-void begin_next_run(Service& job, const CommandContext& context) {
+void start_next_iteration(Service& job, const CommandContext& context) {
   job.job_status = JobStatus{{job.job_status->iteration.index + 1}, context.wall};
 }
 
 Outcome roll_back(const Service& before, Draft& draft, const CommandContext& context) {
   if (!before.previous_spec)
     return precondition("service " + before.spec.name + " does not have a previous spec");
-  ES_CHECK(check_room(draft, before.id, *before.previous_spec));
+  ES_CHECK(check_replica_limit(draft, before.id, *before.previous_spec));
   ES_CHECK(check_files(draft, *before.previous_spec));
   if (before.previous_spec->endpoint)
     ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
@@ -185,17 +186,17 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
   std::swap(after.spec, *after.previous_spec);
   std::swap(after.spec_version, after.previous_spec_version);
   if (after.job_status) {
-    begin_next_run(after, context);
+    start_next_iteration(after, context);
   } else {
     after.update_status = UpdateStatus{.state = UpdateState::kRollbackStarted,
                                        .started_at = context.wall,
                                        .completed_at = {},
                                        .message = "manually requested rollback"};
   }
-  ES_CHECK(take_room_for(context, draft, before, after, kMaxBytesInOrder));
-  CommandAnswer answer{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  ES_CHECK(reserve_for_service(context, draft, before, after, kMaxStateBytesWithReserve));
+  CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
   draft.put(std::move(after));
-  return answer;
+  return result;
 }
 
 // Continues a paused update, like Docker.
@@ -210,7 +211,7 @@ void resume_update(Service& service) {
 // A new spec starts an update, and the old one is kept for a rollback. The kept one stays if an
 // update that may roll back is in progress, because the current spec may not work, or if the same
 // spec is sent again (docs/decisions/0009).
-void take_spec(Service& service, const ServiceSpec& spec) {
+void apply_spec(Service& service, const ServiceSpec& spec) {
   const bool keeps_previous = may_roll_back(service);
   const bool keeps_task = spec.task == service.spec.task;
   if (keeps_previous) service.previous_spec->mode = spec.mode;
@@ -241,25 +242,25 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   ES_CHECK(check_files(draft, command.spec));
   if (command.spec.endpoint)
     ES_CHECK(allocator::check_ports(draft, command.id, *command.spec.endpoint));
-  ES_CHECK(check_room(draft, command.id, command.spec));
+  ES_CHECK(check_replica_limit(draft, command.id, command.spec));
 
   Service after = *before;
-  take_spec(after, command.spec);
-  if (after.job_status) begin_next_run(after, context);
+  apply_spec(after, command.spec);
+  if (after.job_status) start_next_iteration(after, context);
   const bool scales = after.spec.task == before->spec.task &&
-                      written_bytes(after.spec) <= written_bytes(before->spec);
-  ES_CHECK(take_room_for(context, draft, *before, after,
-                         scales ? kMaxBytesInOrder : state::kMaxStateBytes));
-  CommandAnswer answer{command.id.to_string(), warnings_about(*after.spec.task, draft)};
+                      unbounded_bytes(after.spec) <= unbounded_bytes(before->spec);
+  ES_CHECK(reserve_for_service(context, draft, *before, after,
+                         scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
+  CommandResult result{command.id.to_string(), warnings_about(*after.spec.task, draft)};
   draft.put_update(std::move(after));
-  return answer;
+  return result;
 }
 
 Outcome run(const RemoveService& command, Draft& draft, const CommandContext&) {
   if (!draft.service(command.id))
     return not_found("service " + command.id.to_string() + " not found");
   draft.remove(command.id);
-  return CommandAnswer{command.id.to_string(), {}};
+  return CommandResult{command.id.to_string(), {}};
 }
 
 size_t count_managers(const Draft& draft) {
@@ -280,7 +281,7 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
     return precondition("attempting to demote the last manager of the swarm");
   if (!command.spec.name.empty()) {
     for (const Ref<Node>& other : draft.nodes()) {
-      if (other->id != command.id && equal_in_any_case(other->spec.name, command.spec.name)) {
+      if (other->id != command.id && equal_ignoring_case(other->spec.name, command.spec.name)) {
         return name_conflict("node", other->spec.name);
       }
     }
@@ -288,9 +289,9 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
   Node after = *before;
   after.spec = command.spec;
   ES_CHECK(checked_size(after));
-  ES_CHECK(take_room(context, before->spec, after.spec));
+  ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   draft.put_update(std::move(after));
-  return CommandAnswer{command.id.to_string(), {}};
+  return CommandResult{command.id.to_string(), {}};
 }
 
 Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& context) {
@@ -311,21 +312,21 @@ Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& conte
     draft.put(std::move(after));
   }
   draft.remove(command.id);
-  return CommandAnswer{command.id.to_string(), {}};
+  return CommandResult{command.id.to_string(), {}};
 }
 
 bool is_secret_or_empty(const std::string& secret) {
   return secret.empty() || secret.size() == kSecretBytes;
 }
 
-Status begin_rotation(const Draft& draft, const RootCa& fresh, Cluster& cluster) {
+Status begin_ca_rotation(const Draft& draft, const RootCa& fresh, Cluster& cluster) {
   if (fresh.certificate.empty() || fresh.key.empty()) return out_of_sequence();
   if (cluster.is_rotating_ca)
     return precondition(
         "the certificate authority is already being replaced; this waits for all nodes, so start "
         "or remove those that are down");
   for (const Ref<Node>& node : draft.nodes()) {
-    if (node->feature_level < kTrustLevel)
+    if (node->feature_level < kCaRotationLevel)
       return precondition("node " + node->description.hostname +
                           " runs an older version of edgeswarm; update it first");
   }
@@ -354,11 +355,11 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
   if (!after.spec.auto_lock) after.unlock_key.clear();
   if (after.spec.auto_lock && after.unlock_key.size() != kUnlockKeyBytes) return out_of_sequence();
   if (after.spec.force_rotate != before->spec.force_rotate)
-    ES_CHECK(begin_rotation(draft, command.fresh_ca, after));
+    ES_CHECK(begin_ca_rotation(draft, command.fresh_ca, after));
   ES_CHECK(checked_size(after));
-  ES_CHECK(take_room(context, before->spec, after.spec));
+  ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   draft.put_update(std::move(after));
-  return CommandAnswer{before->id.to_string(), {}};
+  return CommandResult{before->id.to_string(), {}};
 }
 
 Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& context) {
@@ -366,9 +367,9 @@ Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& co
   if (draft.network_by_name(command.spec.name)) {
     return Error{Errc::kConflict, "network with name " + command.spec.name + " already exists"};
   }
-  if (draft.count<Network>() >= kMaxNetworksOfCluster) {
+  if (draft.count<Network>() >= kMaxNetworksPerCluster) {
     return Error{Errc::kLimit, "the cluster has reached its limit of " +
-                                   std::to_string(kMaxNetworksOfCluster) +
+                                   std::to_string(kMaxNetworksPerCluster) +
                                    " networks; remove unused ones with `network prune`"};
   }
   Network network;
@@ -377,10 +378,10 @@ Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& co
   ES_TRY(network.subnet, allocator::choose_subnet(draft, command.spec.subnet));
   ES_TRY(network.ipv6_prefix, allocator::choose_ipv6_prefix(draft, network));
   ES_CHECK(
-      take_room(context, static_cast<int64_t>(wire::encoded_size(network)), state::kMaxStateBytes));
-  CommandAnswer answer{network.id.to_string(), {}};
+      reserve_state_bytes(context, static_cast<int64_t>(wire::encoded_size(network)), state::kMaxStateBytes));
+  CommandResult result{network.id.to_string(), {}};
   draft.put(std::move(network));
-  return answer;
+  return result;
 }
 
 Outcome run(const RemoveNetwork& command, Draft& draft, const CommandContext&) {
@@ -390,21 +391,21 @@ Outcome run(const RemoveNetwork& command, Draft& draft, const CommandContext&) {
   if (network->spec.ingress)
     return unsupported("the ingress network cannot be removed; edgeswarm needs it");
   for (const Ref<Service>& service : draft.services()) {
-    if (is_in(*service->spec.task, id))
+    if (is_attached_to(*service->spec.task, id))
       return precondition("network " + network->spec.name + " is in use by service " +
                           service->spec.name);
   }
   draft.remove<Network>(command.id);
-  return CommandAnswer{id, {}};
+  return CommandResult{id, {}};
 }
 
 Outcome run(const CreateFile& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(validate(command.spec));
   ES_CHECK(check_new_file(draft, command.spec));
-  ES_CHECK(take_room(context, FileSpec{}, command.spec));
+  ES_CHECK(reserve_state_bytes(context, FileSpec{}, command.spec));
   const FileId id = FileId::draw(context.prng);
   draft.put(StoredFile{id, {}, command.spec});
-  return CommandAnswer{id.to_string(), {}};
+  return CommandResult{id.to_string(), {}};
 }
 
 Outcome run(const LabelFile& command, Draft& draft, const CommandContext& context) {
@@ -414,10 +415,10 @@ Outcome run(const LabelFile& command, Draft& draft, const CommandContext& contex
   StoredFile after = *before;
   after.spec.labels = command.labels;
   ES_CHECK(validate(after.spec));
-  ES_CHECK(take_room(context, before->spec, after.spec));
+  ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   // Each `stack deploy` sends the same labels again. That must not write the content to all disks.
   draft.put(std::move(after));
-  return CommandAnswer{command.id.to_string(), {}};
+  return CommandResult{command.id.to_string(), {}};
 }
 
 Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
@@ -425,7 +426,7 @@ Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
   if (!file) return not_found("secret or config " + command.id.to_string() + " not found");
   ES_CHECK(check_unused(draft, *file));
   draft.remove<StoredFile>(command.id);
-  return CommandAnswer{command.id.to_string(), {}};
+  return CommandResult{command.id.to_string(), {}};
 }
 
 #ifdef ES_PLANTED_BUGS
@@ -433,15 +434,15 @@ Outcome run(const CreateSample& command, Draft& draft, const CommandContext& con
   Sample sample;
   sample.id = Id<SampleTag>::draw(context.prng);
   sample.text = command.text;
-  CommandAnswer answer{sample.id.to_string(), {}};
+  CommandResult result{sample.id.to_string(), {}};
   draft.put(std::move(sample));
-  return answer;
+  return result;
 }
 #endif
 
 }  // namespace
 
-Result<CommandAnswer> execute(const Command& command, state::Draft& draft,
+Result<CommandResult> execute(const Command& command, state::Draft& draft,
                               const CommandContext& context) {
   return std::visit([&](const auto& one) { return run(one, draft, context); }, command);
 }

@@ -34,12 +34,12 @@ bool needs_file(const state::Draft& draft, const Service& service, FileId file) 
 Status check_new_file(const state::Draft& draft, const FileSpec& spec) {
   const auto files = draft.all<StoredFile>();
   for (const auto& other : files) {
-    if (other->spec.kind == spec.kind && equal_in_any_case(other->spec.name, spec.name))
+    if (other->spec.kind == spec.kind && equal_ignoring_case(other->spec.name, spec.name))
       return Error{Errc::kConflict, file_title(spec.kind, other->spec.name) + " already exists"};
   }
-  if (files.size() < kMaxFilesOfCluster) return {};
+  if (files.size() < kMaxFilesPerCluster) return {};
   return Error{Errc::kLimit, "the cluster has reached its limit of " +
-                                 std::to_string(kMaxFilesOfCluster) +
+                                 std::to_string(kMaxFilesPerCluster) +
                                  " secrets and configs; remove those that you do not need"};
 }
 
@@ -49,12 +49,12 @@ Status check_files(const state::Draft& draft, const ServiceSpec& spec) {
     const auto file = draft.find<StoredFile>(use.id);
     if (!file || file->spec.kind != use.kind || file->spec.name != use.name)
       return invalid(std::string(to_string(use.kind)) + " not found: " + shortened(use.name));
-    if (reads_service_labels(file->spec)) ES_CHECK(check_readable(spec.labels));
+    if (reads_service_labels(file->spec)) ES_CHECK(check_template_labels(spec.labels));
     bytes += file->spec.data.size();
   }
-  if (bytes <= kMaxFileBytesOfTask) return {};
+  if (bytes <= kMaxFileBytesPerTask) return {};
   return invalid("the secrets and configs of a task would have " + std::to_string(bytes) +
-                 " bytes; the limit is " + std::to_string(kMaxFileBytesOfTask));
+                 " bytes; the limit is " + std::to_string(kMaxFileBytesPerTask));
 }
 
 Status check_unused(const state::Draft& draft, const StoredFile& file) {
@@ -65,10 +65,10 @@ Status check_unused(const state::Draft& draft, const StoredFile& file) {
       users += (count++ == 0 ? "" : ", ") + service->spec.name;
   }
   if (count == 0) return {};
-  constexpr size_t kShownBytes = 512;
+  constexpr size_t kMaxShownBytes = 512;
   return invalid(file_title(file.spec.kind, "'" + file.spec.name + "'") +
                  " is in use by the following service" + (count == 1 ? ": " : "s: ") +
-                 shortened(users, kShownBytes));
+                 shortened(users, kMaxShownBytes));
 }
 
 }  // namespace es::orchestrator

@@ -6,11 +6,13 @@
 
 namespace es::orchestrator {
 
-// Errors: kConflict if the name is taken, kLimit.
+// Checks that a secret or config can be created. Errors: kConflict if the name is taken, kLimit at
+// kMaxFilesPerCluster.
 Status check_new_file(const state::Draft& draft, const FileSpec& spec);
-// All files of the service exist, and fit into the memory of a task. Errors: kInvalid.
+// Checks that all secrets and configs of the service exist, and fit into kMaxFileBytesPerTask.
+// Errors: kInvalid.
 Status check_files(const state::Draft& draft, const ServiceSpec& spec);
-// Errors: kInvalid, which names the services that use the file.
+// Checks that no service needs the file. Errors: kInvalid, which names the services that do.
 Status check_unused(const state::Draft& draft, const StoredFile& file);
 
 }  // namespace es::orchestrator

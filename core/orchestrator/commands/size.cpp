@@ -11,18 +11,18 @@ namespace {
 
 // A smaller object cannot contain a list that decoding would refuse, because each element has at
 // least two bytes.
-constexpr size_t kSmallBytes = wire::kMaxElements * 2;
+constexpr size_t kAlwaysDecodableBytes = wire::kMaxElements * 2;
 
 // "service web would have 3000123 bytes; the limit is 1400000"
 template <class T>
-Result<size_t> sized(const T& value, const std::string& name) {
+Result<size_t> check_encoded_size(const T& value, const std::string& name) {
   const std::string bytes = wire::encode(value);
   if (bytes.size() > state::kMaxObjectBytes) {
     return invalid(name + " would have " + std::to_string(bytes.size()) + " bytes; the limit is " +
                    std::to_string(state::kMaxObjectBytes));
   }
   // Every manager must be able to read it again.
-  if (bytes.size() <= kSmallBytes || wire::decode<T>(bytes).ok()) return bytes.size();
+  if (bytes.size() <= kAlwaysDecodableBytes || wire::decode<T>(bytes).ok()) return bytes.size();
   return invalid(name + " has a list with more than " + std::to_string(wire::kMaxElements) +
                  " elements");
 }
@@ -54,18 +54,18 @@ constexpr size_t kMaxNameBytes = 80;  // in a message; the name itself may be to
 }  // namespace
 
 Result<size_t> checked_size(const Command& command) {
-  return sized(command, shortened(name_of(command), kMaxNameBytes));
+  return check_encoded_size(command, shortened(name_of(command), kMaxNameBytes));
 }
 
 Result<size_t> checked_size(const Service& service) {
   const std::string name = shortened("service " + service.spec.name, kMaxNameBytes);
-  return sized(service, service.previous_spec ? name + " with its previous specification" : name);
+  return check_encoded_size(service, service.previous_spec ? name + " with its previous specification" : name);
 }
 
 Result<size_t> checked_size(const Node& node) {
-  return sized(node, shortened(name_of(node), kMaxNameBytes));
+  return check_encoded_size(node, shortened(name_of(node), kMaxNameBytes));
 }
 
-Result<size_t> checked_size(const Cluster& cluster) { return sized(cluster, "the cluster"); }
+Result<size_t> checked_size(const Cluster& cluster) { return check_encoded_size(cluster, "the cluster"); }
 
 }  // namespace es::orchestrator

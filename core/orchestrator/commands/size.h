@@ -7,11 +7,12 @@
 
 namespace es::orchestrator {
 
-// Returns the encoded size of a command, before the object that it changes is known. Errors (of all
-// functions below): kInvalid, with the name of the object, its size and the limit.
+// Returns the encoded size of a command, before the object that it changes is known. Errors:
+// kInvalid, with the name of the object, its size and the limit.
 Result<size_t> checked_size(const Command& command);
 
-// The size of the object after the command.
+// Each returns the encoded size of the object as the command leaves it. Errors: kInvalid above
+// state::kMaxObjectBytes, or if a list is too long to decode.
 Result<size_t> checked_size(const Service& service);
 Result<size_t> checked_size(const Node& node);
 Result<size_t> checked_size(const Cluster& cluster);

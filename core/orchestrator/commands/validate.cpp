@@ -23,9 +23,11 @@ namespace es::orchestrator {
 
 namespace {
 
+// As in SwarmKit; a name must fit into a DNS label (RFC 1035 §2.3.4).
 constexpr size_t kMaxNameLength = 63;
 constexpr int64_t kMinCpuNano = 1'000'000;
 constexpr int64_t kMinMemoryBytes = 4 * 1024 * 1024;
+// Must stay far below state::kMaxRows, because each slot also keeps ended tasks.
 constexpr uint64_t kMaxReplicas = 10'000;
 constexpr size_t kMaxSpecBytes = 512 * 1024;  // a change must hold a service and its previous spec
 constexpr size_t kMaxTasksBytes = 64 << 20;   // each task of a service contains its specification
@@ -34,12 +36,12 @@ constexpr size_t kMaxNodeSpecBytes = 128 * 1024;  // also for a cluster
 // Far above normal use, but low enough that reading a list for every node or task stays cheap. All
 // limits are below wire::kMaxElements, so that accepted specifications can be read again.
 constexpr size_t kMaxLabels = 4'096;
-constexpr size_t kMaxTexts = 4'096;  // words of a command, arguments, environment variables, hosts
+constexpr size_t kMaxStrings = 4'096;  // command words, arguments, variables, hosts
 constexpr size_t kMaxMounts = 256;
 constexpr size_t kMaxConstraints = 128;  // each is compared with every node
 constexpr size_t kMaxPreferences = 32;
-constexpr size_t kMaxSettings =
-    256;  // groups, ulimits, sysctls, capabilities, resources, log options
+// Groups, ulimits, sysctls, capabilities, resources, log options
+constexpr size_t kMaxSettings = 256;
 constexpr size_t kMaxPlatforms = 64;
 constexpr size_t kMaxAliases = 256;
 constexpr size_t kMaxNetworks = 64;
@@ -47,13 +49,14 @@ constexpr size_t kMaxPorts = 1'024;
 // Each task whose placeholders read the labels gets a copy
 constexpr size_t kMaxLabelBytesPerTask = 16 * 1024;
 
-Status check_longest(const std::string& what, Duration value) {
-  if (value <= kLongestDuration) return {};
+Status check_max_duration(const std::string& what, Duration value) {
+  if (value <= kMaxDuration) return {};
   return invalid(what + " cannot be " + std::to_string(value.ns) + " ns; the limit is " +
-                 std::to_string(kLongestDuration.ns) + " ns (100 years)");
+                 std::to_string(kMaxDuration.ns) + " ns (100 years)");
 }
 
-// Letters and digits, and between them also the characters of `inner`. Pre: not empty.
+// Returns true if `name` has only letters, digits and characters of `inner`, and the latter not at
+// its ends. Pre: not empty.
 bool is_word(std::string_view name, std::string_view inner) {
   const auto fits = [&](char c) { return is_alphanumeric(c) || inner.find(c) != inner.npos; };
   return is_alphanumeric(name.front()) && is_alphanumeric(name.back()) &&
@@ -61,16 +64,16 @@ bool is_word(std::string_view name, std::string_view inner) {
 }
 
 struct Count {
-  size_t is;
-  size_t at_most;
+  size_t actual;
+  size_t limit;
   const char* what;
 };
 
 Status check_counts(const char* of, std::initializer_list<Count> counts) {
   for (const Count& count : counts) {
-    if (count.is <= count.at_most) continue;
-    return invalid(std::string(of) + " can have at most " + std::to_string(count.at_most) + " " +
-                   count.what + ", not " + std::to_string(count.is));
+    if (count.actual <= count.limit) continue;
+    return invalid(std::string(of) + " can have at most " + std::to_string(count.limit) + " " +
+                   count.what + ", not " + std::to_string(count.actual));
   }
   return {};
 }
@@ -83,7 +86,7 @@ Status validate_name(const std::string& name) {
   return {};
 }
 
-Status validate_amounts(const Resources& resources) {
+Status validate_quantities(const Resources& resources) {
   if (resources.cpu_nano != 0 && resources.cpu_nano < kMinCpuNano) {
     return invalid("invalid cpu value " + std::to_string(resources.cpu_nano) +
                    " nano: Must be at least 0.001");
@@ -106,8 +109,8 @@ Status validate_amounts(const Resources& resources) {
 Status validate_resources(const ResourceRequirements& resources) {
   const Resources& limits = resources.limits;
   const Resources& reservations = resources.reservations;
-  ES_CHECK(validate_amounts(limits));
-  ES_CHECK(validate_amounts(reservations));
+  ES_CHECK(validate_quantities(limits));
+  ES_CHECK(validate_quantities(reservations));
   // A reservation above the limit would keep resources from other tasks without any use.
   if (limits.memory_bytes != 0 && reservations.memory_bytes > limits.memory_bytes) {
     return invalid("the memory reservation exceeds the memory limit");
@@ -151,7 +154,7 @@ Result<ContainerSpec> sample_container(const ServiceSpec& spec) {
                                  .task_name = spec.name + ".1.taskid",
                                  .task_slot = "1"};
   ES_CHECK(replace_placeholders(container, values));
-  if (reads_service_labels(spec.task->container)) ES_CHECK(check_readable(spec.labels));
+  if (reads_service_labels(spec.task->container)) ES_CHECK(check_template_labels(spec.labels));
   return container;
 }
 
@@ -192,7 +195,7 @@ Status validate_mode(const ServiceSpec& spec) {
 }
 
 Status validate_log_driver(const TaskSpec& task) {
-  const auto bytes = wanted_log_bytes(task.log_driver.value_or(LogDriver{}));
+  const auto bytes = requested_log_bytes(task.log_driver.value_or(LogDriver{}));
   return bytes.ok() ? Status() : invalid("TaskTemplate.LogDriver: " + bytes.error().message);
 }
 
@@ -214,13 +217,13 @@ Status validate_networks(const std::vector<NetworkAttachmentConfig>& networks) {
 Status validate_endpoint(const ServiceSpec& spec) {
   if (!spec.endpoint) return {};
   const auto& [mode, ports] = *spec.endpoint;
-  if (!mode.empty() && mode != kVirtualMode && mode != kRoundRobinMode)
+  if (!mode.empty() && mode != kVipMode && mode != kDnsRoundRobinMode)
     return invalid("EndpointSpec: \"" + shortened(mode) +
                    "\" is not an endpoint mode; use vip or dnsrr");
   if (ports.empty()) return {};
-  const bool is_everywhere = std::ranges::any_of(
+  const bool has_ingress_port = std::ranges::any_of(
       ports, [](const auto& port) { return port.mode == PublishMode::kIngress; });
-  if (mode == kRoundRobinMode && is_everywhere)
+  if (mode == kDnsRoundRobinMode && has_ingress_port)
     return invalid("EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
   if (!has_own_network(*spec.task))
     return invalid("EndpointSpec: tasks in network host or none have no ports to publish");
@@ -258,13 +261,13 @@ Status validate_sizes(const ServiceSpec& spec) {
   return check_counts(
       "a container",
       {{container.labels.size(), kMaxLabels, "labels"},
-       {container.env.size(), kMaxTexts, "environment variables"},
-       {container.command.size(), kMaxTexts, "words in its command"},
-       {container.args.size(), kMaxTexts, "arguments"},
+       {container.env.size(), kMaxStrings, "environment variables"},
+       {container.command.size(), kMaxStrings, "words in its command"},
+       {container.args.size(), kMaxStrings, "arguments"},
        {container.mounts.size(), kMaxMounts, "mounts"},
        {container.secrets.size(), kMaxMounts, "secrets"},
        {container.configs.size(), kMaxMounts, "configs"},
-       {container.hosts.size(), kMaxTexts, "hosts"},
+       {container.hosts.size(), kMaxStrings, "hosts"},
        {container.groups.size(), kMaxSettings, "groups"},
        {container.dns ? container.dns->servers.size() : 0, kMaxSettings, "name servers"},
        {container.dns ? container.dns->search.size() : 0, kMaxSettings, "search domains"},
@@ -306,7 +309,7 @@ Status validate_range(const NetworkSpec& spec) {
 
 Status check_duration(const std::string& what, Duration value) {
   if (value.ns < 0) return invalid(what + " cannot be negative");
-  return check_longest(what, value);
+  return check_max_duration(what, value);
 }
 
 Status validate(const NodeSpec& spec) {
@@ -328,7 +331,7 @@ Status validate(const NetworkSpec& spec) {
   return check_size("the network's specification", wire::encoded_size(spec));
 }
 
-Status check_readable(const Labels& labels) {
+Status check_template_labels(const Labels& labels) {
   size_t bytes = 0;
   for (const auto& [key, value] : labels) bytes += key.size() + value.size();
   if (bytes <= kMaxLabelBytesPerTask) return {};
@@ -362,7 +365,7 @@ Status validate(const ClusterSpec& spec) {
     return invalid("certificate expiry must be at least 1 hour");
   if (spec.heartbeat < seconds(1) || spec.heartbeat > hours(24))
     return invalid("the dispatcher heartbeat must be between 1s and 24h");
-  ES_CHECK(check_longest("certificate expiry", spec.node_certificate_validity));
+  ES_CHECK(check_max_duration("certificate expiry", spec.node_certificate_validity));
   return check_size("the cluster's specification", wire::encoded_size(spec));
 }
 
@@ -373,7 +376,7 @@ Status validate(const ServiceSpec& spec) {
   ES_CHECK(validate_restart(spec.task->restart));
   ES_CHECK(validate_placement(spec.task->placement));
   ES_TRY(const ContainerSpec container, sample_container(spec));
-  ES_CHECK(validate_container(container, is_in(*spec.task, kHostNetwork)));
+  ES_CHECK(validate_container(container, is_attached_to(*spec.task, kHostNetwork)));
   ES_CHECK(check_counts("a service", {{spec.task->networks.size(), kMaxNetworks, "networks"}}));
   ES_CHECK(validate_networks(spec.task->networks));
   if (spec.endpoint)

@@ -11,14 +11,16 @@
 
 namespace es::orchestrator {
 
-// Errors (of all functions below): kInvalid.
+// Each checks the whole specification. Errors: kInvalid.
 Status validate(const NodeSpec& spec);
 Status validate(const ClusterSpec& spec);
-// `on_host_network`: the tasks use the network of their node.
+// `on_host_network`: the tasks use the network of their node. Errors: kInvalid.
 Status validate_container(const ContainerSpec& container, bool on_host_network);
-// The labels of a service are small enough to be sent with each task, for its placeholders.
-Status check_readable(const Labels& labels);
-// `what` names the setting in the message.
+// Checks that a service's labels are small enough to be sent with each task, for its placeholders.
+// Errors: kInvalid.
+Status check_template_labels(const Labels& labels);
+// Checks that `value` is between 0 and the longest duration. `what` names the setting in the
+// message. Errors: kInvalid.
 Status check_duration(const std::string& what, Duration value);
 
 }  // namespace es::orchestrator

@@ -35,28 +35,28 @@ bool is_root(std::string_view path) {
 }
 
 Status validate_mount(const Mount& mount) {
-  const auto wrong = [&](const std::string& what) {
+  const auto error = [&](const std::string& what) {
     return invalid("ContainerSpec: mount \"" + shortened(mount.target) + "\": " + what);
   };
-  if (mount.type > MountType::kTmpfs) return wrong("unknown type");
-  if (!mount.target.starts_with('/')) return wrong("the target must be an absolute path");
+  if (mount.type > MountType::kTmpfs) return error("unknown type");
+  if (!mount.target.starts_with('/')) return error("the target must be an absolute path");
   const std::string path = "/" + mount.target + "/";
-  if (path.find("/../") != std::string::npos) return wrong("the target must not contain \"..\"");
-  if (is_root(path)) return wrong("the target cannot be the root of the container");
+  if (path.find("/../") != std::string::npos) return error("the target must not contain \"..\"");
+  if (is_root(path)) return error("the target cannot be the root of the container");
   switch (mount.type) {
     case MountType::kBind:
       if (!mount.source.starts_with('/'))
-        return wrong("the source of a bind mount must be an absolute path");
+        return error("the source of a bind mount must be an absolute path");
       break;
     case MountType::kVolume:
       if (mount.source.find('/') != std::string::npos)
-        return wrong("the source of a volume must be its name, not a path");
+        return error("the source of a volume must be its name, not a path");
       ES_CHECK(check_volume_driver(mount.volume.driver.name));
       return check_volume({mount.source.empty() ? "anonymous" : mount.source, mount.volume.labels,
                            mount.volume.driver.options});
     case MountType::kTmpfs:
-      if (!mount.source.empty()) return wrong("a tmpfs cannot have a source");
-      if (mount.tmpfs_size_bytes < 0) return wrong("the size of a tmpfs cannot be negative");
+      if (!mount.source.empty()) return error("a tmpfs cannot have a source");
+      if (mount.tmpfs_size_bytes < 0) return error("the size of a tmpfs cannot be negative");
       break;
   }
   return {};
@@ -70,7 +70,7 @@ constexpr std::array<std::string_view, 16> kUlimits = {
 // -1: no limit.
 Status validate_ulimit(const Ulimit& limit) {
   const bool is_known = std::ranges::any_of(
-      kUlimits, [&](std::string_view one) { return equal_in_any_case(one, limit.name); });
+      kUlimits, [&](std::string_view one) { return equal_ignoring_case(one, limit.name); });
   if (!is_known) return invalid("ContainerSpec: invalid ulimit type: " + shortened(limit.name));
   const bool is_ordered = limit.hard == -1 || (limit.soft != -1 && limit.soft <= limit.hard);
   if (limit.soft >= -1 && limit.hard >= -1 && is_ordered) return {};
@@ -108,7 +108,7 @@ Status validate_dns(const DnsConfig& dns) {
 
 // A container has its own values only for the settings of its namespaces (namespaces(7)).
 Status validate_sysctl(std::string name, bool on_host_network) {
-  constexpr std::array<std::string_view, 9> kOfNamespaces = {
+  constexpr std::array<std::string_view, 9> kNamespacedSysctls = {
       "kernel.msgmax", "kernel.msgmnb",     "kernel.msgmni",
       "kernel.sem",    "kernel.shmall",     "kernel.shmmax",
       "kernel.shmmni", "kernel.domainname", "kernel.shm_rmid_forced"};
@@ -117,17 +117,17 @@ Status validate_sysctl(std::string name, bool on_host_network) {
     return invalid("ContainerSpec: sysctl " + shortened(name) +
                    " cannot be set in the node's network");
   if (name.starts_with("net.") || name.starts_with("fs.mqueue.") ||
-      std::ranges::find(kOfNamespaces, name) != kOfNamespaces.end())
+      std::ranges::find(kNamespacedSysctls, name) != kNamespacedSysctls.end())
     return {};
   return invalid("ContainerSpec: sysctl \"" + shortened(name) + "\" cannot be set for a container");
 }
 
-// The kernel ends a text at a zero byte.
-bool has_zero(const std::string& text) { return text.find('\0') != text.npos; }
+// execve(2) takes NUL-terminated strings.
+bool has_nul(const std::string& text) { return text.find('\0') != text.npos; }
 
-Status validate_texts(const ContainerSpec& container) {
-  for (const auto* texts : {&container.command, &container.args, &container.env}) {
-    if (std::ranges::any_of(*texts, has_zero))
+Status validate_strings(const ContainerSpec& container) {
+  for (const auto* strings : {&container.command, &container.args, &container.env}) {
+    if (std::ranges::any_of(*strings, has_nul))
       return invalid("ContainerSpec: a command, argument or variable contains a zero byte");
   }
   if (container.hostname.size() > kMaxHostnameBytes)
@@ -165,23 +165,23 @@ Status validate_process(const ContainerSpec& container) {
 }
 
 Status validate_target(const FileUse& use) {
-  const auto wrong = [&](const std::string& what) {
+  const auto error = [&](const std::string& what) {
     return invalid(file_title(use.kind, shortened(use.name)) + ": " + what);
   };
   const std::string path = use.target.path_of(use.kind) + "/";
   const auto has = [&](std::string_view part) { return path.find(part) != std::string::npos; };
-  if (path.ends_with("//") || path.ends_with("/./") || has("/../") || has_zero(path))
-    return wrong("the target must be the name or path of a file, without \"..\"");
+  if (path.ends_with("//") || path.ends_with("/./") || has("/../") || has_nul(path))
+    return error("the target must be the name or path of a file, without \"..\"");
   if (!read_owner_id(use.target.uid) || !read_owner_id(use.target.gid))
-    return wrong("uid and gid must be numbers");
-  if (use.target.mode > 0777) return wrong("the mode must be between 0 and 0777");
+    return error("uid and gid must be numbers");
+  if (use.target.mode > 0777) return error("the mode must be between 0 and 0777");
   return {};
 }
 
 Status validate_health_check(const HealthCheck& check) {
   if (!check.test.empty() && check.test[0] != "NONE" && !check.has_command())
     return invalid("ContainerSpec: a health check must be NONE, or CMD or CMD-SHELL and a command");
-  if (std::ranges::any_of(check.test, has_zero))
+  if (std::ranges::any_of(check.test, has_nul))
     return invalid("ContainerSpec: the health check contains a zero byte");
   for (const auto& [name, value] : {std::pair("Interval", check.interval),
                                     {"Timeout", check.timeout},
@@ -207,18 +207,18 @@ Status validate_container(const ContainerSpec& container, bool on_host_network) 
   std::set<std::string> targets;
   for (const Mount& mount : container.mounts) {
     ES_CHECK(validate_mount(mount));
-    if (!targets.insert(plain_path(mount.target)).second) {
+    if (!targets.insert(normalized_path(mount.target)).second) {
       return invalid("ContainerSpec: duplicate mount point: " + shortened(mount.target));
     }
   }
   for (const FileUse& use : files_of(container)) {
     ES_CHECK(validate_target(use));
-    if (!targets.insert(plain_path(use.target.path_of(use.kind))).second)
+    if (!targets.insert(normalized_path(use.target.path_of(use.kind))).second)
       return invalid(file_title(use.kind, shortened(use.name)) + " has a conflicting target: '" +
                      shortened(use.target.name) + "'");
   }
   ES_CHECK(validate_process(container));
-  ES_CHECK(validate_texts(container));
+  ES_CHECK(validate_strings(container));
   if (container.health_check) ES_CHECK(validate_health_check(*container.health_check));
   for (const auto& [name, value] : container.sysctls)
     ES_CHECK(validate_sysctl(name, on_host_network));

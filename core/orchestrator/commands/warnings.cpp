@@ -9,11 +9,11 @@ namespace es::orchestrator {
 
 namespace {
 
-constexpr size_t kMaxNodesNamed = 3;
+constexpr size_t kMaxNodesNamed = 3;  // keeps a warning short
 
 using Controller = bool NodeDescription::*;
 
-// Nodes that may run tasks with this specification.
+// Returns the nodes that may run the task, but lack the cgroup controller.
 std::vector<std::string> nodes_without(Controller controller, const TaskSpec& task,
                                        const state::Draft& draft) {
   std::vector<std::string> names;
@@ -42,7 +42,7 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
   const bool reserves_memory = task.resources.reservations.memory_bytes > 0;
   struct Use {
     bool is_used;
-    const char* lost;  // without the controller
+    const char* consequence;  // without the controller
     Controller controller;
     const char* name;
   };
@@ -60,7 +60,7 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
     if (!use.is_used) continue;
     const std::vector<std::string> names = nodes_without(use.controller, task, draft);
     if (!names.empty())
-      warnings.push_back(use.lost + nodes_and_their(names) + " " + use.name + " controller is off");
+      warnings.push_back(use.consequence + nodes_and_their(names) + " " + use.name + " controller is off");
   }
   return warnings;
 }

@@ -16,7 +16,7 @@ constexpr int64_t kSectorBytes = 512;  // the unit of /sys/block, whatever the d
 constexpr const char* kFrequencyDirectory = "/sys/devices/system/cpu/cpu0/cpufreq/";
 
 // Returns 0 for a missing or impossible count.
-int64_t times(std::optional<int64_t> count, int64_t unit) {
+int64_t scale_count(std::optional<int64_t> count, int64_t unit) {
   return count && *count > 0 && *count <= INT64_MAX / unit ? *count * unit : 0;
 }
 
@@ -40,11 +40,11 @@ Card read_card(const Machine& machine, const std::string& directory) {
   constexpr int64_t kLifeExceeded = 0x0b;
   Card card;
   card.kind = machine.text(directory + "device/type") == "MMC" ? "eMMC" : "SD";
-  card.name = plain_word(machine.text(directory + "device/name"));
-  card.made = plain_word(machine.text(directory + "device/date"));
-  card.size_bytes = times(machine.number(directory + "size"), kSectorBytes);
+  card.name = sanitize_text(machine.text(directory + "device/name"));
+  card.made = sanitize_text(machine.text(directory + "device/date"));
+  card.size_bytes = scale_count(machine.number(directory + "size"), kSectorBytes);
   const std::string estimates = machine.text(directory + "device/life_time");
-  for (const std::string_view estimate : parts_of(estimates, ' ')) {
+  for (const std::string_view estimate : split_nonempty(estimates, ' ')) {
     const int64_t step = first_number(estimate, 16).value_or(0);
     if (step > 0 && step <= kLifeExceeded)
       card.wear_percent = std::max(card.wear_percent, static_cast<uint32_t>(step * 10));
@@ -66,7 +66,7 @@ WatchdogState watchdog_state(const Machine& machine) {
 LinuxBoard::LinuxBoard(Machine machine) : machine_(std::move(machine)) {
   const std::string first_mapping =
       os::read_small_file(machine_.root + "/proc/self/smaps", 1'024).value_or("");
-  description_.page_bytes = times(first_number(value_of(first_mapping, "KernelPageSize")), 1'024);
+  description_.page_bytes = scale_count(first_number(value_of(first_mapping, "KernelPageSize")), 1'024);
   description_.watchdog = watchdog_state(machine_);
   for (const char* type : {"MMC", "SD"}) {
     if (card_directory_.empty())
@@ -75,25 +75,25 @@ LinuxBoard::LinuxBoard(Machine machine) : machine_(std::move(machine)) {
   if (!card_directory_.empty()) description_.card = read_card(machine_, card_directory_);
 }
 
-ports::BoardFacts LinuxBoard::facts() const {
-  ports::BoardFacts facts;
-  facts.kernel_release = machine_.text("/proc/sys/kernel/osrelease");
-  facts.os_name = distribution_name(machine_.text("/etc/os-release"));
-  facts.platform.os = "linux";
-  facts.memory_bytes =
-      times(first_number(value_of(machine_.text("/proc/meminfo"), "MemTotal")), 1'024);
-  facts.cpu_count = usable_cpus();
+ports::HostInfo LinuxBoard::host_info() const {
+  ports::HostInfo info;
+  info.kernel_release = machine_.text("/proc/sys/kernel/osrelease");
+  info.os_name = distribution_name(machine_.text("/etc/os-release"));
+  info.platform.os = "linux";
+  info.memory_bytes =
+      scale_count(first_number(value_of(machine_.text("/proc/meminfo"), "MemTotal")), 1'024);
+  info.cpu_count = usable_cpus();
   const cgroup::Host cgroups = cgroup::detect(machine_.root);
-  facts.memory_controller = cgroups.has("memory");
-  facts.cpu_controller = cgroups.has("cpu");
-  facts.pids_controller = cgroups.has("pids");
-  return facts;
+  info.memory_controller = cgroups.has("memory");
+  info.cpu_controller = cgroups.has("cpu");
+  info.pids_controller = cgroups.has("pids");
+  return info;
 }
 
 BoardReadings LinuxBoard::read() {
   constexpr size_t kWrittenSectors = 6;  // the kernel's Documentation/block/stat.rst
   const auto hertz = [this](const char* name) {
-    return times(machine_.number(std::string(kFrequencyDirectory) + name), 1'000);
+    return scale_count(machine_.number(std::string(kFrequencyDirectory) + name), 1'000);
   };
   BoardReadings readings;
   if (!temperature_file_.empty())
@@ -102,13 +102,13 @@ BoardReadings LinuxBoard::read() {
   if (readings.cpu_hz != 0) readings.cpu_max_hz = hertz("cpuinfo_max_freq");
   if (card_directory_.empty()) return readings;
   const std::string statistics = machine_.text(card_directory_ + "stat");
-  if (const auto columns = parts_of(statistics, ' '); columns.size() > kWrittenSectors)
-    readings.card_written_bytes = times(first_number(columns[kWrittenSectors]), kSectorBytes);
+  if (const auto columns = split_nonempty(statistics, ' '); columns.size() > kWrittenSectors)
+    readings.card_written_bytes = scale_count(first_number(columns[kWrittenSectors]), kSectorBytes);
   return readings;
 }
 
-bool boot_line_has(std::string_view line, std::string_view word) {
-  return std::ranges::count(parts_of(trimmed(line), ' '), word) > 0;
+bool cmdline_has(std::string_view line, std::string_view word) {
+  return std::ranges::count(split_nonempty(trimmed(line), ' '), word) > 0;
 }
 
 }  // namespace es::board

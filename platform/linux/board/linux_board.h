@@ -1,6 +1,6 @@
 #pragma once
-// LinuxBoard: what every Linux machine tells about itself. platform/linux-arm and platform/x86 add
-// what depends on the firmware.
+// LinuxBoard: the host info and sensors that every Linux machine has. platform/linux-arm and
+// platform/x86 add what depends on the firmware.
 
 #include <string>
 #include <string_view>
@@ -12,8 +12,8 @@ namespace es::board {
 
 class LinuxBoard : public ports::Board {
  public:
-  // Without the architecture, and without a remedy for the memory controller.
-  ports::BoardFacts facts() const override;
+  // Leaves out the architecture, and the remedy for the memory controller.
+  ports::HostInfo host_info() const override;
   // The temperature, the frequency, and the writes to the card.
   BoardReadings read() override;
   const BoardDescription& description() const final { return description_; }
@@ -29,7 +29,7 @@ class LinuxBoard : public ports::Board {
   std::string card_directory_;  // "/sys/block/mmcblk0/"; empty: none
 };
 
-// True if the boot line contains `word` as a separate word.
-bool boot_line_has(std::string_view line, std::string_view word);
+// True if the kernel command line contains `word` as a separate word.
+bool cmdline_has(std::string_view line, std::string_view word);
 
 }  // namespace es::board

@@ -12,6 +12,7 @@ namespace es::board {
 
 namespace {
 
+// find() tries the device numbers below this. They may have gaps, so it cannot stop earlier.
 constexpr int kMaxDevicesOfClass = 32;
 
 }  // namespace
@@ -51,7 +52,7 @@ std::optional<int64_t> first_number(std::string_view text, int base) {
 }
 
 std::string_view value_of(std::string_view text, std::string_view key) {
-  for (const std::string_view line : parts_of(text, '\n')) {
+  for (const std::string_view line : split_nonempty(text, '\n')) {
     const size_t end = line.find_first_of(":=");
     if (end != line.npos && trimmed(line.substr(0, end)) == key)
       return trimmed(line.substr(end + 1));
@@ -59,7 +60,7 @@ std::string_view value_of(std::string_view text, std::string_view key) {
   return {};
 }
 
-std::string plain_word(std::string_view text) {
+std::string sanitize_text(std::string_view text) {
   std::string word(trimmed(text).substr(0, kMaxWordBytes));
   std::erase_if(word, [](unsigned char c) { return c < ' ' || c > '~'; });
   return word;

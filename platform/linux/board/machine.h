@@ -16,7 +16,8 @@ struct Machine {
   static Machine here();
 
   bool has(const std::string& path) const;
-  // Without zero bytes and blanks at both ends, which firmware often adds. Empty if it is missing.
+  // Returns the file's text, trimmed and without the zero bytes that firmware often adds. Empty if
+  // it is missing.
   std::string text(const std::string& path) const;
   std::optional<int64_t> number(const std::string& path, int base = 10) const;
   // Finds a device of a class, such as "/sys/class/hwmon/hwmon", whose `file` has this text.
@@ -30,7 +31,8 @@ std::optional<int64_t> first_number(std::string_view text, int base = 10);
 // The value in the first line "KEY : VALUE" or "KEY=VALUE" that has this key; "" if there is none.
 std::string_view value_of(std::string_view text, std::string_view key);
 
-// Makes a text of the firmware fit for a node's description: short, and only printable ASCII.
-std::string plain_word(std::string_view text);
+// Makes a text of the firmware fit for a node's description: at most kMaxWordBytes, and only
+// printable ASCII.
+std::string sanitize_text(std::string_view text);
 
 }  // namespace es::board

@@ -68,7 +68,7 @@ Host detect(std::string_view mountinfo, std::string_view proc_cgroups, const std
   for (const std::string& line : split(mountinfo, '\n')) {
     MountLine mount;
     if (!parse_mount(line, mount)) continue;
-    if (mount.type == "cgroup" || mount.type == "cgroup2") host.trees.insert(mount.mount_point);
+    if (mount.type == "cgroup" || mount.type == "cgroup2") host.hierarchies.insert(mount.mount_point);
     if (mount.type == "cgroup2") host.unified = mount.mount_point;
     if (mount.type != "cgroup") continue;
     for (const std::string& option : split(mount.super_options, ',')) {
@@ -113,12 +113,11 @@ std::string describe(const Host& host) {
 }
 
 std::string_view no_cgroups_reason() {
-  return "no task can run on this node: its daemon sees no cgroup file system (`ip netns exec` "
-         "hides /sys/fs/cgroup; "
-         "`nsenter --net=/run/netns/NAME` does not)";
+  return "no task can run on this node: its daemon sees no cgroup file system "
+         "(`ip netns exec` hides /sys/fs/cgroup; `nsenter --net=/run/netns/NAME` does not)";
 }
 
-std::vector<std::string> shortcomings(const Host& host) {
+std::vector<std::string> controller_warnings(const Host& host) {
   if (host.layout == Layout::kNone) return {std::string(no_cgroups_reason())};
   std::vector<std::string> missing;
   for (const char* name : {"cpu", "pids"}) {

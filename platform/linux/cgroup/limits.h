@@ -8,7 +8,7 @@
 namespace es::cgroup {
 
 constexpr int64_t kNanoPerCpu = 1'000'000'000;
-constexpr int64_t kCpuPeriodUs = 100'000;
+constexpr int64_t kCpuPeriodUs = 100'000;  // the default of the kernel and of Docker
 
 // v1 cpu.shares: 1024 for one CPU, 2..262144. A task without a reservation gets the minimum, so
 // that it cannot take CPU time that other tasks reserved.
@@ -22,7 +22,7 @@ int64_t cpu_quota_us(int64_t limit_cpu_nano);
 
 // pids.max of a task without a limit: a quarter of the kernel's limit for threads, within
 // 256..4096. The kernel's limit depends on the memory: 4096 on a board with 512 MB. A fork bomb
-// then leaves room for other tasks.
+// then leaves PIDs for other tasks.
 int64_t max_default_pids(int64_t max_kernel_threads);
 
 }  // namespace es::cgroup

@@ -17,7 +17,7 @@ std::string own_path(const std::string& proc_self) {
   return path == "/" ? "" : path;
 }
 
-bool raise_minimum(const std::string& path, int64_t memory_bytes) {
+bool raise_memory_min(const std::string& path, int64_t memory_bytes) {
   const auto text = os::read_small_file(path);
   if (!text.ok()) return false;
   int64_t now = 0;
@@ -38,7 +38,7 @@ std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes,
   if (host.layout != Layout::kV2 || !host.has("memory")) return refused;
   // A cgroup's guarantee is limited by its parent's, so every cgroup up to the root needs it.
   for (std::string path = own_path(proc_self); !path.empty(); path.resize(path.rfind('/'))) {
-    if (raise_minimum(host.unified + path + "/memory.min", memory_bytes)) continue;
+    if (raise_memory_min(host.unified + path + "/memory.min", memory_bytes)) continue;
     refused.push_back("cannot reserve memory for the daemon in cgroup " + path);
   }
   return refused;

@@ -10,14 +10,16 @@
 
 namespace es::cgroup {
 
+// Below the default score of tasks, 0, but above -1000, which would exempt the daemon from the OOM
+// killer.
 constexpr int kDaemonOomScoreAdj = -900;
 
 // Guarantees `memory_bytes` to this process's cgroup (v2) and lowers the OOM score of this process;
-// shims inherit the score. Returns one sentence for each step that was not allowed. The daemon can
+// shims inherit the score. Returns a warning for each step that was not allowed. The daemon can
 // run without them.
 std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes);
 
-// The same, with `proc_self` in place of /proc/self.
+// For tests: protects the process whose directory in /proc is `proc_self`.
 std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes,
                                         const std::string& proc_self);
 

@@ -18,7 +18,7 @@ namespace es::cgroup {
 namespace {
 
 constexpr const char* kTaskControllers[] = {"cpu", "memory", "pids"};
-constexpr int kMaxDepth = 8;
+constexpr int kMaxDepth = 8;  // bounds the recursion into cgroups that a task has created
 
 // The number at the start of `text`; "max" and garbage are 0.
 int64_t parse_number(std::string_view text) {
@@ -74,11 +74,11 @@ void kill_listed(const std::string& procs_file) {
 
 Tree::Tree(Host host, std::string parent) : host_(std::move(host)), parent_(std::move(parent)) {}
 
-std::string Tree::directory(const std::string& tree, const std::string& name) const {
-  return tree + parent_ + (name.empty() ? "" : "/" + name);
+std::string Tree::directory(const std::string& hierarchy, const std::string& name) const {
+  return hierarchy + parent_ + (name.empty() ? "" : "/" + name);
 }
 
-std::string Tree::control(std::string_view controller, const std::string& name,
+std::string Tree::control_file(std::string_view controller, const std::string& name,
                           const char* file) const {
   const auto found = host_.controllers.find(controller);
   return found == host_.controllers.end() ? "" : directory(found->second, name) + "/" + file;
@@ -101,11 +101,11 @@ Status Tree::prepare_v1(int64_t cpu_count) const {
     ES_CHECK(os::make_directories(directory(host_.controllers.find(name)->second, ""), 0755));
   }
   if (!host_.has("cpu")) return {};
-  return os::write_small_file(control("cpu", "", "cpu.shares"),
+  return os::write_small_file(control_file("cpu", "", "cpu.shares"),
                               std::to_string(cpu_shares(cpu_count * kNanoPerCpu)));
 }
 
-Status Tree::pass_on(const std::string& path) const {
+Status Tree::enable_controllers(const std::string& path) const {
   for (const char* name : kTaskControllers) {
     if (host_.has(name))
       ES_CHECK(os::write_small_file(path + "/cgroup.subtree_control", std::string("+") + name));
@@ -115,65 +115,66 @@ Status Tree::pass_on(const std::string& path) const {
 
 Status Tree::prepare_v2(int64_t cpu_count) const {
   ES_CHECK(os::make_directories(directory(host_.unified, ""), 0755));
-  // A cgroup can use a controller only if every cgroup above it passes the controller on.
+  // A cgroup can use a controller only if every cgroup above it enables it in
+  // cgroup.subtree_control.
   std::string path = host_.unified;
   for (size_t slash = 0;;) {
-    ES_CHECK(pass_on(path));
+    ES_CHECK(enable_controllers(path));
     if (slash == std::string::npos) break;
     slash = parent_.find('/', slash + 1);
     path = host_.unified + parent_.substr(0, slash);
   }
   if (!host_.has("cpu")) return {};
-  return os::write_small_file(control("cpu", "", "cpu.weight"),
+  return os::write_small_file(control_file("cpu", "", "cpu.weight"),
                               std::to_string(cpu_weight(cpu_count * kNanoPerCpu)));
 }
 
 bool Tree::swap_accounting() const {
   if (!host_.has("memory")) return false;
   return os::exists(
-      control("memory", "", unified() ? "memory.swap.max" : "memory.memsw.limit_in_bytes"));
+      control_file("memory", "", unified() ? "memory.swap.max" : "memory.memsw.limit_in_bytes"));
 }
 
 std::string Tree::oom_events_file(const std::string& name) const {
-  return control("memory", name, unified() ? "memory.events" : "memory.oom_control");
+  return control_file("memory", name, unified() ? "memory.events" : "memory.oom_control");
 }
 
-void Tree::update_guarantee() const {
+void Tree::update_memory_min() const {
   if (!unified() || !host_.has("memory")) return;
   int64_t sum = 0;
   for (const std::string& name : directories_in(directory(host_.unified, ""))) {
-    sum += read_number(control("memory", name, "memory.min"));
+    sum += read_number(control_file("memory", name, "memory.min"));
   }
   // If this fails, the tasks still run, but without the guarantee.
   static_cast<void>(
-      os::write_small_file(control("memory", "", "memory.min"), std::to_string(sum)).ok());
+      os::write_small_file(control_file("memory", "", "memory.min"), std::to_string(sum)).ok());
 }
 
 void Tree::kill(const std::string& name) const {
-  for (const std::string& tree : host_.trees) {
-    const std::string path = directory(tree, name);
+  for (const std::string& hierarchy : host_.hierarchies) {
+    const std::string path = directory(hierarchy, name);
     // v2 since Linux 5.14: one write kills all processes.
-    if (tree == host_.unified && os::write_small_file(path + "/cgroup.kill", "1").ok()) continue;
+    if (hierarchy == host_.unified && os::write_small_file(path + "/cgroup.kill", "1").ok()) continue;
     kill_listed(path + "/cgroup.procs");
   }
 }
 
 Status Tree::remove(const std::string& name) const {
-  for (const std::string& tree : host_.trees) ES_CHECK(remove_directories(directory(tree, name), 0));
+  for (const std::string& hierarchy : host_.hierarchies) ES_CHECK(remove_directories(directory(hierarchy, name), 0));
   return {};
 }
 
 Usage Tree::usage(const std::string& name) const {
   Usage used;
-  used.pids = read_number(control("pids", name, "pids.current"));
-  used.inactive_file_bytes = sum_after(control("memory", name, "memory.stat"), "\ninactive_file ");
+  used.pids = read_number(control_file("pids", name, "pids.current"));
+  used.inactive_file_bytes = sum_after(control_file("memory", name, "memory.stat"), "\ninactive_file ");
   used.memory_bytes =
-      read_number(control("memory", name, unified() ? "memory.current" : "memory.usage_in_bytes"));
+      read_number(control_file("memory", name, unified() ? "memory.current" : "memory.usage_in_bytes"));
   used.cpu_ns = unified()
                     ? 1'000 * sum_after(directory(host_.unified, name) + "/cpu.stat", "\nusage_usec ")
-                    : read_number(control("cpuacct", name, "cpuacct.usage"));
-  const std::string disks = unified() ? control("io", name, "io.stat")
-                                      : control("blkio", name, "blkio.throttle.io_service_bytes");
+                    : read_number(control_file("cpuacct", name, "cpuacct.usage"));
+  const std::string disks = unified() ? control_file("io", name, "io.stat")
+                                      : control_file("blkio", name, "blkio.throttle.io_service_bytes");
   used.read_bytes = sum_after(disks, unified() ? " rbytes=" : " Read ");
   used.written_bytes = sum_after(disks, unified() ? " wbytes=" : " Write ");
   return used;
@@ -181,9 +182,9 @@ Usage Tree::usage(const std::string& name) const {
 
 std::vector<int> Tree::processes(const std::string& name) const {
   std::set<int> found;
-  for (const std::string& tree : host_.trees) {
-    const std::string text = os::read_small_file(directory(tree, name) + "/cgroup.procs").value_or("");
-    for (const std::string_view line : parts_of(text, '\n'))
+  for (const std::string& hierarchy : host_.hierarchies) {
+    const std::string text = os::read_small_file(directory(hierarchy, name) + "/cgroup.procs").value_or("");
+    for (const std::string_view line : split_nonempty(text, '\n'))
       found.insert(static_cast<int>(parse_number(line)));
   }
   return {found.begin(), found.end()};

@@ -15,7 +15,7 @@ namespace es::cgroup {
 struct Usage {
   int64_t cpu_ns = 0;
   int64_t memory_bytes = 0;
-  int64_t inactive_file_bytes = 0;  // the part of it that the kernel can take back at once
+  int64_t inactive_file_bytes = 0;  // the part of it that the kernel can reclaim at once
   int64_t pids = 0;
   int64_t read_bytes = 0;
   int64_t written_bytes = 0;
@@ -26,7 +26,7 @@ class Tree {
   // `parent`: an absolute path inside the hierarchy, as the runtime expects it.
   explicit Tree(Host host, std::string parent = "/edgeswarm");
 
-  // Creates the parent cgroup, passes the controllers on to it (v2), and gives it the CPU weight of
+  // Creates the parent cgroup, enables the controllers for it (v2), and gives it the CPU weight of
   // the whole machine, so that tasks can compete with the machine's other processes. A missing
   // controller is not an error. Errors: kIo.
   Status prepare(int64_t cpu_count);
@@ -42,7 +42,7 @@ class Tree {
 
   // v2: sets memory.min of the parent to the sum of its children. Otherwise the kernel ignores
   // memory.min of the children.
-  void update_guarantee() const;
+  void update_memory_min() const;
 
   Usage usage(const std::string& name) const;
   std::vector<int> processes(const std::string& name) const;
@@ -57,9 +57,9 @@ class Tree {
  private:
   Status prepare_v1(int64_t cpu_count) const;
   Status prepare_v2(int64_t cpu_count) const;
-  Status pass_on(const std::string& path) const;
-  std::string directory(const std::string& tree, const std::string& name) const;
-  std::string control(std::string_view controller, const std::string& name, const char* file) const;
+  Status enable_controllers(const std::string& path) const;
+  std::string directory(const std::string& hierarchy, const std::string& name) const;
+  std::string control_file(std::string_view controller, const std::string& name, const char* file) const;
   bool unified() const { return host_.layout == Layout::kV2; }
 
   Host host_;

@@ -37,10 +37,10 @@ class Aead {
   // Returns a key of the same cipher for each `salt` and `purpose` (HKDF-SHA256, RFC 5869).
   Aead derive(std::string_view salt, std::string_view purpose) const;
 
-  // Returns nonce, ciphertext and tag. The nonce is random, which is safe for 2^32 messages per
-  // key.
+  // Returns nonce, ciphertext and tag. The nonce is random, which is safe for 2^32 messages per key
+  // (NIST SP 800-38D §8.3).
   std::string seal(std::string_view plain, std::string_view associated) const;
-  // The same with a given nonce, for a caller that counts its nonces.
+  // Returns nonce, ciphertext and tag, for a caller that counts its own nonces.
   std::string seal_with(const Nonce& nonce, std::string_view plain,
                         std::string_view associated) const;
   // Errors: kCorrupt (other key, other associated data, or the message was changed). Returns no

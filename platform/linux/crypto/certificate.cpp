@@ -16,6 +16,7 @@ namespace {
 
 constexpr const char* kHeader = "-----BEGIN CERTIFICATE-----\n";
 constexpr const char* kFooter = "-----END CERTIFICATE-----\n";
+// Must exceed what node.pem holds: the node's certificate and up to four CA certificates.
 constexpr size_t kMaxPemCertificates = 16;
 
 WallTime wall_time(const mbedtls_x509_time& t) {
@@ -43,16 +44,16 @@ std::optional<NodeRole> role_of(std::string_view unit) {
 }  // namespace
 
 Result<PeerIdentity> identity_of(const mbedtls_x509_crt& certificate) {
-  const Error wrong{Errc::kUnauthorized,
+  const Error malformed{Errc::kUnauthorized,
                     "the certificate does not name a node, its role and its cluster"};
   const auto cluster_text = attribute(certificate.subject, MBEDTLS_OID_AT_ORGANIZATION);
   const auto unit = attribute(certificate.subject, MBEDTLS_OID_AT_ORG_UNIT);
   const auto node_text = attribute(certificate.subject, MBEDTLS_OID_AT_CN);
-  if (!cluster_text || !unit || !node_text) return wrong;
+  if (!cluster_text || !unit || !node_text) return malformed;
   const auto cluster = ClusterId::parse(*cluster_text);
   const auto node = NodeId::parse(*node_text);
   const auto role = role_of(*unit);
-  if (!cluster || !node || !role || node->empty()) return wrong;
+  if (!cluster || !node || !role || node->empty()) return malformed;
   return PeerIdentity{*cluster, *node, *role, wall_time(certificate.valid_from)};
 }
 
@@ -70,7 +71,7 @@ Result<Certificate> Certificate::parse_der(std::string_view der) {
   certificate.subject_ = part(parsed.native.subject_raw);
   certificate.public_key_ = part(parsed.native.pk_raw);
   certificate.validity_ = {wall_time(parsed.native.valid_from), wall_time(parsed.native.valid_to)};
-  certificate.is_authority_ = mbedtls_x509_crt_get_ca_istrue(&parsed.native) == 1;
+  certificate.is_ca_ = mbedtls_x509_crt_get_ca_istrue(&parsed.native) == 1;
   return certificate;
 }
 
@@ -111,9 +112,9 @@ Result<PeerIdentity> Certificate::identity() const {
   return identity_of(parsed.native);
 }
 
-bool Certificate::is_signed_by(const Certificate& authority) const {
+bool Certificate::is_signed_by(const Certificate& ca) const {
   X509 self, other;
-  ES_ASSERT(self.add_der(der_) == 0 && other.add_der(authority.der_) == 0);
+  ES_ASSERT(self.add_der(der_) == 0 && other.add_der(ca.der_) == 0);
   uint32_t flags = 0;
   constexpr uint32_t kDates = MBEDTLS_X509_BADCERT_EXPIRED | MBEDTLS_X509_BADCERT_FUTURE;
   const int code = mbedtls_x509_crt_verify(&self.native, &other.native, nullptr, nullptr, &flags,

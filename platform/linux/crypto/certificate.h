@@ -1,6 +1,6 @@
 #pragma once
 // Certificate: an X.509 certificate in DER form, and the fields that a cluster uses. Parsing a
-// certificate does not verify it; check it against an authority.
+// certificate does not verify it; check it against a CA certificate.
 
 #include <string>
 #include <string_view>
@@ -23,23 +23,24 @@ struct Validity {
   bool operator==(const Validity&) const = default;
 };
 
-constexpr std::string_view kAuthorityName = "edgeswarm-ca";
+constexpr std::string_view kCaCommonName = "edgeswarm-ca";
 
 class Certificate {
  public:
+  // Of the DER form. Bounds untrusted input; must exceed the 2 KiB that Ca allows for its own.
   static constexpr size_t kMaxBytes = 8 * 1024;
 
   // Errors: kInvalid.
   static Result<Certificate> parse_der(std::string_view der);
   // All certificates of a PEM text, in order. Skips other blocks. Errors: kInvalid, also if there
-  // is no certificate.
+  // is no certificate, or more than 16.
   static Result<std::vector<Certificate>> parse_pem(std::string_view text);
 
   const std::string& der() const { return der_; }
   std::string to_pem() const;
-  Digest digest() const { return sha256(der_); }  // join tokens contain that of the authority
+  Digest digest() const { return sha256(der_); }  // join tokens contain the CA's
   Validity validity() const { return validity_; }
-  bool is_authority() const { return is_authority_; }
+  bool is_ca() const { return is_ca_; }
   // As DER; valid as long as this object.
   std::string_view subject() const {
     return std::string_view(der_).substr(subject_.begin, subject_.size);
@@ -52,8 +53,8 @@ class Certificate {
   // OU=<swarm-worker|swarm-manager>, O=<cluster id>.
   Result<PeerIdentity> identity() const;
 
-  // True if `authority` signed this certificate. Ignores dates.
-  bool is_signed_by(const Certificate& authority) const;
+  // True if `ca` signed this certificate. Ignores dates.
+  bool is_signed_by(const Certificate& ca) const;
 
   bool operator==(const Certificate& other) const { return der_ == other.der_; }
 
@@ -67,10 +68,11 @@ class Certificate {
   Part subject_;
   Part public_key_;
   Validity validity_;
-  bool is_authority_ = false;
+  bool is_ca_ = false;
 };
 
-// The same for a certificate that a TLS session holds.
+// Returns the identity in the subject of a certificate that mbedTLS has parsed; see
+// Certificate::identity(). Errors: kUnauthorized.
 Result<PeerIdentity> identity_of(const mbedtls_x509_crt& certificate);
 
 }  // namespace es::crypto

@@ -14,6 +14,7 @@ namespace es::crypto {
 
 class KeyRing {
  public:
+  // As in Docker Swarm. A message that no key opens costs this many attempts.
   static constexpr size_t kMaxKeys = 3;
 
   // Keys of 16 bytes, newest first. Errors: kInvalid for no key, too many, or a key of a wrong

@@ -9,9 +9,9 @@
 namespace es::crypto {
 
 Error mbedtls_failure(Errc kind, std::string_view what, int code) {
-  std::array<char, 128> words{};
-  mbedtls_strerror(code, words.data(), words.size());
-  return {kind, std::string(what) + ": " + words.data()};
+  std::array<char, 128> text{};
+  mbedtls_strerror(code, text.data(), text.size());
+  return {kind, std::string(what) + ": " + text.data()};
 }
 
 Status start_psa() {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
-#include "platform/linux/crypto/authority.h"
+#include "platform/linux/crypto/ca.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 
@@ -11,7 +11,9 @@ namespace es::crypto {
 
 namespace {
 
-constexpr size_t kMaxAuthorities = 4;
+// A rotation needs at least two, the old CA and the new one.
+constexpr size_t kMaxCaCertificates = 4;
+// Must hold the key and five certificates of Certificate::kMaxBytes in PEM.
 constexpr size_t kMaxFileBytes = 64 * 1024;
 constexpr std::string_view kSealedLine = "edgeswarm: sealed\n";
 
@@ -20,39 +22,39 @@ std::string path_in(const std::string& directory) { return directory + "/node.pe
 }  // namespace
 
 Result<NodeIdentity> NodeIdentity::make(Certificate certificate, PrivateKey key,
-                                        std::vector<Certificate> authorities) {
-  if (authorities.empty() || authorities.size() > kMaxAuthorities)
-    return invalid("a node trusts one to four authorities");
-  for (const Certificate& authority : authorities) {
-    if (!authority.is_authority())
-      return invalid("a certificate that is to be trusted is not one of an authority");
+                                        std::vector<Certificate> ca_certificates) {
+  if (ca_certificates.empty() || ca_certificates.size() > kMaxCaCertificates)
+    return invalid("a node trusts one to four CAs");
+  for (const Certificate& ca : ca_certificates) {
+    if (!ca.is_ca())
+      return invalid("a certificate in the trust bundle is not a CA certificate");
   }
   if (!belongs_to(certificate, key))
     return invalid("the node's key does not belong to its certificate");
-  const auto signs = [&](const Certificate& authority) {
-    return certificate.is_signed_by(authority);
+  const auto signs = [&](const Certificate& ca) {
+    return certificate.is_signed_by(ca);
   };
-  if (std::none_of(authorities.begin(), authorities.end(), signs)) {
-    return invalid("the node's certificate is not signed by an authority that the node trusts");
+  if (std::none_of(ca_certificates.begin(), ca_certificates.end(), signs)) {
+    return invalid("the node's certificate is not signed by a trusted CA");
   }
   ES_TRY(const PeerIdentity self, certificate.identity());
-  return NodeIdentity(self, std::move(certificate), std::move(key), std::move(authorities));
+  return NodeIdentity(self, std::move(certificate), std::move(key), std::move(ca_certificates));
 }
 
 Result<NodeIdentity> NodeIdentity::parse(const std::string& certificate, PrivateKey key,
-                                         const std::vector<std::string>& authorities) {
+                                         const std::vector<std::string>& ca_certificates) {
   ES_TRY(Certificate own, Certificate::parse_der(certificate));
   std::vector<Certificate> trusted;
-  for (const std::string& der : authorities) {
+  for (const std::string& der : ca_certificates) {
     ES_TRY(Certificate one, Certificate::parse_der(der));
     trusted.push_back(std::move(one));
   }
   return make(std::move(own), std::move(key), std::move(trusted));
 }
 
-std::vector<std::string> NodeIdentity::authorities_in_der() const {
+std::vector<std::string> NodeIdentity::ca_certificates_der() const {
   std::vector<std::string> all;
-  for (const Certificate& one : authorities_) all.push_back(one.der());
+  for (const Certificate& one : ca_certificates_) all.push_back(one.der());
   return all;
 }
 
@@ -74,7 +76,7 @@ Result<NodeIdentity> NodeIdentity::load(const std::string& directory, const Aead
 
 Status NodeIdentity::save(const std::string& directory, const Aead* seal) const {
   std::string certificates = certificate_.to_pem();
-  for (const Certificate& authority : authorities_) certificates += authority.to_pem();
+  for (const Certificate& ca : ca_certificates_) certificates += ca.to_pem();
   const Secret key = key_.to_pem();
   Secret text(certificates.size() + key.size());
   std::copy(certificates.begin(), certificates.end(), text.data());
@@ -89,11 +91,11 @@ Status NodeIdentity::erase(const std::string& directory) {
 }
 
 const Certificate& NodeIdentity::issuer() const {
-  const auto signs = [&](const Certificate& authority) {
-    return certificate_.is_signed_by(authority);
+  const auto signs = [&](const Certificate& ca) {
+    return certificate_.is_signed_by(ca);
   };
-  const auto found = std::find_if(authorities_.begin(), authorities_.end(), signs);
-  ES_ASSERT(found != authorities_.end());
+  const auto found = std::find_if(ca_certificates_.begin(), ca_certificates_.end(), signs);
+  ES_ASSERT(found != ca_certificates_.end());
   return *found;
 }
 

@@ -15,7 +15,8 @@ namespace es::crypto {
 
 namespace {
 
-constexpr size_t kMaxKeyText = 16 * 1024;
+// NodeIdentity passes all of node.pem, so this must hold the certificates, too.
+constexpr size_t kMaxKeyTextBytes = 16 * 1024;
 
 bool is_p256(const mbedtls_pk_context& key) {
   return mbedtls_pk_can_do(&key, MBEDTLS_PK_ECDSA) != 0 &&
@@ -42,9 +43,9 @@ PrivateKey PrivateKey::generate() {
 }
 
 Result<PrivateKey> PrivateKey::parse(std::string_view bytes) {
-  if (bytes.size() > kMaxKeyText) return invalid("a private key is larger than 16 KiB");
-  Secret terminated(bytes.size() +
-                    1);  // mbedTLS takes PEM with its terminating zero, and DER without
+  if (bytes.size() > kMaxKeyTextBytes) return invalid("a private key is larger than 16 KiB");
+  // mbedTLS takes PEM with its terminating zero, and DER without.
+  Secret terminated(bytes.size() + 1);
   std::memcpy(terminated.data(), bytes.data(), bytes.size());
   const bool is_pem = bytes.find("-----BEGIN ") != std::string_view::npos;
   auto state = std::make_unique<State>();
@@ -71,7 +72,7 @@ PrivateKey PrivateKey::copy() const {
   return std::move(key).value();
 }
 
-std::string PrivateKey::make_request() const {
+std::string PrivateKey::make_csr() const {
   Owned<mbedtls_x509write_csr, mbedtls_x509write_csr_init, mbedtls_x509write_csr_free> request;
   mbedtls_x509write_csr_set_md_alg(&request.native, MBEDTLS_MD_SHA256);
   mbedtls_x509write_csr_set_key(&request.native, &state_->native);

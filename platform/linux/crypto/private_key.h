@@ -26,16 +26,16 @@ class PrivateKey {
   Secret to_pem() const;  // SEC1, "-----BEGIN EC PRIVATE KEY-----"
   PrivateKey copy() const;
 
-  // A certificate request (PKCS#10, DER) that proves that its sender has this key. It does not name
-  // the node: the authority decides what the certificate says.
-  std::string make_request() const;
+  // Returns a certificate signing request (PKCS#10, RFC 2986; DER), which proves possession of this
+  // key. It does not name the node: the CA decides what the certificate says.
+  std::string make_csr() const;
 
   std::string public_key() const;  // SubjectPublicKeyInfo, DER
   // ECDSA with SHA-256, DER; as from `openssl dgst -sha256 -sign`.
   std::string sign(std::string_view message) const;
 
-  mbedtls_pk_context* native()
-      const;  // for this directory and TLS sessions; valid as long as this object
+  // For this directory and TLS sessions. Valid as long as this object.
+  mbedtls_pk_context* native() const;
 
  private:
   struct State;

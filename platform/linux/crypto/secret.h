@@ -20,9 +20,8 @@ class Secret {
   Secret& operator=(Secret&& other) noexcept;
   ~Secret();
 
-  std::string_view view() const {
-    return {bytes_.get(), size_};
-  }  // valid until this object is destroyed or assigned
+  // Valid until this object is destroyed or assigned.
+  std::string_view view() const { return {bytes_.get(), size_}; }
   char* data() { return bytes_.get(); }
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }

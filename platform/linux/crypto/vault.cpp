@@ -15,11 +15,12 @@ constexpr Cipher kVaultCipher = Cipher::kChaCha20Poly1305;
 constexpr size_t kSealedKeyBytes = key_size(kVaultCipher) + kSealOverhead;
 constexpr std::string_view kKeyPurpose = "data.key";
 
-// A file system keeps the blocks of a replaced file. So may a flash card, even after this.
+// Overwrites a replaced file with zeros, because the file system keeps its blocks. A flash card may
+// keep them nevertheless.
 void overwrite(const os::FileHandle& file) {
   const off_t size = lseek(file.get(), 0, SEEK_END);
-  struct stat facts{};
-  if (fstat(file.get(), &facts) != 0 || facts.st_nlink != 0)
+  struct stat info{};
+  if (fstat(file.get(), &info) != 0 || info.st_nlink != 0)
     return;  // a backup has a hard link to it
   if (size > 0 && lseek(file.get(), 0, SEEK_SET) == 0 &&
       os::write_all(file.get(), std::string(static_cast<size_t>(size), 0)))

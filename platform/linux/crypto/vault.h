@@ -21,17 +21,22 @@ class Vault {
   // Errors: kInvalid for a wrong key, kIo.
   Status unlock(std::string_view unlock_key);
 
-  // Errors: kNotFound, unless it may create the key; kInvalid, kIo.
+  // Returns the cipher for the store. Creates the data key if there is none and `may_create`.
+  // Errors: kNotFound, kInvalid (locked), kIo.
   Result<Aead> data_key(bool may_create);
+  // Pre: data_key() or unlock() has succeeded. Errors: those of NodeIdentity::load().
   Result<NodeIdentity> load_identity() const;
+  // Encrypts the identity if there is a lock. Pre: the data key was read. Errors: kIo.
   Status save_identity(const NodeIdentity& identity) const;
 
   // Replaces the data key with one that is never on the disk in clear. Pre: nothing that the old
   // one has encrypted is left. Errors: kIo.
   Status start_locked(std::string_view unlock_key);
-  // An empty key means that there is no lock.
+  // True if this is the current unlock key; an empty key stands for no lock. False after set_lock()
+  // has failed.
   bool has_lock(std::string_view unlock_key) const;
-  // Pre: there is an identity. Errors: kIo; call it again then.
+  // Sets or replaces the unlock key; an empty key removes the lock. Pre: there is an identity.
+  // Errors: kIo; the caller must retry.
   Status set_lock(std::string_view unlock_key);
 
   // Removes the identity, and an encrypted data key. Errors: kIo.
@@ -47,7 +52,7 @@ class Vault {
   const std::string directory_;
   mutable std::mutex mutex_;
   Secret unlock_key_;              // guarded by mutex_, like the files
-  Secret data_key_;                // the same; empty until it is read
+  Secret data_key_;  // guarded by mutex_; empty until it is read
   bool is_changing_lock_ = false;  // set_lock() has failed
 };
 

@@ -12,84 +12,86 @@ namespace es::dataplane {
 
 namespace {
 
-constexpr uint32_t kTargetsPerMessage = 1'000;
-constexpr Duration kDrainTime = seconds(2);  // as in Docker Swarm
-// Without another task, the service is down until the next one runs.
-constexpr Duration kLastDrainTime = milliseconds(300);
+// The list of elements is one netlink attribute, which must stay below 64 KiB.
+constexpr uint32_t kMaxBackendsPerMessage = 1'000;
+// As in Docker Swarm. Must exceed the time in which all nodes update their rules.
+constexpr Duration kDrainGracePeriod = seconds(2);
+// Shorter, because without another task the service is down until the next one runs.
+constexpr Duration kLastTaskDrainGracePeriod = milliseconds(300);
 
 std::string text_of(const PublishedPort& port) {
   return std::to_string(port.published) + "/" + std::string(to_string(port.protocol));
 }
 
-std::string key_of_echo(const std::pair<uint32_t, uint32_t>& echo) {
-  return IpAddress(echo.first).bytes() + IpAddress(echo.second).bytes();
+std::string hairpin_key(const std::pair<uint32_t, uint32_t>& hairpin) {
+  return IpAddress(hairpin.first).bytes() + IpAddress(hairpin.second).bytes();
 }
 
 }  // namespace
 
-void Balancer::Door::add(const NetworkAddress& task, uint16_t to_port) {
-  targets.push_back({task.address, to_port, task.ipv6_prefix != 0});
+void Balancer::Frontend::add(const NetworkAddress& task, uint16_t target_port) {
+  backends.push_back({task.address, target_port, task.ipv6_prefix != 0});
   if (task.ipv6_prefix != 0) ipv6_prefix = task.ipv6_prefix;  // all are in the same network
 }
 
-bool Balancer::Door::has(Family family) const {
+bool Balancer::Frontend::has(Family family) const {
   return family == Family::kIpv4 ||
-         (only_at.prefix_bits == 0 && std::ranges::any_of(targets, &Target::has_ipv6));
+         (host_range.prefix_bits == 0 && std::ranges::any_of(backends, &Backend::has_ipv6));
 }
 
-bool Balancer::Door::stays_as(const Door& next, Family family) const {
+bool Balancer::Frontend::has_same_elements(const Frontend& next, Family family) const {
   return has(family) && next.has(family) && key(family) == next.key(family) &&
          is_at_localhost == next.is_at_localhost;
 }
 
-const char* Balancer::Door::map() const {
-  return virtual_address != 0 ? kVirtualAddresses : kPublishedPorts;
+const char* Balancer::Frontend::map() const {
+  return vip != 0 ? kVipMap : kPublishedPortMap;
 }
 
-std::string Balancer::Door::key(Family family) const {
-  if (virtual_address != 0) return ip_address(family, virtual_address, ipv6_prefix).bytes();
+std::string Balancer::Frontend::key(Family family) const {
+  if (vip != 0) return ip_address(family, vip, ipv6_prefix).bytes();
   return nft::protocol_bytes(port.first) + nft::port_bytes(static_cast<uint16_t>(port.second));
 }
 
-bool Balancer::Door::takes_datagrams() const {
-  return virtual_address != 0 || port.first == PortProtocol::kUdp;
+bool Balancer::Frontend::accepts_udp() const {
+  return vip != 0 || port.first == PortProtocol::kUdp;
 }
 
-bool Balancer::Rules::has(Family family, const Echo& echo) const {
+bool Balancer::ServiceRules::has(Family family, const Hairpin& hairpin) const {
   const bool has_family =
-      std::ranges::any_of(doors, [&](const Door& door) { return door.has(family); });
-  return has_family && std::ranges::binary_search(echoes, echo);
+      std::ranges::any_of(frontends, [&](const Frontend& frontend) { return frontend.has(family); });
+  return has_family && std::ranges::binary_search(hairpins, hairpin);
 }
 
-void Balancer::note(const std::vector<wire::NetworkFact>& facts,
-                    const std::vector<wire::FactId>& removed) {
-  for (const wire::FactId fact : removed) changed_.insert(known_.service_of(fact));
-  for (const wire::NetworkFact& fact : facts) {
-    if (const auto* service = std::get_if<wire::ServiceEntry>(&fact)) changed_.insert(service->id);
-    if (const auto* task = std::get_if<wire::Endpoint>(&fact)) changed_.insert(task->service);
+void Balancer::mark_changed(const std::vector<wire::NetworkState>& state,
+                    const std::vector<wire::NetworkStateId>& removed) {
+  for (const wire::NetworkStateId state_id : removed) changed_.insert(names_.service_of(state_id));
+  for (const wire::NetworkState& item : state) {
+    if (const auto* service = std::get_if<wire::ServiceEntry>(&item)) changed_.insert(service->id);
+    if (const auto* task = std::get_if<wire::Endpoint>(&item)) changed_.insert(task->service);
   }
   changed_.erase(ServiceId());
 }
 
 Duration Balancer::drain_time(TaskId task) const {
   const wire::ServiceEntry* const service =
-      known_.service(known_.service_of(wire::FactId{task.bits}));
+      names_.service(names_.service_of(wire::NetworkStateId{task.bits}));
   const bool gets_connections =
       service != nullptr &&
       (!service->ports.empty() ||
-       std::ranges::any_of(service->places, &wire::ServicePlace::virtual_address));
+       std::ranges::any_of(service->vips, &wire::ServiceVip::address));
   if (!gets_connections) return {};
   const bool has_others =
-      std::ranges::any_of(known_.running_tasks(service->id),
+      std::ranges::any_of(names_.running_tasks(service->id),
                           [&](const wire::Endpoint* one) { return one->id != task; });
-  return has_others ? kDrainTime : kLastDrainTime;
+  return has_others ? kDrainGracePeriod : kLastTaskDrainGracePeriod;
 }
 
 void Balancer::forget_rules() {
   for (const auto& [id, rules] : installed_) changed_.insert(id);
   for (auto& [id, rules] : installed_) {
-    rules.doors.clear();
-    rules.echoes.clear();
+    rules.frontends.clear();
+    rules.hairpins.clear();
   }
 }
 
@@ -102,16 +104,16 @@ std::vector<Message> Balancer::changes() {
   std::erase_if(refused_, [&](const auto& port) { return changed.contains(port.second); });
   // A port may move from one service to another.
   for (const ServiceId id : changed) release_ports(id);
-  std::vector<std::pair<Rules, Rules>> steps;  // before and after
+  std::vector<std::pair<ServiceRules, ServiceRules>> steps;  // before and after
   for (const ServiceId id : changed) {
-    Rules after = rules_for(id);
-    Rules before = std::exchange(installed_[id], after);
-    if (after.doors.empty() && after.ports.empty()) installed_.erase(id);
+    ServiceRules after = rules_for(id);
+    ServiceRules before = std::exchange(installed_[id], after);
+    if (after.frontends.empty() && after.ports.empty()) installed_.erase(id);
     steps.emplace_back(std::move(before), std::move(after));
   }
   std::vector<Message> messages;
   for (const auto& [before, after] : steps) remove_old(before, after, messages);
-  last_rule_map_ = 0;
+  last_map_id_ = 0;
   for (const auto& [before, after] : steps) add_new(before, after, messages);
   return messages;
 }
@@ -120,175 +122,175 @@ void Balancer::release_ports(ServiceId id) {
   const auto installed = installed_.find(id);
   if (installed == installed_.end()) return;
   std::set<PortKey> gone(installed->second.ports.begin(), installed->second.ports.end());
-  if (const wire::ServiceEntry* const service = known_.service(id)) {
+  if (const wire::ServiceEntry* const service = names_.service(id)) {
     for (const PublishedPort& port : service->ports) gone.erase(key_of(port));
   }
-  for (const wire::Endpoint* task : known_.running_tasks(id)) {
+  for (const wire::Endpoint* task : names_.running_tasks(id)) {
     for (const PublishedPort& port : task->host_ports) gone.erase(key_of(port));
   }
   for (const PortKey& port : gone) reserved_.release(port);
 }
 
-Balancer::Rules Balancer::rules_for(ServiceId id) {
-  Rules rules;
-  const std::vector<const wire::Endpoint*> tasks = known_.running_tasks(id);
-  if (const wire::ServiceEntry* const service = known_.service(id)) {
-    for (const wire::ServicePlace& place : service->places) add_virtual(place, tasks, rules);
+Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
+  ServiceRules rules;
+  const std::vector<const wire::Endpoint*> tasks = names_.running_tasks(id);
+  if (const wire::ServiceEntry* const service = names_.service(id)) {
+    for (const wire::ServiceVip& service_vip : service->vips) add_vip(service_vip, tasks, rules);
     for (const PublishedPort& port : service->ports) add_port(port, id, tasks, rules);
   }
   for (const wire::Endpoint* task : tasks) {
     for (const PublishedPort& port : task->host_ports) add_port(port, id, {task}, rules);
   }
-  std::ranges::sort(rules.echoes);
-  rules.echoes.erase(std::unique(rules.echoes.begin(), rules.echoes.end()), rules.echoes.end());
-  rules.echoes.shrink_to_fit();
+  std::ranges::sort(rules.hairpins);
+  rules.hairpins.erase(std::unique(rules.hairpins.begin(), rules.hairpins.end()), rules.hairpins.end());
+  rules.hairpins.shrink_to_fit();
   return rules;
 }
 
-void Balancer::add_virtual(const wire::ServicePlace& place,
-                           const std::vector<const wire::Endpoint*>& tasks, Rules& rules) {
-  if (place.virtual_address == 0) return;
-  Door door;
-  door.chain = "to-" + ipv4_text(place.virtual_address);
-  door.virtual_address = place.virtual_address;
+void Balancer::add_vip(const wire::ServiceVip& service_vip,
+                           const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules) {
+  if (service_vip.address == 0) return;
+  Frontend frontend;
+  frontend.chain = "to-" + ipv4_text(service_vip.address);
+  frontend.vip = service_vip.address;
   for (const wire::Endpoint* task : tasks) {
     for (const NetworkAddress& one : task->addresses) {
-      if (one.network != place.network) continue;
-      door.add(one, 0);
-      rules.echoes.emplace_back(one.address, one.address);
+      if (one.network != service_vip.network) continue;
+      frontend.add(one, 0);
+      rules.hairpins.emplace_back(one.address, one.address);
     }
   }
-  door.targets.shrink_to_fit();
-  if (!door.targets.empty()) rules.doors.push_back(std::move(door));
+  frontend.backends.shrink_to_fit();
+  if (!frontend.backends.empty()) rules.frontends.push_back(std::move(frontend));
 }
 
 void Balancer::add_port(const PublishedPort& port, ServiceId service,
-                        const std::vector<const wire::Endpoint*>& tasks, Rules& rules) {
+                        const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules) {
   const Availability available = reserved_.reserve(key_of(port));
   if (available == Availability::kTaken) {
     refused_[text_of(port)] = service;
     return;
   }
   rules.ports.push_back(key_of(port));
-  Door door;
-  door.chain =
+  Frontend frontend;
+  frontend.chain =
       "port-" + std::string(to_string(port.protocol)) + "-" + std::to_string(port.published);
-  door.port = key_of(port);
-  door.is_at_localhost = available == Availability::kFree;
-  door.keeps_source = port.keeps_source;
-  door.only_at = parse_subnet(port.address).value_or(door.only_at);
+  frontend.port = key_of(port);
+  frontend.is_at_localhost = available == Availability::kFree;
+  frontend.keeps_source = port.keeps_source;
+  frontend.host_range = parse_subnet(port.address).value_or(frontend.host_range);
   for (const wire::Endpoint* task : tasks) {
     const auto ingress = std::ranges::find_if_not(task->addresses, is_shared);
     if (ingress == task->addresses.end()) continue;
-    door.add(*ingress, static_cast<uint16_t>(port.target));
+    frontend.add(*ingress, static_cast<uint16_t>(port.target));
     for (const NetworkAddress& own : task->addresses)
-      rules.echoes.emplace_back(own.address, ingress->address);
+      rules.hairpins.emplace_back(own.address, ingress->address);
   }
-  door.targets.shrink_to_fit();
-  if (!door.targets.empty()) rules.doors.push_back(std::move(door));
+  frontend.backends.shrink_to_fit();
+  if (!frontend.backends.empty()) rules.frontends.push_back(std::move(frontend));
 }
 
-void Balancer::remove_old(const Rules& before, const Rules& after, std::vector<Message>& messages) {
-  for (const Door& door : before.doors) {
-    const auto now = std::ranges::find(after.doors, door.chain, &Door::chain);
-    for (const Target& target : door.targets) {
-      if (!door.takes_datagrams()) break;
-      if (now == after.doors.end() || std::ranges::find(now->targets, target) == now->targets.end())
-        stale_.tasks.insert(target.address);
+void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages) {
+  for (const Frontend& frontend : before.frontends) {
+    const auto now = std::ranges::find(after.frontends, frontend.chain, &Frontend::chain);
+    for (const Backend& backend : frontend.backends) {
+      if (!frontend.accepts_udp()) break;
+      if (now == after.frontends.end() || std::ranges::find(now->backends, backend) == now->backends.end())
+        stale_.backends.insert(backend.address);
     }
     for (const Family family : kFamilies) {
-      const bool stays = now != after.doors.end() && door.stays_as(*now, family);
-      if (door.has(family) && !stays) close(door, family, messages);
+      const bool stays = now != after.frontends.end() && frontend.has_same_elements(*now, family);
+      if (frontend.has(family) && !stays) remove_frontend(frontend, family, messages);
     }
   }
   for (const Family family : kFamilies) {
-    for (const Echo& echo : before.echoes) {
-      if (!before.has(family, echo) || after.has(family, echo)) continue;
+    for (const Hairpin& hairpin : before.hairpins) {
+      if (!before.has(family, hairpin) || after.has(family, hairpin)) continue;
       messages.push_back(
-          std::move(nft::Elements::remove_from(family, kEchoes).put(key_of_echo(echo))).take());
+          std::move(nft::Elements::remove_from(family, kHairpinSet).put(hairpin_key(hairpin))).take());
     }
   }
 }
 
-void Balancer::add_new(const Rules& before, const Rules& after, std::vector<Message>& messages) {
-  for (const Door& door : after.doors) {
-    const auto old = std::ranges::find(before.doors, door.chain, &Door::chain);
-    const bool is_new = old == before.doors.end();
-    if (!is_new && *old == door) continue;
+void Balancer::add_new(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages) {
+  for (const Frontend& frontend : after.frontends) {
+    const auto old = std::ranges::find(before.frontends, frontend.chain, &Frontend::chain);
+    const bool is_new = old == before.frontends.end();
+    if (!is_new && *old == frontend) continue;
     for (const Family family : kFamilies) {
-      if (!door.has(family)) continue;
-      if (is_new || !old->stays_as(door, family)) open(door, family, messages);
-      replace_rule(door, family, messages);
+      if (!frontend.has(family)) continue;
+      if (is_new || !old->has_same_elements(frontend, family)) add_frontend(frontend, family, messages);
+      replace_rule(frontend, family, messages);
     }
-    if (is_new && door.virtual_address == 0 && door.takes_datagrams())
-      stale_.ports.insert(static_cast<uint16_t>(door.port.second));
+    if (is_new && frontend.vip == 0 && frontend.accepts_udp())
+      stale_.ports.insert(static_cast<uint16_t>(frontend.port.second));
   }
   for (const Family family : kFamilies) {
-    for (const Echo& echo : after.echoes) {
-      if (!after.has(family, echo) || before.has(family, echo)) continue;
+    for (const Hairpin& hairpin : after.hairpins) {
+      if (!after.has(family, hairpin) || before.has(family, hairpin)) continue;
       messages.push_back(
-          std::move(nft::Elements::add_to(family, kEchoes).put(key_of_echo(echo))).take());
+          std::move(nft::Elements::add_to(family, kHairpinSet).put(hairpin_key(hairpin))).take());
     }
   }
 }
 
-void Balancer::open(const Door& door, Family family, std::vector<Message>& messages) {
-  messages.push_back(nft::new_chain(family, door.chain));
-  const auto lead_in = [&](const char* map) {
+void Balancer::add_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages) {
+  messages.push_back(nft::new_chain(family, frontend.chain));
+  const auto add_to_map = [&](const char* map) {
     messages.push_back(
-        std::move(nft::Elements::add_to(family, map).put_chain(door.key(family), door.chain))
+        std::move(nft::Elements::add_to(family, map).put_chain(frontend.key(family), frontend.chain))
             .take());
   };
-  lead_in(door.map());
-  if (door.is_at_localhost) lead_in(kPortsAtLocalhost);
+  add_to_map(frontend.map());
+  if (frontend.is_at_localhost) add_to_map(kLocalhostPortMap);
 }
 
-// Established connections keep their targets.
-void Balancer::replace_rule(const Door& door, Family family, std::vector<Message>& messages) {
-  messages.push_back(nft::delete_rules(family, door.chain));
-  const nft::RuleMap targets = add_targets(door, family, messages);
-  nft::Rule rule(family, door.chain);
-  if (door.only_at.prefix_bits != 0) rule.to_range(door.only_at);
-  if (targets.has_ports) rule.set_mark(kPublishedMark | (door.keeps_source ? kKeepsSourceMark : 0));
-  messages.push_back(std::move(rule.send_to_next(targets)).take());
+// Established connections keep their backends.
+void Balancer::replace_rule(const Frontend& frontend, Family family, std::vector<Message>& messages) {
+  messages.push_back(nft::flush_chain(family, frontend.chain));
+  const nft::AnonymousMap backends = add_backends(frontend, family, messages);
+  nft::Rule rule(family, frontend.chain);
+  if (frontend.host_range.prefix_bits != 0) rule.daddr(frontend.host_range);
+  if (backends.has_ports) rule.ct_mark_set_bits(kPublishedMark | (frontend.keeps_source ? kKeepsSourceMark : 0));
+  messages.push_back(std::move(rule.dnat_round_robin(backends)).take());
 }
 
-nft::RuleMap Balancer::add_targets(const Door& door, Family family,
+nft::AnonymousMap Balancer::add_backends(const Frontend& frontend, Family family,
                                    std::vector<Message>& messages) {
-  const bool has_ports = door.virtual_address == 0;
-  std::vector<std::string> targets;
+  const bool has_ports = frontend.vip == 0;
+  std::vector<std::string> backends;
   Hash64 digest;
-  for (const Target& target : door.targets) {
-    if (family == Family::kIpv6 && !target.has_ipv6) continue;
-    targets.push_back(ip_address(family, target.address, door.ipv6_prefix).bytes() +
-                      (has_ports ? nft::port_bytes(target.port) : std::string()));
-    digest.add(targets.back());
+  for (const Backend& backend : frontend.backends) {
+    if (family == Family::kIpv6 && !backend.has_ipv6) continue;
+    backends.push_back(ip_address(family, backend.address, frontend.ipv6_prefix).bytes() +
+                      (has_ports ? nft::port_bytes(backend.port) : std::string()));
+    digest.add(backends.back());
   }
-  const nft::RuleMap map{++last_rule_map_, static_cast<uint32_t>(targets.size()), has_ports,
+  const nft::AnonymousMap map{++last_map_id_, static_cast<uint32_t>(backends.size()), has_ports,
                          digest.value()};
-  messages.push_back(nft::new_rule_map(
-      family, has_ports ? nft::kNumberToTarget : nft::kNumberToAddress, map.number, map.size));
-  // The kernel begins with the first one after each change. It must not always be the same task,
-  // and not the same on all nodes.
-  const uint32_t start = first_target_++;
-  for (uint32_t first = 0; first < map.size; first += kTargetsPerMessage) {
-    nft::Elements elements = nft::Elements::add_to(family, nft::kRuleMap, map.number);
-    for (uint32_t i = first; i < std::min(map.size, first + kTargetsPerMessage); ++i)
-      elements.put(nft::number_bytes(i), targets[(start + i) % map.size]);
+  messages.push_back(nft::new_anonymous_map(
+      family, has_ports ? nft::kNumberToAddressAndPort : nft::kNumberToAddress, map.id, map.size));
+  // numgen restarts at 0 after each change. Rotate the backends, so that the first connection does
+  // not always go to the same task, on all nodes.
+  const uint32_t start = first_backend_++;
+  for (uint32_t first = 0; first < map.size; first += kMaxBackendsPerMessage) {
+    nft::Elements elements = nft::Elements::add_to(family, nft::kAnonymousMapName, map.id);
+    for (uint32_t i = first; i < std::min(map.size, first + kMaxBackendsPerMessage); ++i)
+      elements.put(nft::number_bytes(i), backends[(start + i) % map.size]);
     messages.push_back(std::move(elements).take());
   }
   return map;
 }
 
-void Balancer::close(const Door& door, Family family, std::vector<Message>& messages) {
+void Balancer::remove_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages) {
   const auto remove_from = [&](const char* map) {
     messages.push_back(
-        std::move(nft::Elements::remove_from(family, map).put(door.key(family))).take());
+        std::move(nft::Elements::remove_from(family, map).put(frontend.key(family))).take());
   };
-  remove_from(door.map());
-  if (door.is_at_localhost) remove_from(kPortsAtLocalhost);
-  messages.push_back(nft::delete_rules(family, door.chain));
-  messages.push_back(nft::delete_chain(family, door.chain));
+  remove_from(frontend.map());
+  if (frontend.is_at_localhost) remove_from(kLocalhostPortMap);
+  messages.push_back(nft::flush_chain(family, frontend.chain));
+  messages.push_back(nft::delete_chain(family, frontend.chain));
 }
 
 }  // namespace es::dataplane

@@ -1,8 +1,8 @@
 #pragma once
-// Balancer: rules with which the kernel spreads connections over the running tasks of a service.
-// They come to a virtual address, or to a published port of this node. Each of these is a door,
-// with a chain of its own in the firewall's table, so that a change touches only the doors of its
-// service.
+// Balancer: the nftables rules that balance connections over the running tasks of a service, with
+// DNAT and round robin. A frontend is a VIP or a published port of this node; its backends are
+// tasks. Each frontend has its own chain, so that a change touches only one service. See decision
+// 0013.
 
 #include <cstdint>
 #include <map>
@@ -16,7 +16,7 @@
 #include "core/base/time.h"
 #include "core/dns/name_table.h"
 #include "core/wire/network.h"
-#include "platform/linux/dataplane/flows.h"
+#include "platform/linux/dataplane/conntrack.h"
 #include "platform/linux/dataplane/ip_address.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
@@ -25,39 +25,40 @@
 namespace es::dataplane {
 
 // Maps and sets of the table, which the firewall's own chains use.
-constexpr const char* kVirtualAddresses = "virtual_addresses";  // nft::kAddressToChain
-constexpr const char* kPublishedPorts = "published_ports";      // nft::kPortToChain
-constexpr const char* kPortsAtLocalhost =
-    "ports_at_localhost";  // the same, for programs of the node
-// A task that a virtual address or port leads back to itself, with the source that it uses
-constexpr const char* kEchoes = "echoes";  // nft::kAddressPairs
-// Counts UDP connections that were led to a task.
-constexpr const char* kDatagrams = "datagrams";
+constexpr const char* kVipMap = "virtual_addresses";  // nft::kAddressToChain
+constexpr const char* kPublishedPortMap = "published_ports";      // nft::kPortToChain
+// Published ports for clients at localhost (nft::kPortToChain).
+constexpr const char* kLocalhostPortMap = "ports_at_localhost";
+// Hairpin connections, whose backend is the client itself: pairs of source and backend address.
+constexpr const char* kHairpinSet = "echoes";  // nft::kAddressPairs
+// Counts UDP flows that were sent to a backend.
+constexpr const char* kUdpCounter = "datagrams";
 
-// The connection came to a published port.
+// Bits of the conntrack mark. The connection came to a published port.
 constexpr uint32_t kPublishedMark = 1u << 17;
-// Also tasks on other nodes see its source address.
+// The connection keeps its source address even if the backend is on another node.
 constexpr uint32_t kKeepsSourceMark = 1u << 18;
 
 class Balancer {
  public:
-  // `known`: the services and tasks. `seed`: differs between nodes.
-  Balancer(const dns::NameTable& known, uint32_t seed) : known_(known), first_target_(seed) {}
+  // `names`: the services and tasks. `seed`: differs between nodes.
+  Balancer(const dns::NameTable& names, uint32_t seed) : names_(names), first_backend_(seed) {}
 
-  // Call this before `known` learns the facts, because it then forgets the removed ones.
-  void note(const std::vector<wire::NetworkFact>& facts, const std::vector<wire::FactId>& removed);
-  void note(const std::set<ServiceId>& services) {
+  // Marks the services that a change of the network state affects. Call this before `names` is
+  // updated, because it then no longer knows the removed tasks.
+  void mark_changed(const std::vector<wire::NetworkState>& state, const std::vector<wire::NetworkStateId>& removed);
+  void mark_changed(const std::set<ServiceId>& services) {
     changed_.insert(services.begin(), services.end());
   }
-  // Returns what to change in the table since the last call.
+  // Returns the messages that update the table for the services marked since the last call.
   std::vector<Message> changes();
-  // What the rules of changes() do not apply to, because the kernel remembers connections.
-  StaleFlows take_stale() { return std::exchange(stale_, {}); }
-  // The table was made again, so that changes() must return everything.
+  // Returns the conntrack entries that would bypass the rules of changes(), and must be deleted.
+  ConntrackFilter take_stale() { return std::exchange(stale_, {}); }
+  // Makes the next changes() return all rules, for a table that is created again.
   void forget_rules();
 
-  // How long a task that stops should go on: until all nodes lead connections elsewhere, and it has
-  // answered the last ones. Zero if none come through a virtual address or a published port.
+  // How long a stopping task should keep running, so that all nodes can remove it from their
+  // backends and it can finish its requests. Zero if it is behind no VIP or published port.
   Duration drain_time(TaskId task) const;
   // Ports that this node cannot publish, because another program uses them. retry() lets changes()
   // try again.
@@ -65,63 +66,63 @@ class Balancer {
   void retry();
 
  private:
-  struct Target {
+  struct Backend {
     uint32_t address;
     uint16_t port;  // 0: that of the packet
     bool has_ipv6;
-    bool operator==(const Target&) const = default;
+    bool operator==(const Backend&) const = default;
   };
-  // In one chain for each family.
-  struct Door {
+  // A VIP or a published port. It has one chain for each family.
+  struct Frontend {
     std::string chain;
-    uint32_t virtual_address = 0;  // 0: a published port of the node
+    uint32_t vip = 0;  // 0: a published port of the node
     PortKey port = {};
-    uint64_t ipv6_prefix = 0;     // of the virtual address and the targets; 0: none has IPv6
-    std::vector<Target> targets;  // not empty
+    uint64_t ipv6_prefix = 0;  // of the VIP and the backends; 0: none has IPv6
+    std::vector<Backend> backends;  // not empty
     bool is_at_localhost = false;
     bool keeps_source = false;
-    Subnet only_at{0, 0};  // these addresses of the node; /0: all
+    Subnet host_range{0, 0};  // these addresses of the node; /0: all
 
-    void add(const NetworkAddress& task, uint16_t to_port);
-    bool operator==(const Door&) const = default;
+    void add(const NetworkAddress& task, uint16_t target_port);
+    bool operator==(const Frontend&) const = default;
 
     bool has(Family family) const;
-    // The same elements of maps lead to both.
-    bool stays_as(const Door& next, Family family) const;
-    const char* map() const;  // in which it is found
+    // True if both need the same elements in the verdict maps.
+    bool has_same_elements(const Frontend& next, Family family) const;
+    const char* map() const;  // the verdict map that leads to its chain
     std::string key(Family family) const;
-    bool takes_datagrams() const;
+    bool accepts_udp() const;
   };
-  using Echo = std::pair<uint32_t, uint32_t>;  // the last 32 bits of the source and destination
-  struct Rules {
-    std::vector<Door> doors;
-    std::vector<Echo> echoes;  // in order, each once
+  using Hairpin = std::pair<uint32_t, uint32_t>;  // the last 32 bits of the source and destination
+  struct ServiceRules {
+    std::vector<Frontend> frontends;
+    std::vector<Hairpin> hairpins;  // in order, each once
     std::vector<PortKey> ports;
 
-    bool has(Family family, const Echo& echo) const;
+    bool has(Family family, const Hairpin& hairpin) const;
   };
 
-  Rules rules_for(ServiceId id);
-  static void add_virtual(const wire::ServicePlace& place,
-                          const std::vector<const wire::Endpoint*>& tasks, Rules& rules);
+  ServiceRules rules_for(ServiceId id);
+  static void add_vip(const wire::ServiceVip& service_vip,
+                          const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
   void add_port(const PublishedPort& port, ServiceId service,
-                const std::vector<const wire::Endpoint*>& tasks, Rules& rules);
+                const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
   void release_ports(ServiceId id);
-  void remove_old(const Rules& before, const Rules& after, std::vector<Message>& messages);
-  void add_new(const Rules& before, const Rules& after, std::vector<Message>& messages);
-  static void open(const Door& door, Family family, std::vector<Message>& messages);
-  void replace_rule(const Door& door, Family family, std::vector<Message>& messages);
-  nft::RuleMap add_targets(const Door& door, Family family, std::vector<Message>& messages);
-  static void close(const Door& door, Family family, std::vector<Message>& messages);
+  void remove_old(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages);
+  void add_new(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages);
+  static void add_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages);
+  void replace_rule(const Frontend& frontend, Family family, std::vector<Message>& messages);
+  nft::AnonymousMap add_backends(const Frontend& frontend, Family family, std::vector<Message>& messages);
+  static void remove_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages);
 
-  const dns::NameTable& known_;
+  const dns::NameTable& names_;
   ReservedPorts reserved_;
   std::set<ServiceId> changed_;
-  StaleFlows stale_;
-  std::map<ServiceId, Rules> installed_;
+  ConntrackFilter stale_;
+  std::map<ServiceId, ServiceRules> installed_;
   std::map<std::string, ServiceId> refused_;  // "80/tcp"
-  uint32_t last_rule_map_ = 0;
-  uint32_t first_target_;
+  uint32_t last_map_id_ = 0;
+  uint32_t first_backend_;
 };
 
 }  // namespace es::dataplane

@@ -33,47 +33,47 @@ void EncryptedTunnel::remove(NodeId node, const IpAddress& address) {
     changed_.insert(node);
 }
 
-void EncryptedTunnel::place(const wire::NodePlace& place) {
-  WireGuardPeer& wanted = peers_[place.id].wanted;
-  const uint32_t ip = parse_ipv4(place.ip).value_or(0);
-  if (wanted.key == place.tunnel_key && wanted.ip == ip) return;
-  wanted.key = place.tunnel_key;
+void EncryptedTunnel::update_peer(const wire::PeerRecord& record) {
+  WireGuardPeer& wanted = peers_[record.id].wanted;
+  const uint32_t ip = parse_ipv4(record.ip).value_or(0);
+  if (wanted.key == record.tunnel_key && wanted.ip == ip) return;
+  wanted.key = record.tunnel_key;
   wanted.ip = ip;
   wanted.port = kEncryptedPort;
-  changed_.insert(place.id);
+  changed_.insert(record.id);
 }
 
 void EncryptedTunnel::forget(NodeId node) {
   const auto peer = peers_.extract(node);
   if (peer && !peer.mapped().installed_key.empty())
-    strange_keys_.insert(peer.mapped().installed_key);
+    stale_keys_.insert(peer.mapped().installed_key);
 }
 
-Status EncryptedTunnel::settle(uint32_t mtu, bool has_ipv6) {
+Status EncryptedTunnel::reconcile(uint32_t mtu, bool has_ipv6) {
   if (device_ == 0) ES_CHECK(open(mtu, has_ipv6));
-  const Status settled = settle_peers();
-  if (!settled.ok()) device_ = 0;  // everything again, perhaps with a new device
-  return settled;
+  const Status reconciled = reconcile_peers();
+  if (!reconciled.ok()) device_ = 0;  // everything again, perhaps with a new device
+  return reconciled;
 }
 
-Status EncryptedTunnel::settle_peers() {
-  if (changed_.empty() && strange_keys_.empty()) return {};
+Status EncryptedTunnel::reconcile_peers() {
+  if (changed_.empty() && stale_keys_.empty()) return {};
   ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
   for (const NodeId node : std::exchange(changed_, {})) {
     const auto peer = peers_.find(node);
-    if (peer != peers_.end()) ES_CHECK(settle(device, peer->second));
+    if (peer != peers_.end()) ES_CHECK(reconcile(device, peer->second));
   }
-  for (const std::string& key : std::exchange(strange_keys_, {})) ES_CHECK(device.remove(key));
+  for (const std::string& key : std::exchange(stale_keys_, {})) ES_CHECK(device.remove(key));
   return {};
 }
 
-Status EncryptedTunnel::settle(WireGuard& device, Peer& peer) {
+Status EncryptedTunnel::reconcile(WireGuard& device, Peer& peer) {
   const WireGuardPeer& wanted = peer.wanted;
   const bool is_reachable = !wanted.key.empty() && wanted.ip != 0 && !wanted.addresses.empty();
   if (!peer.installed_key.empty() && (!is_reachable || peer.installed_key != wanted.key))
-    strange_keys_.insert(std::exchange(peer.installed_key, {}));
+    stale_keys_.insert(std::exchange(peer.installed_key, {}));
   if (!is_reachable) return {};
-  strange_keys_.erase(wanted.key);
+  stale_keys_.erase(wanted.key);
   ES_CHECK(device.put(wanted));
   peer.installed_key = wanted.key;
   std::vector<Message> routes;
@@ -88,7 +88,7 @@ Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
   ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
   ES_CHECK(device.set_key(key_.view(), kEncryptedPort));
   ES_TRY(WireGuardKeys keys, device.keys());
-  strange_keys_ = std::move(keys.peers);
+  stale_keys_ = std::move(keys.peers);
   for (auto& [node, peer] : peers_) peer.installed_key.clear();
   ES_CHECK(prepare_device(kEncryptedDevice, has_ipv6));
   const auto index = static_cast<int>(if_nametoindex(kEncryptedDevice));
@@ -103,7 +103,7 @@ void EncryptedTunnel::close() {
   if (!std::exchange(may_exist_, false)) return;
   device_ = 0;
   for (auto& [node, peer] : peers_) peer.installed_key.clear();
-  strange_keys_.clear();
+  stale_keys_.clear();
   if (if_nametoindex(kEncryptedDevice) != 0)
     static_cast<void>(change_routes(delete_device(kEncryptedDevice), kFailed).ok());
 }

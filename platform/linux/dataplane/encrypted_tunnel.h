@@ -1,6 +1,6 @@
 #pragma once
-// EncryptedTunnel: takes the packets of encrypted networks to other nodes. It has a device of its
-// own, next to that of all other networks.
+// EncryptedTunnel: carries the packets of encrypted networks to other nodes, through a WireGuard
+// device beside the VXLAN device of all other networks.
 
 #include <cstdint>
 #include <map>
@@ -17,22 +17,22 @@ namespace es::dataplane {
 
 class EncryptedTunnel {
  public:
-  // This node's private key. Errors: kIo.
+  // Sets this node's private key. Errors: kIo.
   Status use_key(crypto::Secret key);
 
-  // `address` belongs to a task on the node, or no longer does.
+  // Adds or removes the address of a task on `node` (an allowed IP of that peer).
   void add(NodeId node, const IpAddress& address);
   void remove(NodeId node, const IpAddress& address);
-  // The node is reached there, or not at all.
-  void place(const wire::NodePlace& place);
+  // Sets the endpoint and public key of a peer. forget() removes the peer.
+  void update_peer(const wire::PeerRecord& record);
   void forget(NodeId node);
 
-  // Makes the kernel do what was said since the last call. Takes over the device of an earlier
+  // Applies the changes since the last call to the kernel. Takes over the device of an earlier
   // daemon with its sessions. After an error, the next call does everything again. Errors: kIo,
   // kNotFound without WireGuard.
-  Status settle(uint32_t mtu, bool has_ipv6);
+  Status reconcile(uint32_t mtu, bool has_ipv6);
   void close();
-  // The next settle() does everything again.
+  // The next reconcile() does everything again.
   void forget_installed() { device_ = 0; }
   int device() const { return device_; }
 
@@ -43,13 +43,13 @@ class EncryptedTunnel {
   };
 
   Status open(uint32_t mtu, bool has_ipv6);
-  Status settle_peers();
-  Status settle(WireGuard& device, Peer& peer);
+  Status reconcile_peers();
+  Status reconcile(WireGuard& device, Peer& peer);
 
   crypto::Secret key_;
   std::map<NodeId, Peer> peers_;
   std::set<NodeId> changed_;
-  std::set<std::string> strange_keys_;  // that the device has, but no peer
+  std::set<std::string> stale_keys_;  // that the device has, but no peer
   int device_ = 0;                      // 0: closed
   bool may_exist_ = true;               // the device, perhaps from an earlier daemon
 };

@@ -12,39 +12,40 @@
 #include "platform/linux/dataplane/ip_address.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
-#include "platform/linux/dataplane/tunnel_end.h"
+#include "platform/linux/dataplane/vtep.h"
 
 namespace es::dataplane {
 
-struct Rules {
+// Everything on which the rules of the firewall depend.
+struct FirewallSpec {
   std::set<IpRange> networks;   // tasks in the same one reach each other
   std::set<IpRange> encrypted;  // those whose packets must not leave the node in clear
   std::set<IpRange> ingress;    // nodes pass connections to published ports on to tasks there
   std::set<uint32_t> nodes;     // which may send packets of their tasks
-  TunnelEnd tunnel;             // of this node
-  // Some ports do (platform/linux/dataplane/return_path.h), unless the client has one of the
-  // addresses of other nodes, which are bytes as in a packet.
+  Vtep tunnel;             // of this node
+  // The families in which some ports keep the client's address
+  // (platform/linux/dataplane/return_path.h).
   std::set<Family> keeps_sources;
+  // Addresses of other nodes, in network byte order. Such clients are masqueraded nevertheless.
   std::set<std::string> own_addresses;
-  bool has_ipv6 = false;        // also for the host: it has this family
-  std::set<Family> only_tasks;  // the node forwards no other packets
+  bool has_ipv6 = false;  // the host has IPv6
+  std::set<Family> forwards_only_tasks;  // the node forwards no other packets
 
-  bool operator==(const Rules&) const = default;
+  bool operator==(const FirewallSpec&) const = default;
 };
 
-// Reads our tables, and changes what differs, in one step. Returns whether anything did. `doors`:
-// the messages that create Balancer's part. `has_datagrams`: a new counter kDatagrams begins with
-// 1. Errors: kIo.
+// Reads our tables, and changes what differs in one transaction. Returns whether anything differed.
+// `frontends`: the messages that create Balancer's part. `has_udp_flows`: a new counter kUdpCounter
+// starts at 1. Errors: kIo.
 //
-// - Tasks can open connections to the outside world, with the address of the node, unless they are
-//   only in internal networks.
-// - Everybody else can open connections to published ports.
-// - Nobody else can open a connection to a task.
-Result<bool> install_firewall(NetlinkSocket& socket, const Rules& rules, std::vector<Message> doors,
-                              bool has_datagrams);
+// - Tasks can open connections to the outside world, masqueraded, unless they are only in internal
+//   networks.
+// - Other hosts can open connections to published ports, but not directly to a task.
+Result<bool> install_firewall(NetlinkSocket& socket, const FirewallSpec& rules, std::vector<Message> frontends,
+                              bool has_udp_flows);
 void remove_firewall(NetlinkSocket& socket);
 
 // Adds the messages that change installed tables. Balancer's part stays as it is.
-void change_firewall(const Rules& before, const Rules& after, std::vector<Message>& messages);
+void change_firewall(const FirewallSpec& before, const FirewallSpec& after, std::vector<Message>& messages);
 
 }  // namespace es::dataplane

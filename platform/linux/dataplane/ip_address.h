@@ -24,7 +24,7 @@ enum class Family : uint8_t { kIpv4 = AF_INET, kIpv6 = AF_INET6 };
 
 constexpr Family kFamilies[] = {Family::kIpv4, Family::kIpv6};
 
-// Those that a node uses
+// The families that a node uses.
 constexpr std::span<const Family> families(bool has_ipv6) {
   return std::span(kFamilies).first(has_ipv6 ? 2 : 1);
 }
@@ -41,7 +41,7 @@ struct IpAddress {
   constexpr IpAddress(uint64_t first_bits, uint32_t last_bits)
       : family(Family::kIpv6), last(last_bits), prefix(first_bits) {}
 
-  // As in a packet
+  // In network byte order.
   std::string bytes() const {
     if (family == Family::kIpv6) return ipv6_bytes(prefix, last);
     std::string bytes;
@@ -57,7 +57,7 @@ inline IpAddress ip_address(Family family, uint32_t address, uint64_t ipv6_prefi
   return family == Family::kIpv6 ? IpAddress(ipv6_prefix, address) : IpAddress(address);
 }
 
-// What the owner of an IPv4 address has: only this one if its network has no IPv6.
+// The IPv4 address, and the corresponding IPv6 address unless `ipv6_prefix` is 0.
 inline std::vector<IpAddress> addresses_of(uint32_t address, uint64_t ipv6_prefix) {
   if (ipv6_prefix == 0) return {address};
   return {address, {ipv6_prefix, address}};

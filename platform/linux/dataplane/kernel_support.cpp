@@ -20,14 +20,14 @@ namespace {
 
 // Any addresses would do: nothing leaves the namespace.
 constexpr uint32_t kNode = 10u << 24 | 1;
-constexpr uint32_t kVirtual = 10u << 24 | 2;
+constexpr uint32_t kVip = 10u << 24 | 2;
 constexpr uint32_t kTask = 10u << 24 | 3;
 constexpr Subnet kRange{10u << 24, 24};
 constexpr uint32_t kMtu = 1500;
 constexpr uint64_t kIpv6Prefix = uint64_t{0xfd} << 56;
 
 // A service with one task, so that the firewall contains every kind of rule.
-std::vector<Message> sample_doors(uint64_t ipv6_prefix) {
+std::vector<Message> sample_frontends(uint64_t ipv6_prefix) {
   const NetworkId network{{1}};
   const NetworkId ingress{{2}};
   const ServiceId service{{3}};
@@ -39,30 +39,30 @@ std::vector<Message> sample_doors(uint64_t ipv6_prefix) {
   for (NetworkAddress& one : task.addresses) one.ipv6_prefix = ipv6_prefix;
   wire::NetworkRange range{network, kRange};
   range.ipv6_prefix = ipv6_prefix;
-  const std::vector<wire::NetworkFact> facts{
+  const std::vector<wire::NetworkState> state{
       range,
-      wire::ServiceEntry{service, "", {{network, {}, kVirtual}}, {PublishedPort{"", {}, 80, 80}}},
+      wire::ServiceEntry{service, "", {{network, {}, kVip}}, {PublishedPort{"", {}, 80, 80}}},
       task};
   dns::NameTable names;
   Balancer balancer(names, 0);
-  balancer.note(facts, {});
-  names.update(facts, {});
+  balancer.mark_changed(state, {});
+  names.update(state, {});
   return balancer.changes();
 }
 
 // `ipv6_prefix`: 0 to try IPv4 only
 Status install_sample(uint64_t ipv6_prefix) {
-  Rules rules;
+  FirewallSpec rules;
   rules.networks = {kRange};
   if (ipv6_prefix != 0) rules.networks.insert(IpRange(ipv6_prefix));
   rules.encrypted = rules.ingress = rules.networks;
   rules.nodes = {kNode};
   rules.has_ipv6 = ipv6_prefix != 0;
-  rules.keeps_sources = rules.only_tasks = {std::begin(kFamilies), std::end(kFamilies)};
+  rules.keeps_sources = rules.forwards_only_tasks = {std::begin(kFamilies), std::end(kFamilies)};
   if (ipv6_prefix != 0)
     ES_CHECK(change_routes(add_return_rule({ipv6_prefix, kNode}), "cannot add a routing rule"));
   NetlinkSocket socket(NETLINK_NETFILTER);
-  const auto installed = install_firewall(socket, rules, sample_doors(ipv6_prefix), false);
+  const auto installed = install_firewall(socket, rules, sample_frontends(ipv6_prefix), false);
   return installed.ok() ? Status() : installed.error();
 }
 
@@ -72,7 +72,7 @@ Status request(Message message) {
 
 }  // namespace
 
-std::string NetworkSupport::trouble() const {
+std::string NetworkSupport::warning() const {
   if (!tasks.ok())
     return "tasks on this node cannot have networks, except host and none: " +
            tasks.error().message;
@@ -93,9 +93,9 @@ NetworkSupport try_networks() {
   // Also 1 if somebody has switched it off for all devices, or on the kernel's command line.
   const bool has_ipv6 =
       os::read_small_file("/proc/sys/net/ipv6/conf/lo/disable_ipv6").value_or("1").starts_with('0');
-  const Status tried = NetworkNamespace::try_out([&]() -> Status {
+  const Status tried = NetworkNamespace::run_temporary([&]() -> Status {
     support.tasks = try_tasks();
-    support.overlay = request(create_tunnel({kOverlayDevice, {.mac = mac_of(kNode)}, kMtu, kNode}));
+    support.overlay = request(create_vxlan({kOverlayDevice, {.mac = mac_of(kNode)}, kMtu, kNode}));
     support.ipv6 =
         has_ipv6 ? install_sample(kIpv6Prefix) : Status(not_found("this node does not use IPv6"));
     return {};
@@ -113,7 +113,7 @@ Result<std::string> try_encrypted_networks(std::string_view private_key) {
     ES_TRY(keys, device.keys());
     return {};
   };
-  ES_CHECK(NetworkNamespace::try_out(make_device));
+  ES_CHECK(NetworkNamespace::run_temporary(make_device));
   return keys.own;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// Finds out whether the kernel can do what the networks of tasks need. It loads its modules for
-// this by itself.
+// Probes whether the kernel supports the networks of tasks, in a temporary network namespace. This
+// also makes the kernel load the modules.
 
 #include <string>
 #include <string_view>
@@ -15,12 +15,12 @@ struct NetworkSupport {
   Status ipv6;     // they can also have IPv6 addresses
 
   // One sentence; empty if tasks can reach those on other nodes.
-  std::string trouble() const;
+  std::string warning() const;
 };
-// Errors in all: kIo. In `ipv6` also kNotFound: this node does not use it.
+// Errors of each member: kIo, kUnsupported. Of `ipv6` also kNotFound: IPv6 is disabled.
 NetworkSupport try_networks();
-// Packets between nodes can be encrypted. Returns the public key that belongs to `private_key`.
-// Errors: kNotFound, kIo.
+// Probes for WireGuard. Returns the public key that belongs to `private_key`. Errors: kNotFound,
+// kIo.
 Result<std::string> try_encrypted_networks(std::string_view private_key);
 
 }  // namespace es::dataplane

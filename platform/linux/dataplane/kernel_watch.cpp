@@ -18,28 +18,29 @@ namespace es::dataplane {
 
 namespace {
 
-// Many changes belong together.
-constexpr Duration kPause = milliseconds(50);
+// One command causes many notifications; this delay merges them into one repair. It adds to the
+// time for which tasks are without their rules.
+constexpr Duration kDebounceDelay = milliseconds(50);
 
 }  // namespace
 
-KernelWatch::Source our_table() { return {NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_table}; }
+KernelWatch::Source table_changes() { return {NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_table}; }
 
-KernelWatch::Source any_forwarding() {
+KernelWatch::Source forwarding_changes() {
   return {NETLINK_ROUTE, {RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF}, [](std::string_view) {
             return true;
           }};
 }
 
-KernelWatch::Source damage_to(std::function<bool(int device)> is_ours) {
+KernelWatch::Source device_failures(std::function<bool(int device)> is_ours) {
   return {NETLINK_ROUTE,
           {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE},
           [is_ours = std::move(is_ours)](std::string_view messages) {
-            return std::ranges::any_of(damaged_devices(messages), is_ours);
+            return std::ranges::any_of(failed_devices(messages), is_ours);
           }};
 }
 
-// Reads what is there. Returns whether it is news.
+// Reads all pending notifications. Returns whether any is relevant.
 bool KernelWatch::drain() {
   std::array<char, 16 << 10> messages;
   bool has_changed = false;
@@ -47,9 +48,9 @@ bool KernelWatch::drain() {
     const ssize_t size = ::recv(socket_, messages.data(), messages.size(), MSG_DONTWAIT);
     if (size < 0 && errno == EINTR) continue;
     if (size < 0 && errno != ENOBUFS) return has_changed;
-    // After an overrun, nobody knows.
+    // After an overrun, assume a change.
     has_changed =
-        has_changed || size < 0 || source_.is_news({messages.data(), static_cast<size_t>(size)});
+        has_changed || size < 0 || source_.is_relevant({messages.data(), static_cast<size_t>(size)});
   }
 }
 
@@ -59,7 +60,7 @@ KernelWatch::KernelWatch(loop::Loop& loop, const Source& source, std::function<v
         changed();
       }) {}
 
-bool KernelWatch::has_news() { return (readable_ && drain()) || changed_.armed() || is_due_; }
+bool KernelWatch::has_changes() { return (readable_ && drain()) || changed_.armed() || is_due_; }
 
 Status KernelWatch::restart() {
   changed_.cancel();
@@ -84,7 +85,7 @@ Status KernelWatch::restart() {
 }
 
 void KernelWatch::on_ready() {
-  if (drain() && !changed_.armed()) changed_.after(kPause);
+  if (drain() && !changed_.armed()) changed_.after(kDebounceDelay);
 }
 
 }  // namespace es::dataplane

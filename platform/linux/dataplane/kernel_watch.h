@@ -1,6 +1,6 @@
 #pragma once
-// KernelWatch: finds out that somebody else has changed settings of the kernel that we depend on,
-// for example with `nft flush ruleset`.
+// KernelWatch: listens to netlink notifications, to detect that another program has changed kernel
+// state that we depend on, for example with `nft flush ruleset`.
 
 #include <functional>
 #include <optional>
@@ -20,14 +20,14 @@ class KernelWatch {
   struct Source {
     int protocol;  // NETLINK_ROUTE or NETLINK_NETFILTER
     std::vector<int> groups;
-    std::function<bool(std::string_view messages)> is_news;
+    std::function<bool(std::string_view messages)> is_relevant;
   };
 
   // `changed` is called soon after a change, once for several.
   KernelWatch(loop::Loop& loop, const Source& source, std::function<void()> changed);
 
-  // Somebody has changed something since the last restart().
-  bool has_news();
+  // True if there was a relevant change since the last restart().
+  bool has_changes();
   // Reports what changes from now on, and nothing earlier. Call this after each change of our own.
   // Errors: kIo.
   Status restart();
@@ -44,9 +44,9 @@ class KernelWatch {
   loop::Timer changed_;
 };
 
-KernelWatch::Source our_table();       // in nftables
-KernelWatch::Source any_forwarding();  // of any device
+KernelWatch::Source table_changes();  // of our nftables tables
+KernelWatch::Source forwarding_changes();  // of any device
 // One of these devices is removed, goes down, or loses a route.
-KernelWatch::Source damage_to(std::function<bool(int device)> is_ours);
+KernelWatch::Source device_failures(std::function<bool(int device)> is_ours);
 
 }  // namespace es::dataplane

@@ -14,29 +14,29 @@ namespace es::dataplane {
 
 namespace {
 
-constexpr const char* kOwn = "/proc/thread-self/ns/net";
+constexpr const char* kThreadNetns = "/proc/thread-self/ns/net";
 
-// Remembers the thread's namespace and returns to it. In another one, the daemon would lose its
-// connections to all nodes, so a failure ends it.
-class Excursion {
+// Restores the thread's network namespace on destruction. A failure aborts, because in another
+// namespace the daemon could reach no node.
+class NetnsGuard {
  public:
-  Excursion() : home_(::open(kOwn, O_RDONLY | O_CLOEXEC)) {}
-  ~Excursion() { ES_ASSERT(!home_ || setns(home_.get(), CLONE_NEWNET) == 0); }
-  Excursion(const Excursion&) = delete;
+  NetnsGuard() : original_(::open(kThreadNetns, O_RDONLY | O_CLOEXEC)) {}
+  ~NetnsGuard() { ES_ASSERT(!original_ || setns(original_.get(), CLONE_NEWNET) == 0); }
+  NetnsGuard(const NetnsGuard&) = delete;
 
-  explicit operator bool() const { return static_cast<bool>(home_); }
+  explicit operator bool() const { return static_cast<bool>(original_); }
 
  private:
-  os::FileHandle home_;
+  os::FileHandle original_;
 };
 
 }  // namespace
 
 Result<NetworkNamespace> NetworkNamespace::create(const std::string& path) {
   ES_CHECK(os::create_file(path, "", 0444));
-  const Excursion excursion;
-  const bool made = excursion && unshare(CLONE_NEWNET) == 0 &&
-                    mount(kOwn, path.c_str(), nullptr, MS_BIND, nullptr) == 0;
+  const NetnsGuard guard;
+  const bool made = guard && unshare(CLONE_NEWNET) == 0 &&
+                    mount(kThreadNetns, path.c_str(), nullptr, MS_BIND, nullptr) == 0;
   if (!made) {
     const Error error = os::os_error("cannot create a network namespace");
     unlink(path.c_str());
@@ -55,23 +55,23 @@ void NetworkNamespace::remove(const std::string& path) {
   unlink(path.c_str());
 }
 
-Status NetworkNamespace::try_out(const std::function<Status()>& work) {
-  const Excursion excursion;
-  if (!excursion || unshare(CLONE_NEWNET) != 0)
+Status NetworkNamespace::run_temporary(const std::function<Status()>& work) {
+  const NetnsGuard guard;
+  if (!guard || unshare(CLONE_NEWNET) != 0)
     return os::os_error("cannot create a network namespace");
   return work();
 }
 
 Status NetworkNamespace::run(const std::function<Status()>& work) const {
-  const Excursion excursion;
-  if (!excursion || setns(file_.get(), CLONE_NEWNET) != 0)
+  const NetnsGuard guard;
+  if (!guard || setns(file_.get(), CLONE_NEWNET) != 0)
     return os::os_error("cannot enter a network namespace");
   return work();
 }
 
 os::FileHandle NetworkNamespace::open_socket(int family, int type) const {
-  const Excursion excursion;
-  const bool is_inside = excursion && setns(file_.get(), CLONE_NEWNET) == 0;
+  const NetnsGuard guard;
+  const bool is_inside = guard && setns(file_.get(), CLONE_NEWNET) == 0;
   return os::FileHandle(is_inside ? ::socket(family, type, 0) : -1);
 }
 

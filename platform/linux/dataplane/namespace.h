@@ -1,6 +1,6 @@
 #pragma once
-// NetworkNamespace: a network of its own for a task, in a file. It exists until the file is removed
-// and the task's processes have ended. See network_namespaces(7).
+// NetworkNamespace: the network namespace of a task, bind-mounted on a file. It exists until the
+// file is removed and the task's processes have ended. See network_namespaces(7).
 
 #include <functional>
 #include <string>
@@ -19,14 +19,14 @@ class NetworkNamespace {
   // Errors: kNotFound, kIo.
   static Result<NetworkNamespace> open(const std::string& path);
   // Runs `work` in a new namespace that ends with it. Errors: those of `work`, kIo.
-  static Status try_out(const std::function<Status()>& work);
+  static Status run_temporary(const std::function<Status()>& work);
   // No effect if there is none.
   static void remove(const std::string& path);
 
   int descriptor() const { return file_.get(); }
   // Runs `work` in the namespace. Sockets that it opens stay there. Errors: those of `work`, kIo.
   Status run(const std::function<Status()>& work) const;
-  // As socket(2). Empty after an error.
+  // Opens a socket in the namespace, as socket(2) does. Empty after an error.
   os::FileHandle open_socket(int family, int type) const;
 
  private:

@@ -19,16 +19,16 @@ namespace es::dataplane {
 
 namespace {
 
-constexpr uint32_t kUsualMtu = 1500;
-constexpr uint32_t kTunnelHeaders = 50;  // Ethernet, IPv4, UDP and VXLAN
-// WireGuard adds 60 bytes, and fills packets up to a multiple of 16.
-constexpr uint32_t kEncryptionHeaders = 80;
-constexpr uint32_t kEncryptionExtra = kEncryptionHeaders - kTunnelHeaders;
+constexpr uint32_t kDefaultMtu = 1500;
+constexpr uint32_t kVxlanOverheadBytes = 50;  // Ethernet, IPv4, UDP and VXLAN
+// WireGuard adds 60 bytes, and pads packets to a multiple of 16.
+constexpr uint32_t kWireGuardOverheadBytes = 80;
+constexpr uint32_t kWireGuardExtraBytes = kWireGuardOverheadBytes - kVxlanOverheadBytes;
 
 // The MTU of the device that has this address.
 uint32_t device_mtu(uint32_t address) {
   ifaddrs* list = nullptr;
-  if (getifaddrs(&list) != 0) return kUsualMtu;
+  if (getifaddrs(&list) != 0) return kDefaultMtu;
   const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(list, freeifaddrs);
   for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next) {
     if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != AF_INET) continue;
@@ -41,10 +41,10 @@ uint32_t device_mtu(uint32_t address) {
     if (ioctl(socket.get(), SIOCGIFMTU, &request) == 0)
       return static_cast<uint32_t>(request.ifr_mtu);
   }
-  return kUsualMtu;
+  return kDefaultMtu;
 }
 
-// As in a packet; empty if it is no address.
+// In network byte order; empty if it is no address.
 std::string bytes_of(const std::string& ip) {
   const auto ipv4 = parse_ipv4(ip);
   return ipv4 ? IpAddress(*ipv4).bytes() : parse_ipv6(ip).value_or("");
@@ -52,12 +52,12 @@ std::string bytes_of(const std::string& ip) {
 
 }  // namespace
 
-void Overlay::learn(const std::vector<wire::NetworkFact>& facts,
-                    const std::vector<wire::FactId>& removed,
+void Overlay::update(const std::vector<wire::NetworkState>& state,
+                    const std::vector<wire::NetworkStateId>& removed,
                     const std::vector<wire::Endpoint>& earlier) {
   std::map<TaskId, const wire::Endpoint*> moved;  // or new
-  for (const wire::NetworkFact& fact : facts) {
-    if (const auto* task = std::get_if<wire::Endpoint>(&fact)) moved[task->id] = task;
+  for (const wire::NetworkState& item : state) {
+    if (const auto* task = std::get_if<wire::Endpoint>(&item)) moved[task->id] = task;
   }
   // A task that only starts or stops keeps its routes.
   for (const wire::Endpoint& task : earlier) {
@@ -67,51 +67,51 @@ void Overlay::learn(const std::vector<wire::NetworkFact>& facts,
     else
       forget_routes(task);
   }
-  for (const wire::FactId fact : removed) forget(fact);
-  for (const wire::NetworkFact& fact : facts) {
-    std::visit([this](const auto& one) { learn(one); }, fact);
+  for (const wire::NetworkStateId state_id : removed) forget(state_id);
+  for (const wire::NetworkState& item : state) {
+    std::visit([this](const auto& one) { update(one); }, item);
   }
   for (const auto& [id, task] : moved) new_tasks_.insert(id);
 }
 
-void Overlay::learn(const wire::NodePlace& place) {
-  if (place.is_here) {
-    here_ = place;
+void Overlay::update(const wire::PeerRecord& peer) {
+  if (peer.is_self) {
+    here_ = peer;
     return;
   }
-  const auto known = places_.find(place.id);
-  if (known != places_.end())
-    known->second.own_addresses = place.own_addresses;  // only for rules()
-  if (known != places_.end() && known->second == place) return;
-  if (known != places_.end()) forget_place(known->second);
-  places_[place.id] = place;
-  encrypted_.place(place);
-  new_places_.insert(place.id);
+  const auto known = peers_.find(peer.id);
+  if (known != peers_.end())
+    known->second.own_addresses = peer.own_addresses;  // only for rules()
+  if (known != peers_.end() && known->second == peer) return;
+  if (known != peers_.end()) forget_peer(known->second);
+  peers_[peer.id] = peer;
+  encrypted_.update_peer(peer);
+  new_peers_.insert(peer.id);
 }
 
-void Overlay::learn(const wire::ServiceEntry& service) {
-  const bool was_needed = !keeping_.empty();
+void Overlay::update(const wire::ServiceEntry& service) {
+  const bool was_needed = !keep_source_services_.empty();
   if (std::ranges::any_of(service.ports, &PublishedPort::keeps_source))
-    keeping_.insert(service.id);
+    keep_source_services_.insert(service.id);
   else
-    keeping_.erase(service.id);
-  if (was_needed || keeping_.empty()) return;
-  for (const auto& [id, place] : places_) new_places_.insert(id);
+    keep_source_services_.erase(service.id);
+  if (was_needed || keep_source_services_.empty()) return;
+  for (const auto& [id, peer] : peers_) new_peers_.insert(id);
 }
 
-void Overlay::forget(wire::FactId fact) {
-  keeping_.erase(ServiceId{fact.bits});
-  ranges_.erase(NetworkId{fact.bits});
-  if (const auto place = places_.extract(NodeId{fact.bits})) forget_place(place.mapped());
-  encrypted_.forget(NodeId{fact.bits});
+void Overlay::forget(wire::NetworkStateId state_id) {
+  keep_source_services_.erase(ServiceId{state_id.bits});
+  ranges_.erase(NetworkId{state_id.bits});
+  if (const auto peer = peers_.extract(NodeId{state_id.bits})) forget_peer(peer.mapped());
+  encrypted_.forget(NodeId{state_id.bits});
 }
 
-void Overlay::forget_place(const wire::NodePlace& place) {
-  const auto ip = parse_ipv4(place.ip);
-  if (device_ != 0 && ip && place.address != 0)
-    removals_.push_back(remove_tunnel_end(device_, tunnel_end_of(place).mac, *ip));
-  if (keeping_.empty()) return;
-  for (const IpAddress& node : addresses_of(place.address, place.ipv6_prefix)) {
+void Overlay::forget_peer(const wire::PeerRecord& peer) {
+  const auto ip = parse_ipv4(peer.ip);
+  if (device_ != 0 && ip && peer.address != 0)
+    removals_.push_back(remove_fdb_entry(device_, vtep_of(peer).mac, *ip));
+  if (keep_source_services_.empty()) return;
+  for (const IpAddress& node : addresses_of(peer.address, peer.ipv6_prefix)) {
     removals_.push_back(remove_return_rule(node));
     removals_.push_back(remove_return_route(node));
   }
@@ -129,11 +129,11 @@ void Overlay::forget_routes(const wire::Endpoint& task) {
 
 void Overlay::forget_unknown_routes() {
   std::set<uint32_t> nodes{here_.address};
-  for (const auto& [id, place] : places_) nodes.insert(place.address);
+  for (const auto& [id, peer] : peers_) nodes.insert(peer.address);
   for (const char* device : {kOverlayDevice, kEncryptedDevice}) {
     for (const auto& [address, prefix_bits] : routes_through(device)) {
       if (prefix_bits == address.bits() && !nodes.contains(address.last) &&
-          !known_.has_task_at(address.last))
+          !names_.has_task_at(address.last))
         removals_.push_back(remove_route(address));
     }
   }
@@ -144,7 +144,7 @@ void Overlay::forget_installed() {
   encrypted_.forget_installed();
 }
 
-Status Overlay::settle() {
+Status Overlay::reconcile() {
   status_ = {};
   if (ranges_.empty())
     close();
@@ -153,33 +153,33 @@ Status Overlay::settle() {
   if (std::exchange(drops_unknown_, false)) forget_unknown_routes();
   // An address may have moved from one task to another. What is gone already is no error.
   if (!removals_.empty()) static_cast<void>(routes_.request(std::exchange(removals_, {}), "").ok());
-  settle_return_paths();
+  reconcile_return_paths();
   add_routes();
-  settle_encryption();
+  reconcile_encryption();
   if (!status_.ok()) opened_.reset();
   return std::exchange(status_, {});
 }
 
 void Overlay::add_routes() {
   std::vector<Message> messages;
-  for (const NodeId id : std::exchange(new_places_, {})) {
-    const auto place = places_.find(id);
-    if (place != places_.end()) add_place(place->second, messages);
+  for (const NodeId id : std::exchange(new_peers_, {})) {
+    const auto peer = peers_.find(id);
+    if (peer != peers_.end()) add_peer(peer->second, messages);
   }
   for (const TaskId id : std::exchange(new_tasks_, {})) {
-    if (const wire::Endpoint* const task = known_.task(id)) add_routes(*task, messages);
+    if (const wire::Endpoint* const task = names_.task(id)) add_routes(*task, messages);
   }
   if (!messages.empty())
-    note(routes_.request(std::move(messages), "cannot route to tasks on other nodes"));
+    record_error(routes_.request(std::move(messages), "cannot route to tasks on other nodes"));
 }
 
-void Overlay::add_place(const wire::NodePlace& place, std::vector<Message>& messages) {
-  for (const wire::Endpoint* task : known_.tasks_on(place.id)) new_tasks_.insert(task->id);
-  const auto ip = parse_ipv4(place.ip);
-  if (device_ == 0 || !ip || place.address == 0) return;
-  const Mac mac = tunnel_end_of(place).mac;
-  messages.push_back(add_tunnel_end(device_, mac, *ip));
-  for (const IpAddress& address : addresses_of(place.address, place.ipv6_prefix)) {
+void Overlay::add_peer(const wire::PeerRecord& peer, std::vector<Message>& messages) {
+  for (const wire::Endpoint* task : names_.tasks_on(peer.id)) new_tasks_.insert(task->id);
+  const auto ip = parse_ipv4(peer.ip);
+  if (device_ == 0 || !ip || peer.address == 0) return;
+  const Mac mac = vtep_of(peer).mac;
+  messages.push_back(add_fdb_entry(device_, mac, *ip));
+  for (const IpAddress& address : addresses_of(peer.address, peer.ipv6_prefix)) {
     messages.push_back(add_neighbour(device_, address, mac));
     messages.push_back(add_route(device_, address));
   }
@@ -187,10 +187,10 @@ void Overlay::add_place(const wire::NodePlace& place, std::vector<Message>& mess
 
 void Overlay::add_routes(const wire::Endpoint& task, std::vector<Message>& messages) {
   if (task.node == here_.id) return;
-  const auto place = places_.find(task.node);
-  const bool has_tunnel = device_ != 0 && place != places_.end() && place->second.address != 0;
+  const auto peer = peers_.find(task.node);
+  const bool has_tunnel = device_ != 0 && peer != peers_.end() && peer->second.address != 0;
   const auto node = [&](Family family) {
-    return ip_address(family, place->second.address, place->second.ipv6_prefix);
+    return ip_address(family, peer->second.address, peer->second.ipv6_prefix);
   };
   for (const NetworkAddress& one : task.addresses) {
     for (const IpAddress& address : addresses_of(one)) {
@@ -202,22 +202,22 @@ void Overlay::add_routes(const wire::Endpoint& task, std::vector<Message>& messa
   }
 }
 
-void Overlay::settle_return_paths() {
-  if (keeping_.empty()) {
+void Overlay::reconcile_return_paths() {
+  if (keep_source_services_.empty()) {
     if (!std::exchange(has_return_rules_, false)) return;
     remove_return_rules();
-    for (const auto& [id, place] : places_) {
-      for (const IpAddress& node : addresses_of(place.address, place.ipv6_prefix))
+    for (const auto& [id, peer] : peers_) {
+      for (const IpAddress& node : addresses_of(peer.address, peer.ipv6_prefix))
         static_cast<void>(routes_.request(remove_return_route(node), "").ok());
     }
     return;
   }
   has_return_rules_ = true;
   std::vector<Message> routes;
-  for (const NodeId id : new_places_) {
-    const auto place = places_.find(id);
-    if (device_ == 0 || place == places_.end() || place->second.address == 0) continue;
-    for (const IpAddress& node : addresses_of(place->second.address, place->second.ipv6_prefix)) {
+  for (const NodeId id : new_peers_) {
+    const auto peer = peers_.find(id);
+    if (device_ == 0 || peer == peers_.end() || peer->second.address == 0) continue;
+    for (const IpAddress& node : addresses_of(peer->second.address, peer->second.ipv6_prefix)) {
       const Status added =
           routes_.request(add_return_rule(node), "cannot route to the clients of published ports");
       // A kernel without routing rules has only one table, where this route would replace the
@@ -225,43 +225,43 @@ void Overlay::settle_return_paths() {
       if (added.ok() || added.error().code == Errc::kConflict)
         routes.push_back(add_return_route(device_, node));
       else
-        note(added);
+        record_error(added);
     }
   }
   if (!routes.empty())
-    note(routes_.request(std::move(routes), "cannot route to the clients of published ports"));
+    record_error(routes_.request(std::move(routes), "cannot route to the clients of published ports"));
 }
 
-void Overlay::settle_encryption() {
+void Overlay::reconcile_encryption() {
   const bool is_needed =
       std::ranges::any_of(ranges_, [](const auto& range) { return range.second.is_encrypted; });
   if (is_needed)
-    note(encrypted_.settle(usable_mtu(mtu_ - kEncryptionExtra), has_ipv6_));
+    record_error(encrypted_.reconcile(usable_mtu(mtu_ - kWireGuardExtraBytes), has_ipv6_));
   else
     encrypted_.close();
 }
 
-void Overlay::note(const Status& done) {
+void Overlay::record_error(const Status& done) {
   if (!done.ok() && status_.ok()) status_ = done;
 }
 
-Rules Overlay::rules() const {
-  Rules rules;
-  rules.tunnel = tunnel_end_of(here_);
-  if (!keeping_.empty()) rules.keeps_sources = {Family::kIpv4, Family::kIpv6};
+FirewallSpec Overlay::rules() const {
+  FirewallSpec rules;
+  rules.tunnel = vtep_of(here_);
+  if (!keep_source_services_.empty()) rules.keeps_sources = {Family::kIpv4, Family::kIpv6};
   for (const auto& [id, range] : ranges_) {
     std::set<IpRange> both{range.subnet};
     if (range.ipv6_prefix != 0) both.insert(IpRange(range.ipv6_prefix));
     (range.is_ingress ? rules.ingress : rules.networks).insert(both.begin(), both.end());
     if (range.is_encrypted) rules.encrypted.insert(both.begin(), both.end());
   }
-  for (const auto& [id, place] : places_) {
-    if (const auto ip = parse_ipv4(place.ip)) rules.nodes.insert(*ip);
-    if (keeping_.empty()) continue;
-    rules.own_addresses.insert(bytes_of(place.ip));
-    for (const std::string& ip : place.own_addresses) rules.own_addresses.insert(bytes_of(ip));
+  for (const auto& [id, peer] : peers_) {
+    if (const auto ip = parse_ipv4(peer.ip)) rules.nodes.insert(*ip);
+    if (keep_source_services_.empty()) continue;
+    rules.own_addresses.insert(bytes_of(peer.ip));
+    for (const std::string& ip : peer.own_addresses) rules.own_addresses.insert(bytes_of(ip));
     // A node of an older version knows no return paths for IPv6.
-    if (place.own_addresses.empty()) rules.keeps_sources.erase(Family::kIpv6);
+    if (peer.own_addresses.empty()) rules.keeps_sources.erase(Family::kIpv6);
   }
   return rules;
 }
@@ -269,11 +269,11 @@ Rules Overlay::rules() const {
 uint32_t Overlay::mtu_of(NetworkId network) const {
   const auto range = ranges_.find(network);
   if (range == ranges_.end()) return mtu_;
-  const uint32_t largest = range->second.is_encrypted ? usable_mtu(mtu_ - kEncryptionExtra) : mtu_;
+  const uint32_t largest = range->second.is_encrypted ? usable_mtu(mtu_ - kWireGuardExtraBytes) : mtu_;
   return range->second.mtu == 0 ? largest : std::min(range->second.mtu, largest);
 }
 
-// On a network with a small MTU, such as a VPN, the kernel splits the packets of the tunnel.
+// On a network with a small MTU, such as a VPN, the kernel fragments the packets of the tunnel.
 uint32_t Overlay::usable_mtu(uint32_t mtu) const {
   return has_ipv6_ ? std::max(mtu, kMinIpv6Mtu) : mtu;
 }
@@ -281,41 +281,42 @@ uint32_t Overlay::usable_mtu(uint32_t mtu) const {
 // The tunnel's own address belongs to its device, so a node that moves gets a new one.
 void Overlay::open() {
   opened_ = here_;
-  for (const auto& [id, place] : places_) new_places_.insert(id);
+  for (const auto& [id, peer] : peers_) new_peers_.insert(id);
   const auto ip = parse_ipv4(here_.ip);
   if (!ip || here_.address == 0) return close();
-  const uint32_t mtu = usable_mtu(device_mtu(*ip) - kTunnelHeaders);
-  const Tunnel tunnel{kOverlayDevice, tunnel_end_of(here_), mtu, *ip};
+  const uint32_t mtu = usable_mtu(device_mtu(*ip) - kVxlanOverheadBytes);
+  const VxlanDevice tunnel{kOverlayDevice, vtep_of(here_), mtu, *ip};
   // An earlier daemon may have left the same device, with connections that go on.
-  const std::string mark =
+  const std::string marker =
       ipv4_text(here_.address) + " " + here_.ip + " " + std::to_string(mtu) +
-      (here_.tunnel_secret == 0 ? "" : " " + std::to_string(tunnel.end.number)) + "\n";
-  if (os::read_small_file(mark_).value_or("") != mark) close();
+      (here_.tunnel_secret == 0 ? "" : " " + std::to_string(tunnel.vtep.vni)) + "\n";
+  if (os::read_small_file(marker_path_).value_or("") != marker) close();
   mtu_ = mtu;
   if (if_nametoindex(kOverlayDevice) == 0) {
     const Status created =
-        routes_.request(create_tunnel(tunnel), "cannot create the device of the overlay network");
-    // Without VXLAN, the node still serves its own tasks. The daemon has said so at its start.
-    if (!created.ok() && created.error().code != Errc::kUnsupported) note(created);
+        routes_.request(create_vxlan(tunnel), "cannot create the device of the overlay network");
+    // Without VXLAN, the node still serves its own tasks. The daemon has logged a warning at its
+    // start.
+    if (!created.ok() && created.error().code != Errc::kUnsupported) record_error(created);
   }
   device_ = static_cast<int>(if_nametoindex(kOverlayDevice));
   if (device_ == 0) return;
-  static_cast<void>(os::write_file_atomically(mark_, mark, 0600).ok());
-  note(prepare_device(kOverlayDevice, has_ipv6_));
-  note(routes_.request(bring_up(device_), "cannot start the overlay network"));
+  static_cast<void>(os::write_file_atomically(marker_path_, marker, 0600).ok());
+  record_error(prepare_device(kOverlayDevice, has_ipv6_));
+  record_error(routes_.request(bring_up(device_), "cannot start the overlay network"));
   if (has_ipv6_)
-    note(routes_.request(add_ipv6_loopback(device_), "cannot start the overlay network"));
+    record_error(routes_.request(add_ipv6_loopback(device_), "cannot start the overlay network"));
   for (const IpAddress& address : addresses_of(here_.address, here_.ipv6_prefix))
-    note(routes_.request(add_address(device_, address), "cannot start the overlay network"));
+    record_error(routes_.request(add_address(device_, address), "cannot start the overlay network"));
 }
 
 void Overlay::close() {
-  unlink(mark_.c_str());
+  unlink(marker_path_.c_str());
   if (if_nametoindex(kOverlayDevice) != 0)
-    note(routes_.request(delete_device(kOverlayDevice),
+    record_error(routes_.request(delete_device(kOverlayDevice),
                          "cannot remove the device of the overlay network"));
   device_ = 0;
-  mtu_ = kUsualMtu;
+  mtu_ = kDefaultMtu;
   if (ranges_.empty()) opened_.reset();
 }
 

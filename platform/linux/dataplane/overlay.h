@@ -1,5 +1,5 @@
 #pragma once
-// Overlay: routes to the tasks on other nodes. All networks share one tunnel device. A packet to a
+// Overlay: routes to the tasks on other nodes. All networks share one VXLAN device. A packet to a
 // task goes to the node that the cluster has named; nothing is learned from traffic.
 
 #include <cstdint>
@@ -21,72 +21,76 @@ namespace es::dataplane {
 
 class Overlay {
  public:
-  // `mark`: a file that describes the present device for the next daemon. `known`: the tasks.
-  Overlay(std::string mark, const dns::NameTable& known, bool has_ipv6)
-      : mark_(std::move(mark)), known_(known), has_ipv6_(has_ipv6) {}
+  // `marker_path`: a file that describes the present device for the next daemon. `names`: the
+  // tasks.
+  Overlay(std::string marker_path, const dns::NameTable& names, bool has_ipv6)
+      : marker_path_(std::move(marker_path)), names_(names), has_ipv6_(has_ipv6) {}
 
   Status use_tunnel_key(crypto::Secret key) { return encrypted_.use_key(std::move(key)); }
 
-  // Call this when `known` has learned the facts. `earlier`: what it knew of their tasks before.
-  void learn(const std::vector<wire::NetworkFact>& facts, const std::vector<wire::FactId>& removed,
+  // Call this after `names` has been updated with the same change. `earlier`: the endpoints that
+  // NameTable::update() returned.
+  void update(const std::vector<wire::NetworkState>& state, const std::vector<wire::NetworkStateId>& removed,
              const std::vector<wire::Endpoint>& earlier);
-  // Makes the kernel do what was learned since the last call. After an error, the next call does
+  // Applies the changes since the last call to the kernel. After an error, the next call does
   // everything again. Errors: kIo.
-  Status settle();
-  // Somebody has damaged a tunnel, so the next settle() does everything again.
+  Status reconcile();
+  // Makes the next reconcile() install everything again, after another program has changed a
+  // tunnel.
   void forget_installed();
-  // The next settle() also removes routes to tasks that ended while no daemon ran. Call this only
-  // with the latest facts.
+  // The next reconcile() also removes routes to tasks that ended while no daemon ran. Call this
+  // only with the complete network state from the leader.
   void drop_unknown_routes() { drops_unknown_ = true; }
   bool uses(int device) const { return device == device_ || device == encrypted_.device(); }
 
   bool is_open() const { return !ranges_.empty(); }
   // What the firewall must allow.
-  Rules rules() const;
-  // The largest packet that reaches other nodes in one piece.
+  FirewallSpec rules() const;
+  // The MTU of the overlay, in bytes: the largest packet that reaches other nodes unfragmented.
   uint32_t mtu() const { return mtu_; }
-  // The same for one network, whose users may have chosen less.
+  // Returns the MTU of `network` in bytes: the overlay's (less WireGuard's overhead if encrypted),
+  // or its MTU option if that is lower.
   uint32_t mtu_of(NetworkId network) const;
 
  private:
-  void learn(const wire::NetworkRange& range) { ranges_.insert_or_assign(range.id, range); }
-  void learn(const wire::NodePlace& place);
-  void learn(const wire::ServiceEntry& service);
-  void learn(const wire::Endpoint&) {}  // learned last
-  void forget(wire::FactId fact);
-  void forget_place(const wire::NodePlace& place);
+  void update(const wire::NetworkRange& range) { ranges_.insert_or_assign(range.id, range); }
+  void update(const wire::PeerRecord& peer);
+  void update(const wire::ServiceEntry& service);
+  void update(const wire::Endpoint&) {}  // handled by the public update()
+  void forget(wire::NetworkStateId state_id);
+  void forget_peer(const wire::PeerRecord& peer);
   void forget_routes(const wire::Endpoint& task);
   void forget_unknown_routes();
   void open();
   void close();
   void add_routes();
-  void add_place(const wire::NodePlace& place, std::vector<Message>& messages);
+  void add_peer(const wire::PeerRecord& peer, std::vector<Message>& messages);
   void add_routes(const wire::Endpoint& task, std::vector<Message>& messages);
-  void settle_encryption();
-  void settle_return_paths();
+  void reconcile_encryption();
+  void reconcile_return_paths();
   uint32_t usable_mtu(uint32_t mtu) const;
-  void note(const Status& done);  // remembers the first error
+  void record_error(const Status& done);  // keeps the first one
 
-  const std::string mark_;
-  const dns::NameTable& known_;
+  const std::string marker_path_;
+  const dns::NameTable& names_;
   const bool has_ipv6_;
   std::map<NetworkId, wire::NetworkRange> ranges_;
-  std::map<NodeId, wire::NodePlace> places_;  // of other nodes
-  wire::NodePlace here_;
+  std::map<NodeId, wire::PeerRecord> peers_;  // of other nodes
+  wire::PeerRecord here_;
   NetlinkSocket routes_{NETLINK_ROUTE};
   EncryptedTunnel encrypted_;
-  std::set<ServiceId> keeping_;   // the source addresses of their clients
+  std::set<ServiceId> keep_source_services_;  // with source=keep
   bool has_return_rules_ = true;  // perhaps of an earlier daemon
 
-  // What the kernel does not know yet
+  // Changes that are not in the kernel yet.
   std::vector<Message> removals_;
   bool drops_unknown_ = false;
-  std::set<NodeId> new_places_;
+  std::set<NodeId> new_peers_;
   std::set<TaskId> new_tasks_;
-  std::optional<wire::NodePlace> opened_;  // what the device was made for; empty: make it again
+  std::optional<wire::PeerRecord> opened_;  // what the device was made for; empty: make it again
   int device_ = 0;                         // 0: there is no tunnel
   uint32_t mtu_ = 1500;
-  Status status_;  // of the present settle()
+  Status status_;  // of the present reconcile()
 };
 
 }  // namespace es::dataplane

@@ -16,6 +16,7 @@ namespace es::dataplane {
 
 namespace {
 
+// Of /proc/net/tcp and the like: about 28,000 sockets at 150 bytes a line. The rest is ignored.
 constexpr size_t kMaxTableBytes = 4 << 20;
 
 bool bind_to(int socket, const auto& address) {
@@ -57,7 +58,8 @@ Availability availability_in(std::string_view table, const PortKey& port) {
   while (!table.empty()) {
     const std::string_view line = table.substr(0, table.find('\n'));
     table.remove_prefix(std::min(table.size(), line.size() + 1));
-    // "   0: 3500007F:0035 00000000:0000 0A …": the local address and port, the other ones, the state
+    // "   0: 3500007F:0035 00000000:0000 0A …": the local address and port, the remote ones, the
+    // state
     const size_t start = line.find(": ");
     const size_t colon = start == line.npos ? line.npos : line.find(':', start + 2);
     const size_t state = colon == line.npos ? line.npos : line.find(' ', colon + 6);
@@ -81,7 +83,7 @@ Availability ReservedPorts::reserve(const PortKey& port) {
       sockets_.emplace(port, std::move(sockets));
     return Availability::kFree;
   }
-  // Closed connections of a program that has ended can be in the way, too.
+  // bind() also fails for connections in TIME_WAIT, so look for a real listener.
   const std::string table =
       std::string("/proc/net/") + (port.first == PortProtocol::kTcp ? "tcp" : "udp");
   Availability found = Availability::kFree;

@@ -1,7 +1,6 @@
 #pragma once
-// ReservedPorts: keeps published ports from other programs of the node. The kernel passes packets
-// for these ports on, so such a program would listen in vain; and one that listens already, perhaps
-// the only way to log in, must go on to get its packets.
+// ReservedPorts: binds published ports, so that no other program of the node can. DNAT would take
+// that program's packets. A program that listens already, perhaps sshd, keeps its port.
 
 #include <cstdint>
 #include <map>
@@ -20,6 +19,7 @@ enum class Availability : uint8_t {
 
 class ReservedPorts {
  public:
+  // Binds the port if it is free. Idempotent.
   Availability reserve(const PortKey& port);
   void release(const PortKey& port) { sockets_.erase(port); }
 

@@ -29,11 +29,11 @@ fib_rule_hdr rule_header(Family family, uint8_t action) {
   return rule;
 }
 
-// To everywhere
+// A default route.
 Message return_route(uint16_t type, uint16_t flags, const IpAddress& node) {
   rtmsg header{};
   header.rtm_family = static_cast<uint8_t>(node.family);
-  header.rtm_protocol = kProtocol;
+  header.rtm_protocol = kRouteProtocol;
   header.rtm_type = RTN_UNICAST;
   header.rtm_flags = RTNH_F_ONLINK;
   Message message(type, flags, header);
@@ -47,7 +47,7 @@ Message return_rule(uint16_t type, uint16_t flags, const IpAddress& node) {
   message.add_number(FRA_FWMARK, mark_of(node));
   message.add_number(FRA_FWMASK, kReturnMark | kNodeBits);
   message.add_number(FRA_TABLE, table_of(node));
-  message.add_number(FRA_PROTOCOL, kProtocol);
+  message.add_number(FRA_PROTOCOL, kRouteProtocol);
   return message;
 }
 

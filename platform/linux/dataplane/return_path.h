@@ -2,7 +2,7 @@
 // Return path: if a published port keeps the source address of its clients (source=keep), a task on
 // another node sees these addresses. Its replies must go back through the node that the client has
 // connected to, because only this one knows the connection. The task's node finds it by the MAC
-// from which packets come, and keeps the end of it in the mark of the connection.
+// from which packets come, and stores its last two bytes in the conntrack mark.
 
 #include <cstdint>
 
@@ -18,10 +18,10 @@ constexpr uint32_t kReturnMark = 1u << 28;
 // Packets with the mark for `node` go there. `node`: its address in the tunnel.
 Message add_return_route(int device, const IpAddress& node);
 Message remove_return_route(const IpAddress& node);
-// kConflict: there is such a rule already.
+// The policy routing rule that selects this route. Fails with kConflict if it exists.
 Message add_return_rule(const IpAddress& node);
 Message remove_return_rule(const IpAddress& node);
-// Of all nodes. Their routes end with the device.
+// Removes the rules for all nodes. Their routes disappear with the device.
 void remove_return_rules();
 
 }  // namespace es::dataplane

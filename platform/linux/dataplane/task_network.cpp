@@ -9,10 +9,10 @@
 #include "core/model/limits.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/firewall.h"
-#include "platform/linux/dataplane/flows.h"
+#include "platform/linux/dataplane/conntrack.h"
 #include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/dataplane/forwarding.h"
-#include "platform/linux/dataplane/name_port.h"
+#include "platform/linux/dataplane/dns_redirect.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
 #include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/os/file.h"
@@ -25,8 +25,8 @@ namespace {
 
 constexpr const char* kLoopback = "lo";
 constexpr const char* kInner = "eth0";
-// The same for every task, because only the two ends of a pair can see it. The gateway has no
-// address of its own network: it must not take one of the task's networks.
+// Every task has the same gateway, because only the two ends of a veth pair can see it. The gateway
+// has no address of its own network: it must not take one of the task's networks.
 constexpr IpAddress kGateways[] = {0xa9fe0101,
                                    {uint64_t{0xfe80} << 48, 1}};  // 169.254.1.1, fe80::1
 constexpr Mac kGatewayMac{0x02, 0x65, 0x73, 0x00, 0x00, 0x01};
@@ -42,14 +42,14 @@ bool exists(const std::string& device) { return if_nametoindex(device.c_str()) !
 bool is_confined(TaskId task) { return exists(device_of(task, kConfinedDevicePrefix)); }
 
 // All networks that a user has chosen for the task are internal.
-bool has_no_exit(const std::vector<NetworkAddress>& addresses) {
+bool is_internal_only(const std::vector<NetworkAddress>& addresses) {
   return std::ranges::any_of(addresses, is_shared) &&
          std::ranges::all_of(addresses, [](const NetworkAddress& one) {
            return one.is_internal || !is_shared(one);
          });
 }
 
-// All of the network, as the task sees it.
+// The subnet of the network.
 IpRange range_of(const NetworkAddress& one, Family family) {
   if (family == Family::kIpv6) return IpRange(one.ipv6_prefix);
   return Subnet::around(one.address, one.prefix_bits);
@@ -64,7 +64,7 @@ Result<int> index_of(const std::string& device) {
 // A node without IPv6 must not send packets there.
 void forget_ipv6(NetworkAddress& one) { one.ipv6_prefix = 0; }
 void forget_ipv6(wire::NetworkRange& range) { range.ipv6_prefix = 0; }
-void forget_ipv6(wire::NodePlace& place) { place.ipv6_prefix = 0; }
+void forget_ipv6(wire::PeerRecord& record) { record.ipv6_prefix = 0; }
 void forget_ipv6(wire::ServiceEntry&) {}
 void forget_ipv6(wire::Endpoint& task) {
   for (NetworkAddress& one : task.addresses) forget_ipv6(one);
@@ -103,15 +103,15 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
     if (!has_family) continue;
     messages.push_back(add_neighbour(device, gateway, kGatewayMac));
     messages.push_back(add_route(device, gateway));
-    // Published ports lead to the address in the ingress network, and a UDP server answers with the
-    // usual one.
-    std::optional<IpAddress> usual;
+    // Published ports lead to the address in the ingress network, and a UDP server replies from the
+    // default source address.
+    std::optional<IpAddress> default_source;
     for (const NetworkAddress& one : addresses) {
       for (const IpAddress& own : addresses_of(one)) {
         if (own.family != gateway.family) continue;
         messages.push_back(add_address(device, own));
         if (!is_shared(one)) {
-          usual = own;
+          default_source = own;
           continue;
         }
         // Each network knows the task by another address.
@@ -119,10 +119,10 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
                                      overlay_.mtu_of(one.network)));
       }
     }
-    messages.push_back(add_default_route(device, gateway, usual));
+    messages.push_back(add_default_route(device, gateway, default_source));
   }
   ES_CHECK(socket.request(std::move(messages), "cannot set up the network of the task"));
-  return redirect_name_port();
+  return redirect_dns_port();
 }
 
 TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Log log,
@@ -137,17 +137,17 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
       retry_(loop,
              [this] {
                balancer_.retry();
-               if (const Status settled = settle(); !settled.ok()) log_(settled.error().message);
+               if (const Status reconciled = reconcile(); !reconciled.ok()) log_(reconciled.error().message);
              }),
-      table_watch_(loop, our_table(), [this] { static_cast<void>(settle().ok()); }),
-      forwarding_watch_(loop, any_forwarding(), [this] { static_cast<void>(settle().ok()); }),
-      tunnel_watch_(loop, damage_to([this](int device) { return overlay_.uses(device); }),
-                    [this] { static_cast<void>(settle().ok()); }) {}
+      table_watch_(loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }),
+      forwarding_watch_(loop, forwarding_changes(), [this] { static_cast<void>(reconcile().ok()); }),
+      tunnel_watch_(loop, device_failures([this](int device) { return overlay_.uses(device); }),
+                    [this] { static_cast<void>(reconcile().ok()); }) {}
 
 std::string TaskNetwork::path_of(TaskId task) const { return directory_ + "/" + task.to_string(); }
 
-Rules TaskNetwork::wanted_rules() {
-  Rules rules = overlay_.rules();
+FirewallSpec TaskNetwork::wanted_rules() {
+  FirewallSpec rules = overlay_.rules();
   // The node may have left its cluster while tasks still end. Their packets must not look for
   // others in the outside world.
   if (overlay_.is_open()) {
@@ -157,43 +157,44 @@ Rules TaskNetwork::wanted_rules() {
     rules.encrypted = last_rules_.encrypted;
   }
   rules.has_ipv6 = has_ipv6_;
-  rules.only_tasks = *only_tasks_;
+  rules.forwards_only_tasks = *forwards_only_tasks_;
   return rules;
 }
 
 bool TaskNetwork::is_needed() const { return overlay_.is_open() || has_tasks(); }
 
-void TaskNetwork::look_at_forwarding() {
-  if (forwarding_watch_.has_news()) {
-    only_tasks_.reset();
+void TaskNetwork::refresh_forwarding() {
+  if (forwarding_watch_.has_changes()) {
+    forwards_only_tasks_.reset();
     is_forwarding_ = false;
   }
-  if (only_tasks_) return;
+  if (forwards_only_tasks_) return;
   static_cast<void>(forwarding_watch_.restart().ok());  // first, or a change could be missed
-  only_tasks_.emplace();
+  forwards_only_tasks_.emplace();
   for (const Family family : families(has_ipv6_)) {
-    if (!is_router(family)) only_tasks_->insert(family);
+    if (!is_router(family)) forwards_only_tasks_->insert(family);
   }
 }
 
-// Makes the kernel do what tasks and published ports need now. If this fails, it tries again later.
-Status TaskNetwork::settle() {
+// Brings the kernel to the state that tasks and published ports need. Retries after a failure.
+Status TaskNetwork::reconcile() {
   if (!is_needed()) {
     clean_up();
     return {};
   }
-  Status settled = open_up();
-  constexpr Duration kRetry = seconds(5);
-  if (!settled.ok() || !balancer_.refused_ports().empty()) retry_.after(kRetry);
-  tell_ports();
-  return settled;
+  Status reconciled = install_all();
+  // Also how soon a port is published after another program has released it (decision 0013).
+  constexpr Duration kRetryInterval = seconds(5);
+  if (!reconciled.ok() || !balancer_.refused_ports().empty()) retry_.after(kRetryInterval);
+  log_refused_ports();
+  return reconciled;
 }
 
 // The rules come first: without them, a node that forwarded nothing before would become a router
 // for everybody.
-Status TaskNetwork::open_up() {
+Status TaskNetwork::install_all() {
   ES_CHECK(install_rules());
-  if (has_heard_) ES_CHECK(install_routes());
+  if (has_state_) ES_CHECK(install_routes());
   if (is_forwarding_) return {};
   for (const Family family : families(has_ipv6_)) ES_CHECK(start_forwarding(family));
   is_forwarding_ = true;
@@ -202,25 +203,25 @@ Status TaskNetwork::open_up() {
 
 Status TaskNetwork::install_rules() {
   is_clean_ = false;
-  if (table_watch_.has_news()) {
-    if (installed_ && !std::exchange(has_told_of_rules_, true))
+  if (table_watch_.has_changes()) {
+    if (installed_ && !std::exchange(has_logged_rule_repair_, true))
       log_("somebody has changed the firewall rules of edgeswarm; it restores them each time");
     installed_.reset();
-    has_datagrams_ = true;  // or not: the counter may be gone
+    has_udp_flows_ = true;  // or not: the counter may be gone
   }
-  look_at_forwarding();
-  Rules rules = wanted_rules();
+  refresh_forwarding();
+  FirewallSpec rules = wanted_rules();
   const bool has_table = installed_.has_value();
   if (!has_table) balancer_.forget_rules();
   std::vector<Message> changes = balancer_.changes();
   if (has_table) change_firewall(*installed_, rules, changes);
   if (has_table && changes.empty()) return {};
   installed_.reset();  // in case of an error
-  StaleFlows stale = balancer_.take_stale();
-  if (!has_table || !stale.tasks.empty())
-    has_datagrams_ =
-        has_datagrams_ || std::ranges::any_of(families(has_ipv6_), [this](Family family) {
-          return nft::counted_packets(netfilter_, family, kDatagrams) > 0;
+  ConntrackFilter stale = balancer_.take_stale();
+  if (!has_table || !stale.backends.empty())
+    has_udp_flows_ =
+        has_udp_flows_ || std::ranges::any_of(families(has_ipv6_), [this](Family family) {
+          return nft::counted_packets(netfilter_, family, kUdpCounter) > 0;
         });
   bool has_written = true;
   if (has_table) {
@@ -228,44 +229,44 @@ Status TaskNetwork::install_rules() {
         nft::commit(netfilter_, std::move(changes), "cannot change the firewall rules of tasks"));
   } else {
     ES_CHECK(table_watch_.restart());  // first, or a change could be missed
-    ES_TRY(has_written, install_firewall(netfilter_, rules, std::move(changes), has_datagrams_));
+    ES_TRY(has_written, install_firewall(netfilter_, rules, std::move(changes), has_udp_flows_));
   }
   installed_ = std::move(rules);
-  if (!has_datagrams_) stale.tasks.clear();
-  forget_flows(netfilter_, stale);
+  if (!has_udp_flows_) stale.backends.clear();
+  delete_conntrack_entries(netfilter_, stale);
   return has_written ? table_watch_.restart() : Status();
 }
 
 Status TaskNetwork::install_routes() {
-  if (tunnel_watch_.has_news()) {
-    if (!std::exchange(has_told_of_routes_, true))
+  if (tunnel_watch_.has_changes()) {
+    if (!std::exchange(has_logged_route_repair_, true))
       log_("somebody has removed routes to other nodes; edgeswarm restores them each time");
     overlay_.forget_installed();
   }
-  Status settled = overlay_.settle();
+  Status reconciled = overlay_.reconcile();
   ES_CHECK(tunnel_watch_.restart());
-  return settled;
+  return reconciled;
 }
 
-void TaskNetwork::tell_ports() {
+void TaskNetwork::log_refused_ports() {
   const auto& refused = balancer_.refused_ports();
-  std::erase_if(told_ports_, [&](const std::string& port) { return !refused.contains(port); });
+  std::erase_if(logged_ports_, [&](const std::string& port) { return !refused.contains(port); });
   for (const auto& [port, service] : refused) {
-    if (told_ports_.insert(port).second)
+    if (logged_ports_.insert(port).second)
       log_("another program on this node uses port " + port + ", so this node does not publish it");
   }
 }
 
 // After a restart, the rules of the earlier daemon stay until it is known what the cluster needs.
 void TaskNetwork::clean_up() {
-  if (!has_heard_ || is_clean_) return;
+  if (!has_state_ || is_clean_) return;
   is_clean_ = true;
-  only_tasks_.reset();
+  forwards_only_tasks_.reset();
   is_forwarding_ = false;
   for (const Family family : families(has_ipv6_)) stop_forwarding(family);
-  static_cast<void>(overlay_.settle().ok());
+  static_cast<void>(overlay_.reconcile().ok());
   last_rules_ = {};
-  balancer_.changes();  // gives the ports back
+  balancer_.changes();  // releases the reserved ports
   remove_firewall(netfilter_);
   installed_.reset();
   static_cast<void>(table_watch_.restart().ok());
@@ -284,16 +285,16 @@ Result<std::string> TaskNetwork::create(TaskId task, std::vector<NetworkAddress>
   remove(task);  // of an earlier start that failed half-way
   const std::string path = path_of(task);
   const std::string device =
-      device_of(task, has_no_exit(addresses) ? kConfinedDevicePrefix : kTaskDevicePrefix);
+      device_of(task, is_internal_only(addresses) ? kConfinedDevicePrefix : kTaskDevicePrefix);
   const auto build = [&]() -> Status {
     ES_CHECK(os::make_directories(directory_, 0711));
-    ES_TRY(const NetworkNamespace space, NetworkNamespace::create(path));
-    ES_CHECK(settle());
+    ES_TRY(const NetworkNamespace netns, NetworkNamespace::create(path));
+    ES_CHECK(reconcile());
     ES_CHECK(change_routes(create_veth({overlay_.mtu(), device, kGatewayMac, kInner,
-                                        mac_of(addresses.front().address), space.descriptor()}),
+                                        mac_of(addresses.front().address), netns.descriptor()}),
                            "cannot create the network device of the task"));
-    ES_CHECK(space.run([&] { return set_up_inside(addresses); }));
-    ES_CHECK(serve_names(task, space, {}));
+    ES_CHECK(netns.run([&] { return set_up_inside(addresses); }));
+    ES_CHECK(serve_names(task, netns, {}));
     return set_up_outside(device, addresses);
   };
   if (const Status built = build(); !built.ok()) {
@@ -303,9 +304,9 @@ Result<std::string> TaskNetwork::create(TaskId task, std::vector<NetworkAddress>
   return path;
 }
 
-Status TaskNetwork::serve_names(TaskId task, const NetworkNamespace& space,
+Status TaskNetwork::serve_names(TaskId task, const NetworkNamespace& netns,
                                 os::FileHandle inherited) {
-  return space.run([&]() -> Status {
+  return netns.run([&]() -> Status {
     ES_TRY(dns::Sockets sockets, dns::Sockets::open(std::move(inherited)));
     names_.serve(task, std::move(sockets));
     return {};
@@ -317,15 +318,15 @@ dns::Upstream TaskNetwork::upstream_of(TaskId task, std::string own_servers) con
   if (own_servers.empty())
     return {is_confined(task) ? "" : os::read_small_file("/etc/resolv.conf").value_or("")};
   return {std::move(own_servers), [path = path_of(task)](int family, int type) {
-            const auto space = NetworkNamespace::open(path);
-            return space.ok() ? space->open_socket(family, type) : os::FileHandle();
+            const auto netns = NetworkNamespace::open(path);
+            return netns.ok() ? netns->open_socket(family, type) : os::FileHandle();
           }};
 }
 
 void TaskNetwork::adopt(TaskId task, os::FileHandle name_socket) {
-  const auto space = NetworkNamespace::open(path_of(task));
-  if (!space.ok()) return;
-  if (const Status served = serve_names(task, *space, std::move(name_socket)); !served.ok())
+  const auto netns = NetworkNamespace::open(path_of(task));
+  if (!netns.ok()) return;
+  if (const Status served = serve_names(task, *netns, std::move(name_socket)); !served.ok())
     log_(served.error().message);
 }
 
@@ -351,16 +352,16 @@ void TaskNetwork::use_tunnel_key(crypto::Secret key) {
 
 void TaskNetwork::mark_node(NodeId node, bool is_lost) {
   const std::set<ServiceId> services = names_.mark_node(node, is_lost);
-  balancer_.note(services);
-  if (!has_heard_) return;  // the rules of an earlier daemon stay as they are
-  if (const Status settled = settle(); !settled.ok()) log_(settled.error().message);
+  balancer_.mark_changed(services);
+  if (!has_state_) return;  // the rules of an earlier daemon stay as they are
+  if (const Status reconciled = reconcile(); !reconciled.ok()) log_(reconciled.error().message);
   if (!is_lost || services.empty()) return;
   // A client that is still connecting repeats its first packet, which then goes to another task.
-  StaleFlows stale;
+  ConntrackFilter stale;
   for (const wire::Endpoint* task : names_.names().tasks_on(node)) {
-    for (const NetworkAddress& one : task->addresses) stale.silent.insert(one.address);
+    for (const NetworkAddress& one : task->addresses) stale.unreplied.insert(one.address);
   }
-  forget_flows(netfilter_, stale);
+  delete_conntrack_entries(netfilter_, stale);
 }
 
 std::vector<std::string> TaskNetwork::refused_ports() const {
@@ -371,29 +372,29 @@ std::vector<std::string> TaskNetwork::refused_ports() const {
   return ports;
 }
 
-std::vector<std::string> TaskNetwork::obstacles() const {
-  return is_needed() ? forwarding_obstacles() : std::vector<std::string>();
+std::vector<std::string> TaskNetwork::warnings() const {
+  return is_needed() ? forwarding_warnings() : std::vector<std::string>();
 }
 
-Status TaskNetwork::update(const std::vector<wire::NetworkFact>& facts,
-                           const std::vector<wire::FactId>& removed, wire::FactScope scope) {
-  if (scope == wire::FactScope::kComplete) overlay_.drop_unknown_routes();
+Status TaskNetwork::update(const std::vector<wire::NetworkState>& state,
+                           const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) {
+  if (scope == wire::NetworkStateScope::kComplete) overlay_.drop_unknown_routes();
   if (has_ipv6_) {
-    learn(facts, removed, scope);
+    record_state(state, removed, scope);
   } else {
-    std::vector<wire::NetworkFact> known = facts;
-    for (wire::NetworkFact& fact : known) std::visit([](auto& one) { forget_ipv6(one); }, fact);
-    learn(known, removed, scope);
+    std::vector<wire::NetworkState> known = state;
+    for (wire::NetworkState& item : known) std::visit([](auto& one) { forget_ipv6(one); }, item);
+    record_state(known, removed, scope);
   }
-  if (scope == wire::FactScope::kForNames) return {};
-  has_heard_ = true;
-  return settle();
+  if (scope == wire::NetworkStateScope::kDnsOnly) return {};
+  has_state_ = true;
+  return reconcile();
 }
 
-void TaskNetwork::learn(const std::vector<wire::NetworkFact>& facts,
-                        const std::vector<wire::FactId>& removed, wire::FactScope scope) {
-  balancer_.note(facts, removed);
-  overlay_.learn(facts, removed, names_.update(facts, removed, scope));
+void TaskNetwork::record_state(const std::vector<wire::NetworkState>& state,
+                        const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) {
+  balancer_.mark_changed(state, removed);
+  overlay_.update(state, removed, names_.update(state, removed, scope));
 }
 
 }  // namespace es::dataplane

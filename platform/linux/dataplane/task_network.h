@@ -1,9 +1,8 @@
 #pragma once
-// TaskNetwork: gives each task a network namespace with one device, which has the task's addresses.
-// The node forwards the packets between this device and its own ones.
+// TaskNetwork: gives each task a network namespace with one veth device, which has the task's
+// addresses. The node routes packets to and from this device. See decision 0012.
 //
-// Each address is routed on its own, so the device needs no range, and the task asks nobody where
-// an address is.
+// Each address has a host route and a permanent neighbour entry, so there is no subnet and no ARP.
 
 #include <functional>
 #include <map>
@@ -29,12 +28,12 @@ namespace es::dataplane {
 
 class TaskNetwork {
  public:
-  using Log = std::function<void(std::string_view sentence)>;
+  using Log = std::function<void(std::string_view message)>;
   // Returns the name servers that the service of a task names, as in resolv.conf(5); empty: none.
   using OwnServers = std::function<std::string(TaskId task)>;
 
   // `directory`: absolute; holds a file for each namespace. `has_ipv6`: this kernel has it.
-  // Otherwise, this node knows nothing of the others' IPv6 addresses.
+  // Otherwise, the IPv6 addresses in the network state are ignored.
   TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Log log,
               bool has_ipv6);
 
@@ -51,38 +50,39 @@ class TaskNetwork {
   // No effect if there is none. The last one also removes the firewall.
   void remove(TaskId task);
 
+  // See Balancer::drain_time().
   Duration drain_time(TaskId task) const { return balancer_.drain_time(task); }
 
   // Connections no longer go to tasks on a node that this one has lost, as long as there are
   // others.
   void mark_node(NodeId node, bool is_lost);
   const dns::NameServer& name_server() const { return names_; }
-  // Published ports that another program of this node uses, such as "8080/tcp"; at most the first
-  // ones.
+  // Published ports that another program of this node uses, such as "8080/tcp"; at most
+  // kMaxRefusedPorts.
   std::vector<std::string> refused_ports() const;
-  // What disturbs tasks on this node, one sentence each.
-  std::vector<std::string> obstacles() const;
+  // Conditions that may break the connections of tasks, one sentence each.
+  std::vector<std::string> warnings() const;
 
-  // Tasks find and reach others according to these facts, and this node publishes ports. Errors:
-  // kIo.
-  Status update(const std::vector<wire::NetworkFact>& facts,
-                const std::vector<wire::FactId>& removed,
-                wire::FactScope scope = wire::FactScope::kChanges);
+  // Applies changes of the network state to DNS, routes, the firewall and published ports. After an
+  // error, retries by itself. Errors: kIo.
+  Status update(const std::vector<wire::NetworkState>& state,
+                const std::vector<wire::NetworkStateId>& removed,
+                wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges);
 
  private:
-  void learn(const std::vector<wire::NetworkFact>& facts, const std::vector<wire::FactId>& removed,
-             wire::FactScope scope);
+  void record_state(const std::vector<wire::NetworkState>& state, const std::vector<wire::NetworkStateId>& removed,
+             wire::NetworkStateScope scope);
   void remove_existing(TaskId task);
-  Status serve_names(TaskId task, const NetworkNamespace& space, os::FileHandle inherited);
+  Status serve_names(TaskId task, const NetworkNamespace& netns, os::FileHandle inherited);
   dns::Upstream upstream_of(TaskId task, std::string own_servers) const;
-  Rules wanted_rules();
+  FirewallSpec wanted_rules();
   bool is_needed() const;
-  void look_at_forwarding();
-  Status settle();
-  Status open_up();
+  void refresh_forwarding();
+  Status reconcile();
+  Status install_all();
   Status install_rules();
   Status install_routes();
-  void tell_ports();
+  void log_refused_ports();
   void clean_up();
   bool has_tasks() const;
   Status set_up_inside(const std::vector<NetworkAddress>& addresses) const;
@@ -98,22 +98,21 @@ class TaskNetwork {
   Overlay overlay_;
   Balancer balancer_;
   loop::Timer retry_;
-  std::set<std::string> told_ports_;  // that the log has named
-  bool has_told_of_rules_ = false;    // that somebody else has changed them
-  bool has_told_of_routes_ = false;
+  std::set<std::string> logged_ports_;
+  bool has_logged_rule_repair_ = false;
+  bool has_logged_route_repair_ = false;
   KernelWatch table_watch_;
   KernelWatch forwarding_watch_;
   KernelWatch tunnel_watch_;
-  Rules last_rules_;                // while the node had networks
-  std::optional<Rules> installed_;  // by this daemon; an earlier one may have installed others
-  // Tasks may have UDP connections through virtual addresses, or had some. To look for those of one
-  // task takes the kernel longer than all other changes.
-  bool has_datagrams_ = false;
-  // What is known of the forwarding of packets, until somebody else changes it. Nobody else wants
-  // these families forwarded.
-  std::optional<std::set<Family>> only_tasks_;
+  FirewallSpec last_rules_;                // while the node had networks
+  std::optional<FirewallSpec> installed_;  // by this daemon; an earlier one may have installed others
+  // UDP flows to backends may exist. Otherwise the conntrack dump is skipped, which takes the
+  // kernel longer than all other changes.
+  bool has_udp_flows_ = false;
+  // The families that no other program wants forwarded. Cached until the settings change.
+  std::optional<std::set<Family>> forwards_only_tasks_;
   bool is_forwarding_ = false;
-  bool has_heard_ = false;  // what the cluster needs
+  bool has_state_ = false;  // the network state is known, not only its names
   bool is_clean_ = false;   // nothing of ours is in the kernel
 };
 

@@ -35,10 +35,10 @@ bool has_server_port(const os::FileHandle& socket) {
 
 Result<Sockets> Sockets::open(os::FileHandle inherited) {
   Sockets sockets{std::move(inherited), {}};
-  if (!has_server_port(sockets.datagrams)) {
-    ES_TRY(sockets.datagrams, bound_socket(SOCK_DGRAM));
+  if (!has_server_port(sockets.udp)) {
+    ES_TRY(sockets.udp, bound_socket(SOCK_DGRAM));
   }
-  ES_TRY(sockets.streams, bound_socket(SOCK_STREAM));
+  ES_TRY(sockets.tcp, bound_socket(SOCK_STREAM));
   return sockets;
 }
 
@@ -48,7 +48,7 @@ NameServer::~NameServer() = default;
 
 void NameServer::serve(TaskId task, Sockets sockets) {
   tasks_[task] = std::make_unique<TaskResolver>(
-      Context{loop_, names_, answers_, counters_, upstream_, ticket_, task}, std::move(sockets));
+      Context{loop_, names_, cache_, counters_, upstream_, relay_token_, task}, std::move(sockets));
 }
 
 int NameServer::datagram_socket(TaskId task) const {

@@ -1,7 +1,7 @@
 #pragma once
-// NameServer: answers the DNS queries of the node's tasks. Each task has sockets of its own in its
-// network, so it is always known who asks. Names of the cluster are answered from NameTable; other
-// name servers get all other queries.
+// NameServer: the DNS server for the node's tasks. Each task has its own sockets in its network
+// namespace, which identify the client. Names of the cluster are resolved from NameTable; all other
+// queries are relayed to upstream servers.
 
 #include <cstdint>
 #include <functional>
@@ -13,7 +13,7 @@
 
 #include "core/base/id.h"
 #include "core/base/result.h"
-#include "core/dns/answer_cache.h"
+#include "core/dns/response_cache.h"
 #include "core/dns/name_table.h"
 #include "platform/linux/dns/relayed_query.h"
 #include "platform/linux/loop/loop.h"
@@ -21,18 +21,17 @@
 
 namespace es::dns {
 
-// Where a task finds its name server. Programs use port 53, but this port belongs to the task, so
-// the kernel changes the number on the way. This one is above those that the kernel gives to
-// clients.
+// Programs use port 53, which must stay free for the task itself, so nftables rewrites the port
+// (platform/linux/dataplane/dns_redirect.h). kServerPort is above the default ip_local_port_range.
 constexpr const char* kServerAddress = "127.0.0.11";
 constexpr uint16_t kServerPort = 65'053;
 
 struct Sockets {
-  os::FileHandle datagrams;
-  os::FileHandle streams;  // listens
+  os::FileHandle udp;
+  os::FileHandle tcp;  // listens
 
-  // In the network namespace of the calling thread. `inherited`: perhaps the socket for datagrams
-  // of an earlier daemon, with the queries that have arrived since; anything else is closed.
+  // Opens the sockets in the network namespace of the calling thread. `inherited`: optionally, the
+  // UDP socket of an earlier daemon, with its queued queries; any other descriptor is closed.
   // Errors: kIo.
   static Result<Sockets> open(os::FileHandle inherited);
 };
@@ -51,33 +50,35 @@ class NameServer {
   NameServer(loop::Loop& loop, UpstreamOf upstream);
   ~NameServer();
 
-  std::vector<wire::Endpoint> update(const std::vector<wire::NetworkFact>& facts,
-                                     const std::vector<wire::FactId>& removed,
-                                     wire::FactScope scope) {
-    return names_.update(facts, removed, scope);
+  // See NameTable::update().
+  std::vector<wire::Endpoint> update(const std::vector<wire::NetworkState>& state,
+                                     const std::vector<wire::NetworkStateId>& removed,
+                                     wire::NetworkStateScope scope) {
+    return names_.update(state, removed, scope);
   }
   std::set<ServiceId> mark_node(NodeId node, bool is_lost) {
     return names_.mark_node(node, is_lost);
   }
   const NameTable& names() const { return names_; }
   const Counters& counters() const { return counters_; }
-  // Queries that wait for other name servers
-  size_t relayed() const { return static_cast<size_t>(ticket_.use_count() - 1); }
-  size_t cached() const { return answers_.size(); }
-  // Replaces an earlier one.
+  // The number of queries that wait for upstream servers.
+  size_t relayed() const { return static_cast<size_t>(relay_token_.use_count() - 1); }
+  size_t cached() const { return cache_.size(); }
+  // Serves the task on these sockets, which replace any earlier ones.
   void serve(TaskId task, Sockets sockets);
-  // A process that lives as long as the task should hold a copy. Queries then wait there while no
-  // daemon runs, and the next one inherits them. -1: the task is not served.
+  // Returns the task's UDP socket. A process that lives as long as the task should hold a copy.
+  // Queries then wait there while no daemon runs, and the next one inherits them. -1: the task is
+  // not served.
   int datagram_socket(TaskId task) const;
   void stop_serving(TaskId task);
 
  private:
   loop::Loop& loop_;
   const UpstreamOf upstream_;
-  const std::shared_ptr<int> ticket_ = std::make_shared<int>();
+  const std::shared_ptr<int> relay_token_ = std::make_shared<int>();
   Counters counters_;
   NameTable names_;
-  AnswerCache answers_;  // for all tasks
+  ResponseCache cache_;  // for all tasks
   std::map<TaskId, std::unique_ptr<TaskResolver>> tasks_;
 };
 

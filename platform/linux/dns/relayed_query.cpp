@@ -13,11 +13,12 @@ namespace es::dns {
 
 namespace {
 
-constexpr uint16_t kPort = 53;
+constexpr uint16_t kDnsPort = 53;
 constexpr size_t kMaxServers = 3;  // as MAXNS of resolv.conf(5)
 constexpr size_t kIdSize = 2;
-// Clients ask again after five seconds. Until then, the second server has its turn.
-constexpr Duration kPatience = seconds(2);
+// Per server. Must stay below the 5 s after which clients retry (resolv.conf(5)), so that the next
+// server is tried before that.
+constexpr Duration kUpstreamTimeout = seconds(2);
 
 std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) {
   constexpr std::string_view kKeyword = "nameserver";
@@ -30,8 +31,8 @@ std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) 
     const size_t start = line.find_first_not_of(" \t");
     if (start == 0 || start == std::string_view::npos) continue;
     line.remove_prefix(start);
-    SocketAddress server{std::string(line.substr(0, line.find_first_of(" \t\r#;"))), kPort};
-    // Some services name it with --dns. The query would come back here.
+    SocketAddress server{std::string(line.substr(0, line.find_first_of(" \t\r#;"))), kDnsPort};
+    // A service may name our own address with --dns. The query would loop.
     if (is_in_task && server.ip == kServerAddress) continue;
     if (transport::to_native(server).ok()) servers.push_back(std::move(server));
   }
@@ -41,31 +42,31 @@ std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) 
 }  // namespace
 
 RelayedQuery::RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message,
-                           Carrier carrier, Done done)
+                           Transport transport, Done done)
     : loop_(loop),
       servers_(name_servers(upstream.servers, upstream.open_socket != nullptr)),
       open_socket_(std::move(upstream.open_socket)),
       message_(std::move(message)),
       id_(message_.substr(0, kIdSize)),
-      carrier_(carrier),
+      transport_(transport),
       done_(std::move(done)),
-      patience_(loop, [this] { ask_next(); }) {
-  patience_.after({});
+      timeout_(loop, [this] { try_next_server(); }) {
+  timeout_.after({});
 }
 
 // Each server gets a query from a new port and with a new ID, which a forger would have to guess.
 // RFC 5452 §9.2
-void RelayedQuery::ask_next() {
+void RelayedQuery::try_next_server() {
   udp_.reset();
   tcp_.reset();
   received_.clear();
   while (next_ < servers_.size()) {
     const auto server = transport::to_native(servers_[next_++]);
     message_.replace(0, kIdSize, crypto::random_bytes(kIdSize));
-    const bool is_sent = carrier_ == Carrier::kDatagram
+    const bool is_sent = transport_ == Transport::kUdp
                              ? send_datagram(reinterpret_cast<const sockaddr*>(&server.value()))
                              : connect_stream(server.value());
-    if (is_sent) return patience_.after(kPatience);
+    if (is_sent) return timeout_.after(kUpstreamTimeout);
   }
   finish({});
 }
@@ -83,15 +84,15 @@ bool RelayedQuery::send_datagram(const sockaddr* server) {
   if (uv_udp_connect(udp_.get(), server) != 0) return false;
   const auto received = [](uv_udp_t* handle, ssize_t size, const uv_buf_t* buffer, const sockaddr*,
                            unsigned) noexcept {
-    loop::tell_owner(handle, &RelayedQuery::on_datagram, size, buffer->base);
+    loop::call_owner(handle, &RelayedQuery::on_datagram, size, buffer->base);
   };
   const uv_buf_t buffer = uv_buf_init(message_.data(), static_cast<unsigned>(message_.size()));
-  return uv_udp_recv_start(udp_.get(), loop::Loop::lend_buffer, received) == 0 &&
+  return uv_udp_recv_start(udp_.get(), loop::Loop::alloc_read_buffer, received) == 0 &&
          uv_udp_try_send(udp_.get(), &buffer, 1, nullptr) >= 0;
 }
 
 void RelayedQuery::on_datagram(ssize_t size, const char* bytes) {
-  if (size < 0) return ask_next();  // nobody listens there
+  if (size < 0) return try_next_server();  // ICMP port unreachable
   const std::string_view response(bytes, static_cast<size_t>(size));
   if (response.substr(0, kIdSize) == std::string_view(message_).substr(0, kIdSize))
     finish(response);
@@ -108,25 +109,25 @@ bool RelayedQuery::connect_stream(const sockaddr_storage& server) {
 void RelayedQuery::on_connected(int status) {
   const bool is_sent = status == 0 && loop::start_reading<&RelayedQuery::on_read>(tcp_) == 0 &&
                        loop::write<&RelayedQuery::on_written>(tcp_, framed(message_)) == 0;
-  if (!is_sent) ask_next();
+  if (!is_sent) try_next_server();
 }
 
 void RelayedQuery::on_written(int status) {
-  if (status != 0) ask_next();
+  if (status != 0) try_next_server();
 }
 
 void RelayedQuery::on_read(ssize_t size, const char* bytes) {
-  if (size < 0) return ask_next();
+  if (size < 0) return try_next_server();
   received_.append(bytes, static_cast<size_t>(size));
   if (const auto response = take_framed(received_)) finish(*response);
 }
 
-// The last call: the object may be gone afterwards.
+// Must be the last call: `done_` may destroy this object.
 void RelayedQuery::finish(std::string_view response) {
-  std::string answer;
-  if (response.size() > kIdSize) (answer = id_).append(response.substr(kIdSize));
+  std::string for_client;
+  if (response.size() > kIdSize) (for_client = id_).append(response.substr(kIdSize));
   const Done done = std::move(done_);
-  done(std::move(answer));
+  done(std::move(for_client));
 }
 
 }  // namespace es::dns

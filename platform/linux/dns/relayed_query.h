@@ -1,6 +1,6 @@
 #pragma once
-// RelayedQuery: a task's query about a name outside the cluster. It goes to other name
-// servers, one after the other, until one answers (RFC 5625: unchanged).
+// RelayedQuery: a task's query for a name outside the cluster. It is forwarded unchanged (RFC 5625)
+// to one upstream server after the other, until one responds.
 
 #include <functional>
 #include <string>
@@ -15,32 +15,30 @@
 
 namespace es::dns {
 
-// How a message travels.
-enum class Carrier : uint8_t { kDatagram, kStream };
+enum class Transport : uint8_t { kUdp, kTcp };
 
-// The servers that know the other names for a task
+// The upstream name servers of a task.
 struct Upstream {
   std::string servers;  // as in resolv.conf(5); the first three count
-  // Opens a socket in the network of the task, as socket(2) does, for servers that its service
-  // names. Empty: they are those of the node, and may be programs there which the task itself could
-  // not reach.
+  // Opens a socket in the task's network namespace, as socket(2) does, for the servers of `--dns`.
+  // Empty for the node's own servers, which the task itself may not be able to reach.
   std::function<os::FileHandle(int family, int type)> open_socket = {};
 };
 
 class RelayedQuery {
  public:
-  // The response; empty: no server has answered in time. The function may destroy the query.
+  // The response; empty: no server has responded in time. The function may destroy the query.
   using Done = std::function<void(std::string response)>;
 
   // `message` has at least the size of a DNS header. Without any servers, `done` is called in the
   // next iteration of the loop, too.
-  RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message, Carrier carrier,
+  RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message, Transport transport,
                Done done);
   RelayedQuery(const RelayedQuery&) = delete;
   RelayedQuery& operator=(const RelayedQuery&) = delete;
 
  private:
-  void ask_next();
+  void try_next_server();
   os::FileHandle open_socket(int family, int type) const;
   bool send_datagram(const sockaddr* server);
   bool connect_stream(const sockaddr_storage& server);
@@ -54,14 +52,14 @@ class RelayedQuery {
   const std::vector<SocketAddress> servers_;
   const decltype(Upstream::open_socket) open_socket_;
   std::string message_;   // with an ID of our own
-  const std::string id_;  // of the task
-  const Carrier carrier_;
+  const std::string id_;  // that the task chose
+  const Transport transport_;
   Done done_;
   size_t next_ = 0;  // index of the next server
   std::string received_;
   loop::Handle<uv_udp_t> udp_;
   loop::Handle<uv_tcp_t> tcp_;
-  loop::Timer patience_;
+  loop::Timer timeout_;
 };
 
 }  // namespace es::dns

@@ -1,5 +1,5 @@
 #pragma once
-// TaskResolver: the name server as one task sees it.
+// TaskResolver: serves the UDP and TCP sockets of one task.
 
 #include <functional>
 #include <list>
@@ -17,28 +17,28 @@
 
 namespace es::dns {
 
-// What all parts need to answer a task.
+// The state that the handlers of one task share.
 struct Context {
   loop::Loop& loop;
   NameTable& names;
-  AnswerCache& answers;
+  ResponseCache& cache;
   Counters& counters;
   const NameServer::UpstreamOf& upstream;
   // Each relayed query of the node holds a copy, so that they can be counted.
-  const std::shared_ptr<int>& ticket;
-  TaskId asker;
+  const std::shared_ptr<int>& relay_token;
+  TaskId client;
 };
 
-// Answers the messages that arrive in one way.
-class Answers {
+// Handles the messages of one UDP socket or TCP connection.
+class QueryHandler {
  public:
   using Send = std::function<void(std::string response)>;
 
-  Answers(const Context& context, Carrier carrier);
+  QueryHandler(const Context& context, Transport transport);
 
-  // `send` is called once, with an empty response if there is none, but not after the end of this
-  // object.
-  void answer(std::string_view message, Send send);
+  // Calls `send` once, unless this object is destroyed first. An empty response means: send
+  // nothing.
+  void handle(std::string_view message, Send send);
 
  private:
   struct Postponed {
@@ -47,33 +47,34 @@ class Answers {
     Instant deadline;
   };
 
-  void answer(std::string_view message, Send send, Instant deadline);
+  void handle(std::string_view message, Send send, Instant deadline);
   void relay(std::string_view message, Send send);
 
   const Context context_;
-  const Carrier carrier_;
-  std::list<std::unique_ptr<RelayedQuery>> relayed_;  // at most kMaxRelayed
-  std::vector<Postponed> postponed_;                  // the same; until the daemon knows all names
+  const Transport transport_;
+  std::list<std::unique_ptr<RelayedQuery>> relayed_;  // at most kMaxRelayedPerTask
+  // Until the daemon knows all names. These count against kMaxRelayedPerTask, too.
+  std::vector<Postponed> postponed_;
   loop::Timer retry_;
 };
 
-// A TCP connection of the task. It gets one response after the other, as fast as it reads them.
-class ResolverStream {
+// A TCP connection of the task. Queries are handled one at a time, as fast as the task reads.
+class ResolverConnection {
  public:
   // `closed` may destroy the stream.
-  ResolverStream(const Context& context, loop::Handle<uv_tcp_t> tcp, std::function<void()> closed);
+  ResolverConnection(const Context& context, loop::Handle<uv_tcp_t> tcp, std::function<void()> closed);
 
  private:
   void on_read(ssize_t size, const char* bytes);
   void on_written(int status);
-  void answer_next();
+  void handle_next();
   void send(const std::string& response);
 
   loop::Handle<uv_tcp_t> tcp_;
   std::function<void()> closed_;
   std::string received_;
-  bool is_answering_ = false;
-  Answers answers_;
+  bool is_responding_ = false;
+  QueryHandler handler_;
   loop::Timer idle_;
 };
 
@@ -87,8 +88,8 @@ class TaskResolver {
   void on_connection(int status);
 
   const Context context_;
-  Answers answers_;
-  std::list<std::unique_ptr<ResolverStream>> streams_;  // at most kMaxStreams
+  QueryHandler handler_;
+  std::list<std::unique_ptr<ResolverConnection>> connections_;  // at most kMaxTcpConnections
   loop::Handle<uv_udp_t> udp_;
   loop::Handle<uv_tcp_t> tcp_;
 };

@@ -10,7 +10,7 @@ namespace es::layers {
 
 namespace {
 
-constexpr size_t kTarBlock = 512;
+constexpr size_t kTarBlockBytes = 512;
 
 // A file of the archive. start() shows its first block without consuming it.
 class FileSource final : public ByteSource {
@@ -18,10 +18,10 @@ class FileSource final : public ByteSource {
   explicit FileSource(TarReader& tar) : tar_(&tar) {}
 
   Result<std::string_view> start() {
-    while (start_.size() < kTarBlock) {
-      ES_TRY(const std::string_view piece, read());
-      if (piece.empty()) break;
-      start_ += piece;
+    while (start_.size() < kTarBlockBytes) {
+      ES_TRY(const std::string_view chunk, read());
+      if (chunk.empty()) break;
+      start_ += chunk;
     }
     return std::string_view(start_);
   }
@@ -34,11 +34,11 @@ class FileSource final : public ByteSource {
 
  private:
   Result<std::string_view> read() {
-    ES_TRY(const TarReader::Piece piece, tar_->content());
-    if (piece.bytes.empty()) return std::string_view();
-    if (piece.offset != end_) return invalid("a sparse file in an image archive");
-    end_ += piece.bytes.size();
-    return piece.bytes;
+    ES_TRY(const TarReader::Chunk chunk, tar_->content());
+    if (chunk.bytes.empty()) return std::string_view();
+    if (chunk.offset != end_) return invalid("a sparse file in an image archive");
+    end_ += chunk.bytes.size();
+    return chunk.bytes;
   }
 
   TarReader* tar_;
@@ -49,10 +49,10 @@ class FileSource final : public ByteSource {
 
 bool is_layer(std::string_view start) {
   const bool compressed = start.starts_with("\x1f\x8b") || start.starts_with("\x28\xb5\x2f\xfd");
-  const bool tar = start.size() >= kTarBlock && start.substr(257, 5) == "ustar";
+  const bool tar = start.size() >= kTarBlockBytes && start.substr(257, 5) == "ustar";
   // Some builders write an empty layer as a file without bytes.
   const bool empty_tar =
-      (start.empty() || start.size() >= kTarBlock) && start.find_first_not_of('\0') == start.npos;
+      (start.empty() || start.size() >= kTarBlockBytes) && start.find_first_not_of('\0') == start.npos;
   return compressed || tar || empty_tar;
 }
 
@@ -116,8 +116,8 @@ Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& l
   Reader reader(limits, make_directory);
   TarEntry entry;
   for (;;) {
-    ES_TRY(const bool there, tar.next(entry));
-    if (!there) break;
+    ES_TRY(const bool has_entry, tar.next(entry));
+    if (!has_entry) break;
     if (Status status = reader.read(entry, tar); !status.ok()) {
       Error error = std::move(status).error();
       error.message = "image archive, " + entry.path.substr(0, 200) + ": " + error.message;

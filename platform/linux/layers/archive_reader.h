@@ -24,18 +24,21 @@ struct ArchiveContents {
 
 struct ArchiveLimits {
   LayerLimits layer = {};
-  size_t max_document_bytes = 4 << 20;
-  size_t max_documents_bytes = 16 << 20;
+  // JSON documents stay in memory until the whole archive is read.
+  size_t max_document_bytes = 4 << 20;    // of each one
+  size_t max_documents_bytes = 16 << 20;  // of all together
   size_t max_files = 4096;  // documents, layers and links together
 };
 
-// `make_directory` creates an empty directory for a layer; the name of its recipe starts with
-// the directory's name. The caller removes all directories that it does not need, also after an error.
-// Errors: kInvalid, kLimit, kIo; those of the archive contain the name of the file.
+// Reads the whole archive. `make_directory` creates an empty directory for a layer, or returns an
+// error, which ends the read. The layer's tar-split metadata is written beside that directory. The
+// caller removes all directories that it does not need, also after an error. Errors: kInvalid,
+// kLimit, kIo; those of the archive contain the name of the file.
 Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
                                      const std::function<Result<std::string>()>& make_directory);
 
-// Unpacks nothing, but passes each file of at most `max_bytes` bytes to `take`. Errors: as above.
+// Unpacks nothing, but passes each file of at most `max_bytes` bytes to `take`. Errors: kInvalid,
+// kLimit; those of the source.
 Status scan_archive(ByteSource& archive, size_t max_bytes,
                     const std::function<void(const std::string& content)>& take);
 

@@ -8,42 +8,42 @@ namespace es::layers {
 
 Result<std::string_view> FilePart::next() {
   if (rest_ == 0) return std::string_view();
-  ES_TRY(piece_, os::read_rest(file_.get(), "a file", std::min<uint64_t>(rest_, 64 << 10)));
-  rest_ -= piece_.size();
-  return std::string_view(piece_);
+  ES_TRY(chunk_, os::read_rest(file_.get(), "a file", std::min<uint64_t>(rest_, 64 << 10)));
+  rest_ -= chunk_.size();
+  return std::string_view(chunk_);
 }
 
 Result<std::string_view> HashedSource::next() {
-  ES_TRY(const std::string_view piece, from_->next());
-  hash_.add(piece);
-  bytes_ += piece.size();
-  return piece;
+  ES_TRY(const std::string_view chunk, from_->next());
+  hash_.add(chunk);
+  bytes_ += chunk.size();
+  return chunk;
 }
 
 std::string HashedSource::digest() { return "sha256:" + crypto::to_hex(hash_.finish()); }
 
 Result<std::string_view> VerifiedSource::next() {
-  ES_TRY(const std::string_view piece, hashed_.next());
-  if (!piece.empty() || hashed_.digest() == digest_) return piece;
+  ES_TRY(const std::string_view chunk, hashed_.next());
+  if (!chunk.empty() || hashed_.digest() == digest_) return chunk;
   return mismatch_;
 }
 
 Result<std::string> read_all(ByteSource& from, size_t max_bytes) {
   std::string bytes;
   for (;;) {
-    ES_TRY(const std::string_view piece, from.next());
-    if (piece.empty()) return bytes;
-    if (bytes.size() + piece.size() > max_bytes) {
+    ES_TRY(const std::string_view chunk, from.next());
+    if (chunk.empty()) return bytes;
+    if (bytes.size() + chunk.size() > max_bytes) {
       return Error{Errc::kLimit, "more than " + std::to_string(max_bytes) + " bytes"};
     }
-    bytes += piece;
+    bytes += chunk;
   }
 }
 
 Status skip_all(ByteSource& from) {
   for (;;) {
-    ES_TRY(const std::string_view piece, from.next());
-    if (piece.empty()) return {};
+    ES_TRY(const std::string_view chunk, from.next());
+    if (chunk.empty()) return {};
   }
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// ByteSource: a stream that is read piece by piece. A chain of them reads an image: request body,
-// decompressor, tar, hash, decompressor, tar. No piece is larger than kPieceBytes, so the whole
+// ByteSource: a stream that is read chunk by chunk. A chain of them reads an image: request body,
+// decompressor, tar, hash, decompressor, tar. No chunk is larger than kMaxChunkBytes, so the whole
 // chain needs only a few hundred kilobytes.
 
 #include <memory>
@@ -12,7 +12,8 @@
 
 namespace es::layers {
 
-constexpr size_t kPieceBytes = 256 * 1024;
+// The output buffer of a decompressor. A chain has up to two of them.
+constexpr size_t kMaxChunkBytes = 256 * 1024;
 
 class ByteSource {
  public:
@@ -44,7 +45,7 @@ class FilePart final : public ByteSource {
  private:
   os::FileHandle file_;
   uint64_t rest_;
-  std::string piece_;
+  std::string chunk_;
 };
 
 // Passes on its input, and counts and hashes it.
@@ -82,6 +83,7 @@ class VerifiedSource final : public ByteSource {
 
 // Reads to the end. Errors: kLimit if there are more than `max_bytes` bytes.
 Result<std::string> read_all(ByteSource& from, size_t max_bytes);
+// Reads to the end, and discards the bytes. Errors: those of the source.
 Status skip_all(ByteSource& from);
 
 }  // namespace es::layers

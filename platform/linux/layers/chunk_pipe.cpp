@@ -3,23 +3,24 @@
 namespace es::layers {
 
 namespace {
+// Small chunks are joined up to this size. Must be well below ChunkPipe::kMaxBytes.
 constexpr size_t kMaxJoinedBytes = 64 << 10;
 }  // namespace
 
 bool ChunkPipe::push(std::string chunk) {
   const std::lock_guard lock(mutex_);
-  if (reader_closed_ || chunk.empty())
-    return true;  // the reader would take an empty piece for the end
+  // The reader would take an empty chunk for the end.
+  if (reader_closed_ || chunk.empty()) return true;
   bytes_ += chunk.size();
-  // Joins small pieces, because a piece of one byte would take as much memory as fifty.
+  // Joins small chunks, because a chunk of one byte would take as much memory as fifty.
   if (!chunks_.empty() && chunks_.back().size() + chunk.size() <= kMaxJoinedBytes) {
     chunks_.back() += chunk;
   } else {
     chunks_.push_back(std::move(chunk));
   }
   changed_.notify_one();
-  // Once the pipe was full, the writer must wait until the reader has made room, even if a last
-  // piece arrives in between.
+  // Once the pipe was full, the writer must wait until the reader has freed space, even if a last
+  // chunk arrives in between.
   was_full_ = was_full_ || bytes_ >= kMaxBytes;
   return !was_full_;
 }
@@ -37,7 +38,7 @@ void ChunkPipe::abort(Error why) {
 }
 
 Result<std::string_view> ChunkPipe::next() {
-  bool has_room = false;
+  bool has_space = false;
   {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return !chunks_.empty() || finished_ || error_; });
@@ -46,10 +47,10 @@ Result<std::string_view> ChunkPipe::next() {
     current_ = std::move(chunks_.front());
     chunks_.pop_front();
     bytes_ -= current_.size();
-    has_room = was_full_ && bytes_ < kMaxBytes / 2;
-    if (has_room) was_full_ = false;
+    has_space = was_full_ && bytes_ < kMaxBytes / 2;
+    if (has_space) was_full_ = false;
   }
-  if (has_room) drained_();
+  if (has_space) drained_();
   return std::string_view(current_);
 }
 

@@ -16,15 +16,17 @@ namespace es::layers {
 
 class ChunkPipe final : public ByteSource {
  public:
+  // The high-water mark, which bounds the memory of an upload. The low-water mark is half of it.
   static constexpr size_t kMaxBytes = 1 << 20;
 
-  // `drained` is called on the worker's thread when a full pipe has room again, and when the reader
-  // gives up.
+  // `drained` is called on the worker's thread when a full pipe has space again, and by
+  // close_reader().
   explicit ChunkPipe(std::function<void()> drained) : drained_(std::move(drained)) {}
 
-  // Always takes the chunk. Returns false if the pipe is full now. Drops the chunk if the reader
-  // has given up.
+  // Always takes the chunk. Returns false if the pipe is full now. Drops the chunk after
+  // close_reader().
   bool push(std::string chunk);
+  // Marks the end of the stream.
   void finish();
   // The sender is gone: passes the error to the reader.
   void abort(Error why);

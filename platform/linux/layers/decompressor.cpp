@@ -11,7 +11,7 @@
 
 namespace es::layers {
 
-// Reads the input in pieces, starting with the bytes that were read to detect the method.
+// Reads the input in chunks, starting with the bytes that were read to detect the method.
 class Decompressor::Method : public ByteSource {
  public:
   Method(std::string start, ByteSource& from) : start_(std::move(start)), from_(&from) {}
@@ -24,14 +24,14 @@ class Decompressor::Method : public ByteSource {
       bytes_in_ += first_.size();
       return std::string_view(first_);
     }
-    ES_TRY(const std::string_view piece, from_->next());
-    bytes_in_ += piece.size();
-    return piece;
+    ES_TRY(const std::string_view chunk, from_->next());
+    bytes_in_ += chunk.size();
+    return chunk;
   }
 
   Status check_ratio(size_t produced) {
     bytes_out_ += produced;
-    if (bytes_out_ <= kFreeBytes || bytes_out_ / kMaxRatio <= bytes_in_) return {};
+    if (bytes_out_ <= kRatioExemptBytes || bytes_out_ / kMaxRatio <= bytes_in_) return {};
     return Error{Errc::kLimit, "the archive unpacks to more than " + std::to_string(kMaxRatio) +
                                    " times its size"};
   }
@@ -52,7 +52,7 @@ class Decompressor::Plain final : public Method {
 
 class Decompressor::Gzip final : public Method {
  public:
-  Gzip(std::string start, ByteSource& from) : Method(std::move(start), from), out_(kPieceBytes) {
+  Gzip(std::string start, ByteSource& from) : Method(std::move(start), from), out_(kMaxChunkBytes) {
     ES_ASSERT(inflateInit2(&stream_, 15 + 16) == Z_OK);  // a gzip header, the largest window
   }
   ~Gzip() override { inflateEnd(&stream_); }
@@ -62,11 +62,11 @@ class Decompressor::Gzip final : public Method {
     stream_.avail_out = static_cast<uInt>(out_.size());
     while (stream_.avail_out == out_.size()) {
       if (stream_.avail_in == 0) {
-        ES_TRY(const std::string_view piece, input());
-        if (piece.empty() && between_members_) return std::string_view();
-        if (piece.empty()) return invalid("the gzip data ends too early");
-        stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(piece.data()));
-        stream_.avail_in = static_cast<uInt>(piece.size());
+        ES_TRY(const std::string_view chunk, input());
+        if (chunk.empty() && between_members_) return std::string_view();
+        if (chunk.empty()) return invalid("the gzip data ends too early");
+        stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(chunk.data()));
+        stream_.avail_in = static_cast<uInt>(chunk.size());
       }
       ES_CHECK(inflate_some());
     }
@@ -95,7 +95,7 @@ class Decompressor::Gzip final : public Method {
 class Decompressor::Zstd final : public Method {
  public:
   Zstd(std::string start, ByteSource& from)
-      : Method(std::move(start), from), context_(ZSTD_createDCtx()), out_(kPieceBytes) {
+      : Method(std::move(start), from), context_(ZSTD_createDCtx()), out_(kMaxChunkBytes) {
     ES_ASSERT(context_ != nullptr);
     // 128 MB, the default of `zstd`, because a frame may ask for gigabytes. The buffer grows to the
     // window of a frame, but not beyond the frame's content. This object frees it.
@@ -110,10 +110,10 @@ class Decompressor::Zstd final : public Method {
     ZSTD_outBuffer out{out_.data(), out_.size(), 0};
     while (out.pos == 0) {
       if (in_.pos == in_.size && !flushing_) {
-        ES_TRY(const std::string_view piece, input());
-        if (piece.empty() && between_frames_) return std::string_view();
-        if (piece.empty()) return invalid("the zstd data ends too early");
-        in_ = {piece.data(), piece.size(), 0};
+        ES_TRY(const std::string_view chunk, input());
+        if (chunk.empty() && between_frames_) return std::string_view();
+        if (chunk.empty()) return invalid("the zstd data ends too early");
+        in_ = {chunk.data(), chunk.size(), 0};
       }
       const size_t code = ZSTD_decompressStream(context_, &out, &in_);
       if (ZSTD_isError(code))
@@ -151,9 +151,9 @@ Decompressor::~Decompressor() = default;
 
 Status Decompressor::choose_method() {
   while (start_.size() < 6) {
-    ES_TRY(const std::string_view piece, from_->next());
-    if (piece.empty()) break;
-    start_ += piece;
+    ES_TRY(const std::string_view chunk, from_->next());
+    if (chunk.empty()) break;
+    start_ += chunk;
   }
   const std::string_view start = start_;
   if (start.starts_with("\x1f\x8b"))

@@ -1,7 +1,7 @@
 #pragma once
 // Decompressor: detects gzip (RFC 1952, any number of members) and zstd (RFC 8878, any number of
 // frames) by their first bytes; other data passes unchanged. To stop decompression bombs, the
-// output after the first kFreeBytes must not exceed kMaxRatio times the input.
+// output after the first kRatioExemptBytes must not exceed kMaxRatio times the input.
 
 #include <cstdint>
 #include <memory>
@@ -12,9 +12,12 @@ namespace es::layers {
 
 class Decompressor final : public ByteSource {
  public:
-  static constexpr uint64_t kFreeBytes = 64 << 20;
+  // Small layers, which may be mostly padding, can have any ratio.
+  static constexpr uint64_t kRatioExemptBytes = 64 << 20;
+  // Must stay below 1032, the highest ratio that deflate can reach.
   static constexpr uint64_t kMaxRatio = 250;
-  // Limit for all zstd decoders of this process together: a board has 512 MB.
+  // Limit for all zstd decoders of this process together: a board has 512 MB. Must exceed the
+  // largest window of one decoder, 128 MiB.
   static constexpr size_t kMaxZstdBytes = 192 << 20;
 
   explicit Decompressor(ByteSource& from);

@@ -20,13 +20,13 @@ namespace es::layers {
 namespace {
 
 constexpr std::string_view kAlgorithm = "sha256:";
-constexpr size_t kLayerNameDigits = 20;
+constexpr size_t kLayerNameDigits = 20;  // 128 such names fit into the options of one mount
 constexpr size_t kMaxMountsBytes = 64 << 20;  // enough for the tasks of any board
 
 // After a disk error, assumes that the file exists.
 bool exists(const std::string& path) {
-  struct stat there{};
-  return lstat(path.c_str(), &there) == 0 || errno != ENOENT;
+  struct stat info{};
+  return lstat(path.c_str(), &info) == 0 || errno != ENOENT;
 }
 
 // Removes everything in the directory, except the names for which `keep` returns true.
@@ -71,15 +71,15 @@ bool LayerStore::has_layer(std::string_view diff_id) const {
   return exists(layers_dir() + "/" + layer_name(diff_id));
 }
 
-Status LayerStore::adopt_layer(const UnpackedLayer& layer) {
+Status LayerStore::add_layer(const UnpackedLayer& layer) {
   if (!has_layer(layer.diff_id))
     ES_CHECK(os::rename_durably(layer.directory, layers_dir() + "/" + layer_name(layer.diff_id)));
-  if (exists(recipe_path(layer.diff_id))) return {};
-  return os::rename_durably(layer.recipe(), recipe_path(layer.diff_id));
+  if (exists(tar_split_path(layer.diff_id))) return {};
+  return os::rename_durably(layer.tar_split_path(), tar_split_path(layer.diff_id));
 }
 
 Result<std::unique_ptr<LayerArchive>> LayerStore::layer_archive(std::string_view diff_id) const {
-  return LayerArchive::open(layers_dir() + "/" + layer_name(diff_id), recipe_path(diff_id));
+  return LayerArchive::open(layers_dir() + "/" + layer_name(diff_id), tar_split_path(diff_id));
 }
 
 Result<LayerArchive::Sizes> LayerStore::layer_sizes(std::string_view diff_id) const {
@@ -87,7 +87,7 @@ Result<LayerArchive::Sizes> LayerStore::layer_sizes(std::string_view diff_id) co
   return archive->skip(UINT64_MAX);
 }
 
-std::string LayerStore::recipe_path(std::string_view diff_id) const {
+std::string LayerStore::tar_split_path(std::string_view diff_id) const {
   ES_ASSERT(is_digest(diff_id));
   return dir_ + "/recipes/" + std::string(diff_id.substr(kAlgorithm.size()));
 }

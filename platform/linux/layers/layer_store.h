@@ -4,7 +4,7 @@
 //   layers/<20 hex digits>/   an unpacked layer, named by its diff ID. The names are short, so that
 //                             many layers fit into one mount
 //   blobs/sha256/<64 digits>  configurations, manifests and indexes
-//   recipes/<64 digits>       see layer_recipe.h; named by diff IDs
+//   recipes/<64 digits>       tar-split metadata (tar_split.h); named by diff IDs
 //   temporary/                unfinished files; emptied at the start
 //
 // A layer or blob with its final name is always complete, because it is synced before it is
@@ -20,6 +20,7 @@
 
 namespace es::layers {
 
+// Returns "sha256:" and the SHA-256 of `bytes` in hexadecimal.
 std::string digest_of(std::string_view bytes);
 
 class LayerStore {
@@ -37,8 +38,9 @@ class LayerStore {
   bool has_layer(std::string_view diff_id) const;
   // Moves a synced layer to its final name. If that exists, the new one stays where it is. Errors:
   // kIo.
-  Status adopt_layer(const UnpackedLayer& layer);
-  // This and blob() may be called from any thread. Errors: kNotFound, kIo.
+  Status add_layer(const UnpackedLayer& layer);
+  // Opens the layer as a tar archive. This and blob() may be called from any thread. Errors:
+  // kNotFound, kIo.
   Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;
   Result<LayerArchive::Sizes> layer_sizes(std::string_view diff_id) const;
   // Writes a blob durably. Errors: kIo.
@@ -58,7 +60,7 @@ class LayerStore {
  private:
   explicit LayerStore(std::string dir) : dir_(std::move(dir)) {}
   std::string blob_path(std::string_view digest) const;
-  std::string recipe_path(std::string_view diff_id) const;
+  std::string tar_split_path(std::string_view diff_id) const;
 
   std::string dir_;
 };

@@ -19,41 +19,43 @@ namespace {
 
 constexpr std::string_view kWhiteout = ".wh.";
 constexpr std::string_view kOpaque = ".wh..wh..opq";
-constexpr uint64_t kFreeCheckBytes = 16 << 20;
+// Free space is checked once per this many bytes, which each check requires in addition to
+// LayerLimits::min_free_bytes.
+constexpr uint64_t kFreeCheckIntervalBytes = 16 << 20;
 constexpr uint64_t kEntryBytes = 4 << 10;     // even an empty directory takes a block
 constexpr size_t kMaxXattrBytes = 64 * 1024;  // XATTR_SIZE_MAX
 
 std::string path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
 
-std::string path_of(const RootedDir::Place& place) {
-  return path_of(place.parent.get()) + "/" + place.name;
+std::string path_of(const RootedDir::Location& location) {
+  return path_of(location.parent.get()) + "/" + location.name;
 }
 
 class Unpacker {
  public:
-  Unpacker(RootedDir root, const LayerLimits& limits, RecipeWriter* recipe)
-      : root_(std::move(root)), limits_(limits), recipe_(recipe) {}
+  Unpacker(RootedDir root, const LayerLimits& limits, TarSplitWriter* tar_split)
+      : root_(std::move(root)), limits_(limits), tar_split_(tar_split) {}
 
   Status entry(const TarEntry& entry, TarReader& tar);
-  LayerFacts facts() const { return facts_; }
+  LayerStats stats() const { return stats_; }
   // Call this before writing that many bytes.
-  Status find_room(uint64_t bytes);
+  Status ensure_free_space(uint64_t bytes);
 
  private:
   Status whiteout(const std::string& path, const std::string& name);
-  Status hide(const RootedDir::Place& place);
-  Status make(const TarEntry& entry, const RootedDir::Place& place, TarReader& tar);
-  Status make_directory(const RootedDir::Place& place);
-  Status make_file(const RootedDir::Place& place, TarReader& tar);
-  Status make_hard_link(const TarEntry& entry, const RootedDir::Place& place);
-  Status set_metadata(const TarEntry& entry, const RootedDir::Place& place);
-  Status spend(uint64_t bytes);
+  Status create_whiteout(const RootedDir::Location& location);
+  Status make(const TarEntry& entry, const RootedDir::Location& location, TarReader& tar);
+  Status make_directory(const RootedDir::Location& location);
+  Status make_file(const RootedDir::Location& location, TarReader& tar);
+  Status make_hard_link(const TarEntry& entry, const RootedDir::Location& location);
+  Status set_metadata(const TarEntry& entry, const RootedDir::Location& location);
+  Status account_bytes(uint64_t bytes);
 
   RootedDir root_;
   const LayerLimits& limits_;
-  RecipeWriter* recipe_;  // may be null
-  LayerFacts facts_;
-  uint64_t unchecked_bytes_ = kFreeCheckBytes;  // written since the last check of free space
+  TarSplitWriter* tar_split_;  // may be null
+  LayerStats stats_;
+  uint64_t unchecked_bytes_ = kFreeCheckIntervalBytes;  // written since the last check
 };
 
 Status set_opaque(const std::string& directory) {
@@ -61,20 +63,20 @@ Status set_opaque(const std::string& directory) {
   return os::os_error("cannot mark a directory as opaque (trusted attributes need root)");
 }
 
-Error at(const TarEntry& entry, Error error) {
-  constexpr size_t kShown = 200;
-  std::string shown = entry.path.substr(0, kShown);
+Error with_entry_path(const TarEntry& entry, Error error) {
+  constexpr size_t kMaxShownBytes = 200;
+  std::string shown = entry.path.substr(0, kMaxShownBytes);
   if (shown.size() < entry.path.size()) shown += "…";
   error.message = "\"" + shown + "\": " + error.message;
   return error;
 }
 
 Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
-  if (++facts_.entries > limits_.max_entries) {
+  if (++stats_.entries > limits_.max_entries) {
     return Error{Errc::kLimit,
                  "the layer has more than " + std::to_string(limits_.max_entries) + " entries"};
   }
-  ES_CHECK(find_room(kEntryBytes));
+  ES_CHECK(ensure_free_space(kEntryBytes));
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   const std::string name = path.substr(path.rfind('/') + 1);
   const bool device =
@@ -87,90 +89,90 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
 
   if (path.empty()) {  // the root directory itself
     if (entry.kind != TarEntry::Kind::kDirectory) return invalid("the root is not a directory");
-    const RootedDir::Place root{os::FileHandle(dup(root_.descriptor())), "."};
+    const RootedDir::Location root{os::FileHandle(dup(root_.descriptor())), "."};
     return set_metadata(entry, root);
   }
   if (name.starts_with(kWhiteout)) return whiteout(path, name);
-  ES_TRY(const RootedDir::Place place, root_.place(path));
-  if (overlay_whiteout) return hide(place);
-  if (recipe_ != nullptr && entry.kind == TarEntry::Kind::kFile && entry.offset != 0)
-    recipe_->note_file(path, entry.offset, entry.size);
-  return make(entry, place, tar);
+  ES_TRY(const RootedDir::Location location, root_.create_parents(path));
+  if (overlay_whiteout) return create_whiteout(location);
+  if (tar_split_ != nullptr && entry.kind == TarEntry::Kind::kFile && entry.offset != 0)
+    tar_split_->add_file(path, entry.offset, entry.size);
+  return make(entry, location, tar);
 }
 
 Status Unpacker::whiteout(const std::string& path, const std::string& name) {
-  ES_TRY(RootedDir::Place place, root_.place(path));
-  if (name == kOpaque) return set_opaque(path_of(place.parent.get()));
+  ES_TRY(RootedDir::Location location, root_.create_parents(path));
+  if (name == kOpaque) return set_opaque(path_of(location.parent.get()));
   if (name.starts_with(".wh..wh.")) return {};  // internal files of aufs
-  place.name = name.substr(kWhiteout.size());
-  if (place.name.empty() || place.name == "." || place.name == "..")
+  location.name = name.substr(kWhiteout.size());
+  if (location.name.empty() || location.name == "." || location.name == "..")
     return invalid("a whiteout without a name");
-  return hide(place);
+  return create_whiteout(location);
 }
 
 // Hides what the lower layers have under this name. An entry of this layer stays. If it is a
 // directory, it hides the contents of the lower directories.
-Status Unpacker::hide(const RootedDir::Place& place) {
-  struct stat there{};
-  if (fstatat(place.parent.get(), place.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0) {
-    return S_ISDIR(there.st_mode) ? set_opaque(path_of(place)) : Status();
+Status Unpacker::create_whiteout(const RootedDir::Location& location) {
+  struct stat info{};
+  if (fstatat(location.parent.get(), location.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0) {
+    return S_ISDIR(info.st_mode) ? set_opaque(path_of(location)) : Status();
   }
-  if (mknodat(place.parent.get(), place.name.c_str(), S_IFCHR, makedev(0, 0)) == 0) return {};
+  if (mknodat(location.parent.get(), location.name.c_str(), S_IFCHR, makedev(0, 0)) == 0) return {};
   return os::os_error("cannot create a whiteout (device nodes need root)");
 }
 
-Status Unpacker::make(const TarEntry& entry, const RootedDir::Place& place, TarReader& tar) {
+Status Unpacker::make(const TarEntry& entry, const RootedDir::Location& location, TarReader& tar) {
   if (entry.kind == TarEntry::Kind::kDirectory) {
-    ES_CHECK(make_directory(place));
-    return set_metadata(entry, place);
+    ES_CHECK(make_directory(location));
+    return set_metadata(entry, location);
   }
-  ES_CHECK(os::remove_tree(place.parent.get(), place.name));  // a later entry replaces it
+  ES_CHECK(os::remove_tree(location.parent.get(), location.name));  // a later entry replaces it
   switch (entry.kind) {
     case TarEntry::Kind::kFile:
-      ES_CHECK(make_file(place, tar));
+      ES_CHECK(make_file(location, tar));
       break;
     case TarEntry::Kind::kSymlink:
       if (entry.target.empty() || entry.target.size() > RootedDir::kMaxPathBytes)
         return invalid("a link without a target");
-      if (symlinkat(entry.target.c_str(), place.parent.get(), place.name.c_str()) != 0) {
+      if (symlinkat(entry.target.c_str(), location.parent.get(), location.name.c_str()) != 0) {
         return os::os_error("cannot create a symbolic link");
       }
       break;
     case TarEntry::Kind::kHardLink:
-      return make_hard_link(entry, place);  // its metadata is the target's
+      return make_hard_link(entry, location);  // its metadata is the target's
     default:
-      if (mkfifoat(place.parent.get(), place.name.c_str(), 0600) != 0)
+      if (mkfifoat(location.parent.get(), location.name.c_str(), 0600) != 0)
         return os::os_error("cannot create a fifo");
   }
-  return set_metadata(entry, place);
+  return set_metadata(entry, location);
 }
 
-Status Unpacker::make_directory(const RootedDir::Place& place) {
-  struct stat there{};
+Status Unpacker::make_directory(const RootedDir::Location& location) {
+  struct stat info{};
   bool hidden_below = false;
-  if (fstatat(place.parent.get(), place.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0) {
-    if (S_ISDIR(there.st_mode)) return {};
-    hidden_below = S_ISCHR(there.st_mode);  // a device is always a whiteout here
-    ES_CHECK(os::remove_tree(place.parent.get(), place.name));
+  if (fstatat(location.parent.get(), location.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0) {
+    if (S_ISDIR(info.st_mode)) return {};
+    hidden_below = S_ISCHR(info.st_mode);  // a device is always a whiteout here
+    ES_CHECK(os::remove_tree(location.parent.get(), location.name));
   }
-  if (mkdirat(place.parent.get(), place.name.c_str(), 0700) != 0)
+  if (mkdirat(location.parent.get(), location.name.c_str(), 0700) != 0)
     return os::os_error("cannot create a directory");
-  return hidden_below ? set_opaque(path_of(place)) : Status();
+  return hidden_below ? set_opaque(path_of(location)) : Status();
 }
 
-Status Unpacker::make_file(const RootedDir::Place& place, TarReader& tar) {
-  const os::FileHandle file(openat(place.parent.get(), place.name.c_str(),
+Status Unpacker::make_file(const RootedDir::Location& location, TarReader& tar) {
+  const os::FileHandle file(openat(location.parent.get(), location.name.c_str(),
                                    O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!file) return os::os_error("cannot create a file");
   uint64_t end = 0;
   for (;;) {
-    ES_TRY(const TarReader::Piece piece, tar.content());
-    if (piece.bytes.empty()) return {};
-    if (piece.offset < end || piece.offset > limits_.max_bytes)
-      return invalid("pieces of a file overlap or lie too far apart");
-    end = piece.offset + piece.bytes.size();
-    ES_CHECK(spend(piece.bytes.size()));
-    for (std::string_view rest = piece.bytes; !rest.empty();) {
+    ES_TRY(const TarReader::Chunk chunk, tar.content());
+    if (chunk.bytes.empty()) return {};
+    if (chunk.offset < end || chunk.offset > limits_.max_bytes)
+      return invalid("chunks of a file overlap or lie too far apart");
+    end = chunk.offset + chunk.bytes.size();
+    ES_CHECK(account_bytes(chunk.bytes.size()));
+    for (std::string_view rest = chunk.bytes; !rest.empty();) {
       const auto where = static_cast<off_t>(end - rest.size());
       const ssize_t written = pwrite(file.get(), rest.data(), rest.size(), where);
       if (written < 0) return os::os_error("cannot write");
@@ -179,25 +181,25 @@ Status Unpacker::make_file(const RootedDir::Place& place, TarReader& tar) {
   }
 }
 
-Status Unpacker::make_hard_link(const TarEntry& entry, const RootedDir::Place& place) {
+Status Unpacker::make_hard_link(const TarEntry& entry, const RootedDir::Location& location) {
   ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
   if (target_path.empty()) return invalid("a hard link to the root");
-  ES_TRY(const RootedDir::Place target, root_.existing(target_path));
-  struct stat there{};
-  if (fstatat(target.parent.get(), target.name.c_str(), &there, AT_SYMLINK_NOFOLLOW) != 0 ||
-      S_ISCHR(there.st_mode)) {
+  ES_TRY(const RootedDir::Location target, root_.locate(target_path));
+  struct stat info{};
+  if (fstatat(target.parent.get(), target.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0 ||
+      S_ISCHR(info.st_mode)) {
     return invalid("a hard link to a file that is not in the same layer");
   }
-  if (S_ISDIR(there.st_mode)) return invalid("a hard link to a directory");
-  if (linkat(target.parent.get(), target.name.c_str(), place.parent.get(), place.name.c_str(), 0) ==
+  if (S_ISDIR(info.st_mode)) return invalid("a hard link to a directory");
+  if (linkat(target.parent.get(), target.name.c_str(), location.parent.get(), location.name.c_str(), 0) ==
       0)
     return {};
   return os::os_error("cannot create a hard link");
 }
 
-Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Place& place) {
-  const int parent = place.parent.get();
-  const char* name = place.name.c_str();
+Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Location& location) {
+  const int parent = location.parent.get();
+  const char* name = location.name.c_str();
   if (fchownat(parent, name, entry.uid, entry.gid, AT_SYMLINK_NOFOLLOW) != 0)
     return os::os_error("cannot set the owner");
   // After the owner, because changing the owner clears set-ID bits and capabilities.
@@ -210,7 +212,7 @@ Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Place& pla
     if (value.size() > kMaxXattrBytes) return invalid("an extended attribute is too long");
     // The file system may have no attributes, or no user.* on links. The file is useful without
     // them.
-    if (lsetxattr(path_of(place).c_str(), key.c_str(), value.data(), value.size(), 0) != 0 &&
+    if (lsetxattr(path_of(location).c_str(), key.c_str(), value.data(), value.size(), 0) != 0 &&
         errno != ENOTSUP && errno != EPERM) {
       return os::os_error("cannot set the attribute " + key);
     }
@@ -221,26 +223,26 @@ Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Place& pla
   return {};
 }
 
-Status Unpacker::spend(uint64_t bytes) {
-  facts_.content_bytes += bytes;
-  if (facts_.content_bytes > limits_.max_bytes) {
+Status Unpacker::account_bytes(uint64_t bytes) {
+  stats_.content_bytes += bytes;
+  if (stats_.content_bytes > limits_.max_bytes) {
     return Error{Errc::kLimit, "the layer unpacks to more than " +
                                    std::to_string(limits_.max_bytes >> 20) + " MiB"};
   }
-  return find_room(bytes);
+  return ensure_free_space(bytes);
 }
 
-Status Unpacker::find_room(uint64_t bytes) {
+Status Unpacker::ensure_free_space(uint64_t bytes) {
   unchecked_bytes_ += bytes;
-  if (unchecked_bytes_ < kFreeCheckBytes) return {};
+  if (unchecked_bytes_ < kFreeCheckIntervalBytes) return {};
   unchecked_bytes_ = 0;
   do {
     struct statvfs disk{};
     if (fstatvfs(root_.descriptor(), &disk) != 0)
       return os::os_error("cannot measure the free space");
-    if (uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.min_free_bytes + kFreeCheckBytes)
+    if (uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.min_free_bytes + kFreeCheckIntervalBytes)
       return {};
-  } while (limits_.make_room && limits_.make_room());
+  } while (limits_.reclaim_space && limits_.reclaim_space());
   return Error{Errc::kLimit,
                "the disk is almost full: " + std::to_string(limits_.min_free_bytes >> 20) +
                    " MiB must stay free"};
@@ -248,34 +250,34 @@ Status Unpacker::find_room(uint64_t bytes) {
 
 }  // namespace
 
-Result<LayerFacts> unpack_layer(ByteSource& source, const std::string& directory,
-                                const LayerLimits& limits, RecipeWriter* recipe) {
+Result<LayerStats> unpack_layer(ByteSource& source, const std::string& directory,
+                                const LayerLimits& limits, TarSplitWriter* tar_split) {
   ES_TRY(RootedDir root, RootedDir::open(directory));
-  Unpacker unpacker(std::move(root), limits, recipe);
-  if (recipe != nullptr)
-    recipe->before_write = [&](uint64_t bytes) { return unpacker.find_room(bytes); };
+  Unpacker unpacker(std::move(root), limits, tar_split);
+  if (tar_split != nullptr)
+    tar_split->before_write = [&](uint64_t bytes) { return unpacker.ensure_free_space(bytes); };
   TarReader tar(source);
   TarEntry entry;
   for (;;) {
-    ES_TRY(const bool there, tar.next(entry));
-    if (!there) break;
+    ES_TRY(const bool has_entry, tar.next(entry));
+    if (!has_entry) break;
     if (Status status = unpacker.entry(entry, tar); !status.ok())
-      return at(entry, std::move(status).error());
+      return with_entry_path(entry, std::move(status).error());
   }
   ES_CHECK(skip_all(source));  // the digest includes the padding after the archive
-  return unpacker.facts();
+  return unpacker.stats();
 }
 
 Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& directory,
                                   const LayerLimits& limits) {
   UnpackedLayer layer;
   layer.directory = directory;
-  ES_TRY(os::FileHandle file, os::create_file(layer.recipe(), "", 0600));
+  ES_TRY(os::FileHandle file, os::create_file(layer.tar_split_path(), "", 0600));
   HashedSource packed(blob);
   Decompressor decompressor(packed);
   HashedSource tar(decompressor);
-  RecipeWriter recipe(tar, std::move(file));
-  ES_TRY(layer.facts, unpack_layer(recipe, directory, limits, &recipe));
+  TarSplitWriter tar_split(tar, std::move(file));
+  ES_TRY(layer.stats, unpack_layer(tar_split, directory, limits, &tar_split));
   layer.blob_digest = packed.digest();
   layer.diff_id = tar.digest();
   return layer;

@@ -13,38 +13,41 @@
 
 #include "core/base/result.h"
 #include "platform/linux/layers/byte_source.h"
-#include "platform/linux/layers/layer_recipe.h"
+#include "platform/linux/layers/tar_split.h"
 
 namespace es::layers {
 
 struct LayerLimits {
+  // These two stop a hostile layer; they are meant to be above any real one for a board.
   uint64_t max_bytes = uint64_t{8} << 30;
   uint64_t max_entries = 1'000'000;
-  uint64_t min_free_bytes = 64 << 20;  // stays free on the file system
+  uint64_t min_free_bytes = 64 << 20;  // stays free for the store and the system
   // Called when the disk is too full. Returns true if it has removed something.
-  std::function<bool()> make_room = {};
+  std::function<bool()> reclaim_space = {};
 };
 
-struct LayerFacts {
+struct LayerStats {
   uint64_t content_bytes = 0;
   uint64_t entries = 0;
 };
 
-// Pre: `directory` exists and is empty. After an error it contains a part of the layer, and the caller
-// must remove it. Errors: kInvalid with the entry's name, kLimit, kIo.
-Result<LayerFacts> unpack_layer(ByteSource& tar, const std::string& directory,
-                                const LayerLimits& limits, RecipeWriter* recipe = nullptr);
+// Unpacks an uncompressed layer. `tar_split`, if given, must be `tar` itself. Pre: `directory`
+// exists and is empty. After an error it contains a part of the layer, and the caller must remove
+// it. Errors: kInvalid with the entry's name, kLimit, kIo.
+Result<LayerStats> unpack_layer(ByteSource& tar, const std::string& directory,
+                                const LayerLimits& limits, TarSplitWriter* tar_split = nullptr);
 
 struct UnpackedLayer {
   std::string directory;       // with the layer's files
   std::string blob_digest;  // "sha256:…" of the original layer
   std::string diff_id;      // "sha256:…" of the uncompressed tar
-  LayerFacts facts;
+  LayerStats stats;
 
-  std::string recipe() const { return directory + ".recipe"; }
+  std::string tar_split_path() const { return directory + ".recipe"; }
 };
 
-// The same for a layer that may be compressed. Also hashes it, and writes its recipe.
+// Unpacks a layer that may be compressed, hashes it, and writes its tar-split metadata.
+// Preconditions and errors are those of unpack_layer().
 Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& directory,
                                   const LayerLimits& limits);
 

@@ -21,14 +21,14 @@ namespace {
 
 constexpr size_t kMaxOptionBytes = 4095;  // mount(2): a page, including the final zero
 constexpr const char* kNoLayer = "none";  // an empty directory, the base of an image without layers
-constexpr size_t kMaxImageIdBytes = 256;
+constexpr size_t kMaxImageIdBytes = 256;  // a SHA-256 digest has 71
 constexpr long kOverlayMagic = 0x794c7630;  // OVERLAYFS_SUPER_MAGIC
 
 bool is_mounted(const std::string& rootfs) {
-  struct statfs facts{};
+  struct statfs info{};
   struct stat here{};
   struct stat above{};
-  if (statfs(rootfs.c_str(), &facts) != 0 || static_cast<long>(facts.f_type) != kOverlayMagic)
+  if (statfs(rootfs.c_str(), &info) != 0 || static_cast<long>(info.f_type) != kOverlayMagic)
     return false;
   // The data directory may itself be on an overlay.
   return stat(rootfs.c_str(), &here) == 0 && stat((rootfs + "/..").c_str(), &above) == 0 &&
@@ -57,23 +57,23 @@ Result<Overlay> Overlay::open(std::string dir, std::string layers_dir) {
 
 Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
                                    const std::vector<std::string>& layer_names) {
-  const std::string home = dir_ + "/" + task.to_string();
-  const std::string rootfs = home + "/rootfs";
+  const std::string task_dir = dir_ + "/" + task.to_string();
+  const std::string rootfs = task_dir + "/rootfs";
   if (is_mounted(rootfs)) return rootfs;
-  ES_CHECK(os::make_directories(home, 0711));
-  ES_CHECK(os::write_file_atomically(home + "/image", image_id, 0600));
+  ES_CHECK(os::make_directories(task_dir, 0711));
+  ES_CHECK(os::write_file_atomically(task_dir + "/image", image_id, 0600));
   // upper/dev hides whatever else the image has under that name, as Docker's init layer does. crun
   // before 1.28 relies on /dev being a directory (CVE-2026-47766).
   for (const char* name : {"/upper", "/upper/dev", "/work", "/rootfs"})
-    ES_CHECK(os::make_directories(home + name, 0755));
+    ES_CHECK(os::make_directories(task_dir + name, 0755));
 
   std::string lower = lower_option(layer_names);
   if (lower == kNoLayer) lower = std::string("../") + kNoLayer;
-  // Passes the upper directories by descriptor, because mount(2) would interpret some characters in the
-  // path of the data directory.
-  const os::FileHandle upper(::open((home + "/upper").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-  const os::FileHandle work(::open((home + "/work").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-  if (!upper || !work) return os::os_error("cannot open " + home);
+  // Passes the upper directories by descriptor, because mount(2) would interpret some characters in
+  // the path of the data directory.
+  const os::FileHandle upper(::open((task_dir + "/upper").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  const os::FileHandle work(::open((task_dir + "/work").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (!upper || !work) return os::os_error("cannot open " + task_dir);
   const std::string options = "lowerdir=" + lower + ",upperdir=/proc/self/fd/" +
                               std::to_string(upper.get()) + ",workdir=/proc/self/fd/" +
                               std::to_string(work.get());
@@ -93,11 +93,11 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
 }
 
 Status Overlay::unmount(TaskId task) {
-  const std::string home = dir_ + "/" + task.to_string();
+  const std::string task_dir = dir_ + "/" + task.to_string();
   // Detaches the mount. It then exists only until the last process that uses its files ends.
-  if (umount2((home + "/rootfs").c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0 && errno != EINVAL &&
+  if (umount2((task_dir + "/rootfs").c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0 && errno != EINVAL &&
       errno != ENOENT) {
-    return os::os_error("cannot unmount " + home + "/rootfs");
+    return os::os_error("cannot unmount " + task_dir + "/rootfs");
   }
   const os::FileHandle parent(::open(dir_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!parent) return os::os_error("cannot open " + dir_);

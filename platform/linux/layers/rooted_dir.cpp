@@ -11,10 +11,10 @@ namespace es::layers {
 
 namespace {
 
-constexpr size_t kMaxNameBytes = 255;
+constexpr size_t kMaxNameBytes = 255;  // NAME_MAX
 constexpr mode_t kParentMode = 0755;
 
-Error no_way(const std::string& path) {
+Error path_error(const std::string& path) {
   if (errno == ELOOP) return invalid("\"" + path + "\" leads through a symbolic link");
   if (errno == ENOTDIR) return invalid("\"" + path + "\" leads through a file");
   if (errno == ENOENT) return invalid("\"" + path + "\" does not exist");
@@ -27,15 +27,15 @@ std::string parent_of(const std::string& path) {
 }
 
 std::string name_of(const std::string& path) {
-  return path.substr(path.rfind('/') + 1);
-}  // npos + 1 is 0
+  return path.substr(path.rfind('/') + 1);  // npos + 1 is 0
+}
 
 }  // namespace
 
-Result<RootedDir> RootedDir::open(const std::string& path, Resolver wish) {
+Result<RootedDir> RootedDir::open(const std::string& path, Resolver resolver) {
   os::FileHandle root(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW));
   if (!root) return os::os_error("cannot open " + path);
-  return RootedDir(std::move(root), wish);
+  return RootedDir(std::move(root), resolver);
 }
 
 os::FileHandle RootedDir::open_directory(int root, const std::string& path) const {
@@ -65,28 +65,28 @@ Result<std::string> RootedDir::clean(std::string_view path) {
 
 Result<os::FileHandle> RootedDir::directory(const std::string& path) const {
   os::FileHandle directory = open_directory(root_.get(), path);
-  if (!directory) return no_way(path);
+  if (!directory) return path_error(path);
   return directory;
 }
 
-Result<RootedDir::Place> RootedDir::existing(const std::string& path) const {
+Result<RootedDir::Location> RootedDir::locate(const std::string& path) const {
   ES_TRY(os::FileHandle parent, directory(parent_of(path)));
-  return Place{std::move(parent), name_of(path)};
+  return Location{std::move(parent), name_of(path)};
 }
 
-Result<RootedDir::Place> RootedDir::place(const std::string& path) const {
+Result<RootedDir::Location> RootedDir::create_parents(const std::string& path) const {
   const std::string parent_path = parent_of(path);
   os::FileHandle parent = open_directory(root_.get(), parent_path);
   if (!parent && errno == ENOENT) {
     // Creates the parent's own parent first; clean() limits the depth.
-    ES_TRY(const Place above, place(parent_path));
+    ES_TRY(const Location above, create_parents(parent_path));
     if (mkdirat(above.parent.get(), above.name.c_str(), kParentMode) != 0 && errno != EEXIST) {
       return os::os_error("cannot create \"" + parent_path + "\"");
     }
     parent = open_directory(above.parent.get(), above.name);
   }
-  if (!parent) return no_way(path);
-  return Place{std::move(parent), name_of(path)};
+  if (!parent) return path_error(path);
+  return Location{std::move(parent), name_of(path)};
 }
 
 }  // namespace es::layers

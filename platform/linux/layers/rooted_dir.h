@@ -16,29 +16,30 @@ namespace es::layers {
 
 class RootedDir {
  public:
-  static constexpr size_t kMaxPathBytes = 4095;
+  static constexpr size_t kMaxPathBytes = 4095;  // PATH_MAX without the final zero
   static constexpr size_t kMaxDepth = os::kMaxDepth;
 
   using Resolver = os::Resolver;
 
   // Errors: kIo.
-  static Result<RootedDir> open(const std::string& path, Resolver wish = Resolver::kKernel);
+  static Result<RootedDir> open(const std::string& path, Resolver resolver = Resolver::kKernel);
 
   // Converts a path from an archive ("./a//b/", "/a/b") to "a/b"; "" is the root itself. Errors:
   // kInvalid for "..", a zero byte, and paths that are too long or too deep.
   static Result<std::string> clean(std::string_view path);
 
   // The open parent and the last name of a cleaned path that is not empty.
-  struct Place {
+  struct Location {
     os::FileHandle parent;
     std::string name;
   };
-  // Creates missing parents, with mode 0755. Errors: kInvalid if the path leads through a symbolic
-  // link or a file, kIo.
-  Result<Place> place(const std::string& path) const;
-  // Errors: kInvalid if it does not exist or the path leads through a symbolic link.
-  Result<Place> existing(const std::string& path) const;
-  // Opens the directory itself, or the root. Errors: as existing().
+  // Opens the parent of `path`, and creates missing parents with mode 0755. Errors: kInvalid if the
+  // path leads through a symbolic link or a file, kIo.
+  Result<Location> create_parents(const std::string& path) const;
+  // Opens the parent of `path`. Errors: kInvalid if the parent does not exist or the path leads
+  // through a symbolic link.
+  Result<Location> locate(const std::string& path) const;
+  // Opens the directory itself, or the root. Errors: those of locate().
   Result<os::FileHandle> directory(const std::string& path) const;
 
   int descriptor() const { return root_.get(); }

@@ -59,27 +59,27 @@ TarReader::~TarReader() { archive_read_free(reader_); }
 
 ssize_t TarReader::read(archive* reader, void* self, const void** bytes) {
   auto* tar = static_cast<TarReader*>(self);
-  auto piece = tar->from_->next();
-  if (!piece.ok()) {
-    tar->source_error_ = piece.error();
+  auto chunk = tar->from_->next();
+  if (!chunk.ok()) {
+    tar->source_error_ = chunk.error();
     archive_set_error(reader, EIO, "source failed");
     return -1;
   }
-  const std::string_view given = piece->empty() ? tar->missing_padding() : *piece;
-  tar->given_bytes_ += given.size();
-  *bytes = given.data();
-  return static_cast<ssize_t>(given.size());
+  const std::string_view delivered = chunk->empty() ? tar->missing_padding() : *chunk;
+  tar->delivered_bytes_ += delivered.size();
+  *bytes = delivered.data();
+  return static_cast<ssize_t>(delivered.size());
 }
 
 // Zeros that complete the last block of a file, if the source ended inside that block; else
 // nothing.
 std::string_view TarReader::missing_padding() const {
   const uint64_t block_end = (content_end_ + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
-  if (given_bytes_ < content_end_ || given_bytes_ >= block_end) return {};
-  return {kZeros, static_cast<size_t>(block_end - given_bytes_)};
+  if (delivered_bytes_ < content_end_ || delivered_bytes_ >= block_end) return {};
+  return {kZeros, static_cast<size_t>(block_end - delivered_bytes_)};
 }
 
-Error TarReader::failed() const {
+Error TarReader::last_error() const {
   if (source_error_) return *source_error_;
   return invalid("not a complete tar archive: " + text(archive_error_string(reader_)));
 }
@@ -87,15 +87,15 @@ Error TarReader::failed() const {
 Result<bool> TarReader::next(TarEntry& out) {
   if (!std::exchange(opened_, true)) {
     const int code = archive_read_open(reader_, this, nullptr, read, nullptr);
-    if (given_bytes_ == 0 && !source_error_) return false;
-    if (code != ARCHIVE_OK) return failed();
+    if (delivered_bytes_ == 0 && !source_error_) return false;
+    if (code != ARCHIVE_OK) return last_error();
   }
   archive_entry* entry = nullptr;
   const int code = archive_read_next_header(reader_, &entry);
   if (code == ARCHIVE_EOF) return false;
   // libarchive warns about names that the daemon's locale, "C", cannot display. Their bytes stay
   // unchanged.
-  if (code != ARCHIVE_OK && code != ARCHIVE_WARN) return failed();
+  if (code != ARCHIVE_OK && code != ARCHIVE_WARN) return last_error();
 
   out = TarEntry();
   out.kind = kind_of(entry);
@@ -116,16 +116,16 @@ Result<bool> TarReader::next(TarEntry& out) {
   return true;
 }
 
-Result<TarReader::Piece> TarReader::content() {
+Result<TarReader::Chunk> TarReader::content() {
   for (;;) {
     const void* bytes = nullptr;
     size_t length = 0;
     la_int64_t offset = 0;
     const int code = archive_read_data_block(reader_, &bytes, &length, &offset);
-    if (code == ARCHIVE_EOF) return Piece{};
-    if (code != ARCHIVE_OK) return failed();
+    if (code == ARCHIVE_EOF) return Chunk{};
+    if (code != ARCHIVE_OK) return last_error();
     if (length > 0)
-      return Piece{static_cast<uint64_t>(offset), {static_cast<const char*>(bytes), length}};
+      return Chunk{static_cast<uint64_t>(offset), {static_cast<const char*>(bytes), length}};
   }
 }
 

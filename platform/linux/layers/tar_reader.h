@@ -44,8 +44,8 @@ struct TarEntry {
 
 class TarReader {
  public:
-  // A piece of a file's content, with its offset: the holes of a sparse file are left out.
-  struct Piece {
+  // A chunk of a file's content, with its offset: the holes of a sparse file are left out.
+  struct Chunk {
     uint64_t offset = 0;
     std::string_view bytes;  // valid until the next call; empty at the end
   };
@@ -59,10 +59,10 @@ class TarReader {
   // of the source.
   Result<bool> next(TarEntry& entry);
   // The content of the entry that next() returned last.
-  Result<Piece> content();
+  Result<Chunk> content();
 
  private:
-  Error failed() const;
+  Error last_error() const;
   static ssize_t read(archive* reader, void* self, const void** bytes);
   std::string_view missing_padding() const;
 
@@ -70,8 +70,8 @@ class TarReader {
   std::optional<Error> source_error_;
   archive* reader_;
   bool opened_ = false;
-  uint64_t given_bytes_ = 0;  // passed to libarchive
-  uint64_t content_end_ = 0;  // of the last entry, counted like given_bytes_
+  uint64_t delivered_bytes_ = 0;  // passed to libarchive
+  uint64_t content_end_ = 0;  // of the last entry, counted like delivered_bytes_
 };
 
 }  // namespace es::layers

@@ -62,9 +62,9 @@ std::string header_of(const TarEntry& entry) {
 Result<std::string_view> TarWriter::next() {
   if (has_ended_) return std::string_view();
   if (member_ && member_->content) {
-    ES_TRY(const std::string_view piece, member_->content->next());
-    content_bytes_ += piece.size();
-    if (!piece.empty()) return piece;
+    ES_TRY(const std::string_view chunk, member_->content->next());
+    content_bytes_ += chunk.size();
+    if (!chunk.empty()) return chunk;
     if (content_bytes_ != member_->entry.size)
       return corrupt(member_->entry.path + " changed while it was read");
   }

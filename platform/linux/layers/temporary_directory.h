@@ -1,6 +1,6 @@
 #pragma once
-// TemporaryDirectory: a directory for unfinished files. It is removed with its content when the object
-// is destroyed.
+// TemporaryDirectory: a directory for unfinished files. It is removed with its content when the
+// object is destroyed.
 
 #include <cstdint>
 #include <string>

@@ -17,7 +17,7 @@ namespace es::layers {
 namespace {
 
 // The files of /proc and /sys do not have the sizes that they claim.
-bool is_of_kernel(int directory) {
+bool is_kernel_filesystem(int directory) {
   struct statfs system{};
   return fstatfs(directory, &system) == 0 &&
          (system.f_type == PROC_SUPER_MAGIC || system.f_type == SYSFS_MAGIC);
@@ -58,27 +58,27 @@ Result<std::optional<TarWriter::Member>> TreeArchive::next_member() {
 }
 
 Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
-  struct stat facts{};
-  if (fstat(file.get(), &facts) != 0) return os::os_error("cannot read " + next_path_);
+  struct stat info{};
+  if (fstat(file.get(), &info) != 0) return os::os_error("cannot read " + next_path_);
   Member member;
   TarEntry& entry = member.entry;
   entry.path = next_path_;
-  entry.mode = facts.st_mode & 07777;
-  entry.uid = facts.st_uid;
-  entry.gid = facts.st_gid;
-  entry.modified = facts.st_mtim;
-  if (S_ISFIFO(facts.st_mode)) entry.kind = TarEntry::Kind::kFifo;
-  if (S_ISLNK(facts.st_mode)) {
+  entry.mode = info.st_mode & 07777;
+  entry.uid = info.st_uid;
+  entry.gid = info.st_gid;
+  entry.modified = info.st_mtim;
+  if (S_ISFIFO(info.st_mode)) entry.kind = TarEntry::Kind::kFifo;
+  if (S_ISLNK(info.st_mode)) {
     entry.kind = TarEntry::Kind::kSymlink;
     entry.target = link_target(file.get());
   }
-  if (!S_ISREG(facts.st_mode) && !S_ISDIR(facts.st_mode)) return member;
+  if (!S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode)) return member;
   os::FileHandle opened(open(("/proc/self/fd/" + std::to_string(file.get())).c_str(),
                              O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   if (!opened) return os::os_error("cannot open " + next_path_);
-  if (S_ISREG(facts.st_mode)) {
+  if (S_ISREG(info.st_mode)) {
     entry.kind = TarEntry::Kind::kFile;
-    entry.size = static_cast<uint64_t>(facts.st_size);
+    entry.size = static_cast<uint64_t>(info.st_size);
     member.content = std::make_unique<FilePart>(std::move(opened), entry.size);
     return member;
   }
@@ -86,7 +86,7 @@ Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
     return Error{Errc::kLimit, "the directories are nested too deeply"};
   entry.kind = TarEntry::Kind::kDirectory;
   entry.path += "/";
-  if (!is_of_kernel(opened.get()))
+  if (!is_kernel_filesystem(opened.get()))
     levels_.push_back({os::DirectoryReader(std::move(opened)), entry.path});
   return member;
 }

@@ -1,7 +1,7 @@
 #pragma once
-// TreeArchive: a tar archive of a file or directory that a hostile container may change at any moment.
-// It never follows a link, and opens only what it knows to be a regular file or a directory. It leaves
-// out devices and sockets.
+// TreeArchive: a tar archive of a file or directory that a hostile container may change at any
+// moment. It never follows a link, and opens only what it knows to be a regular file or a
+// directory. It leaves out devices and sockets.
 
 #include <string>
 #include <vector>
@@ -11,7 +11,7 @@
 
 namespace es::layers {
 
-// Of a link that was opened with O_PATH; empty for anything else.
+// Returns the target of a symbolic link that was opened with O_PATH; empty for anything else.
 std::string link_target(int link);
 
 class TreeArchive final : public TarWriter {
@@ -20,7 +20,7 @@ class TreeArchive final : public TarWriter {
   TreeArchive(os::FileHandle top, std::string name)
       : next_(std::move(top)), next_path_(std::move(name)) {}
 
-  // Errors: kIo; kLimit below os::kMaxDepth directories.
+  // Errors: kIo; kLimit if directories are nested deeper than os::kMaxDepth.
   Result<std::optional<Member>> next_member() override;
 
  private:

@@ -24,14 +24,14 @@ struct Root {
 };
 
 // Creates missing parents. Pre: `path` has a slash.
-RootedDir::Place place_inside(const Root& root, const std::string& path) {
+RootedDir::Location locate_inside(const Root& root, const std::string& path) {
   const std::string parent = path.substr(0, path.rfind('/'));
-  RootedDir::Place place{root.open_directory(parent), path.substr(parent.size() + 1)};
-  if (place.parent || errno != ENOENT || parent.find('/') == parent.npos) return place;
-  const RootedDir::Place above = place_inside(root, parent);
+  RootedDir::Location location{root.open_directory(parent), path.substr(parent.size() + 1)};
+  if (location.parent || errno != ENOENT || parent.find('/') == parent.npos) return location;
+  const RootedDir::Location above = locate_inside(root, parent);
   if (mkdirat(above.parent.get(), above.name.c_str(), 0755) == 0)
-    place.parent = root.open_directory(parent);
-  return place;
+    location.parent = root.open_directory(parent);
+  return location;
 }
 
 Status check_call(bool has_succeeded) {
@@ -46,18 +46,18 @@ Status finish_file(const os::FileHandle& file, const TarEntry& entry) {
                     fchmod(file.get(), entry.mode) == 0 && futimens(file.get(), times) == 0);
 }
 
-Status extract_file(const RootedDir::Place& place, const TarEntry& entry, TarReader& tar) {
-  const os::FileHandle file(openat(place.parent.get(), place.name.c_str(),
+Status extract_file(const RootedDir::Location& location, const TarEntry& entry, TarReader& tar) {
+  const os::FileHandle file(openat(location.parent.get(), location.name.c_str(),
                                    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   ES_CHECK(check_call(static_cast<bool>(file)));
   for (;;) {
-    ES_TRY(const TarReader::Piece piece, tar.content());
-    if (piece.bytes.empty()) break;
-    ES_CHECK(check_call(lseek(file.get(), static_cast<off_t>(piece.offset), SEEK_SET) >= 0 &&
-                        os::write_all(file.get(), piece.bytes)));
+    ES_TRY(const TarReader::Chunk chunk, tar.content());
+    if (chunk.bytes.empty()) break;
+    ES_CHECK(check_call(lseek(file.get(), static_cast<off_t>(chunk.offset), SEEK_SET) >= 0 &&
+                        os::write_all(file.get(), chunk.bytes)));
   }
-  ES_CHECK(check_call(ftruncate(file.get(), static_cast<off_t>(entry.size)) ==
-                      0));  // it may end with a hole
+  // The file may end with a hole.
+  ES_CHECK(check_call(ftruncate(file.get(), static_cast<off_t>(entry.size)) == 0));
   return finish_file(file, entry);
 }
 
@@ -67,19 +67,19 @@ Status extract_entry(const Root& root, const std::string& directory, const TarEn
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   if (path.empty()) return {};
   if (entry.kind > kFifo) return invalid("device nodes are refused");
-  const RootedDir::Place place = place_inside(root, directory + path);
-  const int parent = place.parent.get();
-  const char* const name = place.name.c_str();
+  const RootedDir::Location location = locate_inside(root, directory + path);
+  const int parent = location.parent.get();
+  const char* const name = location.name.c_str();
   ES_CHECK(check_call(parent >= 0));
   if (entry.kind == kDirectory) {
     ES_CHECK(check_call(mkdirat(parent, name, 0700) == 0 || errno == EEXIST));
     return finish_file(root.open_directory(directory + path), entry);
   }
   ES_CHECK(check_call(unlinkat(parent, name, 0) == 0 || errno == ENOENT));
-  if (entry.kind == kFile) return extract_file(place, entry, tar);
+  if (entry.kind == kFile) return extract_file(location, entry, tar);
   if (entry.kind == kHardLink) {
     ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
-    const RootedDir::Place target = place_inside(root, directory + target_path);
+    const RootedDir::Location target = locate_inside(root, directory + target_path);
     return check_call(linkat(target.parent.get(), target.name.c_str(), parent, name, 0) == 0);
   }
   const int made = entry.kind == kFifo ? mkfifoat(parent, name, entry.mode)

@@ -9,7 +9,7 @@ Worker::~Worker() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  filled_.notify_one();
+  queue_changed_.notify_one();
   thread_.join();
 }
 
@@ -19,7 +19,7 @@ bool Worker::post(std::function<void()> job) {
     if (jobs_.size() >= kMaxJobs) return false;
     jobs_.push_back(std::move(job));
   }
-  filled_.notify_one();
+  queue_changed_.notify_one();
   return true;
 }
 
@@ -43,7 +43,7 @@ void Worker::run() {
     std::function<void()> job;
     {
       std::unique_lock lock(mutex_);
-      filled_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
+      queue_changed_.wait(lock, [this] { return stopping_ || !jobs_.empty(); });
       if (jobs_.empty()) return;
       job = std::move(jobs_.front());
       jobs_.pop_front();

@@ -11,7 +11,7 @@ namespace es::layers {
 
 class Worker {
  public:
-  static constexpr size_t kMaxJobs = 4096;
+  static constexpr size_t kMaxJobs = 4096;  // bounds the queue while the disk is slow
 
   Worker();
   // Finishes all jobs.
@@ -19,14 +19,15 @@ class Worker {
 
   // Returns false if there are too many jobs, and drops this one.
   [[nodiscard]] bool post(std::function<void()> job);
-  // The same, but waits until the job is done. Pre: called from another thread.
+  // Posts the job, and waits until it is done. Returns false if there are too many jobs. Pre:
+  // called from another thread.
   [[nodiscard]] bool post_and_wait(const std::function<void()>& job);
 
  private:
   void run();
 
   std::mutex mutex_;
-  std::condition_variable filled_;
+  std::condition_variable queue_changed_;
   std::deque<std::function<void()>> jobs_;  // guarded by mutex_
   bool stopping_ = false;                   // guarded by mutex_
   std::thread thread_;

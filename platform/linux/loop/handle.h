@@ -1,7 +1,7 @@
 #pragma once
 // Handle<T>: owns a libuv handle. libuv closes a handle later, in another iteration of the loop,
 // and needs its memory until then. Therefore, the memory belongs to the closing callback, and the
-// owner can be destroyed at any time, even in its own callback. Every callback uses tell_owner() or
+// owner can be destroyed at any time, even in its own callback. Every callback uses call_owner() or
 // owner_of(), and does nothing if the owner is gone.
 
 #include <uv.h>
@@ -17,8 +17,8 @@ class Handle {
  public:
   Handle() = default;
 
-  // `init` is uv_..._init, or calls it, and returns its result: Handle<uv_tcp_t>(loop.native(),
-  // this, uv_tcp_init).
+  // `init` is uv_..._init, or calls it and returns its result. For example:
+  //   Handle<uv_tcp_t>(loop.native(), this, uv_tcp_init)
   template <class Init>
   Handle(uv_loop_t* loop, void* owner, Init init) : native_(new T{}) {
     ES_ASSERT(init(loop, native_) == 0);
@@ -55,6 +55,7 @@ class Handle {
   T* native_ = nullptr;
 };
 
+// Returns the owner of a libuv handle; null after Handle::reset().
 template <class Owner, class T>
 Owner* owner_of(const T* native) {
   return static_cast<Owner*>(native->data);
@@ -62,7 +63,7 @@ Owner* owner_of(const T* native) {
 
 // Calls a method of the handle's owner, unless the owner is gone.
 template <class Owner, class T, class... Parameters, class... Arguments>
-void tell_owner(const T* native, void (Owner::*method)(Parameters...), Arguments... arguments) {
+void call_owner(const T* native, void (Owner::*method)(Parameters...), Arguments... arguments) {
   if (Owner* const owner = owner_of<Owner>(native)) (owner->*method)(arguments...);
 }
 

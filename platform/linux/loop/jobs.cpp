@@ -10,7 +10,7 @@
 
 namespace es::loop {
 
-void Job::tell(std::function<void()> work) const {
+void Job::post(std::function<void()> work) const {
   post_([cancellation = cancellation_, work = std::move(work)] {
     if (cancellation->check().ok()) work();
   });
@@ -19,36 +19,36 @@ void Job::tell(std::function<void()> work) const {
 Status Job::wait_for(std::function<void(const std::function<void()>&)> work) const {
   struct Signal {
     os::FileHandle event{eventfd(0, EFD_CLOEXEC)};
-    std::atomic<int> missing = 2;  // the answer, and the return of `work`
+    std::atomic<int> pending = 2;  // the result, and the return of `work`
   };
   const auto signal = std::make_shared<Signal>();
   if (!signal->event) return os::os_error("cannot create an event");
-  tell([signal, work = std::move(work)] {
+  post([signal, work = std::move(work)] {
     const auto wake = [signal] {
-      if (--signal->missing == 0) eventfd_write(signal->event.get(), 1);
+      if (--signal->pending == 0) eventfd_write(signal->event.get(), 1);
     };
     work(wake);
     wake();
   });
-  while (signal->missing > 0) ES_CHECK(cancellation_->wait(signal->event.get(), POLLIN, hours(1)));
+  while (signal->pending > 0) ES_CHECK(cancellation_->wait(signal->event.get(), POLLIN, hours(1)));
   return {};
 }
 
 Jobs::~Jobs() {
-  for (const auto& [number, entry] : entries_) entry.job.cancellation_->cancel();
-  for (const auto& [number, entry] : entries_) {
+  for (const auto& [id, entry] : entries_) entry.job.cancellation_->cancel();
+  for (const auto& [id, entry] : entries_) {
     if (entry.thread) pthread_join(*entry.thread, nullptr);
   }
 }
 
 uint64_t Jobs::start(std::function<Status(const Job&)> work, Done<void> done) {
-  const uint64_t number = ++last_number_;
-  Entry& entry = entries_[number];
+  const uint64_t id = ++last_id_;
+  Entry& entry = entries_[id];
   entry.job.post_ = post_;
   entry.done = std::move(done);
-  entry.end = [this, number, alive = std::weak_ptr<int>(alive_)](const Status& status) {
-    post_([this, number, alive, status] {
-      if (!alive.expired()) end(number, status);
+  entry.end = [this, id, alive = std::weak_ptr<int>(alive_)](const Status& status) {
+    post_([this, id, alive, status] {
+      if (!alive.expired()) end(id, status);
     });
   };
   if (entries_.size() > kMaxJobs)
@@ -56,7 +56,7 @@ uint64_t Jobs::start(std::function<Status(const Job&)> work, Done<void> done) {
   else
     entry.work = std::move(work);
   start_threads();
-  return number;
+  return id;
 }
 
 // std::thread would throw if tasks have used up the processes of the board.
@@ -81,15 +81,15 @@ void Jobs::start_threads() {
   }
 }
 
-void Jobs::cancel(uint64_t number) {
-  const auto entry = entries_.find(number);
+void Jobs::cancel(uint64_t id) {
+  const auto entry = entries_.find(id);
   if (entry == entries_.end()) return;
   entry->second.job.cancellation_->cancel();
   if (!entry->second.thread) entries_.extract(entry);
 }
 
-void Jobs::end(uint64_t number, const Status& status) {
-  const auto ended = entries_.extract(number);
+void Jobs::end(uint64_t id, const Status& status) {
+  const auto ended = entries_.extract(id);
   if (!ended) return;
   const Entry& entry = ended.mapped();
   if (entry.thread) {

@@ -20,26 +20,28 @@ using Done = std::function<void(Result<T>)>;
 // Runs a function on the loop's thread. Called from any thread; keeps the order, and loses none.
 using Post = std::function<void(std::function<void()>)>;
 
-// What a job's own thread can use.
+// The interface that a running job uses, on its own thread.
 class Job {
  public:
   const os::Cancellation& cancellation() const { return *cancellation_; }
 
   // Runs `work` on the loop's thread, unless the job is cancelled by then.
-  void tell(std::function<void()> work) const;
+  void post(std::function<void()> work) const;
 
-  // The same, but waits for an answer. After a cancellation, the job ends without it; so only
-  // `work` itself may use references to the job's variables, and not what it leaves for later.
+  // Runs `work` on the loop's thread, and blocks until it has passed a result to its argument.
+  // After a cancellation, returns without the result. Therefore only `work` itself may refer to the
+  // job's variables, not any callback that it leaves behind. Errors: those of `work`; kPrecondition
+  // if cancelled; kIo.
   template <class T>
-  Result<T> ask(std::function<void(Done<T>)> work) const {
-    const auto answer = std::make_shared<std::optional<Result<T>>>();
-    ES_CHECK(wait_for([answer, work = std::move(work)](const std::function<void()>& wake) {
-      work([answer, wake](Result<T> result) {
-        answer->emplace(std::move(result));
+  Result<T> call(std::function<void(Done<T>)> work) const {
+    const auto outcome = std::make_shared<std::optional<Result<T>>>();
+    ES_CHECK(wait_for([outcome, work = std::move(work)](const std::function<void()>& wake) {
+      work([outcome, wake](Result<T> result) {
+        outcome->emplace(std::move(result));
         wake();
       });
     }));
-    return std::move(**answer);
+    return std::move(**outcome);
   }
 
  private:
@@ -52,14 +54,19 @@ class Job {
 
 class Jobs {
  public:
-  static constexpr size_t kMaxJobs = 4096;  // more fail with kLimit
+  // Queued and running jobs. Bounds the memory of the queue; further jobs fail with kLimit.
+  static constexpr size_t kMaxJobs = 4096;
 
   Jobs(Post post, size_t max_threads) : post_(std::move(post)), max_threads_(max_threads) {}
   // Cancels all jobs, and waits for their threads.
   ~Jobs();
 
-  // Calls `done` on the loop's thread, in a later turn. Returns the job's number.
+  // Runs `work` as soon as fewer than `max_threads` jobs run, then calls `done` in a later
+  // iteration of the loop. Returns the job's ID. Errors of `done`: those of `work`, kLimit, kIo (no
+  // thread).
   uint64_t start(std::function<Status(const Job&)> work, Done<void> done);
+  // Starts a job that returns a value. Returns the job's ID. Errors of `done`: those of `work`,
+  // kLimit, kIo (no thread).
   template <class T>
   uint64_t start(std::function<Result<T>(const Job&)> work, Done<T> done) {
     const auto value = std::make_shared<T>();
@@ -72,8 +79,8 @@ class Jobs {
           done(status.ok() ? Result<T>(std::move(*value)) : status.error());
         });
   }
-  // `done` is not called afterwards. Does nothing if the job has ended.
-  void cancel(uint64_t number);
+  // Cancels a job; its `done` is not called. Does nothing if the job has ended.
+  void cancel(uint64_t id);
 
   size_t count() const { return entries_.size(); }
 
@@ -87,13 +94,13 @@ class Jobs {
   };
 
   void start_threads();
-  void end(uint64_t number, const Status& status);
+  void end(uint64_t id, const Status& status);
 
   Post post_;
   size_t max_threads_;
   size_t threads_ = 0;
   std::map<uint64_t, Entry> entries_;
-  uint64_t last_number_ = 0;
+  uint64_t last_id_ = 0;
   uint64_t last_started_ = 0;
   std::shared_ptr<int> alive_ = std::make_shared<int>();
 };

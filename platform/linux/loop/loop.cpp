@@ -7,7 +7,8 @@ namespace es::loop {
 
 namespace {
 
-constexpr int kClosingRounds = 1000;
+// Closed handles are freed within a few iterations. The limit only turns a hang into an assertion.
+constexpr int kMaxClosingIterations = 1000;
 
 }  // namespace
 
@@ -17,9 +18,9 @@ Loop::Loop() : read_buffer_(new char[kReadBufferSize]) {
 }
 
 Loop::~Loop() {
-  int rounds = 0;
+  int iterations = 0;
   while (uv_loop_close(&native_) == UV_EBUSY) {
-    ES_ASSERT(++rounds < kClosingRounds);  // a handle outlives the loop
+    ES_ASSERT(++iterations < kMaxClosingIterations);  // a handle outlives the loop
     uv_run(&native_, UV_RUN_NOWAIT);
   }
 }
@@ -38,7 +39,7 @@ bool Loop::run_until(Instant deadline, const std::function<bool()>& condition) {
   return true;
 }
 
-void Loop::lend_buffer(uv_handle_t* handle, size_t, uv_buf_t* buffer) noexcept {
+void Loop::alloc_read_buffer(uv_handle_t* handle, size_t, uv_buf_t* buffer) noexcept {
   *buffer =
       uv_buf_init(static_cast<Loop*>(handle->loop->data)->read_buffer_.get(), kReadBufferSize);
 }

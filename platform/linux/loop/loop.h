@@ -28,13 +28,14 @@ class Loop {
   // CLOCK_MONOTONIC.
   Instant now() const { return {static_cast<int64_t>(uv_hrtime())}; }
 
-  // For uv_..._start. All handles of a loop share one read buffer, because libuv fills it and
-  // passes it on in the same callback.
-  static void lend_buffer(uv_handle_t* handle, size_t, uv_buf_t* buffer) noexcept;
+  // The uv_alloc_cb for uv_read_start() and uv_udp_recv_start(). All handles of a loop share one
+  // read buffer, because libuv fills it and passes it on in the same callback.
+  static void alloc_read_buffer(uv_handle_t* handle, size_t, uv_buf_t* buffer) noexcept;
 
   uv_loop_t* native() { return &native_; }
 
  private:
+  // Must hold the largest UDP datagram. libuv suggests the same size.
   static constexpr unsigned kReadBufferSize = 64 * 1024;
 
   uv_loop_t native_;

@@ -13,7 +13,7 @@ Readable::Readable(Loop& loop, os::FileHandle file, std::function<void()> ready)
 void Readable::start() {
   ES_ASSERT(
       uv_poll_start(handle_.get(), UV_READABLE, [](uv_poll_t* poll, int status, int) noexcept {
-        tell_owner(poll, &Readable::on_ready, status);
+        call_owner(poll, &Readable::on_ready, status);
       }) == 0);
 }
 

@@ -21,7 +21,7 @@ void Timer::start() {
   const int64_t wait_ns = std::max<int64_t>(deadline_.ns - loop_.now().ns, 0);
   const auto wait_ms = static_cast<uint64_t>((wait_ns + 999'999) / 1'000'000);
   uv_timer_start(
-      handle_.get(), [](uv_timer_t* timer) noexcept { tell_owner(timer, &Timer::on_fire); },
+      handle_.get(), [](uv_timer_t* timer) noexcept { call_owner(timer, &Timer::on_fire); },
       wait_ms, 0);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Cancellation: lets one thread end the waits of another one.
+// Cancellation: lets one thread interrupt the blocking waits of another. Thread-safe.
 
 #include <atomic>
 
@@ -8,17 +8,19 @@
 
 namespace es::os {
 
-// For threads without a loop.
+// Returns CLOCK_MONOTONIC, for threads without an event loop.
 Instant steady_now();
 
 class Cancellation {
  public:
   void cancel() { is_cancelled_ = true; }
 
-  // Errors of these: kPrecondition, at most 50 ms after cancel().
+  // Errors: kPrecondition after cancel().
   Status check() const;
-  // Waits for `events` as in poll(2). Returns false after the timeout.
+  // Waits for `events` as poll(2) does. Returns false on timeout. Errors: kPrecondition, at most
+  // 50 ms after cancel().
   Result<bool> wait(int descriptor, short events, Duration timeout) const;
+  // Errors: kPrecondition, at most 50 ms after cancel().
   Status sleep(Duration time) const;
 
  private:

@@ -13,15 +13,16 @@ namespace es::os {
 
 namespace {
 
-// For files without a size, such as pipes and /proc, and for files that grow during the read.
-constexpr size_t kPieceBytes = 4096;
+// The first read of a file without a size, such as a pipe or a file of /proc: one page. The buffer
+// then doubles.
+constexpr size_t kReadChunkBytes = 4096;
 
 // The file's size plus one byte, to detect the end. Not `max_bytes`: a board may not have that much
 // memory.
-size_t first_piece(int file) {
-  struct stat facts{};
-  const bool has_size = fstat(file, &facts) == 0 && facts.st_size > 0;
-  return has_size ? static_cast<size_t>(facts.st_size) + 1 : kPieceBytes;
+size_t first_read_size(int file) {
+  struct stat info{};
+  const bool has_size = fstat(file, &info) == 0 && info.st_size > 0;
+  return has_size ? static_cast<size_t>(info.st_size) + 1 : kReadChunkBytes;
 }
 
 }  // namespace
@@ -36,10 +37,10 @@ Result<FileHandle> open_file(const std::string& path, int flags) {
 }
 
 Result<std::string> read_rest(int file, const std::string& name, size_t max_bytes) {
-  std::string bytes(std::min(first_piece(file), max_bytes), '\0');
+  std::string bytes(std::min(first_read_size(file), max_bytes), '\0');
   size_t size = 0;
   while (size < max_bytes) {
-    if (size == bytes.size()) bytes.resize(std::min(size + std::max(size, kPieceBytes), max_bytes));
+    if (size == bytes.size()) bytes.resize(std::min(size + std::max(size, kReadChunkBytes), max_bytes));
     const ssize_t got = read(file, bytes.data() + size, bytes.size() - size);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return os_error("cannot read " + name);

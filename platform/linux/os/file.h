@@ -9,6 +9,7 @@
 
 namespace es::os {
 
+// Default limit for files of /proc and /sys, and for short configuration files.
 constexpr size_t kSmallFileBytes = 64 << 10;
 
 // `flags`: as for open(2), without O_CREAT; O_CLOEXEC is added. Errors: kNotFound, kIo.

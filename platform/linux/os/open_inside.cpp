@@ -38,42 +38,42 @@ std::optional<std::string> link_target(int directory, const std::string& name) {
   return std::string(target, static_cast<size_t>(size));
 }
 
-FileHandle refused(int code) {
+FileHandle fail_with(int code) {
   errno = code;
   return {};
 }
 
-// ".." returns to the previous directory of `way` and does not ask the disk: that directory may have been
-// moved out of the root meanwhile.
+// ".." goes back in `ancestors` instead of being looked up, because the current directory may have
+// been moved out of the root in the meantime.
 FileHandle open_step_by_step(int root, std::string path, int flags, Links links) {
-  std::vector<FileHandle> way;
+  std::vector<FileHandle> ancestors;
   size_t followed = 0;
   for (;;) {
     const std::string name = take_name(path);
-    const int directory = way.empty() ? root : way.back().get();
-    const char* const here = name.empty() ? "." : name.c_str();
+    const int directory = ancestors.empty() ? root : ancestors.back().get();
+    const char* const component = name.empty() ? "." : name.c_str();
     if (name == ".") continue;
     if (name == "..") {
-      if (!way.empty()) way.pop_back();
+      if (!ancestors.empty()) ancestors.pop_back();
       continue;
     }
-    if (const auto target = link_target(directory, here)) {
-      if (links == Links::kRefused || ++followed > kMaxLinks) return refused(ELOOP);
-      if (target->starts_with('/')) way.clear();
+    if (const auto target = link_target(directory, component)) {
+      if (links == Links::kRefused || ++followed > kMaxLinks) return fail_with(ELOOP);
+      if (target->starts_with('/')) ancestors.clear();
       path.insert(0, *target);
       continue;
     }
-    if (path.empty()) return FileHandle(openat(directory, here, flags | O_NOFOLLOW | O_CLOEXEC));
-    if (way.size() == kMaxDepth) return refused(ENAMETOOLONG);
-    way.emplace_back(openat(directory, here, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-    if (!way.back()) return {};
+    if (path.empty()) return FileHandle(openat(directory, component, flags | O_NOFOLLOW | O_CLOEXEC));
+    if (ancestors.size() == kMaxDepth) return fail_with(ENAMETOOLONG);
+    ancestors.emplace_back(openat(directory, component, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    if (!ancestors.back()) return {};
   }
 }
 
 }  // namespace
 
-FileHandle open_inside(int root, const std::string& path, int flags, Links links, Resolver wish) {
-  if (wish == Resolver::kKernel) {
+FileHandle open_inside(int root, const std::string& path, int flags, Links links, Resolver preferred) {
+  if (preferred == Resolver::kKernel) {
     FileHandle found = open_by_kernel(root, path, flags, links);
     if (found || (errno != ENOSYS && errno != EAGAIN)) return found;
   }

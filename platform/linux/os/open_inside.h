@@ -15,13 +15,16 @@ namespace es::os {
 enum class Links { kFollowed, kRefused };
 enum class Resolver { kKernel, kStepByStep };
 
-constexpr size_t kMaxLinks = 40;   // per path, as in the kernel
-constexpr size_t kMaxDepth = 256;  // the step-by-step resolver keeps every directory of the path open
+// Symbolic links per path: MAXSYMLINKS of the kernel, see path_resolution(7).
+constexpr size_t kMaxLinks = 40;
+// Directories per path for Resolver::kStepByStep, which keeps each of them open. Must stay well
+// below the usual limit of 1,024 descriptors.
+constexpr size_t kMaxDepth = 256;
 
 // `path` is relative to the directory `root`; an empty path opens `root` itself. `flags`: as for
 // open(2), without O_CREAT; O_CLOEXEC is added. Returns an empty handle on failure, and errno says
-// why: ELOOP for a refused link or too many links.
+// why: ELOOP for a refused link or too many links, ENAMETOOLONG beyond kMaxDepth.
 FileHandle open_inside(int root, const std::string& path, int flags, Links links,
-                       Resolver wish = Resolver::kKernel);
+                       Resolver preferred = Resolver::kKernel);
 
 }  // namespace es::os

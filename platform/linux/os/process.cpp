@@ -22,17 +22,18 @@ namespace {
 
 // Other builds run in debuggers, whose breakpoints are in the code.
 #ifdef NDEBUG
-constexpr bool kIsProduct = true;
+constexpr bool kIsReleaseBuild = true;
 #else
-constexpr bool kIsProduct = false;
+constexpr bool kIsReleaseBuild = false;
 #endif
 
-constexpr uint64_t kCodeInUseBytes = 7 << 19;  // 3.5 MiB; an idle node needs less
+// 3.5 MiB. Must exceed what an idle node needs, or it would unmap and map its code repeatedly.
+constexpr uint64_t kMaxResidentCodeBytes = 7 << 19;
 
 // The third number of proc_pid_statm(5).
 uint64_t mapped_file_bytes() {
   const std::string text = read_small_file("/proc/self/statm").value_or("");
-  const auto pages = parts_of(text, ' ');
+  const auto pages = split_nonempty(text, ' ');
   return pages.size() < 3 ? 0 : std::strtoull(pages[2].data(), nullptr, 10) * getauxval(AT_PAGESZ);
 }
 
@@ -83,7 +84,7 @@ void raise_descriptor_limit(size_t wanted) {
 
 void release_free_memory() {
   malloc_trim(0);
-  if (kIsProduct && mapped_file_bytes() > kCodeInUseBytes) unmap_code();
+  if (kIsReleaseBuild && mapped_file_bytes() > kMaxResidentCodeBytes) unmap_code();
 }
 
 }  // namespace es::os

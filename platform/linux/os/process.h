@@ -1,6 +1,5 @@
 #pragma once
-// Processes. Others are held by a descriptor, because their number may already belong to another
-// one.
+// Processes. Other processes are referred to by a pidfd, because a PID can be reused.
 
 #include <cstddef>
 #include <string>
@@ -9,23 +8,25 @@
 
 namespace es::os {
 
-// The descriptor becomes readable when the process ends. Empty on failure, and errno says why:
-// ENOSYS before Linux 5.3, ESRCH if there is no such process. See pidfd_open(2).
+// Returns a pidfd, which becomes readable when the process ends. Empty on failure, and errno says
+// why: ENOSYS before Linux 5.3, ESRCH if there is no such process. See pidfd_open(2).
 FileHandle open_process(int pid);
-// A copy of a descriptor of that process. Empty on failure, for example before Linux 5.6. See
-// pidfd_getfd(2).
+// Duplicates the descriptor `number` of `process`, a pidfd. Empty on failure, for example before
+// Linux 5.6. See pidfd_getfd(2).
 FileHandle copy_descriptor(const FileHandle& process, int number);
 
-// The path of this process's program, also if an update has replaced that file. Empty without /proc.
+// Returns the path of this process's executable, even if an update has replaced that file. Empty
+// without /proc.
 std::string program_path();
 
-// How many descriptors this process can have open.
+// Returns the soft RLIMIT_NOFILE of this process.
 size_t descriptor_limit();
-// Raises this limit to `wanted`, or as far as the hard limit allows. Child processes inherit it.
+// Raises the soft RLIMIT_NOFILE to `wanted`, or as far as the hard limit allows. Child processes
+// inherit it.
 void raise_descriptor_limit(size_t wanted);
 
-// Gives the free pages of the heap back to the system, which free() does only at the end of the
-// heap. Also gives back code that was needed only for a while.
+// Returns the free pages of the heap to the system; free() does this only at the end of the heap.
+// In release builds, also unmaps the program's code pages, which are mapped again on demand.
 void release_free_memory();
 
 }  // namespace es::os

@@ -14,20 +14,20 @@ namespace es::os {
 
 namespace {
 
-// Moves a directory up into `top` and returns its new name. A name may be taken by the tree itself, or
-// by a removal that was interrupted.
+// Moves a directory up into `top` and returns its new name. A name may be taken by the tree itself,
+// or by a removal that was interrupted.
 Result<std::string> move_up(int from, const std::string& name, int top, uint64_t& next_number) {
   for (;;) {
-    std::string higher = ".removed-" + std::to_string(next_number++);
-    if (renameat(from, name.c_str(), top, higher.c_str()) == 0) return higher;
+    std::string new_name = ".removed-" + std::to_string(next_number++);
+    if (renameat(from, name.c_str(), top, new_name.c_str()) == 0) return new_name;
     if (errno != ENOTEMPTY && errno != EEXIST) return os_error("cannot move " + name);
   }
 }
 
-// Empties `top` (".") or a directory in it. Moves subdirectories that are not empty up into `top`, and
-// adds their names to `left`.
+// Empties `top` (".") or a directory in it. Moves subdirectories that are not empty up into `top`,
+// and adds their names to `pending`.
 Status empty_directory(int top, const std::string& directory, uint64_t& next_number,
-                    std::deque<std::string>& left) {
+                    std::deque<std::string>& pending) {
   DirectoryReader names(
       FileHandle(openat(top, directory.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)));
   if (!names) return os_error("cannot open " + directory);
@@ -40,7 +40,7 @@ Status empty_directory(int top, const std::string& directory, uint64_t& next_num
     if (directory != ".") {
       ES_TRY(name, move_up(names.descriptor(), name, top, next_number));
     }
-    left.push_back(name);
+    pending.push_back(name);
   }
   return errno == 0 ? Status() : os_error("cannot read " + directory);
 }

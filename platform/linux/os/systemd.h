@@ -1,5 +1,5 @@
 #pragma once
-// Tells systemd about the state of this service. See sd_notify(3) and sd_watchdog_enabled(3).
+// Reports the state of this service to systemd. See sd_notify(3) and sd_watchdog_enabled(3).
 
 #include <optional>
 #include <string_view>
@@ -8,10 +8,12 @@
 
 namespace es::os {
 
-// `lines`: "READY=1". Does nothing if systemd has not asked for it. Never blocks.
+// Sends assignments such as "READY=1", one per line. Does nothing without $NOTIFY_SOCKET. Never
+// blocks.
 void notify_systemd(std::string_view lines);
 
-// systemd restarts the service after this time without "WATCHDOG=1". Empty: it does not.
+// Returns the time without "WATCHDOG=1" after which systemd restarts the service; nothing if the
+// watchdog is off.
 std::optional<Duration> watchdog_timeout();
 
 }  // namespace es::os

@@ -1,5 +1,5 @@
 #pragma once
-// The wall clock time. Use it only for people and certificates.
+// The wall clock (CLOCK_REALTIME). It can jump, so use it only for timestamps and certificates.
 
 #include "core/base/time.h"
 

@@ -12,7 +12,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/container_files.h"
-#include "platform/linux/runtime/given_files.h"
+#include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/oci_mounts.h"
 #include "platform/linux/runtime/user_database.h"
@@ -34,32 +34,32 @@ Status check_sources(const ports::ContainerConfig& config) {
   return {};
 }
 
-BundleFacts facts_of(const BundleContext& context, const TaskDirectory& directory) {
+BundleInfo bundle_info_of(const BundleContext& context, const TaskDirectory& directory) {
   const cgroup::Host& host = context.cgroups.host();
-  BundleFacts facts;
-  facts.directory = directory.path();
-  facts.machine = context.machine;
-  facts.cgroup_path = context.cgroups.task_path(directory.name());
-  facts.cgroup_v2 = host.layout == cgroup::Layout::kV2;
-  facts.memory_controller = host.has("memory");
-  facts.swap_accounting = context.cgroups.swap_accounting();
-  facts.cpu_controller = host.has("cpu");
-  facts.pids_controller = host.has("pids");
-  facts.max_default_pids = context.max_default_pids;
-  facts.seccomp = context.seccomp;
-  facts.recursive_read_only = context.recursive_read_only;
-  facts.default_network_sysctls = context.default_network_sysctls;
-  return facts;
+  BundleInfo info;
+  info.directory = directory.path();
+  info.machine = context.machine;
+  info.cgroup_path = context.cgroups.task_path(directory.name());
+  info.cgroup_v2 = host.layout == cgroup::Layout::kV2;
+  info.memory_controller = host.has("memory");
+  info.swap_accounting = context.cgroups.swap_accounting();
+  info.cpu_controller = host.has("cpu");
+  info.pids_controller = host.has("pids");
+  info.max_default_pids = context.max_default_pids;
+  info.seccomp = context.seccomp;
+  info.recursive_read_only = context.recursive_read_only;
+  info.default_network_sysctls = context.default_network_sysctls;
+  return info;
 }
 
 // Completes the command line of a shim.
-std::vector<std::string> with_engine(const BundleContext& context, std::vector<std::string> command,
-                                     const std::vector<std::string>& engine) {
+std::vector<std::string> with_oci_runtime(const BundleContext& context, std::vector<std::string> command,
+                                     const std::vector<std::string>& oci_runtime) {
   const std::string& hidden = context.cgroups.host().hidden_mount;
-  if (!hidden.empty() && context.engine.kind == Engine::Kind::kCrun)
+  if (!hidden.empty() && context.oci_runtime.kind == OciRuntime::Kind::kCrun)
     command.push_back("--hide-mount=" + hidden);
   command.push_back("--");
-  command.insert(command.end(), engine.begin(), engine.end());
+  command.insert(command.end(), oci_runtime.begin(), oci_runtime.end());
   return command;
 }
 
@@ -79,7 +79,7 @@ Labels default_network_sysctls(const std::string& proc) {
 }
 
 BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::Tree& cgroups,
-                                  const Engine& engine) {
+                                  const OciRuntime& oci_runtime) {
   utsname names{};
   uname(&names);
   int64_t max_threads = 0;
@@ -87,7 +87,7 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
   std::from_chars(text.data(), text.data() + text.size(), max_threads);
   return {options,
           cgroups,
-          engine,
+          oci_runtime,
           names.machine,
           cgroup::max_default_pids(max_threads),
           own_bounding_set(),
@@ -101,32 +101,32 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
                             const ports::ContainerConfig& config, const StopRecord& stop,
                             std::string network_namespace) {
   ES_CHECK(directory.create());
-  BundleFacts facts = facts_of(context, directory);
-  facts.network_namespace = std::move(network_namespace);
-  ES_TRY(facts.user, resolve_user_in(config.rootfs, config.user, config.groups));
-  ES_TRY(facts.capabilities, resolve_capabilities(config.capability_add, config.capability_drop,
+  BundleInfo info = bundle_info_of(context, directory);
+  info.network_namespace = std::move(network_namespace);
+  ES_TRY(info.user, resolve_user_in(config.rootfs, config.user, config.groups));
+  ES_TRY(info.capabilities, resolve_capabilities(config.capability_add, config.capability_drop,
                                                   context.bounding_capabilities));
-  facts.seccomp_program = context.seccomp_cache.find(facts.capabilities);
+  info.seccomp_program = context.seccomp_cache.find(info.capabilities);
   ES_CHECK(check_sources(config));
-  ES_TRY(OciConfig oci_config, write_oci_config(config, facts));
+  ES_TRY(OciConfig oci_config, write_oci_config(config, info));
 
   ES_CHECK(directory.write("stop", write_stop(stop), 0600));
   if (config.init) ES_CHECK(directory.write("docker-init", context.options.shim, 0555));
   ES_CHECK(directory.write("hostname", config.hostname + "\n", 0644));
   ES_CHECK(directory.write("hosts", hosts_file(config, host_file("/etc/hosts")), 0644));
   ES_CHECK(
-      directory.write("resolv.conf", resolver_file(config, host_file("/etc/resolv.conf")), 0644));
+      directory.write("resolv.conf", resolv_conf(config, host_file("/etc/resolv.conf")), 0644));
   if (!config.dns.servers.empty())
     ES_CHECK(directory.write(kNameServersFile, name_server_lines(config.dns), 0644));
-  ES_CHECK(write_given_files(directory.path(), config.files));
+  ES_CHECK(write_secret_mounts(directory.path(), config.files));
   if (config.health_check) {
-    ES_TRY(const std::string probe, write_oci_probe(config, facts));
+    ES_TRY(const std::string probe, write_oci_probe(config, info));
     ES_CHECK(directory.write("probe.json", probe, 0600));
     ES_CHECK(directory.write("health", write_health(*config.health_check), 0600));
   }
   // The environment may hold secrets.
   ES_CHECK(directory.write("config.json", oci_config.json, 0600));
-  return Bundle{std::move(facts.capabilities), std::move(oci_config.bind_sources)};
+  return Bundle{std::move(info.capabilities), std::move(oci_config.bind_sources)};
 }
 
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,
@@ -135,7 +135,7 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
   const uint32_t segments = config.log_bytes == 0 ? 0 : options.log_segments;
   std::vector<std::string> command = {
       "edgeswarm-shim",
-      "--segment-bytes=" + std::to_string(wanted_segment_bytes(options, config.log_bytes)),
+      "--segment-bytes=" + std::to_string(requested_segment_bytes(options, config.log_bytes)),
       "--segments=" + std::to_string(segments)};
   const std::string oom_events = context.cgroups.oom_events_file(directory.name());
   if (!oom_events.empty()) command.push_back("--oom-events=" + oom_events);
@@ -145,8 +145,8 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
     command.push_back("--stdin");
   for (const BindSource& source : bundle.bind_sources)
     command.push_back("--source=" + std::to_string(source.options_offset) + ":" + source.path);
-  return with_engine(context, std::move(command),
-                     run_command(context.engine, engine_state_directory(options), directory.path(),
+  return with_oci_runtime(context, std::move(command),
+                     run_command(context.oci_runtime, runtime_state_directory(options), directory.path(),
                                  directory.name(), config.tty));
 }
 
@@ -155,18 +155,18 @@ std::vector<std::string> probe_command(const BundleContext& context, const TaskD
   // A probe of an earlier daemon may still run.
   const std::string pid_file = "probe-" + std::to_string(getpid());
   const int64_t timeout_ms = std::clamp(timeout, milliseconds(1), hours(24)).ms();
-  return with_engine(context,
+  return with_oci_runtime(context,
                      {"edgeswarm-probe", "--probe-ms=" + std::to_string(timeout_ms),
                       "--probe-pid-file=" + pid_file},
-                     exec_command(context.engine, engine_state_directory(context.options),
+                     exec_command(context.oci_runtime, runtime_state_directory(context.options),
                                   directory.path() + "/probe.json",
                                   directory.path() + "/" + pid_file, directory.name()));
 }
 
-std::vector<std::string> client_command(const BundleContext& context,
+std::vector<std::string> client_exec_command(const BundleContext& context,
                                         const TaskDirectory& directory, const std::string& exec_path) {
-  return with_engine(context, {"edgeswarm-exec", "--exec"},
-                     exec_command(context.engine, engine_state_directory(context.options),
+  return with_oci_runtime(context, {"edgeswarm-exec", "--exec"},
+                     exec_command(context.oci_runtime, runtime_state_directory(context.options),
                                   exec_path + "/process.json", exec_path + "/pid", directory.name()));
 }
 

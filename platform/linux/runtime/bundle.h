@@ -7,7 +7,7 @@
 #include "core/base/result.h"
 #include "core/ports/runtime.h"
 #include "platform/linux/cgroup/tree.h"
-#include "platform/linux/runtime/engine.h"
+#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/oci_config.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/seccomp_cache.h"
@@ -16,11 +16,11 @@
 
 namespace es::runtime {
 
-// Facts that are the same for all containers.
+// Settings and host info that are the same for all containers.
 struct BundleContext {
   const RuntimeOptions& options;
   const cgroup::Tree& cgroups;
-  const Engine& engine;
+  const OciRuntime& oci_runtime;
   std::string machine;
   int64_t max_default_pids = 4096;
   uint64_t bounding_capabilities = 0;
@@ -34,9 +34,9 @@ struct BundleContext {
 // this kernel would refuse. `proc`: where procfs is mounted.
 Labels default_network_sysctls(const std::string& proc);
 
-// Reads facts about the machine. The context keeps references to the arguments.
+// Reads the host info. The context keeps references to the arguments.
 BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::Tree& cgroups,
-                                  const Engine& engine);
+                                  const OciRuntime& oci_runtime);
 
 struct Bundle {
   std::vector<std::string> capabilities;  // of the container
@@ -50,16 +50,17 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
                             const ports::ContainerConfig& config, const StopRecord& stop,
                             std::string network_namespace);
 
-// The shim's command line for this container.
+// Returns the command line of the shim that monitors this container.
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,
                                       const ports::ContainerConfig& config, const Bundle& bundle);
-// The same for one probe of its health check, which can run for at most a day.
+// Returns the command line of the shim that runs one probe of the container's health check.
+// `timeout` is clamped to 1 ms..24 h.
 std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
                                        Duration timeout);
 
-// The same for a client's command, whose process.json is in `exec_path`. The last word names the
-// container.
-std::vector<std::string> client_command(const BundleContext& context,
+// Returns the command line of the shim that runs a `docker exec` command, whose process.json is in
+// `exec_path`. The last argument names the container.
+std::vector<std::string> client_exec_command(const BundleContext& context,
                                         const TaskDirectory& directory, const std::string& exec_path);
 
 }  // namespace es::runtime

@@ -23,12 +23,12 @@ Result<uint64_t> parse(const std::string& name) {
   return bits ? Result<uint64_t>(*bits) : invalid("unknown capability: \"" + name + "\"");
 }
 
-struct Needed {
+struct RequiredCapability {
   int number;
   const char* name;
 };
 // For mounts and namespaces; signals to the container's users; files of any owner in the image.
-constexpr Needed kNeeded[] = {{21, "CAP_SYS_ADMIN"}, {5, "CAP_KILL"}, {1, "CAP_DAC_OVERRIDE"}};
+constexpr RequiredCapability kRequiredCapabilities[] = {{21, "CAP_SYS_ADMIN"}, {5, "CAP_KILL"}, {1, "CAP_DAC_OVERRIDE"}};
 
 }  // namespace
 
@@ -79,7 +79,7 @@ Status check_privileges(const std::string& proc_status) {
                     effective, 16);
   }
   std::string missing;
-  for (const Needed& one : kNeeded) {
+  for (const RequiredCapability& one : kRequiredCapabilities) {
     if (effective >> one.number & 1) continue;
     missing += missing.empty() ? "" : ", ";
     missing += one.name;

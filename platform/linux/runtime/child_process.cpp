@@ -12,7 +12,7 @@ namespace es::runtime {
 
 namespace {
 
-constexpr int kMaxFiles = 8;
+constexpr int kMaxFiles = 8;  // must cover the shim's descriptors, 3 to 7
 
 void set_attributes(posix_spawnattr_t& attributes) {
   sigset_t none;
@@ -40,10 +40,10 @@ Result<int> spawn_child(const std::string& program, const std::vector<std::strin
   // another.
   std::vector<os::FileHandle> copies;
   for (const int file : files) {
-    copies.emplace_back(fcntl(file, F_DUPFD_CLOEXEC, kFirstGivenFile + kMaxFiles));
+    copies.emplace_back(fcntl(file, F_DUPFD_CLOEXEC, kFirstPassedFd + kMaxFiles));
     if (file < 0) continue;
     posix_spawn_file_actions_adddup2(&actions, copies.back().get(),
-                                     kFirstGivenFile + static_cast<int>(copies.size()) - 1);
+                                     kFirstPassedFd + static_cast<int>(copies.size()) - 1);
   }
   posix_spawnattr_t attributes;
   set_attributes(attributes);

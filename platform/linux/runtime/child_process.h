@@ -9,7 +9,8 @@
 
 namespace es::runtime {
 
-constexpr int kFirstGivenFile = 3;
+// The first descriptor after standard input, output and error.
+constexpr int kFirstPassedFd = 3;
 
 // `files` get the numbers 3, 4, 5…, and -1 skips one; 0, 1 and 2 are /dev/null; all others are
 // closed. The environment contains only PATH. Returns the process id, which is also the id of its

@@ -31,8 +31,8 @@ Result<os::FileHandle> ContainerRuntime::open_input(TaskId task) const {
                "version of edgeswarm has started"};
 }
 
-// Looks twice, because another process can get the number once the container has ended.
-Result<os::FileHandle> ContainerRuntime::open_of_process(TaskId task, const char* path) const {
+// Checks before and after the open, because the PID may be reused once the container has exited.
+Result<os::FileHandle> ContainerRuntime::open_proc_file(TaskId task, const char* path) const {
   ES_TRY(const RunningContainer* const container, running(task));
   auto file = os::open_file("/proc/" + std::to_string(container->pid()) + "/" + path, O_RDONLY);
   ES_CHECK(running(task));
@@ -44,7 +44,7 @@ Result<ExecPlan> ContainerRuntime::plan_exec(TaskId task, const std::string& nam
   const TaskDirectory directory(options_, task);
   const std::string path = directory.path() + "/exec-" + name;
   ES_TRY(os::FileHandle shim, os::open_file(shim_.path(), O_PATH));
-  return ExecPlan{path, std::move(shim), client_command(context_, directory, path)};
+  return ExecPlan{path, std::move(shim), client_exec_command(context_, directory, path)};
 }
 
 }  // namespace es::runtime

@@ -15,24 +15,26 @@ namespace es::runtime {
 
 namespace {
 
-constexpr int kShimRecordTries = 1000;  // one per millisecond
-constexpr int kReapTries = 20;          // one per millisecond
+// One attempt per millisecond. Both waits block the event loop, so they must stay short. The first
+// covers the start of a shim; the second only the exit of one that has finished its work.
+constexpr int kMaxShimPidAttempts = 1000;
+constexpr int kMaxReapAttempts = 20;
 
 // The shim first writes its process id. The earlier daemon may have died just before that.
 int wait_for_shim_pid(const TaskDirectory& directory) {
-  for (int i = 0; i < kShimRecordTries; ++i) {
+  for (int i = 0; i < kMaxShimPidAttempts; ++i) {
     if (const int pid = read_shim_pid(directory.path()); pid > 0) return pid;
     poll(nullptr, 0, 1);
   }
   return 0;
 }
 
-// A shim that ended between two runtimes of this process is still its child, and must be collected
+// A shim that ended between two runtimes of this process is still its child, and must be reaped
 // here. It has written its last record or released its lock, so it ends soon, unless the kernel
 // holds it.
-void collect(int shim_pid) {
-  for (int i = 0; i < kReapTries && shim_pid > 0; ++i) {
-    if (waitpid(shim_pid, nullptr, WNOHANG) != 0) return;  // collected, or not our child
+void reap_shim(int shim_pid) {
+  for (int i = 0; i < kMaxReapAttempts && shim_pid > 0; ++i) {
+    if (waitpid(shim_pid, nullptr, WNOHANG) != 0) return;  // reaped, or not our child
     poll(nullptr, 0, 1);
   }
 }
@@ -46,7 +48,7 @@ Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
     ES_TRY(ports::ContainerEvent last, adopt_one(task));
     adopted.push_back({task, std::move(last)});
   }
-  cgroups_.update_guarantee();
+  cgroups_.update_memory_min();
   return adopted;
 }
 
@@ -54,26 +56,26 @@ Result<ports::ContainerEvent> ContainerRuntime::adopt_one(TaskId task) {
   const TaskDirectory directory(options_, task);
   volumes_.adopt(task, read_volumes(directory.path()));
   ES_TRY(os::FileHandle lock, directory.lock());
-  // The shim is about to end, or it hangs in the kernel and its start was given up.
-  if (!lock && read_exit(directory.path())) return bury(task);
+  // The shim is about to end, or it hangs in the kernel and its start has timed out.
+  if (!lock && read_exit(directory.path())) return finalize_unwatched(task);
   if (!lock) {
     const int shim_pid = wait_for_shim_pid(directory);
     os::FileHandle process = shim_pid > 0 ? os::open_process(shim_pid) : os::FileHandle();
-    // If the directory is still locked, the process with this number is the shim, and not another
-    // process that got the same number.
+    // If the directory is still locked, the process with this PID is the shim: the PID has not been
+    // reused.
     ES_TRY(lock, directory.lock());
     if (!lock && process) return watch_adopted(directory, task, shim_pid, std::move(process));
     if (!lock)
       return ports::ContainerEvent(
-          ports::ContainerStartFailed{"cannot find the monitor of the task"});
+          ports::ContainerStartFailed{"cannot find the shim of the task"});
   }
   lock = {};
-  return bury(task);
+  return finalize_unwatched(task);
 }
 
 ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& directory, TaskId task,
                                                       int shim_pid, os::FileHandle shim_process) {
-  network_.adopt(task, os::copy_descriptor(shim_process, kShimNameSocket));
+  network_.adopt(task, os::copy_descriptor(shim_process, kShimDnsSocket));
   const StopRecord stop = parse_stop(os::read_small_file(directory.path() + "/stop").value_or(""));
   RunningContainer& container = watch(directory, task, stop, shim_pid, std::move(shim_process));
   // It is still starting: a later event reports the process id.
@@ -81,13 +83,14 @@ ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& direc
   return ports::ContainerStarted{container.pid(), read_health(directory.path())};
 }
 
-// For a container that no shim watches: it has ended, or this ends it.
-ports::ContainerEvent ContainerRuntime::bury(TaskId task) {
+// Cleans up a container that no shim watches, and returns its last event. Kills it if it has no
+// exit record.
+ports::ContainerEvent ContainerRuntime::finalize_unwatched(TaskId task) {
   const TaskDirectory directory(options_, task);
-  collect(read_shim_pid(directory.path()));
+  reap_shim(read_shim_pid(directory.path()));
   const auto last = read_exit(directory.path());
   if (!last) cgroups_.kill(directory.name());
-  clear_ended(task);
+  clean_up_exited(task);
   if (last) return *last;
   if (read_container_pid(directory.path()) <= 0) {
     return ports::ContainerStartFailed{"the daemon ended before the container started"};

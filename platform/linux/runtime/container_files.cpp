@@ -41,30 +41,30 @@ std::string hosts_file(const ports::ContainerConfig& config, std::string_view ho
   return text;
 }
 
-std::string resolver_file(const ports::ContainerConfig& config, std::string_view host_resolver) {
-  const DnsConfig& wished = config.dns;
+std::string resolv_conf(const ports::ContainerConfig& config, std::string_view host_resolv_conf) {
+  const DnsConfig& requested = config.dns;
   const bool has_server = config.network == ports::NetworkMode::kOwn;
   std::string text;
   if (has_server) {
     text = std::string(kNameServer) + " " + dns::kServerAddress + "\n";
   } else {
-    text = name_server_lines(wished);
+    text = name_server_lines(requested);
   }
   const auto is_replaced = [&](std::string_view line) {
     return (line.starts_with(kNameServer) && !text.empty()) ||
-           ((line.starts_with("search") || line.starts_with("domain")) && !wished.search.empty()) ||
-           (line.starts_with("options") && !wished.options.empty()) || line.starts_with('#');
+           ((line.starts_with("search") || line.starts_with("domain")) && !requested.search.empty()) ||
+           (line.starts_with("options") && !requested.options.empty()) || line.starts_with('#');
   };
   std::string kept;
-  while (!host_resolver.empty()) {
-    const std::string_view line = host_resolver.substr(0, host_resolver.find('\n'));
-    host_resolver.remove_prefix(std::min(host_resolver.size(), line.size() + 1));
+  while (!host_resolv_conf.empty()) {
+    const std::string_view line = host_resolv_conf.substr(0, host_resolv_conf.find('\n'));
+    host_resolv_conf.remove_prefix(std::min(host_resolv_conf.size(), line.size() + 1));
     if (!is_replaced(line)) kept.append(line) += '\n';
   }
-  text += kept + line_of("search", wished.search) + line_of("options", wished.options);
+  text += kept + line_of("search", requested.search) + line_of("options", requested.options);
   // The names of services have no dots, and must not be looked up in the domains of the node first.
   const bool has_dots = std::ranges::any_of(
-      wished.options, [](const std::string& option) { return option.starts_with("ndots:"); });
+      requested.options, [](const std::string& option) { return option.starts_with("ndots:"); });
   return has_server && !has_dots ? text + "options ndots:0\n" : text;
 }
 

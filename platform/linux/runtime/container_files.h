@@ -9,15 +9,15 @@
 
 namespace es::runtime {
 
-// `host_hosts`: the node's /etc/hosts, for containers in the node's network. `config.hosts`: lines
-// "IP name…".
+// Returns /etc/hosts. `host_hosts`: the node's /etc/hosts, for containers in the node's network.
+// `config.hosts`: lines "IP name…".
 std::string hosts_file(const ports::ContainerConfig& config, std::string_view host_hosts);
 
-// `host_resolver`: the node's /etc/resolv.conf. A container with a network of its own gets our name
-// server, and the node's search domains and options.
-std::string resolver_file(const ports::ContainerConfig& config, std::string_view host_resolver);
+// Returns /etc/resolv.conf. `host_resolv_conf`: the node's /etc/resolv.conf. A container with a
+// network of its own gets our name server, and the node's search domains and options.
+std::string resolv_conf(const ports::ContainerConfig& config, std::string_view host_resolv_conf);
 
-// The name servers that the specification names; empty: those of the node.
+// Returns a "nameserver" line for each server in `dns`; empty if the node's servers are to be used.
 std::string name_server_lines(const DnsConfig& dns);
 
 }  // namespace es::runtime

@@ -21,7 +21,7 @@
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
-#include "platform/linux/runtime/given_files.h"
+#include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/running_container.h"
 
@@ -29,15 +29,20 @@ namespace es::runtime {
 
 namespace {
 
-constexpr Duration kSlowStart = seconds(3);
+// After this time, a start with a bind mount counts as hanging, and frees its place among the
+// concurrent starts. Must be well above a normal start, and below RuntimeOptions::start_timeout.
+constexpr Duration kSlowStartTimeout = seconds(3);
+// Bounds the shims that wait for a file server in addition to the concurrent starts.
 constexpr size_t kMaxHangingStarts = 32;
-constexpr Duration kCgroupRetry = milliseconds(100);
-constexpr int kCgroupTries = 100;
-constexpr int kRemainsPauseMs = 1;
-constexpr int kRemainsTries = 100;
+// The removal of a busy cgroup is retried from a timer, for 10 s in all.
+constexpr Duration kCgroupRetryInterval = milliseconds(100);
+constexpr int kMaxCgroupRetries = 100;
+// Killing a stale container blocks the event loop, so it is given about 100 ms in all.
+constexpr int kStaleKillIntervalMs = 1;
+constexpr int kMaxStaleKillAttempts = 100;
 constexpr const char* kStoppedEarly = "the task was stopped before it started";
 
-// The runtime identifies processes by descriptors, because process numbers may be reused.
+// The runtime identifies processes by pidfds, because PIDs may be reused.
 Status check_kernel() {
   if (!os::open_process(getpid()) && errno == ENOSYS) {
     return Error{
@@ -58,8 +63,8 @@ Status check_options(const RuntimeOptions& options) {
       options.log_segments < 1 || options.log_segments > 16) {
     return invalid("a task's log is 1 to 16 files of 16 KiB to 1 GiB");
   }
-  if (options.concurrent_starts < 1 || options.concurrent_starts > 64 ||
-      options.queued_starts < 1) {
+  if (options.max_concurrent_starts < 1 || options.max_concurrent_starts > 64 ||
+      options.max_queued_starts < 1) {
     return invalid(
         "1 to 64 containers can be started at a time, and at least one must be able to wait");
   }
@@ -67,7 +72,7 @@ Status check_options(const RuntimeOptions& options) {
 }
 
 struct ShimFiles {
-  std::vector<os::FileHandle> given;  // in the order of services/shim/options.h
+  std::vector<os::FileHandle> passed;  // in the order of services/shim/options.h
   os::FileHandle started;             // our end of the pipe
 };
 
@@ -75,16 +80,16 @@ Result<ShimFiles> open_shim_files(const TaskDirectory& directory, bool has_termi
   ES_TRY(os::FileHandle lock, directory.lock());
   if (!lock) return Error{Errc::kConflict, "the task is already being watched"};
   ShimFiles opened;
-  opened.given.push_back(std::move(lock));
-  opened.given.emplace_back(
+  opened.passed.push_back(std::move(lock));
+  opened.passed.emplace_back(
       ::open(directory.log_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   int starting[2] = {-1, -1};
-  if (opened.given.back() && pipe2(starting, O_CLOEXEC) == 0)
+  if (opened.passed.back() && pipe2(starting, O_CLOEXEC) == 0)
     opened.started = os::FileHandle(starting[0]);
-  opened.given.emplace_back(starting[1]);
+  opened.passed.emplace_back(starting[1]);
   if (has_terminal && opened.started)
-    opened.given.push_back(TaskDirectory::listen_for_terminal(opened.given.front()));
-  if (opened.started && opened.given.back()) return opened;
+    opened.passed.push_back(TaskDirectory::listen_for_terminal(opened.passed.front()));
+  if (opened.started && opened.passed.back()) return opened;
   return os::os_error("cannot prepare the start of " + directory.path());
 }
 
@@ -95,9 +100,9 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
   ES_CHECK(check_options(options));
   ES_CHECK(check_privileges(os::read_small_file("/proc/self/status").value_or("")));
   ES_CHECK(check_kernel());
-  ES_TRY(Engine engine, find_engine(options.engine));
+  ES_TRY(OciRuntime oci_runtime, find_oci_runtime(options.oci_runtime));
   for (const std::string& path :
-       {tasks_directory(options), engine_state_directory(options), logs_directory(options)}) {
+       {tasks_directory(options), runtime_state_directory(options), logs_directory(options)}) {
     ES_CHECK(os::make_directories(path, 0711));
   }
   options.log_segment_bytes = fitting_segment_bytes(logs_directory(options), options.log_segments,
@@ -106,10 +111,10 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
   cgroup::Tree cgroups(cgroup::detect(), options.cgroup_parent);
   ES_CHECK(cgroups.prepare(options.cpu_count));
   std::unique_ptr<ContainerRuntime> runtime(new ContainerRuntime(
-      loop, std::move(options), std::move(cgroups), std::move(engine), std::move(shim)));
+      loop, std::move(options), std::move(cgroups), std::move(oci_runtime), std::move(shim)));
   const cgroup::Host& host = runtime->cgroups_.host();
-  runtime->log("running containers with " + runtime->engine_.path + " on " + describe(host));
-  for (const std::string& missing : cgroup::shortcomings(host)) runtime->warn(missing);
+  runtime->log("running containers with " + runtime->oci_runtime_.path + " on " + describe(host));
+  for (const std::string& missing : cgroup::controller_warnings(host)) runtime->warn(missing);
   for (const std::string& refused :
        cgroup::protect_daemon(host, runtime->options_.daemon_memory_bytes))
     runtime->warn(refused);
@@ -120,22 +125,22 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
 }
 
 ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
-                                   Engine engine, ShimProgram shim)
+                                   OciRuntime oci_runtime, ShimProgram shim)
     : loop_(loop),
       options_(std::move(options)),
       cgroups_(std::move(cgroups)),
-      engine_(std::move(engine)),
+      oci_runtime_(std::move(oci_runtime)),
       shim_(std::move(shim)),
-      context_(make_bundle_context(options_, cgroups_, engine_)),
+      context_(make_bundle_context(options_, cgroups_, oci_runtime_)),
       network_(
           loop, options_.run_directory + "/networks",
           [this](TaskId task) {
             const std::string own = TaskDirectory(options_, task).path() + "/" + kNameServersFile;
             return os::read_small_file(own).value_or("");
           },
-          [this](std::string_view sentence) { log(sentence); }, options_.has_ipv6),
+          [this](std::string_view message) { log(message); }, options_.has_ipv6),
       volumes_(loop, options_.volumes_directory),
-      work_timer_(loop, [this] { work(); }),
+      queue_timer_(loop, [this] { process_queue(); }),
       cgroup_timer_(loop, [this] {
         for (const auto& [name, tries] : std::exchange(busy_cgroups_, {}))
           remove_cgroup(name, tries);
@@ -143,29 +148,29 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
 
 ContainerRuntime::~ContainerRuntime() = default;
 
-void ContainerRuntime::log(std::string_view sentence) const {
-  if (options_.log) options_.log(sentence);
+void ContainerRuntime::log(std::string_view message) const {
+  if (options_.log) options_.log(message);
 }
 
-void ContainerRuntime::warn(std::string_view sentence) const {
-  if (options_.warn) options_.warn(sentence);
+void ContainerRuntime::warn(std::string_view message) const {
+  if (options_.warn) options_.warn(message);
 }
 
 void ContainerRuntime::emit_later(TaskId task, ports::ContainerEvent event) {
   undelivered_.emplace_back(task, std::move(event));
-  work_timer_.after({});
+  queue_timer_.after({});
 }
 
 void ContainerRuntime::start(ports::ContainerConfig config) {
   if (std::ranges::any_of(config.mounts, &Mount::is_volume))
     return attach_volumes(std::move(config));
-  if (waiting_.size() >= options_.queued_starts) {
+  if (waiting_.size() >= options_.max_queued_starts) {
     emit_later(config.task, ports::ContainerStartFailed{
                                 "too many containers are waiting to start on this node"});
     return;
   }
   waiting_.push_back(std::move(config));
-  work_timer_.after({});
+  queue_timer_.after({});
 }
 
 // Even a stop waits for the result, because the root file system must stay until it is copied.
@@ -186,25 +191,25 @@ void ContainerRuntime::attach_volumes(ports::ContainerConfig config) {
 }
 
 // Delivers the events of earlier calls, then starts waiting containers.
-void ContainerRuntime::work() {
+void ContainerRuntime::process_queue() {
   for (auto& [task, event] : std::exchange(undelivered_, {})) listener_(task, std::move(event));
-  while (starts_that_count() < options_.concurrent_starts && !waiting_.empty()) {
+  while (count_active_starts() < options_.max_concurrent_starts && !waiting_.empty()) {
     const ports::ContainerConfig config = std::move(waiting_.front());
     waiting_.pop_front();
     launch(config);
   }
   // Otherwise, the timer is already set to an earlier time.
-  if (!waiting_.empty() && undelivered_.empty()) work_timer_.after(kSlowStart);
+  if (!waiting_.empty() && undelivered_.empty()) queue_timer_.after(kSlowStartTimeout);
 }
 
-// A start with a bind mount may wait for a file server that does not answer. After kSlowStart it no
-// longer counts, so that other containers can start. This applies to at most kMaxHangingStarts
-// starts.
-size_t ContainerRuntime::starts_that_count() const {
+// A start with a bind mount may wait for a file server that does not respond. After
+// kSlowStartTimeout it no longer counts, so that other containers can start. This applies to at
+// most kMaxHangingStarts starts.
+size_t ContainerRuntime::count_active_starts() const {
   const Instant now = loop_.now();
   const auto hangs =
       static_cast<size_t>(std::count_if(starting_.begin(), starting_.end(), [&](const auto& entry) {
-        return entry.second.has_bind_mount && now - entry.second.begun >= kSlowStart;
+        return entry.second.has_bind_mount && now - entry.second.begun >= kSlowStartTimeout;
       }));
   return starting_.size() - std::min(hangs, kMaxHangingStarts);
 }
@@ -222,7 +227,7 @@ Status ContainerRuntime::try_launch(const ports::ContainerConfig& config) {
   const Status launched = try_launch_in_network(config);
   if (launched.ok()) return {};
   network_.remove(config.task);
-  remove_given_files(TaskDirectory(options_, config.task).path());
+  remove_secret_mounts(TaskDirectory(options_, config.task).path());
   return launched;
 }
 
@@ -233,8 +238,8 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   if (!signal) return invalid("invalid signal: " + config.stop_signal);
   const StopRecord stop{*signal, config.stop_grace_period};
   const TaskDirectory directory(options_, config.task);
-  ES_CHECK(end_remains(directory));
-  make_room_for_logs(logs_directory(options_),
+  ES_CHECK(kill_stale_container(directory));
+  prune_logs(logs_directory(options_),
                      [this](TaskId task) { return containers_.contains(task); });
   std::string network;
   if (config.network == ports::NetworkMode::kOwn) {
@@ -244,17 +249,17 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   if (const auto used = volumes_.uses().find(config.task); used != volumes_.uses().end())
     ES_CHECK(directory.write("volumes", write_volumes(used->second), 0600));
   ES_TRY(ShimFiles opened, open_shim_files(directory, config.tty));
-  std::vector<int> given;
-  for (const os::FileHandle& file : opened.given) given.push_back(file.get());
-  given.resize(kShimNameSocket - kFirstGivenFile, -1);
-  given.push_back(network_.name_server().datagram_socket(config.task));
+  std::vector<int> passed;
+  for (const os::FileHandle& file : opened.passed) passed.push_back(file.get());
+  passed.resize(kShimDnsSocket - kFirstPassedFd, -1);
+  passed.push_back(network_.name_server().datagram_socket(config.task));
   const auto pid =
-      spawn_child(shim_.path(), shim_command(context_, directory, config, bundle), given);
-  opened.given.clear();
+      spawn_child(shim_.path(), shim_command(context_, directory, config, bundle), passed);
+  opened.passed.clear();
   os::FileHandle process = pid.ok() ? os::open_process(*pid) : os::FileHandle();
   if (!process) {
     const Error error = pid.ok() ? os::os_error("cannot watch " + directory.path()) : pid.error();
-    if (pid.ok()) end_unwatched(directory, *pid);
+    if (pid.ok()) kill_unwatched(directory, *pid);
     return error;
   }
   starting_[config.task] = {bundle.capabilities, loop_.now(), !bundle.bind_sources.empty()};
@@ -265,24 +270,24 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
 
 // The shim cannot be watched, because no descriptor was free. The task counts as failed, so it must
 // not run.
-void ContainerRuntime::end_unwatched(const TaskDirectory& directory, int shim_pid) {
-  ::kill(-shim_pid, SIGKILL);  // also the engine, which is in the shim's process group
+void ContainerRuntime::kill_unwatched(const TaskDirectory& directory, int shim_pid) {
+  ::kill(-shim_pid, SIGKILL);  // also the OCI runtime, which is in the shim's process group
   waitpid(shim_pid, nullptr, 0);
   cgroups_.kill(directory.name());
 }
 
-// Ends a container that still runs although its directory is gone, for example because somebody
+// Kills a container that still runs although its directory is gone, for example because somebody
 // cleared the run directory. It cannot be watched any more, and a task must not run twice. This
 // checks only the task that starts and not all cgroups, because other daemons on this machine have
 // their cgroups in the same place.
-Status ContainerRuntime::end_remains(const TaskDirectory& directory) {
+Status ContainerRuntime::kill_stale_container(const TaskDirectory& directory) {
   if (os::exists(directory.path())) return {};
   const std::string& name = directory.name();
-  for (int i = 0; i < kRemainsTries; ++i) {
-    if (cgroups_.remove(name).ok()) return os::remove_tree(directory.engine_state_path());
+  for (int i = 0; i < kMaxStaleKillAttempts; ++i) {
+    if (cgroups_.remove(name).ok()) return os::remove_tree(directory.runtime_state_path());
     if (i == 0) log("stopping a container of task " + name + ", which has lost its directory");
     cgroups_.kill(name);
-    poll(nullptr, 0, kRemainsPauseMs);
+    poll(nullptr, 0, kStaleKillIntervalMs);
   }
   return unavailable("cannot kill a process of an earlier container of this task (cgroup " +
                      cgroups_.task_path(name) + ")");
@@ -302,27 +307,28 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
   const bool last = !std::holds_alternative<ports::ContainerStarted>(event);
   if (const auto start = starting_.extract(task)) {
     if (!last)
-      context_.seccomp_cache.learn(start.mapped().capabilities,
-                                   TaskDirectory(options_, task).engine_state_path());
-    work_timer_.after({});
+      context_.seccomp_cache.insert(start.mapped().capabilities,
+                                   TaskDirectory(options_, task).runtime_state_path());
+    queue_timer_.after({});
   }
-  cgroups_.update_guarantee();
+  cgroups_.update_memory_min();
   if (last) {
     containers_.erase(task);
     draining_.erase(task);
   }
   const bool removal = last && removed_early_.erase(task) > 0;
-  if (last && !removal) clear_ended(task);
+  if (last && !removal) clean_up_exited(task);
   listener_(task, std::move(event));
   if (removal) remove(task);
 }
 
-// Ended tasks are kept as history, those of jobs for years, and the run directory is in memory.
-void ContainerRuntime::clear_ended(TaskId task) {
+// Ended tasks are kept as task history, those of jobs for years, and the run directory is in
+// memory.
+void ContainerRuntime::clean_up_exited(TaskId task) {
   const TaskDirectory directory(options_, task);
   directory.shrink();
   network_.remove(task);
-  remove_cgroup(directory.name(), kCgroupTries);
+  remove_cgroup(directory.name(), kMaxCgroupRetries);
 }
 
 void ContainerRuntime::stop(TaskId task) {
@@ -338,7 +344,7 @@ void ContainerRuntime::stop(TaskId task) {
     timer->after(drain_time);
     draining_.emplace(task, std::move(timer));
   } else if (!os::exists(TaskDirectory(options_, task).path())) {
-    remove_cgroup(task.to_string(), kCgroupTries);  // see end_remains()
+    remove_cgroup(task.to_string(), kMaxCgroupRetries);  // see kill_stale_container()
   }
 }
 
@@ -379,23 +385,23 @@ void ContainerRuntime::remove(TaskId task) {
   directory.remove();
   volumes_.release(task);
   network_.remove(task);
-  remove_cgroup(directory.name(), kCgroupTries);
+  remove_cgroup(directory.name(), kMaxCgroupRetries);
 }
 
-void ContainerRuntime::update_network(const std::vector<wire::NetworkFact>& facts,
-                                      const std::vector<wire::FactId>& removed,
-                                      wire::FactScope scope) {
-  if (const Status updated = network_.update(facts, removed, scope); !updated.ok())
+void ContainerRuntime::update_network(const std::vector<wire::NetworkState>& states,
+                                      const std::vector<wire::NetworkStateId>& removed,
+                                      wire::NetworkStateScope scope) {
+  if (const Status updated = network_.update(states, removed, scope); !updated.ok())
     log(updated.error().message);
 }
 
 // The kernel needs a moment to release the last process.
 void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
-  if (cgroups_.remove(name).ok()) return cgroups_.update_guarantee();
+  if (cgroups_.remove(name).ok()) return cgroups_.update_memory_min();
   cgroups_.kill(name);
   if (tries == 0) return log("cannot kill a process in cgroup " + cgroups_.task_path(name));
   busy_cgroups_[name] = tries - 1;
-  cgroup_timer_.after(kCgroupRetry);
+  cgroup_timer_.after(kCgroupRetryInterval);
 }
 
 std::string ContainerRuntime::log_directory(TaskId task) const {

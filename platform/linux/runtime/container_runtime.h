@@ -19,7 +19,7 @@
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/dataplane/task_network.h"
 #include "platform/linux/runtime/bundle.h"
-#include "platform/linux/runtime/engine.h"
+#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/exec_process.h"
 #include "platform/linux/runtime/running_probe.h"
 #include "platform/linux/runtime/runtime_options.h"
@@ -43,8 +43,8 @@ class ContainerRuntime final : public ports::Runtime {
   void stop(TaskId task) override;
   void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
-  void update_network(const std::vector<wire::NetworkFact>& facts,
-                      const std::vector<wire::FactId>& removed, wire::FactScope scope) override;
+  void update_network(const std::vector<wire::NetworkState>& states,
+                      const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) override;
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
@@ -52,76 +52,80 @@ class ContainerRuntime final : public ports::Runtime {
   ports::Volumes& volumes() { return volumes_; }
 
   // The program that creates the containers: "crun" or "runc".
-  std::string_view engine_name() const { return name_of(engine_.kind); }
+  std::string_view oci_runtime_name() const { return name_of(oci_runtime_.kind); }
   // Where LogReader finds the output of a task, from the task's start to its removal.
   std::string log_directory(TaskId task) const;
 
   // --- for clients. Errors: kConflict if the container does not run, kIo.
+
+  // Sends the signal to the container's first process.
   Status signal(TaskId task, int number);
-  // Its standard input or its terminal; does not block. Errors: also kUnsupported.
+  // Returns the container's standard input or terminal, in non-blocking mode. Errors: also
+  // kUnsupported.
   Result<os::FileHandle> open_input(TaskId task) const;
   // Opens a path below /proc/<its first process>, such as "root".
-  Result<os::FileHandle> open_of_process(TaskId task, const char* path) const;
-  // `name`: new for each command. The container's config.json is beside the plan's directory.
+  Result<os::FileHandle> open_proc_file(TaskId task, const char* path) const;
+  // Prepares a `docker exec` command. `name` must be unique for each command. The container's
+  // config.json is beside the plan's directory.
   Result<ExecPlan> plan_exec(TaskId task, const std::string& name) const;
   const cgroup::Tree& cgroups() const { return cgroups_; }
 
  private:
-  ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups, Engine engine,
+  ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups, OciRuntime oci_runtime,
                    ShimProgram shim);
 
-  void log(std::string_view sentence) const;
-  void warn(std::string_view sentence) const;
+  void log(std::string_view message) const;
+  void warn(std::string_view message) const;
   Result<RunningContainer*> running(TaskId task) const;
-  // Tells the listener in the next iteration of the loop, never from inside a call of the port.
+  // Calls the listener in the next iteration of the loop, never from inside a call of the port.
   void emit_later(TaskId task, ports::ContainerEvent event);
   void attach_volumes(ports::ContainerConfig config);
-  void work();
-  size_t starts_that_count() const;
+  void process_queue();
+  size_t count_active_starts() const;
   bool cancel_waiting(TaskId task);
   void stop_now(TaskId task);
   void launch(const ports::ContainerConfig& config);
   Status try_launch(const ports::ContainerConfig& config);
   Status try_launch_in_network(const ports::ContainerConfig& config);
-  Status end_remains(const TaskDirectory& directory);
-  void end_unwatched(const TaskDirectory& directory, int shim_pid);
+  Status kill_stale_container(const TaskDirectory& directory);
+  void kill_unwatched(const TaskDirectory& directory, int shim_pid);
   RunningContainer& watch(const TaskDirectory& directory, TaskId task, StopRecord stop,
                           int shim_pid, os::FileHandle shim_process);
   void on_container(TaskId task, ports::ContainerEvent event);
-  void clear_ended(TaskId task);
+  void clean_up_exited(TaskId task);
   void remove_cgroup(const std::string& name, int tries);
 
   Result<ports::ContainerEvent> adopt_one(TaskId task);
   ports::ContainerEvent watch_adopted(const TaskDirectory& directory, TaskId task, int shim_pid,
                                       os::FileHandle shim_process);
-  ports::ContainerEvent bury(TaskId task);
+  ports::ContainerEvent finalize_unwatched(TaskId task);
 
   loop::Loop& loop_;
   RuntimeOptions options_;
   cgroup::Tree cgroups_;
-  Engine engine_;
+  OciRuntime oci_runtime_;
   ShimProgram shim_;
   BundleContext context_;
   dataplane::TaskNetwork network_;
   volumes::LocalVolumes volumes_;
-  // Containers that wait for their volumes; true: they were asked to stop meanwhile
+  // Containers that wait for their volumes; true: stop() was called meanwhile.
   std::map<TaskId, bool> attaching_;
   Listener listener_;
-  std::deque<ports::ContainerConfig> waiting_;  // at most options_.queued_starts
+  std::deque<ports::ContainerConfig> waiting_;  // at most options_.max_queued_starts
   struct Start {
     std::vector<std::string> capabilities;
     Instant begun;
     bool has_bind_mount;
   };
   std::map<TaskId, std::unique_ptr<loop::Timer>> draining_;  // until they get their stop signal
-  // At most options_.concurrent_starts, plus kMaxHangingStarts starts that hang.
+  // At most options_.max_concurrent_starts, plus kMaxHangingStarts starts that hang.
   std::map<TaskId, Start> starting_;
   std::vector<std::pair<TaskId, ports::ContainerEvent>> undelivered_;
   std::map<TaskId, std::unique_ptr<RunningContainer>> containers_;  // those with a shim
   std::map<std::string, int> busy_cgroups_;                         // name -> remaining tries
   std::list<RunningProbe> probes_;  // the agent requests one at a time for each task
   std::set<TaskId> removed_early_;  // to be removed when they have ended
-  loop::Timer work_timer_;
+  loop::Timer queue_timer_;
   loop::Timer cgroup_timer_;
 };
 

@@ -18,7 +18,7 @@ namespace es::runtime {
 
 namespace {
 
-// Returns the other end.
+// Creates a pipe, stores end `our_end` in `ours`, and returns the other end.
 Result<os::FileHandle> open_pipe(os::FileHandle& ours, int our_end) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return os::os_error("cannot create a pipe");
@@ -27,7 +27,8 @@ Result<os::FileHandle> open_pipe(os::FileHandle& ours, int our_end) {
   return os::FileHandle(ends[1 - our_end]);
 }
 
-// For other processes, and short enough for the address of a socket.
+// Returns a path to the open file that other processes can use. It is short enough for the address
+// of a socket.
 std::string public_path(const os::FileHandle& file) {
   return "/proc/" + std::to_string(getpid()) + "/fd/" + std::to_string(file.get());
 }
@@ -43,9 +44,9 @@ Status ExecProcess::start(const ExecPlan& plan, const std::string& process, bool
   if (mkdir(path_.c_str(), 0700) != 0) return os::os_error("cannot create " + path_);
   ES_TRY(directory_, os::open_file(path_, O_RDONLY | O_DIRECTORY));
   ES_CHECK(os::create_file(path_ + "/process.json", process, 0600));
-  ES_TRY(const os::FileHandle its_input, open_pipe(input, 1));
-  ES_TRY(const os::FileHandle its_output, open_pipe(output, 0));
-  ES_TRY(const os::FileHandle its_errors, open_pipe(errors, 0));
+  ES_TRY(const os::FileHandle child_input, open_pipe(input, 1));
+  ES_TRY(const os::FileHandle child_output, open_pipe(output, 0));
+  ES_TRY(const os::FileHandle child_errors, open_pipe(errors, 0));
   std::vector<std::string> command = plan.command;
   if (has_terminal) {
     console = TaskDirectory::listen_for_terminal(directory_);
@@ -55,12 +56,12 @@ Status ExecProcess::start(const ExecPlan& plan, const std::string& process, bool
   }
   ES_TRY(shim_pid_,
          spawn_child(public_path(plan.shim), command,
-                     {directory_.get(), its_input.get(), its_output.get(), its_errors.get()}));
+                     {directory_.get(), child_input.get(), child_output.get(), child_errors.get()}));
   end = os::open_process(shim_pid_);
   return end ? Status() : os::os_error("cannot watch the command");
 }
 
-// Takes two calls: one for the engine's connection, and one for its message.
+// Takes two calls: one for the OCI runtime's connection, and one for its message.
 void ExecProcess::receive_terminal() {
   const os::FileHandle socket = std::exchange(console, {});
   if (!std::exchange(is_connected_, true)) {

@@ -25,17 +25,19 @@ class ExecProcess {
 
   // `process`: the member with this name of an OCI configuration. Errors: kIo.
   Status start(const ExecPlan& plan, const std::string& process, bool has_terminal);
-  // Makes `input` and `output` the terminal. Pre: `console` is readable.
+  // Receives the terminal, and sets `input` and `output` to it. Call it each time `console` is
+  // readable, until that is empty.
   void receive_terminal();
-  // Pre: `end` is readable.
+  // Reaps the shim, and returns the command's exit code; 137 if the shim was killed. Pre: `end` is
+  // readable.
   int exit_code() const;
 
-  // None of them blocks. The user may close the first three.
+  // All are non-blocking. The caller may close the first three.
   os::FileHandle input;
   os::FileHandle output;
   os::FileHandle errors;
   os::FileHandle console;  // until the terminal has arrived
-  os::FileHandle end;
+  os::FileHandle end;      // the shim's pidfd
 
  private:
   std::string path_;

@@ -16,7 +16,7 @@ struct LogLine {
   uint64_t offset = 0;  // position of its first byte
   WallTime time;
   bool from_stderr = false;
-  bool complete = true;  // false: continues in the next piece of the same stream
+  bool complete = true;  // false: continues in the next chunk of the same stream
   std::string text;      // without a newline; any bytes
 };
 
@@ -28,20 +28,20 @@ class LogReader {
 
   struct Batch {
     std::vector<LogLine> lines;
-    uint64_t next_offset = 0;  // where to continue; with no lines: ask again later
+    uint64_t next_offset = 0;  // where to continue; with no lines: retry later
     bool gap = false;          // earlier lines were deleted by rotation
   };
   // Returns the lines from `offset` on, from at most `max_bytes` of files. Pre: max_bytes >=
   // kMinReadBytes, so that a line fits. Errors: kIo.
   Result<Batch> read(uint64_t offset, size_t max_bytes = 64 << 10) const;
-  static constexpr size_t kMinReadBytes = 8 << 10;
+  static constexpr size_t kMinReadBytes = 8 << 10;  // must be at least kMaxFrameBytes
 
-  // Where the last `lines` lines begin. Pre: lines <= kMaxTail. Errors: kIo.
+  // Returns the offset at which the last `lines` lines begin. Pre: lines <= kMaxTail. Errors: kIo.
   Result<uint64_t> tail(size_t lines) const;
-  static constexpr size_t kMaxTail = 100'000;
+  static constexpr size_t kMaxTail = 100'000;  // tail() keeps 8 bytes per line in memory
 
-  // Where the first line begins that is not older than `time`; the end if there is none. Errors:
-  // kIo.
+  // Returns the offset of the first line that is not older than `time`; the end if there is none.
+  // Errors: kIo.
   Result<uint64_t> since(WallTime time) const;
 
  private:

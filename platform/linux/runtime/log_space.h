@@ -11,17 +11,18 @@
 
 namespace es::runtime {
 
-// Returns the size of a task's log files, 16 KiB..most_bytes, with which 64 tasks fill half of the
+// Returns the size of a task's log files, 16 KiB..max_bytes, with which 64 tasks fill half of the
 // file system.
 uint32_t fitting_segment_bytes(const std::string& logs_directory, uint32_t segments,
-                               uint32_t most_bytes);
+                               uint32_t max_bytes);
 
-// The same for a task whose service sets `log_bytes` for the whole log; never more than others get.
-uint32_t wanted_segment_bytes(const RuntimeOptions& options, int64_t log_bytes);
+// Returns the size of the log files of a task whose service sets `log_bytes` for the whole log: 16
+// KiB..options.log_segment_bytes.
+uint32_t requested_segment_bytes(const RuntimeOptions& options, int64_t log_bytes);
 
 // Removes the logs of ended tasks, the oldest first, until a quarter of the file system or 32 MiB
 // is free.
-void make_room_for_logs(const std::string& logs_directory,
+void prune_logs(const std::string& logs_directory,
                         const std::function<bool(TaskId)>& is_running);
 
 }  // namespace es::runtime

@@ -22,9 +22,9 @@ constexpr const char* kReadonlyPaths[] = {"/proc/bus", "/proc/fs", "/proc/irq", 
 // Adds HOME, which depends on the users in the image. core/agent composes the rest of the
 // environment.
 std::vector<std::string> with_home(std::vector<std::string> env, const std::string& home) {
-  const bool is_said = std::any_of(env.begin(), env.end(),
+  const bool has_home = std::any_of(env.begin(), env.end(),
                                    [](const std::string& one) { return one.starts_with("HOME="); });
-  if (!is_said) env.push_back("HOME=" + home);
+  if (!has_home) env.push_back("HOME=" + home);
   return env;
 }
 
@@ -57,21 +57,21 @@ void write_rlimits(JsonWriter& out, const std::vector<Ulimit>& ulimits) {
   out.end_array();
 }
 
-void write_process(JsonWriter& out, const ports::ContainerConfig& config, const BundleFacts& facts,
+void write_process(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info,
                    const std::vector<std::string>& args, bool has_terminal) {
   out.begin_object();
   out.member("terminal", has_terminal);
-  write_user(out, facts.user);
+  write_user(out, info.user);
   out.member_texts("args", args);
-  out.member_texts("env", with_home(config.env, facts.user.home));
+  out.member_texts("env", with_home(config.env, info.user.home));
   out.member("cwd", config.dir.empty() ? "/" : config.dir);
   out.key("capabilities");
   out.begin_object();
   for (const char* set : {"bounding", "effective", "permitted"})
-    out.member_texts(set, facts.capabilities);
+    out.member_texts(set, info.capabilities);
   out.end_object();
   write_rlimits(out, config.ulimits);
-  // Always: the shim has inherited the daemon's.
+  // Always set, because the shim has inherited the daemon's score.
   out.member("oomScoreAdj", config.oom_score_adj);
   out.member("noNewPrivileges", false);
   out.end_object();
@@ -102,24 +102,24 @@ void write_devices(JsonWriter& out) {
 }
 
 void write_memory(JsonWriter& out, const ResourceRequirements& resources,
-                  const BundleFacts& facts) {
+                  const BundleInfo& info) {
   out.key("memory");
   out.begin_object();
   if (const int64_t limit = resources.limits.memory_bytes; limit > 0) {
     out.member("limit", limit);
     // No swap beyond the limit: it would wear out the SD card, and the task could exceed its limit.
-    if (facts.swap_accounting) out.member("swap", limit);
+    if (info.swap_accounting) out.member("swap", limit);
   }
-  if (resources.reservations.memory_bytes > 0 && !facts.cgroup_v2) {
+  if (resources.reservations.memory_bytes > 0 && !info.cgroup_v2) {
     out.member("reservation", resources.reservations.memory_bytes);
   }
   out.end_object();
 }
 
-void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const BundleFacts& facts) {
+void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
   out.key("cpu");
   out.begin_object();
-  if (!facts.cgroup_v2) out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
+  if (!info.cgroup_v2) out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
   if (resources.limits.cpu_nano > 0) {
     out.member("period", cgroup::kCpuPeriodUs);
     out.member("quota", cgroup::cpu_quota_us(resources.limits.cpu_nano));
@@ -130,13 +130,13 @@ void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const Bun
 // Files of cgroup v2, because the runtimes' conversion from v1 loses precision (weight), or has no
 // equivalent (min).
 void write_unified(JsonWriter& out, const ResourceRequirements& resources,
-                   const BundleFacts& facts) {
+                   const BundleInfo& info) {
   out.key("unified");
   out.begin_object();
-  if (facts.cpu_controller) {
+  if (info.cpu_controller) {
     out.member("cpu.weight", std::to_string(cgroup::cpu_weight(resources.reservations.cpu_nano)));
   }
-  if (facts.memory_controller && resources.reservations.memory_bytes > 0) {
+  if (info.memory_controller && resources.reservations.memory_bytes > 0) {
     // memory.min is the guarantee. Monitoring tools read memory.low, which Docker sets.
     for (const char* name : {"memory.low", "memory.min"})
       out.member(name, std::to_string(resources.reservations.memory_bytes));
@@ -149,36 +149,36 @@ constexpr int64_t kMaxPids = sizeof(long) > 4 ? 4 << 20 : 32 << 10;
 constexpr int64_t kNoLimit = -1;
 
 void write_resources(JsonWriter& out, const ResourceRequirements& resources,
-                     const BundleFacts& facts) {
+                     const BundleInfo& info) {
   out.key("resources");
   out.begin_object();
   write_devices(out);
-  if (facts.memory_controller) write_memory(out, resources, facts);
-  if (facts.cpu_controller) write_cpu(out, resources, facts);
-  if (facts.pids_controller) {
+  if (info.memory_controller) write_memory(out, resources, info);
+  if (info.cpu_controller) write_cpu(out, resources, info);
+  if (info.pids_controller) {
     out.key("pids");
     out.begin_object();
     const int64_t limit =
-        resources.limits.pids > 0 ? resources.limits.pids : facts.max_default_pids;
+        resources.limits.pids > 0 ? resources.limits.pids : info.max_default_pids;
     out.member("limit", limit > kMaxPids ? kNoLimit : limit);
     out.end_object();
   }
-  if (facts.cgroup_v2) write_unified(out, resources, facts);
+  if (info.cgroup_v2) write_unified(out, resources, info);
   out.end_object();
 }
 
-bool has_network_namespace(const ports::ContainerConfig& config, const BundleFacts& facts) {
-  return !facts.network_namespace.empty() || config.network == ports::NetworkMode::kNone;
+bool has_network_namespace(const ports::ContainerConfig& config, const BundleInfo& info) {
+  return !info.network_namespace.empty() || config.network == ports::NetworkMode::kNone;
 }
 
 void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config,
-                   const BundleFacts& facts) {
-  Labels defaults = has_network_namespace(config, facts) ? facts.default_network_sysctls : Labels();
+                   const BundleInfo& info) {
+  Labels defaults = has_network_namespace(config, info) ? info.default_network_sysctls : Labels();
   out.key("sysctl");
   out.begin_object();
   for (const auto& [name, value] : config.sysctls) {
     out.member(name, value);
-    // With both spellings of a name, the engine would choose the winner.
+    // With both spellings of a name, the OCI runtime would decide which one applies.
     std::string dotted = name;
     std::ranges::replace(dotted, '/', '.');
     defaults.erase(dotted);
@@ -188,7 +188,7 @@ void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config,
 }
 
 void write_namespaces(JsonWriter& out, const ports::ContainerConfig& config,
-                      const BundleFacts& facts) {
+                      const BundleInfo& info) {
   out.key("namespaces");
   out.begin_array();
   const auto add = [&](std::string_view type, const std::string& path) {
@@ -198,23 +198,23 @@ void write_namespaces(JsonWriter& out, const ports::ContainerConfig& config,
     out.end_object();
   };
   for (const char* type : {"mount", "uts", "pid", "ipc"}) add(type, "");
-  if (facts.cgroup_v2) add("cgroup", "");
-  if (has_network_namespace(config, facts)) add("network", facts.network_namespace);
+  if (info.cgroup_v2) add("cgroup", "");
+  if (has_network_namespace(config, info)) add("network", info.network_namespace);
   out.end_array();
 }
 
-void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const BundleFacts& facts) {
+void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info) {
   out.key("linux");
   out.begin_object();
-  write_namespaces(out, config, facts);
-  if (!facts.cgroup_path.empty()) out.member("cgroupsPath", facts.cgroup_path);
-  write_resources(out, config.resources, facts);
-  write_sysctls(out, config, facts);
+  write_namespaces(out, config, info);
+  if (!info.cgroup_path.empty()) out.member("cgroupsPath", info.cgroup_path);
+  write_resources(out, config.resources, info);
+  write_sysctls(out, config, info);
   out.member_texts("maskedPaths", kMaskedPaths);
   out.member_texts("readonlyPaths", kReadonlyPaths);
-  if (facts.seccomp) {
+  if (info.seccomp) {
     out.key("seccomp");
-    write_seccomp(out, facts.machine, facts.capabilities);
+    write_seccomp(out, info.machine, info.capabilities);
   }
   out.end_object();
 }
@@ -229,7 +229,7 @@ Result<std::string> valid_text(const JsonWriter& out) {
 
 }  // namespace
 
-Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const BundleFacts& facts) {
+Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const BundleInfo& info) {
   if (config.args.empty() || config.args[0].empty()) return invalid("no command specified");
   if (!config.dir.empty() && config.dir[0] != '/') {
     return invalid("the working directory '" + config.dir +
@@ -241,7 +241,7 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
   std::vector<std::string> args = config.args;
   if (config.init) args.insert(args.begin(), {kInitPath, "--"});
   out.key("process");
-  write_process(out, config, facts, args, config.tty);
+  write_process(out, config, info, args, config.tty);
   out.key("root");
   out.begin_object();
   out.member("path", config.rootfs);
@@ -249,12 +249,12 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
   out.end_object();
   out.member("hostname", config.hostname);
   OciConfig written;
-  ES_TRY(written.bind_sources, write_mounts(out, config, facts));
-  write_linux(out, config, facts);
-  if (!facts.seccomp_program.empty()) {
+  ES_TRY(written.bind_sources, write_mounts(out, config, info));
+  write_linux(out, config, info);
+  if (!info.seccomp_program.empty()) {
     out.key("annotations");
     out.begin_object();
-    out.member("run.oci.seccomp_bpf_data", facts.seccomp_program);
+    out.member("run.oci.seccomp_bpf_data", info.seccomp_program);
     out.end_object();
   }
   out.end_object();
@@ -263,10 +263,10 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
 }
 
 Result<std::string> write_oci_probe(const ports::ContainerConfig& config,
-                                    const BundleFacts& facts) {
+                                    const BundleInfo& info) {
   const std::vector<std::string>& test = config.health_check->test;
   JsonWriter out;
-  write_process(out, config, facts, {test.begin() + 1, test.end()}, false);
+  write_process(out, config, info, {test.begin() + 1, test.end()}, false);
   return valid_text(out);
 }
 

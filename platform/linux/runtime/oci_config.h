@@ -11,8 +11,8 @@
 
 namespace es::runtime {
 
-// Facts about the machine and the task, in addition to the container's own configuration.
-struct BundleFacts {
+// Information about the host and the task, in addition to the container's own configuration.
+struct BundleInfo {
   std::string directory;  // absolute; contains hostname, hosts, resolv.conf, docker-init
   std::string machine;    // from uname(2)
   ContainerUser user;
@@ -27,7 +27,7 @@ struct BundleFacts {
   bool cpu_controller = true;
   bool pids_controller = true;
   bool seccomp = true;
-  std::string seccomp_program;      // compiled, in base64; empty: the engine compiles it
+  std::string seccomp_program;      // compiled, in base64; empty: the OCI runtime compiles it
   bool recursive_read_only = true;  // see has_recursive_read_only()
   int64_t max_default_pids = 4096;
   Labels default_network_sysctls;  // for a network namespace of the container's own
@@ -37,7 +37,7 @@ struct BundleFacts {
 // in Docker.
 constexpr const char* kInitPath = "/sbin/docker-init";
 
-// The source of one of the service's bind mounts. Only the shim may look at it, because it may be
+// The source of one of the service's bind mounts. Only the shim may access it, because it may be
 // on a file server that hangs (services/shim/bind_sources.h).
 struct BindSource {
   std::string path;
@@ -49,11 +49,11 @@ struct OciConfig {
   std::vector<BindSource> bind_sources;
 };
 
-// Errors: kInvalid, with one sentence about the setting that is not possible.
-Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const BundleFacts& facts);
+// Returns config.json. Errors: kInvalid, naming the setting that is not possible.
+Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const BundleInfo& info);
 
-// The process of the health check, with the user, environment and capabilities of the container.
-// Pre: it has a check. Errors: kInvalid.
-Result<std::string> write_oci_probe(const ports::ContainerConfig& config, const BundleFacts& facts);
+// Returns the OCI process of the health check as JSON, with the user, environment and capabilities
+// of the container. Pre: config.health_check is set. Errors: kInvalid.
+Result<std::string> write_oci_probe(const ports::ContainerConfig& config, const BundleInfo& info);
 
 }  // namespace es::runtime

@@ -7,7 +7,7 @@
 #include <cerrno>
 
 #include "core/model/volume.h"
-#include "platform/linux/runtime/given_files.h"
+#include "platform/linux/runtime/secret_mounts.h"
 
 namespace es::runtime {
 
@@ -39,7 +39,7 @@ void write_mount(JsonWriter& out, std::string_view type, std::string_view source
 }
 
 void write_docker_mounts(JsonWriter& out, const ports::ContainerConfig& config,
-                         const BundleFacts& facts) {
+                         const BundleInfo& info) {
   write_mount(out, "proc", "proc", "/proc", {"nosuid", "noexec", "nodev"});
   write_mount(out, "tmpfs", "tmpfs", "/dev", {"nosuid", "strictatime", "mode=755", "size=65536k"});
   write_mount(out, "devpts", "devpts", "/dev/pts",
@@ -50,7 +50,7 @@ void write_docker_mounts(JsonWriter& out, const ports::ContainerConfig& config,
   write_mount(out, "tmpfs", "shm", "/dev/shm",
               {"nosuid", "noexec", "nodev", "mode=1777", "size=67108864"});
   if (config.init)
-    write_mount(out, "bind", facts.directory + "/docker-init", kInitPath,
+    write_mount(out, "bind", info.directory + "/docker-init", kInitPath,
                 {"rbind", "rprivate", "ro", "exec"});
 }
 
@@ -60,13 +60,13 @@ std::string octal(uint32_t value) {
   return text.empty() ? "0" : text;
 }
 
-bool leaves_the_root(const std::string& target) {
+bool escapes_root(const std::string& target) {
   return target == ".." || target.starts_with("../") || target.ends_with("/..") ||
          target.find("/../") != std::string::npos;
 }
 
 Status check_target(const Mount& mount) {
-  if (mount.target.starts_with('/') && mount.target != "/" && !leaves_the_root(mount.target))
+  if (mount.target.starts_with('/') && mount.target != "/" && !escapes_root(mount.target))
     return {};
   return invalid("invalid mount target \"" + mount.target +
                  "\": it must be an absolute path below /");
@@ -94,13 +94,13 @@ Texts bind_options(const Mount& mount) {
   return options;
 }
 
-// Engines clear the flags of the source that are not named again. So this names all of them, and
-// the shim removes those that do not apply.
-BindSource write_bind_mount(JsonWriter& out, const Mount& mount, const BundleFacts& facts) {
+// OCI runtimes clear the flags of the source that are not named again. So this names all of them,
+// and the shim removes those that do not apply.
+BindSource write_bind_mount(JsonWriter& out, const Mount& mount, const BundleInfo& info) {
   begin_mount(out, "bind", mount.source, mount.target, bind_options(mount));
   const size_t offset = out.bytes().size();
   for (const char* flag : {"ro", "nosuid", "nodev", "noexec"}) out.text(flag);
-  if (mount.read_only && facts.recursive_read_only) out.text("rro");
+  if (mount.read_only && info.recursive_read_only) out.text("rro");
   end_mount(out);
   return {mount.source, offset};
 }
@@ -113,7 +113,7 @@ bool has_recursive_read_only() {
 }
 
 Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
-                                             const BundleFacts& facts) {
+                                             const BundleInfo& info) {
   struct Entry {
     Mount mount;
     bool is_bundle_file = false;  // the daemon has written its source
@@ -121,25 +121,25 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
   std::vector<Entry> entries;  // sorted below, so that a volume at /etc does not hide these
   for (const std::string name : {"/hostname", "/hosts", "/resolv.conf"})
     entries.push_back(
-        {{MountType::kBind, facts.directory + name, "/etc" + name, config.read_only}, true});
+        {{MountType::kBind, info.directory + name, "/etc" + name, config.read_only}, true});
   for (const Mount& mount : config.mounts) entries.push_back({mount});
   for (size_t i = 0; i < config.files.size(); ++i)
     entries.push_back(
-        {{MountType::kBind, given_file_path(facts.directory, i), config.files[i].path, true},
+        {{MountType::kBind, secret_mount_source(info.directory, i), config.files[i].path, true},
          true});
   std::ranges::stable_sort(entries, {}, [](const Entry& entry) {
-    return std::ranges::count(plain_path(entry.mount.target), '/');
+    return std::ranges::count(normalized_path(entry.mount.target), '/');
   });
   out.key("mounts");
   out.begin_array();
-  write_docker_mounts(out, config, facts);
+  write_docker_mounts(out, config, info);
   std::vector<BindSource> sources;
   for (const auto& [mount, is_bundle_file] : entries) {
     ES_CHECK(check_target(mount));
     if (is_bundle_file)
       write_mount(out, "bind", mount.source, mount.target, bind_options(mount));
     else if (mount.type == MountType::kBind)
-      sources.push_back(write_bind_mount(out, mount, facts));
+      sources.push_back(write_bind_mount(out, mount, info));
     else if (mount.type == MountType::kTmpfs)
       write_mount(out, "tmpfs", "tmpfs", mount.target, tmpfs_options(mount));
     else  // volumes have become bind mounts

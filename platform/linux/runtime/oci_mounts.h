@@ -10,9 +10,9 @@ namespace es::runtime {
 // True if the kernel can make a mount read-only together with its submounts: since Linux 5.12.
 bool has_recursive_read_only();
 
-// Writes Docker's own mounts, then three files in /etc, then the service's mounts, outer directories
-// first. Errors: kInvalid.
+// Writes Docker's own mounts, then three files in /etc, then the service's mounts, outer
+// directories first. Errors: kInvalid.
 Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
-                                             const BundleFacts& facts);
+                                             const BundleInfo& info);
 
 }  // namespace es::runtime

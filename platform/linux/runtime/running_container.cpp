@@ -15,10 +15,13 @@ namespace es::runtime {
 
 namespace {
 
-constexpr Duration kRecordPoll = milliseconds(5);
-constexpr Duration kKillPatience = seconds(5);
+// Only for a container that was adopted while it started. About half the duration of a start
+// (docs/formats/shim.md).
+constexpr Duration kRecordPollInterval = milliseconds(5);
+// Time for the shim to exit after SIGKILL. After it, the start is reported as failed anyway.
+constexpr Duration kKillTimeout = seconds(5);
 constexpr const char* kStartTimedOut = "the container did not start in time";
-constexpr Duration kMaxGrace = hours(24 * 365);
+constexpr Duration kMaxGracePeriod = hours(24 * 365);  // keeps the deadline from overflowing
 
 }  // namespace
 
@@ -34,14 +37,14 @@ RunningContainer::RunningContainer(loop::Loop& loop, TaskDirectory directory, St
       shim_(loop, std::move(shim_process), [this] { on_shim_end(); }),
       start_timer_(loop,
                    [this] { state_ == State::kStarting ? on_start_timeout() : signal(SIGKILL); }),
-      poll_timer_(loop, [this] { look_at_records(); }) {}
+      poll_timer_(loop, [this] { check_started(); }) {}
 
 void RunningContainer::expect_start(os::FileHandle starting_pipe, Duration timeout) {
   if (starting_pipe) {
     starting_pipe_ = std::make_unique<loop::Readable>(loop_, std::move(starting_pipe),
-                                                      [this] { look_at_records(); });
+                                                      [this] { check_started(); });
   } else {
-    poll_timer_.after(kRecordPoll);
+    poll_timer_.after(kRecordPollInterval);
   }
   start_timer_.after(timeout);
 }
@@ -54,17 +57,17 @@ bool RunningContainer::resume() {
   return true;
 }
 
-void RunningContainer::look_at_records() {
+void RunningContainer::check_started() {
   if (state_ != State::kStarting) return;
   const bool piped = starting_pipe_ != nullptr;
   starting_pipe_.reset();
   if (!resume()) {
     // Not started: the shim will end and say why. Without a pipe, it may still be starting.
-    if (!piped && !timed_out_) poll_timer_.after(kRecordPoll);
+    if (!piped && !timed_out_) poll_timer_.after(kRecordPollInterval);
     return;
   }
   start_timer_.cancel();
-  const bool stop_now = std::exchange(stop_asked_, false);
+  const bool stop_now = std::exchange(stop_requested_, false);
   listener_(ports::ContainerStarted{pid_, read_health(directory_.path())});
   if (stop_now) stop();
 }
@@ -72,7 +75,7 @@ void RunningContainer::look_at_records() {
 bool RunningContainer::open_process() {
   if (process_) return true;
   process_ = os::open_process(pid_);
-  // The number belongs to the container until the shim collects its exit status, and the shim
+  // The PID belongs to the container until the shim reaps it, and the shim
   // records the exit status immediately.
   if (process_ && read_exit(directory_.path())) process_ = {};
   return static_cast<bool>(process_);
@@ -83,17 +86,17 @@ void RunningContainer::signal(int number) {
 }
 
 void RunningContainer::stop() {
-  if (stop_asked_) return;
-  stop_asked_ = true;
-  if (state_ != State::kRunning) return;  // look_at_records() stops it when it runs
+  if (stop_requested_) return;
+  stop_requested_ = true;
+  if (state_ != State::kRunning) return;  // check_started() stops it when it runs
   signal(stop_.signal);
-  start_timer_.after(std::clamp(stop_.grace_period, Duration(), kMaxGrace));
+  start_timer_.after(std::clamp(stop_.grace_period, Duration(), kMaxGracePeriod));
 }
 
 void RunningContainer::on_start_timeout() {
   // If this process was suspended for a while, the timer may fire first although the container
   // runs.
-  look_at_records();
+  check_started();
   if (state_ != State::kStarting) return;
   // A process that waits in the kernel for a file server cannot be killed yet, but does nothing
   // more.
@@ -101,8 +104,8 @@ void RunningContainer::on_start_timeout() {
     static_cast<void>(directory_.write("exit", write_start_error(kStartTimedOut), 0600).ok());
     return end(ports::ContainerStartFailed{kStartTimedOut});
   }
-  start_timer_.after(kKillPatience);
-  ::kill(-shim_pid_, SIGKILL);  // also the engine, which is in the shim's process group
+  start_timer_.after(kKillTimeout);
+  ::kill(-shim_pid_, SIGKILL);  // also the OCI runtime, which is in the shim's process group
   kill_all_();
 }
 
@@ -110,9 +113,9 @@ void RunningContainer::on_start_timeout() {
 void RunningContainer::on_shim_end() {
   if (state_ == State::kEnded) return;
   siginfo_t reaped{};
-  waitid(P_PID, static_cast<id_t>(shim_pid_), &reaped,
-         WEXITED | WNOHANG);  // fails for an adopted shim: not our child
-  if (state_ == State::kStarting && !timed_out_) look_at_records();
+  // Fails for an adopted shim, which is not a child of this process.
+  waitid(P_PID, static_cast<id_t>(shim_pid_), &reaped, WEXITED | WNOHANG);
+  if (state_ == State::kStarting && !timed_out_) check_started();
   if (state_ == State::kEnded) return;
   auto last = read_exit(directory_.path());
   if (!last) {
@@ -121,7 +124,7 @@ void RunningContainer::on_shim_end() {
       last = ports::ContainerExited{128 + SIGKILL, SIGKILL, false, os::wall_now()};
     } else {
       last = ports::ContainerStartFailed{
-          timed_out_ ? kStartTimedOut : "the task monitor ended before the container started"};
+          timed_out_ ? kStartTimedOut : "the shim ended before the container started"};
     }
   }
   end(std::move(*last));

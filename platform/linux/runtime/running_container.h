@@ -30,9 +30,10 @@ class RunningContainer {
   // succeeded or failed. Without a pipe, reads the records every few milliseconds. Reports
   // StartFailed after `timeout`.
   void expect_start(os::FileHandle starting_pipe, Duration timeout);
-  // For a container that already runs. Returns false if its records do not say so.
+  // For a container that already runs. Returns false if it has no `started` record.
   bool resume();
 
+  // Sends the stop signal, and SIGKILL after the grace period. Deferred while the container starts.
   void stop();
   void signal(int number);  // to its first process
   bool started() const { return pid_ > 0; }
@@ -42,7 +43,7 @@ class RunningContainer {
  private:
   enum class State { kStarting, kRunning, kEnded };
 
-  void look_at_records();
+  void check_started();
   bool open_process();
   void on_shim_end();
   void on_start_timeout();
@@ -55,7 +56,7 @@ class RunningContainer {
   int pid_ = 0;
   os::FileHandle process_;  // the container's first process
   State state_ = State::kStarting;
-  bool stop_asked_ = false;
+  bool stop_requested_ = false;
   bool timed_out_ = false;
   Listener listener_;
   KillAll kill_all_;

@@ -13,24 +13,25 @@ namespace es::runtime {
 
 struct RuntimeOptions {
   std::string run_directory;  // absolute, best on a tmpfs; contains tasks/<id> and engine/
-  // Contains a directory for each task: <id>. Empty: <run_directory>/logs. The default is in memory,
-  // because every line of a task wears out an SD card. A task uses at most log_segments *
+  // Contains a directory for each task: <id>. Empty: <run_directory>/logs. The default is in
+  // memory, because every line of a task wears out an SD card. A task uses at most log_segments *
   // log_segment_bytes, and less on small boards (log_space.h).
   std::string log_directory;
   std::string volumes_directory;  // absolute; the files of named volumes
-  std::string engine;             // absolute path of crun or runc; empty: finds one
+  std::string oci_runtime;             // absolute path of crun or runc; empty: finds one
   std::string cgroup_parent = "/edgeswarm";
   std::string_view shim;      // the executable of services/shim; must live as long as the runtime
   uint32_t log_segments = 2;  // 1..16
   uint32_t log_segment_bytes = kMaxLogBytes / log_segments;  // 16 KiB..1 GiB
-  uint32_t concurrent_starts = 8;  // 1..64; crun is CPU-bound, so more do not start faster
-  uint32_t queued_starts = 512;
+  uint32_t max_concurrent_starts = 8;  // 1..64; crun is CPU-bound, so more do not start faster
+  uint32_t max_queued_starts = 512;  // at least 1; bounds the memory, further starts fail
+  // A start that takes longer is killed. Only a hanging OCI runtime or file server should reach it.
   Duration start_timeout = seconds(60);
   bool has_ipv6 = true;                    // the kernel can give containers IPv6 addresses
   int64_t cpu_count = 1;                   // determines the weight of the tasks' cgroup
   int64_t daemon_memory_bytes = 16 << 20;  // guaranteed to the daemon, if cgroups are v2
-  // Both get one sentence for people. `log`: what was found and done. `warn`: what this host cannot
-  // do, at each open().
+  // Both receive a message for the operator. `log`: what was found and done. `warn`: what this host
+  // cannot do, at each open().
   std::function<void(std::string_view)> log;
   std::function<void(std::string_view)> warn;
 };

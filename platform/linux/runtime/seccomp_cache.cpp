@@ -10,7 +10,7 @@ std::string SeccompCache::find(const std::vector<std::string>& capabilities) con
   return found == programs_.end() ? "" : found->second;
 }
 
-void SeccompCache::learn(const std::vector<std::string>& capabilities,
+void SeccompCache::insert(const std::vector<std::string>& capabilities,
                          const std::string& container_state_directory) {
   if (programs_.contains(capabilities) || programs_.size() == kMaxPrograms) return;
   constexpr size_t kInstructionBytes = 8;

@@ -13,14 +13,14 @@ namespace es::runtime {
 class SeccompCache {
  public:
   static constexpr size_t kMaxPrograms = 8;  // services rarely differ in their capabilities
-  static constexpr size_t kMaxProgramBytes = 64 << 10;
+  static constexpr size_t kMaxProgramBytes = 64 << 10;  // the kernel accepts at most 32 KiB
 
   // The filter for containers with these capabilities, in base64; empty until one of them has
   // started.
   std::string find(const std::vector<std::string>& capabilities) const;
 
   // Stores the filter that crun compiled for a container that has started.
-  void learn(const std::vector<std::string>& capabilities,
+  void insert(const std::vector<std::string>& capabilities,
              const std::string& container_state_directory);
 
  private:

@@ -43,7 +43,7 @@ Result<ShimProgram> ShimProgram::make(std::string_view bytes, const std::string&
   ES_CHECK(os::create_file(path, bytes, 0700));
   if (!runs(path))
     return Error{Errc::kIo,
-                 "cannot execute the task monitor, neither from memory nor from " + path};
+                 "cannot execute the shim, neither from memory nor from " + path};
   return ShimProgram({}, path);
 }
 

@@ -10,8 +10,9 @@
 
 namespace es::runtime {
 
-// Descriptors that a running shim holds for the daemon (docs/formats/shim.md)
-constexpr int kShimNameSocket = 7;
+// Descriptors that a running shim holds for the daemon (docs/formats/shim.md). They must match
+// services/shim/options.h.
+constexpr int kShimDnsSocket = 7;
 constexpr int kShimInput = 32;
 
 class ShimProgram {

@@ -15,17 +15,17 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
-#include "platform/linux/runtime/given_files.h"
+#include "platform/linux/runtime/secret_mounts.h"
 
 namespace es::runtime {
 
 namespace {
 
-constexpr size_t kMaxDirectories = 4096;
+constexpr size_t kMaxDirectories = 4096;  // bounds the work of adoption and log pruning
 
 }  // namespace
 
-std::string engine_state_directory(const RuntimeOptions& options) {
+std::string runtime_state_directory(const RuntimeOptions& options) {
   return options.run_directory + "/engine";
 }
 std::string tasks_directory(const RuntimeOptions& options) {
@@ -50,7 +50,7 @@ TaskDirectory::TaskDirectory(const RuntimeOptions& options, TaskId task)
     : name_(task.to_string()),
       path_(tasks_directory(options) + "/" + name_),
       log_path_(logs_directory(options) + "/" + name_),
-      engine_state_path_(engine_state_directory(options) + "/" + name_) {}
+      runtime_state_path_(runtime_state_directory(options) + "/" + name_) {}
 
 Status TaskDirectory::create() const {
   if (mkdir(path_.c_str(), 0700) != 0) {
@@ -88,8 +88,8 @@ Status TaskDirectory::write(const char* name, std::string_view bytes, unsigned m
 }
 
 void TaskDirectory::shrink() const {
-  remove_given_files(path_);
-  static_cast<void>(os::remove_tree(engine_state_path_).ok());
+  remove_secret_mounts(path_);
+  static_cast<void>(os::remove_tree(runtime_state_path_).ok());
   for (const char* name :
        {"config.json", "hostname", "hosts", "resolv.conf", "docker-init", "console", "stop", "shim",
         "pid", "exit.tmp", "health", "probe.json", kNameServersFile})
@@ -97,9 +97,9 @@ void TaskDirectory::shrink() const {
 }
 
 void TaskDirectory::remove() const {
-  remove_given_files(path_);
+  remove_secret_mounts(path_);
   // The next start of the daemon handles files that remain.
-  for (const std::string& path : {engine_state_path_, log_path_, path_})
+  for (const std::string& path : {runtime_state_path_, log_path_, path_})
     static_cast<void>(os::remove_tree(path).ok());
 }
 

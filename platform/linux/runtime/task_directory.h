@@ -13,7 +13,8 @@
 
 namespace es::runtime {
 
-// In the directory of a task that asks other name servers than its node, as in resolv.conf(5).
+// In the directory of a task that uses other name servers than its node. Its format is that of
+// resolv.conf(5).
 constexpr const char* kNameServersFile = "name-servers";
 
 class TaskDirectory {
@@ -22,9 +23,10 @@ class TaskDirectory {
 
   const std::string& path() const { return path_; }
   const std::string& log_path() const { return log_path_; }
-  // Where the engine keeps its state while the container exists.
-  const std::string& engine_state_path() const { return engine_state_path_; }
-  const std::string& name() const { return name_; }  // of the container, its cgroup and its directories
+  // Where the OCI runtime keeps its state while the container exists.
+  const std::string& runtime_state_path() const { return runtime_state_path_; }
+  // The name of the container, its cgroup and its directories.
+  const std::string& name() const { return name_; }
 
   // Errors: kConflict if it exists, kIo.
   Status create() const;
@@ -33,8 +35,8 @@ class TaskDirectory {
   // descriptor holds the lock. Errors: kNotFound, kIo.
   Result<os::FileHandle> lock() const;
 
-  // A socket in the directory, through which the engine passes on the container's terminal; empty if
-  // it cannot be created, and errno says why. `directory` is the open directory.
+  // A socket in the directory, through which the OCI runtime passes on the container's terminal;
+  // empty if it cannot be created, and errno says why. `directory` is the open directory.
   static os::FileHandle listen_for_terminal(const os::FileHandle& directory);
 
   // Creates a file in the directory, regardless of the umask. Errors: kIo.
@@ -42,18 +44,18 @@ class TaskDirectory {
 
   // Removes files that only a running container needs. Keeps the exit record and the logs.
   void shrink() const;
-  // Removes everything, including the logs and the engine's state.
+  // Removes everything, including the logs and the OCI runtime's state.
   void remove() const;
 
  private:
   std::string name_;
   std::string path_;
   std::string log_path_;
-  std::string engine_state_path_;
+  std::string runtime_state_path_;
 };
 
 // <run directory>/engine: the state of crun or runc.
-std::string engine_state_directory(const RuntimeOptions& options);
+std::string runtime_state_directory(const RuntimeOptions& options);
 std::string tasks_directory(const RuntimeOptions& options);
 std::string logs_directory(const RuntimeOptions& options);
 

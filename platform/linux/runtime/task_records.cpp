@@ -4,13 +4,13 @@
 #include <charconv>
 
 #include "platform/linux/os/file.h"
-#include "platform/linux/runtime/engine.h"
+#include "platform/linux/runtime/oci_runtime.h"
 
 namespace es::runtime {
 
 namespace {
 
-constexpr size_t kMaxRecordBytes = 4096;
+constexpr size_t kMaxRecordBytes = 4096;  // must exceed the shim's kMaxRecordBytes
 
 constexpr std::pair<const char*, Duration HealthCheck::*> kHealthDurations[] = {
     {"interval_ns", &HealthCheck::interval},
@@ -56,7 +56,7 @@ int read_shim_pid(const std::string& task_directory) {
 std::optional<ports::ContainerEvent> read_exit(const std::string& task_directory) {
   const RecordLines lines = read_record(task_directory + "/exit");
   if (const auto error = lines.find("start_error"); error != lines.end()) {
-    return ports::ContainerStartFailed{engine_reason(error->second)};
+    return ports::ContainerStartFailed{parse_runtime_error(error->second)};
   }
   if (!lines.contains("code")) return std::nullopt;
   ports::ContainerExited exited;

@@ -27,7 +27,7 @@ int read_shim_pid(const std::string& task_directory);
 // Converts `exit` to an event: StartFailed if the container never ran, else Exited.
 std::optional<ports::ContainerEvent> read_exit(const std::string& task_directory);
 
-// The content of `exit` for a start that was given up, while the shim cannot write it.
+// The content of `exit` for a start that has timed out, while the shim cannot write it.
 std::string write_start_error(std::string_view reason);
 
 // How to stop the task, for a daemon that adopts it.
@@ -38,11 +38,12 @@ struct StopRecord {
 std::string write_stop(const StopRecord& stop);
 StopRecord parse_stop(std::string_view text);
 
-// The numbers of the health check, without its test. Returns nothing if the task has none.
+// The record `health`: the retries and durations of the health check, without its test.
+// read_health() returns nothing if the task has none.
 std::string write_health(const HealthCheck& check);
 std::optional<HealthCheck> read_health(const std::string& task_directory);
 
-// The names of the volumes that the container mounts.
+// The record `volumes`: the names of the volumes that the container mounts.
 std::string write_volumes(const std::vector<std::string>& names);
 std::vector<std::string> read_volumes(const std::string& task_directory);
 

@@ -15,7 +15,7 @@ namespace es::runtime {
 
 namespace {
 
-constexpr size_t kMaxDatabaseBytes = 1 << 20;
+constexpr size_t kMaxDatabaseBytes = 1 << 20;  // bounds the memory for an untrusted file
 constexpr uint32_t kMaxId = (uint32_t{1} << 31) - 1;  // Docker's limit
 
 std::optional<uint32_t> parse_id(std::string_view text) {
@@ -129,19 +129,19 @@ Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std:
 }
 
 Result<std::string> read_file_in_root(const std::string& rootfs, const char* path,
-                                      os::Resolver wish) {
+                                      os::Resolver resolver) {
   const os::FileHandle root(open(rootfs.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!root) return os::os_error("cannot open the root file system " + rootfs);
   // Checks the type of the file before it opens it: a FIFO would block the daemon, and opening a
   // device may start it (watchdog(4) resets the board).
   const os::FileHandle found =
-      os::open_inside(root.get(), path, O_PATH, os::Links::kFollowed, wish);
+      os::open_inside(root.get(), path, O_PATH, os::Links::kFollowed, resolver);
   if (!found) {
     if (errno == ENOENT || errno == ENOTDIR) return std::string();
     return os::os_error("cannot open " + rootfs + path);
   }
-  struct stat facts{};
-  if (fstat(found.get(), &facts) != 0 || !S_ISREG(facts.st_mode)) return std::string();
+  struct stat info{};
+  if (fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode)) return std::string();
   const os::FileHandle file(
       open(("/proc/self/fd/" + std::to_string(found.get())).c_str(), O_RDONLY | O_CLOEXEC));
   if (!file) return os::os_error("cannot open " + rootfs + path);

@@ -19,19 +19,19 @@ struct ContainerUser {
   std::string home = "/";
 };
 
-// `user`: "", "name", "uid", "name:group", "uid:gid". `groups`: additional names or numbers.
-// `passwd`, `group`: the contents of the image's files; empty if there is none. Numbers need no
-// entry. Errors: kInvalid, with Docker's message.
+// Resolves a user and its groups. `user`: "", "name", "uid", "name:group", "uid:gid". `groups`:
+// additional names or numbers. `passwd`, `group`: the contents of the image's files; empty if there
+// is none. Numbers need no entry. Errors: kInvalid, with Docker's message.
 Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std::string>& groups,
                                    std::string_view passwd, std::string_view group);
 
-// The same with the files of a root file system.
+// Calls resolve_user() with /etc/passwd and /etc/group of `rootfs`. Errors: kInvalid, kIo.
 Result<ContainerUser> resolve_user_in(const std::string& rootfs, std::string_view user,
                                       const std::vector<std::string>& groups);
 
 // Reads at most 1 MiB of a regular file inside `rootfs`. Resolves links as if `rootfs` were /.
 // Returns "" if there is no such file. Errors: kIo.
 Result<std::string> read_file_in_root(const std::string& rootfs, const char* path,
-                                      os::Resolver wish = os::Resolver::kKernel);
+                                      os::Resolver resolver = os::Resolver::kKernel);
 
 }  // namespace es::runtime

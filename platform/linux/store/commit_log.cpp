@@ -11,9 +11,10 @@ namespace es::store {
 namespace {
 
 constexpr size_t kRecordHeaderBytes = Epoch::kIdBytes + 3 * sizeof(uint64_t);
-constexpr size_t kZeroFillBytes = 64 << 10;
-// A larger log only saves checkpoints, so it must not take the last room.
-constexpr uint64_t kAmpleRoomBytes = 16 << 20;
+constexpr size_t kZeroFillBytes = 64 << 10;  // per write; bounds the buffer
+// The log grows only while this much is free: a larger log only saves checkpoints, so it must not
+// take the last space. Must be well above Geometry::max_log_bytes.
+constexpr uint64_t kMinFreeForGrowthBytes = 16 << 20;
 
 // The header is the associated data of its record. It also has a checksum of its own, so that it
 // is a reliable trace of a record whose body is damaged.
@@ -47,9 +48,9 @@ Status fill_with_zeros(Disk& disk, uint64_t from, uint64_t to) {
 
 }  // namespace
 
-// The unit may hold the last commit, so a passing failure must not count as damage. It must fail
+// The unit may hold the last commit, so a transient failure must not count as damage. It must fail
 // before and after a successful probe, and all other units must be readable.
-Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, Rot& rot) {
+Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, CorruptionReport& corruption) {
   std::string bytes(file_bytes, '\0');
   bool has_bad_unit = false;
   for (size_t at = 0; at < file_bytes; at += unit_bytes) {
@@ -64,7 +65,7 @@ Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, R
       continue;
     }
     has_bad_unit = true;
-    rot.add("edge.log is unreadable at byte " + std::to_string(at) +
+    corruption.add("edge.log is unreadable at byte " + std::to_string(at) +
             "; if the last commit was there, it is lost");
   }
   return bytes;
@@ -80,12 +81,12 @@ ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignme
     const uint64_t number = fields.big_endian().value();
     const uint64_t sealed_bytes = fields.big_endian().value();
     if (header != record_header(epoch, number, sealed_bytes)) continue;
-    log.newest_trace = std::max(log.newest_trace, number);
+    log.newest_header = std::max(log.newest_header, number);
     if (log.bodies.contains(number) || sealed_bytes > rest.size()) continue;
     auto body = epoch.open(rest.substr(0, static_cast<size_t>(sealed_bytes)), header);
     if (!body.ok()) continue;
     log.bodies[number] = std::move(body).value();
-    if (at % alignment_bytes != 0 && log.first_copy == 0) log.first_copy = number;
+    if (at % alignment_bytes != 0 && log.first_from_copy == 0) log.first_from_copy = number;
   }
   return log;
 }
@@ -117,14 +118,14 @@ Result<uint64_t> CommitLog::reserve() {
   const auto size = disk_->size(kLogFile);
   if (!size.ok() && size.error().code != Errc::kNotFound) return size.error();
   const uint64_t file_bytes = size.ok() ? *size : 0;
-  const uint64_t wanted_bytes = disk_->free_bytes() >= kAmpleRoomBytes
+  const uint64_t wanted_bytes = disk_->free_bytes() >= kMinFreeForGrowthBytes
                                     ? std::max(file_bytes, capacity_bytes_ * (is_full() ? 2 : 1))
                                     : std::max(file_bytes - file_bytes % kMinBytes, kMinBytes);
   capacity_bytes_ = std::min(round_up(wanted_bytes, kMinBytes), max_bytes_);
   if (file_bytes >= capacity_bytes_) return capacity_bytes_;
   const Status filled = fill_with_zeros(*disk_, file_bytes, capacity_bytes_);
   if (filled.ok()) return capacity_bytes_;
-  // Give the room back. Also, the next start must not rely on a size that may not be durable.
+  // Free the space again. Also, the next start must not rely on a size that may not be durable.
   static_cast<void>(disk_->truncate(kLogFile, file_bytes).ok());
   return filled.error();
 }

@@ -1,16 +1,16 @@
 #pragma once
-// CommitLog: the file edge.log, with one sealed record for each commit of the present epoch. A
+// CommitLog: the file edge.log, with one sealed record for each commit of the current epoch. A
 // record is one write and one sync. It begins and ends at the alignment, so an interrupted write
 // cannot harm an earlier record. The file is filled with zeros in advance, so the sync has no
 // metadata to write.
 //
-// The medium writes the padding anyway. So as far as there is room, it holds copies of the previous
-// record, of the record itself, and of its header. Small records therefore survive rot, even the
-// loss of their block.
+// The medium writes the padding anyway. So as far as there is space, it holds copies of the
+// previous record, of the record itself, and of its header. Small records therefore survive
+// corruption, even the loss of their block.
 //
 // Record n + 1 is written only after record n is durable. So any trace of n + 1 proves that a bad
-// record n has rotted. Without one, n may have been torn before it was acknowledged (Alagappan et
-// al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3).
+// record n was corrupted later. Without one, n may have been torn before it was acknowledged
+// (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3).
 
 #include <cstdint>
 #include <map>
@@ -19,7 +19,7 @@
 
 #include "platform/linux/store/disk.h"
 #include "platform/linux/store/epoch.h"
-#include "platform/linux/store/rot.h"
+#include "platform/linux/store/corruption_report.h"
 
 namespace es::store {
 
@@ -27,14 +27,14 @@ constexpr const char* kLogFile = "edge.log";
 
 struct ScannedLog {
   std::map<uint64_t, std::string> bodies;  // of the intact records, by number; the first is 1
-  uint64_t newest_trace = 0;               // the highest number in an intact header
-  uint64_t first_copy = 0;  // the first record of which only a copy is intact; 0: none
+  uint64_t newest_header = 0;               // the highest number in an intact header
+  uint64_t first_from_copy = 0;  // the first record of which only a copy is intact; 0: none
 };
 
-// Reads the file, which has `file_bytes`. An interrupted write may leave a unit that the medium
-// refuses to read. One such unit is returned as zeros and noted in `rot`, if the disk works
-// otherwise. Errors: kIo.
-Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, Rot& rot);
+// Reads the first `file_bytes` of the log, in units of `unit_bytes`. An interrupted write may leave
+// a unit that the medium cannot read. If the disk works otherwise, one such unit is returned as
+// zeros and reported in `corruption`. Errors: kIo.
+Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, CorruptionReport& corruption);
 
 // Finds the records of `epoch` anywhere in `bytes`, so damage does not hide the ones after it.
 ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes);
@@ -43,7 +43,8 @@ ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignme
 class CommitLog {
  public:
   // A new file is small, because most nodes write little and should start quickly. It doubles each
-  // time it fills up, until it has `max_bytes`, unless the disk is nearly full.
+  // time it fills up, until it has `max_bytes`, unless the disk is nearly full. Must be a multiple
+  // of every alignment.
   static constexpr uint64_t kMinBytes = 128 << 10;
 
   // Pre: `max_bytes` is a multiple of kMinBytes.
@@ -53,7 +54,7 @@ class CommitLog {
   // The record is durable when this returns. One that is larger than the rest of the file extends
   // the file until the next restart().
   Status append(Epoch& epoch, std::string body);
-  // True if so little room is left that the next record may not fit.
+  // True if the next record may not fit: about a sixteenth of the file, or less, is left.
   bool is_full() const { return end_ > capacity_bytes_ - capacity_bytes_ / 16 - alignment_bytes_; }
 
   // Prepares the file for the next epoch, and keeps the records. Returns the size that it will

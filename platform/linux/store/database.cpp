@@ -8,6 +8,8 @@ namespace es::store {
 
 namespace {
 
+// Hard limit for SQLite's heap, so that a corrupt database cannot exhaust the memory. Must be well
+// above the largest transaction, whose rollback journal is in memory.
 constexpr int64_t kMaxHeapBytes = 32 << 20;
 
 // Our statements never change. So unless memory or the disk fails, the database is damaged.

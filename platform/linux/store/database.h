@@ -49,7 +49,7 @@ class Statement {
 // Errors of all methods: kIo, kCorrupt.
 class Database {
  public:
-  // `pages` must outlive the result. When a transaction has ended, they have all of its writes.
+  // `pages` must outlive the result. When a transaction has ended, `pages` has all of its writes.
   static Result<Database> open(PageStore& pages);
 
   Status execute(const std::string& sql);

@@ -14,8 +14,8 @@ namespace es::store {
 namespace {
 
 // Less free space counts as full, because the next checkpoint or snapshot would fail again.
-constexpr uint64_t kRoomBytes = 1 << 20;
-constexpr size_t kProbeBytes = 64 << 10;
+constexpr uint64_t kMinFreeBytes = 1 << 20;
+constexpr size_t kProbeBytes = 64 << 10;  // written; the rest of kMinFreeBytes is only allocated
 constexpr const char* kProbeFile = "probe";
 
 std::string reason_for(int code) {
@@ -25,8 +25,8 @@ std::string reason_for(int code) {
 
 }  // namespace
 
-// Call it right after the failure.
-Error DirectoryDisk::failed(const char* action, const std::string& name) const {
+// Reads errno, so call it right after the failed system call.
+Error DirectoryDisk::io_error(const char* action, const std::string& name) const {
   const int code = errno;
   const Error cause = os::os_error(std::string("cannot ") + action + " " + path_of(name), code);
   return {Errc::kIo, reason_for(code) + " (" + cause.message + ")"};
@@ -38,16 +38,16 @@ Result<int> DirectoryDisk::descriptor(const std::string& name, bool for_writing)
   if (!file.handle || (for_writing && !file.is_writable)) {
     const int flags = for_writing ? O_RDWR | O_CREAT : O_RDONLY;
     os::FileHandle opened(::open(path_of(name).c_str(), flags | O_CLOEXEC, 0600));
-    if (!opened) return failed("open", name);
+    if (!opened) return io_error("open", name);
     file = {std::move(opened), for_writing};
   }
   return file.handle.get();
 }
 
 Result<uint64_t> DirectoryDisk::size(const std::string& name) {
-  struct stat facts{};
-  if (stat(path_of(name).c_str(), &facts) == 0) return static_cast<uint64_t>(facts.st_size);
-  return errno == ENOENT ? not_found(name + " is gone") : failed("find", name);
+  struct stat info{};
+  if (stat(path_of(name).c_str(), &info) == 0) return static_cast<uint64_t>(info.st_size);
+  return errno == ENOENT ? not_found(name + " is gone") : io_error("find", name);
 }
 
 Result<std::string> DirectoryDisk::read(const std::string& name, uint64_t offset, size_t length) {
@@ -58,7 +58,7 @@ Result<std::string> DirectoryDisk::read(const std::string& name, uint64_t offset
     const ssize_t count =
         pread(file, bytes.data() + done, length - done, static_cast<off_t>(offset + done));
     if (count == 0) break;
-    if (count < 0 && errno != EINTR) return failed("read", name);
+    if (count < 0 && errno != EINTR) return io_error("read", name);
     if (count > 0) done += static_cast<size_t>(count);
   }
   bytes.resize(done);
@@ -70,7 +70,7 @@ Status DirectoryDisk::do_write(const std::string& name, uint64_t offset, std::st
   for (size_t done = 0; done < bytes.size();) {
     const ssize_t count =
         pwrite(file, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
-    if (count < 0 && errno != EINTR) return failed("write", name);
+    if (count < 0 && errno != EINTR) return io_error("write", name);
     if (count > 0) done += static_cast<size_t>(count);
   }
   return {};
@@ -78,37 +78,37 @@ Status DirectoryDisk::do_write(const std::string& name, uint64_t offset, std::st
 
 Status DirectoryDisk::truncate(const std::string& name, uint64_t size_bytes) {
   ES_TRY(const int file, descriptor(name, true));
-  return ftruncate(file, static_cast<off_t>(size_bytes)) == 0 ? Status() : failed("shorten", name);
+  return ftruncate(file, static_cast<off_t>(size_bytes)) == 0 ? Status() : io_error("shorten", name);
 }
 
 Status DirectoryDisk::do_sync(const std::string& name) {
   ES_TRY(const int file, descriptor(name, true));
   if (fdatasync(file) == 0) return {};
-  Error error = failed("sync", name);
+  Error error = io_error("sync", name);
   drop_cache(name);  // see probe(); the next reader may be another process
   return error;
 }
 
-Status DirectoryDisk::do_sync_names() {
+Status DirectoryDisk::do_sync_directory() {
   const os::FileHandle directory(::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return directory && fsync(directory.get()) == 0 ? Status() : failed("sync", "");
+  return directory && fsync(directory.get()) == 0 ? Status() : io_error("sync", "");
 }
 
 Status DirectoryDisk::do_remove(const std::string& name) {
   files_.erase(name);
-  return unlink(path_of(name).c_str()) == 0 ? Status() : failed("remove", name);
+  return unlink(path_of(name).c_str()) == 0 ? Status() : io_error("remove", name);
 }
 
 uint64_t DirectoryDisk::free_bytes() {
-  struct statvfs facts{};
-  return statvfs(path_.c_str(), &facts) == 0 ? uint64_t{facts.f_bavail} * facts.f_frsize : 0;
+  struct statvfs info{};
+  return statvfs(path_.c_str(), &info) == 0 ? uint64_t{info.f_bavail} * info.f_frsize : 0;
 }
 
 // Does nothing if the file system cannot allocate without writing.
 Status DirectoryDisk::allocate(const std::string& name, uint64_t size_bytes) {
   ES_TRY(const int file, descriptor(name, true));
   while (fallocate(file, 0, 0, static_cast<off_t>(size_bytes)) != 0 && errno != EOPNOTSUPP) {
-    if (errno != EINTR) return failed("extend", name);
+    if (errno != EINTR) return io_error("extend", name);
   }
   return {};
 }
@@ -125,17 +125,17 @@ void DirectoryDisk::drop_cache(const std::string& name) {
 Status DirectoryDisk::probe() {
   for (const auto& [name, file] : files_) drop_cache(name);
   files_.clear();
-  struct statvfs facts{};
-  if (statvfs(path_.c_str(), &facts) != 0) return failed("find", "");
-  if ((facts.f_flag & ST_RDONLY) != 0) return Error{Errc::kIo, reason_for(EROFS)};
+  struct statvfs info{};
+  if (statvfs(path_.c_str(), &info) != 0) return io_error("find", "");
+  if ((info.f_flag & ST_RDONLY) != 0) return Error{Errc::kIo, reason_for(EROFS)};
   // Space that is reserved for root counts as free, because the daemon is root. But this number
-  // includes what ext4 keeps for itself, and ignores quotas, so the room is also allocated.
-  if (facts.f_bfree * facts.f_frsize < kRoomBytes) return Error{Errc::kIo, reason_for(ENOSPC)};
-  Status works = write(kProbeFile, 0, std::string(kProbeBytes, 'x'));
-  if (works.ok()) works = allocate(kProbeFile, kRoomBytes);
-  if (works.ok()) works = sync(kProbeFile);
+  // includes what ext4 keeps for itself, and ignores quotas, so the space is also allocated.
+  if (info.f_bfree * info.f_frsize < kMinFreeBytes) return Error{Errc::kIo, reason_for(ENOSPC)};
+  Status status = write(kProbeFile, 0, std::string(kProbeBytes, 'x'));
+  if (status.ok()) status = allocate(kProbeFile, kMinFreeBytes);
+  if (status.ok()) status = sync(kProbeFile);
   static_cast<void>(do_remove(kProbeFile).ok());
-  return works;
+  return status;
 }
 
 }  // namespace es::store

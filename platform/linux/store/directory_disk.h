@@ -1,6 +1,6 @@
 #pragma once
-// DirectoryDisk: a Disk in a directory of the file system. Its errors begin with the reason that a person
-// can fix: "the data disk is full", "the data disk is read-only" or "the data disk fails".
+// DirectoryDisk: a Disk in a directory of the file system. Its errors begin with a cause that an
+// operator can fix: "the data disk is full", "the data disk is read-only" or "the data disk fails".
 
 #include <map>
 #include <string>
@@ -30,13 +30,13 @@ class DirectoryDisk final : public Disk {
 
   Status do_write(const std::string& name, uint64_t offset, std::string_view bytes) override;
   Status do_sync(const std::string& name) override;
-  Status do_sync_names() override;
+  Status do_sync_directory() override;
   Status do_remove(const std::string& name) override;
 
   std::string path_of(const std::string& name) const { return path_ + "/" + name; }
   Result<int> descriptor(const std::string& name, bool for_writing);
   Status allocate(const std::string& name, uint64_t size_bytes);
-  Error failed(const char* action, const std::string& name) const;
+  Error io_error(const char* action, const std::string& name) const;
 
   const std::string path_;
   std::map<std::string, OpenFile> files_;

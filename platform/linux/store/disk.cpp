@@ -24,16 +24,16 @@ Status Disk::sync(const std::string& name) {
   return do_sync(name);
 }
 
-Status Disk::sync_names() {
+Status Disk::sync_directory() {
   ++wear_.flushes;
-  return do_sync_names();
+  return do_sync_directory();
 }
 
 Status Disk::remove(const std::string& name) {
-  ES_TRY(const bool is_there, exists(name));
-  if (!is_there) return {};
+  ES_TRY(const bool is_present, exists(name));
+  if (!is_present) return {};
   ES_CHECK(do_remove(name));
-  return sync_names();
+  return sync_directory();
 }
 
 }  // namespace es::store

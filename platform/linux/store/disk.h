@@ -4,7 +4,7 @@
 // Use it from one thread at a time.
 //
 // The store assumes little. Until sync() returns, any part of a write may be on the medium, and the
-// aligned units that it touches may hold garbage. Until sync_names() returns, a new file may be
+// aligned units that it touches may hold garbage. Until sync_directory() returns, a new file may be
 // missing, and a removed one may be there.
 
 #include <cstdint>
@@ -25,7 +25,7 @@ struct Wear {
   uint64_t pages_16k = 0;
   uint64_t flushes = 0;
   uint64_t checkpoints = 0;
-  uint64_t repairs = 0;  // times that rot was found and removed
+  uint64_t repairs = 0;  // times that corruption was found and removed
 
   static constexpr auto fields() {
     return field_list(
@@ -46,7 +46,7 @@ class Disk {
  public:
   virtual ~Disk() = default;
 
-  // Errors: also kNotFound.
+  // Returns the size in bytes. Errors: also kNotFound.
   virtual Result<uint64_t> size(const std::string& name) = 0;
   Result<bool> exists(const std::string& name);
   // Returns fewer bytes if the file ends before. Pre: the file exists.
@@ -55,14 +55,16 @@ class Disk {
   // Creates the file if it is missing. Pre: `bytes` is not empty.
   Status write(const std::string& name, uint64_t offset, std::string_view bytes);
   virtual Status truncate(const std::string& name, uint64_t size_bytes) = 0;
+  // Makes the content of the file durable (fdatasync).
   Status sync(const std::string& name);
-  Status sync_names();
+  // Makes the creation and removal of files durable (fsync of the directory).
+  Status sync_directory();
   // Succeeds if there is no such file. Otherwise, the removal is durable when this returns.
   Status remove(const std::string& name);
 
   // An estimate, without what is reserved for root; 0 if it is unknown.
   virtual uint64_t free_bytes() = 0;
-  // Frees the memory in which the system keeps the synced parts of the file.
+  // Evicts the synced parts of the file from the page cache.
   virtual void drop_cache(const std::string&) {}
   // After an error: checks that the medium works again, and makes later reads come from the medium.
   virtual Status probe() { return {}; }
@@ -72,7 +74,7 @@ class Disk {
  private:
   virtual Status do_write(const std::string& name, uint64_t offset, std::string_view bytes) = 0;
   virtual Status do_sync(const std::string& name) = 0;
-  virtual Status do_sync_names() = 0;
+  virtual Status do_sync_directory() = 0;
   virtual Status do_remove(const std::string& name) = 0;
 
   Wear wear_;

@@ -10,10 +10,11 @@ namespace es::store {
 namespace {
 
 constexpr uint64_t kSnapshotSlots = 2;
-// The first transactions say who the node is, so each is followed by a checkpoint. Then a store
-// that has lost edge.log is an older copy of a member. It never looks like a board that has not
-// joined yet, which would end all containers. The very first one creates the tables.
-constexpr uint64_t kFirstTransactions = 5;
+// The first transactions store the node's identity, so each is followed by a checkpoint. Then a
+// store that has lost edge.log is an older copy of a member. It never looks like that of a node
+// that has not joined yet, which would stop all containers. Must cover the transaction that creates
+// the tables, and those of an init or join.
+constexpr uint64_t kEagerCheckpointTransactions = 5;
 
 }  // namespace
 
@@ -21,18 +22,18 @@ Status EdgeDb::commit(const std::vector<const ports::Batch*>& batches) {
   ES_CHECK(schema_->begin());
   // The root on the medium names this slot until the transaction is durable. So this file must not
   // change, even if a batch resets the snapshot.
-  const uint64_t named_slot = root_.snapshot.slot;
+  const uint64_t durable_slot = root_.snapshot.slot;
   for (const ports::Batch* batch : batches) {
     // Two snapshots in one transaction would overwrite the file that the last durable root names.
     ES_ASSERT(!batch->snapshot || batch == batches.back());
-    ES_CHECK(apply(*batch, named_slot));
+    ES_CHECK(apply(*batch, durable_slot));
   }
   ES_CHECK(schema_->log().sweep(root_));
   ES_CHECK(end_transaction());
   const auto changes_snapshot = [](const ports::Batch* batch) {
     return batch->snapshot.has_value() || batch->reset_log;
   };
-  return std::ranges::any_of(batches, changes_snapshot) ? remove_unnamed_snapshots() : Status();
+  return std::ranges::any_of(batches, changes_snapshot) ? remove_unreferenced_snapshots() : Status();
 }
 
 Status EdgeDb::end_transaction() {
@@ -41,7 +42,7 @@ Status EdgeDb::end_transaction() {
   return pages_.commit(std::move(sealed_root));
 }
 
-Status EdgeDb::apply(const ports::Batch& batch, uint64_t named_slot) {
+Status EdgeDb::apply(const ports::Batch& batch, uint64_t durable_slot) {
   if (batch.reset_log) {
     root_.term = 0;
     root_.vote = 0;
@@ -49,7 +50,7 @@ Status EdgeDb::apply(const ports::Batch& batch, uint64_t named_slot) {
     root_.lost_index = root_.lost_term = 0;
     schema_->log().restart_after(root_, root_.snapshot);
   }
-  if (batch.snapshot) ES_CHECK(install(*batch.snapshot, named_slot));
+  if (batch.snapshot) ES_CHECK(install(*batch.snapshot, durable_slot));
   if (batch.truncate_from) ES_CHECK(schema_->log().truncate_from(root_, *batch.truncate_from));
   for (const auto& entry : batch.entries) ES_CHECK(schema_->log().append(root_, entry));
   if (batch.compact_to) ES_CHECK(schema_->log().compact_to(root_, *batch.compact_to));
@@ -58,23 +59,23 @@ Status EdgeDb::apply(const ports::Batch& batch, uint64_t named_slot) {
     root_.vote = batch.hard_state->vote;
     root_.lost_index = root_.lost_term = 0;  // raft stores it with its hard state
   }
-  FactTable& facts = schema_->facts();
-  for (const auto& [name, value] : batch.facts) {
-    ES_CHECK(value ? facts.put(root_, name, *value) : facts.remove(root_, name));
+  RecordTable& records = schema_->records();
+  for (const auto& [name, value] : batch.records) {
+    ES_CHECK(value ? records.put(root_, name, *value) : records.remove(root_, name));
   }
   return {};
 }
 
-Status EdgeDb::install(const ports::StoredSnapshot& snapshot, uint64_t named_slot) {
+Status EdgeDb::install(const ports::StoredSnapshot& snapshot, uint64_t durable_slot) {
   if (snapshot.index < root_.snapshot.index)
     return invalid("the snapshot is older than the one that is there");
-  const uint64_t slot = named_slot % kSnapshotSlots + 1;
+  const uint64_t slot = durable_slot % kSnapshotSlots + 1;
   ES_TRY(root_.snapshot, write_snapshot(disk_, slot, aead_, snapshot));
   if (snapshot.index > root_.last_index) schema_->log().restart_after(root_, root_.snapshot);
   return {};
 }
 
-Status EdgeDb::remove_unnamed_snapshots() {
+Status EdgeDb::remove_unreferenced_snapshots() {
   for (uint64_t slot = 1; slot <= kSnapshotSlots; ++slot) {
     if (slot != root_.snapshot.slot) ES_CHECK(disk_.remove(snapshot_name(slot)));
   }
@@ -82,7 +83,7 @@ Status EdgeDb::remove_unnamed_snapshots() {
 }
 
 bool EdgeDb::wants_checkpoint() const {
-  return pages_.wants_checkpoint() || root_.transactions <= kFirstTransactions;
+  return pages_.wants_checkpoint() || root_.transactions <= kEagerCheckpointTransactions;
 }
 
 }  // namespace es::store

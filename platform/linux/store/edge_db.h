@@ -3,8 +3,8 @@
 // snapshot-1, snapshot-2, and edge.made, which shows that the database was complete at some time.
 // Use it from one thread at a time, and not after the first error.
 //
-// A database is never repaired in place. open() reads what the root can vouch for, and settle()
-// builds a new database from it in one commit. The same path creates a store, and
+// A database is never repaired in place. open() reads the rows that match the root, and
+// make_writable() builds a new database from it in one commit. The same path creates a store, and
 // changes the page size.
 
 #include <memory>
@@ -18,33 +18,33 @@
 
 namespace es::store {
 
-constexpr const char* kMadeMark = "edge.made";
+constexpr const char* kCreatedMarkerFile = "edge.made";
 
 class EdgeDb {
  public:
-  // Reads the whole store, or creates it. If log entries or the snapshot are damaged, raft can
-  // recover them: loaded.lost reports them. If the root or a fact is lost, it cannot: that is an
-  // error. An existing store is only read; call settle() next. `disk` and `aead` must outlive the
-  // result. Errors: kCorrupt with what and where, kUnsupported, kIo.
+  // Reads the whole store, or creates it. If log entries or the snapshot are damaged, Raft can
+  // recover them: loaded.lost reports them. If the root or a record is lost, it cannot: that is an
+  // error. An existing store is only read; call make_writable() next. `disk` and `aead` must
+  // outlive the result. Errors: kCorrupt with what and where, kUnsupported, kIo.
   static Result<std::unique_ptr<EdgeDb>> open(Disk& disk, const crypto::Aead& aead,
                                               const Geometry& geometry, ports::Loaded& loaded);
 
-  // What an operator should know about this start, one sentence each.
+  // Messages for the operator about what open() has found.
   const std::vector<std::string>& notices() const { return notices_; }
 
-  // Removes remains of the last run and all damage, which the file "rot" keeps. This may need free
-  // space on the medium. Do not commit anything before it succeeds; after that, it does nothing.
-  // Errors: kIo.
-  Status settle();
+  // Cleans up after the last run, and repairs all corruption, saving a report in the file "rot".
+  // This may need free space on the medium. Do not commit anything before it succeeds; after that,
+  // it does nothing. Errors: kIo.
+  Status make_writable();
 
-  // Commits the batches in order, as one durable transaction. Pre: settled; only the last one has a
-  // snapshot. Errors: kInvalid, kIo, kCorrupt.
+  // Commits the batches in order, as one durable transaction. Pre: make_writable() has succeeded;
+  // only the last batch has a snapshot. Errors: kInvalid, kIo, kCorrupt.
   Status commit(const std::vector<const ports::Batch*>& batches);
 
   bool wants_checkpoint() const;
   Status checkpoint() { return pages_.checkpoint(); }
-  // The last call before an orderly end. It makes the next start faster.
-  Status finish() { return pages_.is_settled() ? pages_.close() : Status(); }
+  // The last call before a clean shutdown. It makes the next start faster.
+  Status finish() { return pages_.is_writable() ? pages_.close() : Status(); }
 
  private:
   EdgeDb(Disk& disk, const crypto::Aead& aead, const Geometry& geometry)
@@ -55,15 +55,15 @@ class EdgeDb {
   Result<ports::Loaded> load_pages();
   Result<ports::Loaded> load_tables(Schema& schema);
   Status load_snapshot(LogTable& log, ports::Loaded& loaded);
-  Status note_rot(const Status& checked);
-  void keep_evidence();
+  Status record_corruption(const Status& checked);
+  void save_corruption_report();
   Status rebuild();
 
-  // `named_slot`: the snapshot file that must not change until the transaction is durable.
-  Status apply(const ports::Batch& batch, uint64_t named_slot);
-  Status install(const ports::StoredSnapshot& snapshot, uint64_t named_slot);
+  // `durable_slot`: the snapshot file that must not change until the transaction is durable.
+  Status apply(const ports::Batch& batch, uint64_t durable_slot);
+  Status install(const ports::StoredSnapshot& snapshot, uint64_t durable_slot);
   Status end_transaction();
-  Status remove_unnamed_snapshots();
+  Status remove_unreferenced_snapshots();
 
   Disk& disk_;
   const crypto::Aead& aead_;
@@ -72,9 +72,9 @@ class EdgeDb {
   Root root_;
   std::vector<std::string> notices_;
 
-  // From open() until settle().
-  Rot rot_;
-  std::optional<ports::Batch> salvaged_;  // the entries and facts of the database to build
+  // From open() until make_writable().
+  CorruptionReport corruption_;
+  std::optional<ports::Batch> salvaged_;  // the entries and records of the database to build
 };
 
 }  // namespace es::store

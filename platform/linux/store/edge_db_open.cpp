@@ -1,4 +1,4 @@
-// EdgeDb: from the files that the last run has left to a database that takes commits.
+// EdgeDb: creation, crash recovery and repair.
 
 #include <utility>
 
@@ -9,7 +9,7 @@ namespace es::store {
 
 namespace {
 
-constexpr const char* kRotFile = "rot";
+constexpr const char* kCorruptionReportFile = "rot";
 constexpr const char* kFormat1File = "edge.db";
 
 }  // namespace
@@ -25,51 +25,52 @@ Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aea
         "move the data directory away, and create or join a cluster again"};
   }
   std::unique_ptr<EdgeDb> edge(new EdgeDb(disk, aead, geometry));
-  ES_TRY(const bool was_made, disk.exists(kMadeMark));
-  if (!was_made) {
+  ES_TRY(const bool was_created, disk.exists(kCreatedMarkerFile));
+  if (!was_created) {
     loaded = {};
     ES_CHECK(edge->create());
     return edge;
   }
   ES_TRY(loaded, edge->load_pages());
-  for (const std::string& sentence : edge->rot_.sentences)
-    edge->notices_.push_back("the store is damaged: " + sentence);
-  if (edge->rot_.found() || edge->pages_.page_bytes() != geometry.page_bytes()) {
+  for (const std::string& message : edge->corruption_.messages)
+    edge->notices_.push_back("the store is damaged: " + message);
+  if (edge->corruption_.found() || edge->pages_.page_bytes() != geometry.page_bytes()) {
     edge->salvaged_.emplace();
     edge->salvaged_->entries = loaded.entries;
-    edge->salvaged_->facts.insert(loaded.facts.begin(), loaded.facts.end());
+    edge->salvaged_->records.insert(loaded.records.begin(), loaded.records.end());
   }
   return edge;
 }
 
-// Without the mark, nothing was ever acknowledged. Other files are remains of an earlier attempt.
+// Without the marker file, nothing was ever acknowledged. Other files are remains of an earlier
+// attempt.
 Status EdgeDb::create() {
   ES_CHECK(pages_.erase());
   salvaged_.emplace();
-  ES_CHECK(settle());
-  ES_CHECK(disk_.write(kMadeMark, 0, "the store was made\n"));
-  ES_CHECK(disk_.sync(kMadeMark));
-  return disk_.sync_names();
+  ES_CHECK(make_writable());
+  ES_CHECK(disk_.write(kCreatedMarkerFile, 0, "the store was made\n"));
+  ES_CHECK(disk_.sync(kCreatedMarkerFile));
+  return disk_.sync_directory();
 }
 
-// The root comes from the note of the last commit. So term, vote and the end of the log are known
-// even if pages or earlier commits are lost, and the root shows which rows are missing.
+// The root comes from the metadata of the last commit. So term, vote and the end of the log are
+// known even if pages or earlier commits are lost, and the root shows which rows are missing.
 Result<ports::Loaded> EdgeDb::load_pages() {
-  ES_CHECK(pages_.recover(rot_));
+  ES_CHECK(pages_.recover(corruption_));
   if (pages_.dropped_torn_commit())
     notices_.emplace_back("the last commit of the store is incomplete, and is dropped");
-  ES_TRY(root_, open_root(aead_, pages_.note()));
+  ES_TRY(root_, open_root(aead_, pages_.metadata()));
   // Only a manager has a term.
-  if (pages_.is_log_short() && root_.term != 0)
-    return corrupt("edge.log is gone or cut short, so this manager does not know how it has voted");
+  if (pages_.is_log_truncated() && root_.term != 0)
+    return corrupt("edge.log is gone or cut short, so this manager's Raft term and vote are lost");
   ES_TRY(schema_, Schema::open(pages_, aead_));
   const Result<Root> in_table = schema_->read_root();
   if (!in_table.ok()) {
-    ES_CHECK(note_rot(in_table.error()));
+    ES_CHECK(record_corruption(in_table.error()));
   } else if (in_table->transactions > root_.transactions) {
     return corrupt("edge.pages is newer than the last commit that is left, so later ones are lost");
-  } else if (in_table->transactions < root_.transactions && !rot_.found()) {
-    rot_.add("edge.pages is older than its last commit");
+  } else if (in_table->transactions < root_.transactions && !corruption_.found()) {
+    corruption_.add("edge.pages is older than its last commit");
   }
   return load_tables(*schema_);
 }
@@ -77,16 +78,16 @@ Result<ports::Loaded> EdgeDb::load_pages() {
 Result<ports::Loaded> EdgeDb::load_tables(Schema& schema) {
   ports::Loaded loaded;
   loaded.hard_state = {root_.term, root_.vote};
-  ES_TRY(loaded.entries, schema.log().load(root_, rot_));
-  auto facts = schema.facts().load(root_);
-  if (!facts.ok()) {
-    Error error = std::move(facts).error();
-    if (rot_.found()) error.message += "; " + rot_.sentences.front();
+  ES_TRY(loaded.entries, schema.log().load(root_, corruption_));
+  auto records = schema.records().load(root_);
+  if (!records.ok()) {
+    Error error = std::move(records).error();
+    if (corruption_.found()) error.message += "; " + corruption_.messages.front();
     return error;
   }
-  loaded.facts = std::move(facts).value();
+  loaded.records = std::move(records).value();
   ES_CHECK(load_snapshot(schema.log(), loaded));
-  if (!rot_.found()) ES_CHECK(note_rot(schema.check_structure()));
+  if (!corruption_.found()) ES_CHECK(record_corruption(schema.check_structure()));
   if (root_.lost_index != 0) loaded.lost = ports::LostEntries{root_.lost_index, root_.lost_term};
   return loaded;
 }
@@ -103,40 +104,40 @@ Status EdgeDb::load_snapshot(LogTable& log, ports::Loaded& loaded) {
     std::erase_if(loaded.entries, covered);
     return {};
   }
-  ES_CHECK(note_rot(snapshot.error()));
-  LogTable::note_lost(root_, root_.snapshot.index, root_.snapshot.term);
+  ES_CHECK(record_corruption(snapshot.error()));
+  LogTable::mark_lost(root_, root_.snapshot.index, root_.snapshot.term);
   if (root_.last_index > root_.snapshot.index)
-    LogTable::note_lost(root_, root_.last_index, root_.last_term);
+    LogTable::mark_lost(root_, root_.last_index, root_.last_term);
   root_.snapshot = {};
   log.restart_after(root_, root_.snapshot);
   loaded.entries.clear();
   return {};
 }
 
-// Passes on all errors except kCorrupt.
-Status EdgeDb::note_rot(const Status& checked) {
+// Adds a kCorrupt error to the report and succeeds. Returns all other errors.
+Status EdgeDb::record_corruption(const Status& checked) {
   if (checked.ok() || checked.error().code != Errc::kCorrupt) return checked;
-  rot_.add(checked.error().message);
+  corruption_.add(checked.error().message);
   return {};
 }
 
-Status EdgeDb::settle() {
-  if (pages_.is_settled()) return {};
-  if (rot_.found()) keep_evidence();
-  ES_CHECK(pages_.settle());
+Status EdgeDb::make_writable() {
+  if (pages_.is_writable()) return {};
+  if (corruption_.found()) save_corruption_report();
+  ES_CHECK(pages_.make_writable());
   if (salvaged_) ES_CHECK(rebuild());
-  return remove_unnamed_snapshots();
+  return remove_unreferenced_snapshots();
 }
 
-// Saves the last damage that was found. The file is only for people, so errors are ignored.
-void EdgeDb::keep_evidence() {
+// Replaces the previous report. The file is only for diagnosis, so errors are ignored.
+void EdgeDb::save_corruption_report() {
   ++disk_.wear().repairs;
-  const Rot rot = std::exchange(rot_, {});
+  const CorruptionReport corruption = std::exchange(corruption_, {});
   std::string bytes;
-  for (const std::string& sentence : rot.sentences) bytes += sentence + "\n";
-  bytes += pages_.damaged_home() + rot.evidence;
-  if (disk_.remove(kRotFile).ok() && disk_.write(kRotFile, 0, bytes).ok())
-    static_cast<void>(disk_.sync(kRotFile).ok());
+  for (const std::string& message : corruption.messages) bytes += message + "\n";
+  bytes += pages_.corrupt_page_slot() + corruption.evidence;
+  if (disk_.remove(kCorruptionReportFile).ok() && disk_.write(kCorruptionReportFile, 0, bytes).ok())
+    static_cast<void>(disk_.sync(kCorruptionReportFile).ok());
 }
 
 // The root keeps its hard state, its snapshot and what it knows about lost entries.
@@ -145,8 +146,8 @@ Status EdgeDb::rebuild() {
   pages_.clear();
   ES_TRY(schema_, Schema::create(pages_, aead_));
   schema_->log().restart_after(root_, root_.snapshot);
-  root_.fact_count = 0;
-  root_.fact_sum = {};
+  root_.record_count = 0;
+  root_.record_sum = {};
   ES_CHECK(apply(*salvaged_, root_.snapshot.slot));
   salvaged_.reset();
   ES_CHECK(end_transaction());

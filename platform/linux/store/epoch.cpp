@@ -9,11 +9,11 @@ Epoch::Epoch(const crypto::Aead& data_key, std::string id, uint64_t next_nonce)
       key_(data_key.derive(id_, "edgeswarm store epoch")),
       next_nonce_(next_nonce) {}
 
-Epoch Epoch::draw(const crypto::Aead& data_key) {
+Epoch Epoch::generate(const crypto::Aead& data_key) {
   return {data_key, crypto::random_bytes(kIdBytes), 1};
 }
 
-Epoch Epoch::found(const crypto::Aead& data_key, std::string_view id) {
+Epoch Epoch::from_id(const crypto::Aead& data_key, std::string_view id) {
   return {data_key, std::string(id), 0};
 }
 
@@ -41,7 +41,7 @@ Result<std::string> Epoch::open_block(const crypto::Aead& data_key, std::string_
   if (block.size() < kBlockOverhead) return corrupt("a block is too short");
   const size_t plain_bytes = size_t{static_cast<uint8_t>(block[kIdBytes])} << 8 |
                              static_cast<uint8_t>(block[kIdBytes + 1]);
-  return found(data_key, block.substr(0, kIdBytes))
+  return from_id(data_key, block.substr(0, kIdBytes))
       .open(block.substr(kIdBytes + 2, plain_bytes + crypto::kSealOverhead), associated);
 }
 

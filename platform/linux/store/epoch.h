@@ -3,8 +3,8 @@
 // The key is derived from the data key and the epoch's ID, which is 128 random bits.
 //
 // No nonce is used twice with a key. Nonces are counted in memory, and only the object that has
-// drawn an ID can seal with its key. An epoch that is found on a disk can only open. So nothing
-// depends on what a disk remembers after a power cut, or on who else has a copy of it.
+// generated an ID can seal with its key. An epoch whose ID was read from a disk can only open. So
+// nothing depends on what is on a disk after a power cut, or on who else has a copy of it.
 
 #include <cstdint>
 #include <string>
@@ -17,11 +17,13 @@ namespace es::store {
 class Epoch {
  public:
   static constexpr size_t kIdBytes = 16;
-  // Of a block: the ID, a length of two bytes, nonce and tag.
+  // Bytes that seal_block() adds: the ID, a length of two bytes, nonce and tag.
   static constexpr size_t kBlockOverhead = kIdBytes + 2 + crypto::kSealOverhead;
 
-  static Epoch draw(const crypto::Aead& data_key);
-  static Epoch found(const crypto::Aead& data_key, std::string_view id);
+  // Returns a new epoch with a random ID. It can seal and open.
+  static Epoch generate(const crypto::Aead& data_key);
+  // Returns the existing epoch `id`. It can only open.
+  static Epoch from_id(const crypto::Aead& data_key, std::string_view id);
 
   const std::string& id() const { return id_; }
   bool can_seal() const { return next_nonce_ != 0; }
@@ -34,7 +36,7 @@ class Epoch {
   }
 
   // A block has a fixed size and begins with the ID of its epoch, because it outlives the epoch.
-  // Zeros fill the rest; rot in them does no harm. Pre: can_seal(); `plain` fits.
+  // Zeros fill the rest; corruption there does no harm. Pre: can_seal(); `plain` fits.
   std::string seal_block(std::string_view plain, std::string_view associated, size_t block_bytes);
   // Errors: kCorrupt.
   static Result<std::string> open_block(const crypto::Aead& data_key, std::string_view block,
@@ -45,7 +47,7 @@ class Epoch {
 
   std::string id_;
   crypto::Aead key_;
-  uint64_t next_nonce_;  // 0: this object has not drawn the ID
+  uint64_t next_nonce_;  // 0: this object has not generated the ID
 };
 
 }  // namespace es::store

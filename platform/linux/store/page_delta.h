@@ -15,7 +15,8 @@ namespace es::store {
 // A delta is at most this much longer than its page: each further run skips more than it costs.
 constexpr size_t kDeltaOverhead = 3;
 
-// Pre: both have the same size, which is a multiple of 8 and less than 16 KiB.
+// Appends the delta from `before` to `after` to `out`. Pre: both have the same size, which is a
+// multiple of 8 and less than 16 KiB.
 void write_delta(std::string_view before, std::string_view after, wire::Writer& out);
 
 // Errors: kCorrupt if the delta is malformed or does not fit into the page.

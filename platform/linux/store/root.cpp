@@ -8,7 +8,7 @@ namespace es::store {
 
 namespace {
 
-constexpr std::string_view kAssociated = "root";
+constexpr std::string_view kRootAssociatedData = "root";
 constexpr std::string_view kMark = "edgemark";
 
 uint64_t number_at(std::string_view bytes, size_t offset) {
@@ -19,22 +19,22 @@ uint64_t number_at(std::string_view bytes, size_t offset) {
 
 }  // namespace
 
-std::string_view link_of(std::string_view sealed) {
+std::string_view tag_of(std::string_view sealed) {
   ES_ASSERT(sealed.size() >= crypto::kTagSize);
   return sealed.substr(sealed.size() - crypto::kTagSize);
 }
 
-void LinkSum::add(std::string_view link) {
-  ES_ASSERT(link.size() == crypto::kTagSize);
-  const uint64_t low = number_at(link, 8);
+void TagSum::add(std::string_view tag) {
+  ES_ASSERT(tag.size() == crypto::kTagSize);
+  const uint64_t low = number_at(tag, 8);
   low_ += low;
-  high_ += number_at(link, 0) + (low_ < low ? 1 : 0);
+  high_ += number_at(tag, 0) + (low_ < low ? 1 : 0);
 }
 
-void LinkSum::subtract(std::string_view link) {
-  ES_ASSERT(link.size() == crypto::kTagSize);
-  const uint64_t low = number_at(link, 8);
-  high_ -= number_at(link, 0) + (low_ < low ? 1 : 0);
+void TagSum::subtract(std::string_view tag) {
+  ES_ASSERT(tag.size() == crypto::kTagSize);
+  const uint64_t low = number_at(tag, 8);
+  high_ -= number_at(tag, 0) + (low_ < low ? 1 : 0);
   low_ -= low;
 }
 
@@ -50,11 +50,11 @@ std::string mark(uint64_t transaction) {
 
 std::string seal_root(const crypto::Aead& aead, Root root) {
   root.format = kFormatVersion;
-  return aead.seal(wire::encode(root), kAssociated);
+  return aead.seal(wire::encode(root), kRootAssociatedData);
 }
 
 Result<Root> open_root(const crypto::Aead& aead, std::string_view sealed) {
-  ES_TRY(const std::string plain, aead.open(sealed, kAssociated));
+  ES_TRY(const std::string plain, aead.open(sealed, kRootAssociatedData));
   ES_TRY(Root root, wire::decode<Root>(plain));
   if (root.format > kFormatVersion) {
     return Error{Errc::kUnsupported, "the store was written by a newer edgeswarm; update this one"};

@@ -1,7 +1,7 @@
 #pragma once
-// Root: the record that describes all others. It is encrypted and rewritten in every transaction.
+// Root: the row that authenticates all others. It is encrypted and rewritten in every transaction.
 // Therefore, missing, old, swapped or additional rows are detected when the store is loaded. The
-// log is a chain of tags from `base_link` to `last_link`, the facts have a count and a sum of their
+// log is a chain of tags from `base_tag` to `last_tag`, the records have a count and a sum of their
 // tags, and a snapshot is identified by its last tag.
 
 #include <cstdint>
@@ -17,19 +17,19 @@ namespace es::store {
 
 constexpr uint64_t kFormatVersion = 2;  // docs/formats/store.md
 
-// The authentication tag at the end of a sealed record. Records refer to each other by this tag,
-// and so form chains.
-std::string_view link_of(std::string_view sealed);
+// The authentication tag at the end of a sealed row or chunk. These refer to each other by this
+// tag, and so form chains.
+std::string_view tag_of(std::string_view sealed);
 
 // Sum of tags modulo 2^128. It identifies a set of records in any order.
-class LinkSum {
+class TagSum {
  public:
-  void add(std::string_view link);
-  void subtract(std::string_view link);
-  bool operator==(const LinkSum&) const = default;
+  void add(std::string_view tag);
+  void subtract(std::string_view tag);
+  bool operator==(const TagSum&) const = default;
 
   static constexpr auto fields() {
-    return field_list(field(1, "High", &LinkSum::high_), field(2, "Low", &LinkSum::low_));
+    return field_list(field(1, "High", &TagSum::high_), field(2, "Low", &TagSum::low_));
   }
 
  private:
@@ -42,13 +42,13 @@ struct SnapshotRef {
   uint64_t index = 0;
   uint64_t term = 0;
   uint64_t plain_bytes = 0;
-  std::string last_link;
+  std::string last_tag;
 
   static constexpr auto fields() {
     return field_list(field(1, "Slot", &SnapshotRef::slot), field(2, "Index", &SnapshotRef::index),
                       field(3, "Term", &SnapshotRef::term),
                       field(4, "PlainBytes", &SnapshotRef::plain_bytes),
-                      field(5, "LastLink", &SnapshotRef::last_link));
+                      field(5, "LastLink", &SnapshotRef::last_tag));
   }
   bool operator==(const SnapshotRef&) const = default;
 };
@@ -58,14 +58,14 @@ struct Root {
   uint64_t transactions = 0;
   uint64_t term = 0;
   uint64_t vote = 0;
-  uint64_t first_index =
-      1;  // the log holds first_index..last_index; empty when last_index + 1 == first_index
+  // The log holds first_index..last_index; it is empty if last_index + 1 == first_index.
+  uint64_t first_index = 1;
   uint64_t last_index = 0;
-  std::string base_link;  // tag of entry first_index - 1
-  std::string last_link;  // tag of entry last_index
+  std::string base_tag;  // tag of entry first_index - 1
+  std::string last_tag;  // tag of entry last_index
   SnapshotRef snapshot;
-  uint64_t fact_count = 0;
-  LinkSum fact_sum;
+  uint64_t record_count = 0;
+  TagSum record_sum;
   // Index of the last log entry before damage removed some entries; 0: the log is complete, or its
   // owner has recorded the loss with its hard state.
   uint64_t lost_index = 0;
@@ -79,14 +79,14 @@ struct Root {
         field(1, "Format", &Root::format), field(2, "Transactions", &Root::transactions),
         field(3, "Term", &Root::term), field(4, "Vote", &Root::vote),
         field(5, "FirstIndex", &Root::first_index), field(6, "LastIndex", &Root::last_index),
-        field(7, "BaseLink", &Root::base_link), field(8, "LastLink", &Root::last_link),
-        field(9, "Snapshot", &Root::snapshot), field(10, "FactCount", &Root::fact_count),
-        field(11, "FactSum", &Root::fact_sum), field(12, "LostIndex", &Root::lost_index),
+        field(7, "BaseLink", &Root::base_tag), field(8, "LastLink", &Root::last_tag),
+        field(9, "Snapshot", &Root::snapshot), field(10, "FactCount", &Root::record_count),
+        field(11, "FactSum", &Root::record_sum), field(12, "LostIndex", &Root::lost_index),
         field(13, "LostTerm", &Root::lost_term), field(14, "LastTerm", &Root::last_term));
   }
 };
 
-// The column `mark` beside the root (docs/formats/store.md).
+// Returns the value of the column `mark` beside the root (docs/formats/store.md).
 std::string mark(uint64_t transaction);
 
 std::string seal_root(const crypto::Aead& aead, Root root);

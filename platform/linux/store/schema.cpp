@@ -19,16 +19,16 @@ Result<std::unique_ptr<Schema>> Schema::open(PageStore& pages, const crypto::Aea
 Result<std::unique_ptr<Schema>> Schema::create(PageStore& pages, const crypto::Aead& aead) {
   ES_ASSERT(pages.page_count() == 0);
   ES_TRY(Database database, Database::open(pages));
-  for (const char* sql : {"BEGIN", kRootSchema, LogTable::kSchema, FactTable::kSchema})
+  for (const char* sql : {"BEGIN", kRootSchema, LogTable::kSchema, RecordTable::kSchema})
     ES_CHECK(database.execute(sql));
   return prepare(std::move(database), aead);
 }
 
 Result<std::unique_ptr<Schema>> Schema::prepare(Database database, const crypto::Aead& aead) {
   ES_TRY(LogTable log, LogTable::open(database, aead));
-  ES_TRY(FactTable facts, FactTable::open(database, aead));
+  ES_TRY(RecordTable records, RecordTable::open(database, aead));
   std::unique_ptr<Schema> schema(
-      new Schema(std::move(database), aead, std::move(log), std::move(facts)));
+      new Schema(std::move(database), aead, std::move(log), std::move(records)));
   ES_TRY(schema->begin_, schema->database_.prepare("BEGIN"));
   ES_TRY(schema->update_root_,
          schema->database_.prepare("UPDATE hard_state SET mark=?1, data=?2 WHERE id=1"));
@@ -59,7 +59,7 @@ Status Schema::check_structure() {
   ES_TRY(Statement check, database_.prepare("PRAGMA quick_check(1)"));
   ES_TRY(const bool row, check.step());
   if (row && check.bytes(0) == "ok") return {};
-  return corrupt("the database is damaged: " + std::string(row ? check.bytes(0) : "no answer"));
+  return corrupt("the database is damaged: " + std::string(row ? check.bytes(0) : "no result"));
 }
 
 }  // namespace es::store

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "platform/linux/store/database.h"
-#include "platform/linux/store/fact_table.h"
+#include "platform/linux/store/record_table.h"
 #include "platform/linux/store/log_table.h"
 #include "platform/linux/store/root.h"
 
@@ -13,9 +13,10 @@ namespace es::store {
 // Errors of all methods: kCorrupt, kIo.
 class Schema {
  public:
-  // `pages` and `aead` must outlive the result.
+  // Opens an existing database. `pages` and `aead` must outlive the result.
   static Result<std::unique_ptr<Schema>> open(PageStore& pages, const crypto::Aead& aead);
-  // The same for an empty database: begins a transaction, and creates the tables in it.
+  // Opens an empty database, begins a transaction, and creates the tables in it. `pages` and `aead`
+  // must outlive the result.
   static Result<std::unique_ptr<Schema>> create(PageStore& pages, const crypto::Aead& aead);
 
   Status begin() { return begin_.run(); }
@@ -25,24 +26,24 @@ class Schema {
 
   // Errors: also kUnsupported.
   Result<Root> read_root();
-  // Reads all pages that are in use.
+  // Runs SQLite's quick_check, which reads all pages that are in use.
   Status check_structure();
 
   LogTable& log() { return log_; }
-  FactTable& facts() { return facts_; }
+  RecordTable& records() { return records_; }
 
  private:
-  Schema(Database database, const crypto::Aead& aead, LogTable log, FactTable facts)
+  Schema(Database database, const crypto::Aead& aead, LogTable log, RecordTable records)
       : database_(std::move(database)),
         aead_(aead),
         log_(std::move(log)),
-        facts_(std::move(facts)) {}
+        records_(std::move(records)) {}
   static Result<std::unique_ptr<Schema>> prepare(Database database, const crypto::Aead& aead);
 
   Database database_;  // before the statements, which must be destroyed first
   const crypto::Aead& aead_;
   LogTable log_;
-  FactTable facts_;
+  RecordTable records_;
   Statement begin_;
   Statement update_root_;
   Statement commit_;

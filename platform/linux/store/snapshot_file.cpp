@@ -8,14 +8,14 @@ namespace es::store {
 
 namespace {
 
-std::string associated(const SnapshotRef& ref, uint64_t chunk, std::string_view previous_link) {
+std::string associated(const SnapshotRef& ref, uint64_t chunk, std::string_view previous_tag) {
   wire::Writer out;
   out.raw("snapshot");
   out.big_endian(ref.index);
   out.big_endian(ref.term);
   out.big_endian(ref.plain_bytes);
   out.big_endian(chunk);
-  out.raw(previous_link);
+  out.raw(previous_tag);
   return std::move(out).take();
 }
 
@@ -45,36 +45,36 @@ Result<SnapshotRef> write_snapshot(Disk& disk, uint64_t slot, const crypto::Aead
   uint64_t at = 0;
   for (uint64_t chunk = 0; chunk * kChunkBytes < ref.plain_bytes; ++chunk) {
     const std::string sealed = aead.seal(slice(head.bytes(), snapshot.data, chunk * kChunkBytes),
-                                         associated(ref, chunk, ref.last_link));
+                                         associated(ref, chunk, ref.last_tag));
     ES_CHECK(disk.write(name, at, sealed));
     at += sealed.size();
-    ref.last_link = link_of(sealed);
+    ref.last_tag = tag_of(sealed);
   }
   ES_CHECK(disk.sync(name));
-  ES_CHECK(disk.sync_names());
+  ES_CHECK(disk.sync_directory());
   return ref;
 }
 
 Result<ports::StoredSnapshot> read_snapshot(Disk& disk, const crypto::Aead& aead,
                                             const SnapshotRef& ref) {
   const std::string name = snapshot_name(ref.slot);
-  const auto broken = [&](const char* why) { return corrupt(name + " " + why); };
-  ES_TRY(const bool is_there, disk.exists(name));
-  if (!is_there) return broken("is missing");
+  const auto corrupt_file = [&](const char* why) { return corrupt(name + " " + why); };
+  ES_TRY(const bool is_present, disk.exists(name));
+  if (!is_present) return corrupt_file("is missing");
 
   std::string plain;
-  std::string previous_link;
+  std::string previous_tag;
   uint64_t at = 0;
   for (uint64_t chunk = 0; plain.size() < ref.plain_bytes; ++chunk) {
     const uint64_t length = std::min<uint64_t>(kChunkBytes, ref.plain_bytes - plain.size());
     ES_TRY(const std::string sealed, disk.read(name, at, length + crypto::kSealOverhead));
-    auto piece = aead.open(sealed, associated(ref, chunk, previous_link));
-    if (!piece.ok()) return broken("is damaged");
-    plain += *piece;
-    previous_link = link_of(sealed);
+    auto opened = aead.open(sealed, associated(ref, chunk, previous_tag));
+    if (!opened.ok()) return corrupt_file("is damaged");
+    plain += *opened;
+    previous_tag = tag_of(sealed);
     at += sealed.size();
   }
-  if (previous_link != ref.last_link) return broken("is not the one that was written last");
+  if (previous_tag != ref.last_tag) return corrupt_file("is not the one that was written last");
 
   wire::Reader in(plain);
   ES_TRY(wire::Reader configuration, in.sub());

@@ -17,6 +17,7 @@
 
 namespace es::store {
 
+// Part of the format. Bounds the memory for sealing; each chunk costs crypto::kSealOverhead.
 constexpr size_t kChunkBytes = 64 * 1024;
 
 std::string snapshot_name(uint64_t slot);

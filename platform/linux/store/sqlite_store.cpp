@@ -11,14 +11,15 @@ namespace es::store {
 
 namespace {
 
-// Per transaction, whose pages and record are in memory.
+// Limits the payload of a group commit, because its dirty pages and its commit record are in
+// memory. A larger batch is a transaction of its own.
 constexpr size_t kMaxGroupBytes = 1 << 20;
 
 size_t bytes_of(const ports::Batch& batch) {
   size_t bytes = 0;
   if (batch.snapshot) bytes += batch.snapshot->configuration.size() + batch.snapshot->data.size();
   for (const auto& entry : batch.entries) bytes += entry.data.size();
-  for (const auto& [name, value] : batch.facts) bytes += name.size() + (value ? value->size() : 0);
+  for (const auto& [name, value] : batch.records) bytes += name.size() + (value ? value->size() : 0);
   return bytes;
 }
 
@@ -37,7 +38,7 @@ SqliteStore::~SqliteStore() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  filled_.notify_one();
+  queue_changed_.notify_one();
   thread_.join();
 }
 
@@ -47,7 +48,7 @@ Result<ports::Loaded> SqliteStore::load() {
   // A board with a full disk starts, but its writes fail until reopen() finds space. If entries are
   // lost, the owner may refuse to start, and the damaged files may be the only copy. They stay as
   // they are until its first write.
-  record(loaded.lost ? Status() : edge_->settle());
+  record_result(loaded.lost ? Status() : edge_->make_writable());
   thread_ = std::thread([this] { run(); });
   return loaded;
 }
@@ -63,7 +64,7 @@ Result<ports::Loaded> SqliteStore::open_database() {
 }
 
 // Call it after each use of the disk, with the result.
-void SqliteStore::record(const Status& status) {
+void SqliteStore::record_result(const Status& status) {
   const std::lock_guard lock(mutex_);
   counters_.wear = disk_.wear();
   if (!status.ok()) failure_ = status.error();
@@ -73,25 +74,25 @@ void SqliteStore::reopen(std::function<void(Result<ports::Loaded>)> done) {
   ES_ASSERT(thread_.joinable());
   {
     const std::lock_guard lock(mutex_);
-    Queued last;
-    last.reopened = std::move(done);
+    Request last;
+    last.reopen_done = std::move(done);
     queue_.push_back(std::move(last));
   }
-  filled_.notify_one();
+  queue_changed_.notify_one();
 }
 
-void SqliteStore::open_again(std::function<void(Result<ports::Loaded>)> done) {
+void SqliteStore::reopen_database(std::function<void(Result<ports::Loaded>)> done) {
   edge_.reset();
-  const Status works = disk_.probe();
-  auto loaded = works.ok() ? open_database() : Result<ports::Loaded>(works.error());
+  const Status status = disk_.probe();
+  auto loaded = status.ok() ? open_database() : Result<ports::Loaded>(status.error());
   if (loaded.ok()) {
-    if (const Status settled = edge_->settle(); !settled.ok()) loaded = settled.error();
+    if (const Status writable = edge_->make_writable(); !writable.ok()) loaded = writable.error();
   }
   {
     const std::lock_guard lock(mutex_);
     failure_.reset();
   }
-  record(loaded.ok() ? Status() : Status(loaded.error()));
+  record_result(loaded.ok() ? Status() : Status(loaded.error()));
   options_.post([done = std::move(done), loaded = std::move(loaded)] { done(loaded); });
 }
 
@@ -103,7 +104,7 @@ void SqliteStore::write(ports::Batch batch, std::function<void(Status)> done) {
     const bool full = queue_.size() >= options_.max_queue_batches ||
                       (!queue_.empty() && queue_bytes_ + bytes > options_.max_queue_bytes);
     if (full) {
-      // The answer still waits in the queue, because completions keep the order of the calls.
+      // The callback still waits in the queue, because completions keep the order of the calls.
       ++counters_.rejected;
       queue_.push_back({{}, std::move(done), 0, true});
     } else {
@@ -111,20 +112,20 @@ void SqliteStore::write(ports::Batch batch, std::function<void(Status)> done) {
       queue_bytes_ += bytes;
     }
   }
-  filled_.notify_one();
+  queue_changed_.notify_one();
 }
 
 void SqliteStore::run() {
   for (;;) {
     Group group = take_group();
     if (group.empty()) break;
-    if (group.front().reopened) {
-      open_again(std::move(group.front().reopened));
+    if (group.front().reopen_done) {
+      reopen_database(std::move(group.front().reopen_done));
       continue;
     }
     const Status status = commit(group);
     complete(std::move(group), status);
-    if (status.ok() && edge_->wants_checkpoint()) record(edge_->checkpoint());
+    if (status.ok() && edge_->wants_checkpoint()) record_result(edge_->checkpoint());
   }
   const std::lock_guard lock(mutex_);
   if (!failure_) (void)edge_->finish();
@@ -134,15 +135,15 @@ void SqliteStore::run() {
 // EdgeDb::commit(). A reopening is a group of its own.
 SqliteStore::Group SqliteStore::take_group() {
   std::unique_lock lock(mutex_);
-  filled_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
+  queue_changed_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
   Group group;
   size_t bytes = 0;
   while (!queue_.empty()) {
-    Queued& next = queue_.front();
-    if (!group.empty() && (next.reopened || bytes + next.bytes > kMaxGroupBytes)) break;
+    Request& next = queue_.front();
+    if (!group.empty() && (next.reopen_done || bytes + next.bytes > kMaxGroupBytes)) break;
     bytes += next.bytes;
     queue_bytes_ -= next.bytes;
-    const bool last = next.batch.snapshot.has_value() || next.reopened;
+    const bool last = next.batch.snapshot.has_value() || next.reopen_done;
     group.push_back(std::move(next));
     queue_.pop_front();
     if (last) break;
@@ -156,21 +157,21 @@ Status SqliteStore::commit(const Group& group) {
     if (failure_) return *failure_;
   }
   std::vector<const ports::Batch*> batches;
-  for (const Queued& queued : group) {
-    if (!queued.refused) batches.push_back(&queued.batch);
+  for (const Request& request : group) {
+    if (!request.rejected) batches.push_back(&request.batch);
   }
-  Status status = edge_->settle();  // see load()
+  Status status = edge_->make_writable();  // see load()
   if (status.ok() && !batches.empty()) status = edge_->commit(batches);
-  record(status);
+  record_result(status);
   if (!status.ok() || batches.empty()) return status;
 
   const std::lock_guard lock(mutex_);
   ++counters_.transactions;
-  for (const Queued& queued : group) {
-    if (queued.refused) continue;
+  for (const Request& request : group) {
+    if (request.rejected) continue;
     ++counters_.batches;
-    counters_.entries += queued.batch.entries.size();
-    counters_.payload_bytes += queued.bytes;
+    counters_.entries += request.batch.entries.size();
+    counters_.payload_bytes += request.bytes;
   }
   return status;
 }
@@ -178,7 +179,7 @@ Status SqliteStore::commit(const Group& group) {
 void SqliteStore::complete(Group group, const Status& status) {
   options_.post([group = std::make_shared<Group>(std::move(group)), status] {
     const Error full{Errc::kLimit, "the store's queue is full: the disk is too slow"};
-    for (Queued& queued : *group) queued.done(queued.refused ? Status(full) : status);
+    for (Request& request : *group) request.done(request.rejected ? Status(full) : status);
   });
 }
 
@@ -189,6 +190,6 @@ StoreCounters SqliteStore::counters() const {
   return now;
 }
 
-bool was_made(const std::string& dir) { return os::exists(dir + "/" + kMadeMark); }
+bool was_created(const std::string& dir) { return os::exists(dir + "/" + kCreatedMarkerFile); }
 
 }  // namespace es::store

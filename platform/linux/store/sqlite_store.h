@@ -9,9 +9,9 @@
 //   auto loaded = store.load();
 //   store.write(batch, done);
 //
-// If load() returns kCorrupt, the store is not changed and the daemon does not start. The board
-// must join again with an empty data directory. If it reports lost entries, the store is not
-// changed before the first write.
+// If load() returns kCorrupt, the store is not changed and the daemon does not start. The node must
+// join again with an empty data directory. If it reports lost entries, the store is not changed
+// before the first write.
 
 #include <condition_variable>
 #include <cstdint>
@@ -38,10 +38,11 @@ struct StoreOptions {
   // Runs a function on the loop's thread, in the order of the calls. The store calls this from its
   // own thread.
   std::function<void(std::function<void()>)> post;
-  // Gets a sentence about damage or a conversion, on any thread. May be empty.
+  // Receives messages about corruption and recovery, on any thread. May be empty.
   std::function<void(const std::string&)> log = nullptr;
 
   Geometry geometry = {};
+  // These bound the memory while the disk is slow; beyond them, write() fails with kLimit.
   size_t max_queue_batches = 4096;
   size_t max_queue_bytes = 16 << 20;  // an empty queue accepts one larger batch
   Disk* disk = nullptr;               // for tests: used instead of `dir`
@@ -51,7 +52,7 @@ struct StoreCounters {
   uint64_t batches = 0;
   uint64_t transactions = 0;
   uint64_t entries = 0;
-  uint64_t payload_bytes = 0;  // passed to write(): entries, facts and snapshots
+  uint64_t payload_bytes = 0;  // passed to write(): entries, records and snapshots
   uint64_t rejected = 0;       // batches, because the queue was full
   uint64_t queued = 0;         // batches now
   Wear wear;  // since the store was created; the others count from the start of this object
@@ -72,19 +73,19 @@ class SqliteStore final : public ports::Store {
   StoreCounters counters() const;
 
  private:
-  struct Queued {
+  struct Request {
     ports::Batch batch;
     std::function<void(Status)> done;
     size_t bytes = 0;
-    bool refused = false;  // the queue was full: the batch is dropped, but `done` is called
-    std::function<void(Result<ports::Loaded>)> reopened = nullptr;  // only for reopen()
+    bool rejected = false;  // the queue was full: the batch is dropped, but `done` is called
+    std::function<void(Result<ports::Loaded>)> reopen_done = nullptr;  // only for reopen()
   };
-  using Group = std::deque<Queued>;
+  using Group = std::deque<Request>;
 
   Result<ports::Loaded> open_database();
   void run();
-  void open_again(std::function<void(Result<ports::Loaded>)> done);
-  void record(const Status& status);
+  void reopen_database(std::function<void(Result<ports::Loaded>)> done);
+  void record_result(const Status& status);
   Group take_group();
   Status commit(const Group& group);
   void complete(Group group, const Status& status);
@@ -96,8 +97,8 @@ class SqliteStore final : public ports::Store {
   std::unique_ptr<EdgeDb> edge_;
 
   mutable std::mutex mutex_;
-  std::condition_variable filled_;
-  std::deque<Queued> queue_;      // guarded by mutex_
+  std::condition_variable queue_changed_;
+  std::deque<Request> queue_;      // guarded by mutex_
   size_t queue_bytes_ = 0;        // guarded by mutex_
   bool stopping_ = false;         // guarded by mutex_
   std::optional<Error> failure_;  // guarded by mutex_
@@ -106,6 +107,6 @@ class SqliteStore final : public ports::Store {
 };
 
 // True if `dir` once contained a complete store, even if it is damaged or gone now.
-bool was_made(const std::string& dir);
+bool was_created(const std::string& dir);
 
 }  // namespace es::store

@@ -9,7 +9,8 @@ namespace es::store {
 
 namespace {
 
-constexpr std::string_view kSuperblockPurpose = "superblock";
+constexpr std::string_view kSuperblockAssociatedData = "superblock";
+// Part of the format. Must hold a summary with the largest metadata.
 constexpr uint32_t kSuperblockBytes = 4 << 10;
 
 uint64_t offset_of_copy(int copy) { return copy == 0 ? 0 : kMaxAlignmentBytes; }
@@ -17,8 +18,8 @@ uint64_t offset_of_copy(int copy) { return copy == 0 ? 0 : kMaxAlignmentBytes; }
 }  // namespace
 
 Result<NewestSuperblock> read_superblock(Disk& disk, const crypto::Aead& data_key) {
-  ES_TRY(const bool is_there, disk.exists(kPagesFile));
-  if (!is_there) return corrupt("edge.pages is gone");
+  ES_TRY(const bool is_present, disk.exists(kPagesFile));
+  if (!is_present) return corrupt("edge.pages is gone");
   std::optional<NewestSuperblock> newest;
   Status readable;
   for (const int copy : {0, 1}) {
@@ -27,7 +28,7 @@ Result<NewestSuperblock> read_superblock(Disk& disk, const crypto::Aead& data_ke
       readable = block.error();
       continue;
     }
-    const auto plain = Epoch::open_block(data_key, *block, kSuperblockPurpose);
+    const auto plain = Epoch::open_block(data_key, *block, kSuperblockAssociatedData);
     if (!plain.ok()) continue;
     ES_TRY(Superblock superblock, wire::decode<Superblock>(*plain));
     if (!newest || superblock.generation > newest->superblock.generation)
@@ -40,7 +41,7 @@ Result<NewestSuperblock> read_superblock(Disk& disk, const crypto::Aead& data_ke
 
 Status write_superblock(Disk& disk, Epoch& epoch, const Superblock& superblock, int intact_copy) {
   const std::string block =
-      epoch.seal_block(wire::encode(superblock), kSuperblockPurpose,
+      epoch.seal_block(wire::encode(superblock), kSuperblockAssociatedData,
                        std::max(kSuperblockBytes, superblock.alignment_bytes));
   for (const int copy : {1 - intact_copy, intact_copy}) {
     ES_CHECK(disk.write(kPagesFile, offset_of_copy(copy), block));

@@ -1,7 +1,7 @@
 #pragma once
 // Superblock: describes the pages in edge.pages, and names the epoch of the records that continue
 // them. There are two copies. A checkpoint writes and syncs one after the other, so a power cut
-// leaves at least one. No record is written before both are durable, so rot in either one is
+// leaves at least one. No record is written before both are durable, so corruption of either one is
 // harmless: the store never falls back to an epoch whose records are overwritten.
 
 #include <cstdint>
@@ -17,17 +17,17 @@ constexpr const char* kPagesFile = "edge.pages";
 constexpr uint32_t kMaxAlignmentBytes = 16 << 10;
 constexpr uint64_t kFirstPageOffset = 2 * kMaxAlignmentBytes;
 
-// What each commit says besides its pages. A checkpoint copies it into the superblock.
+// What each commit contains besides its pages. A checkpoint copies it into the superblock.
 struct CommitSummary {
   uint32_t page_bytes = 0;
   uint32_t page_count = 0;
-  std::string note;  // PageStore::commit()
+  std::string metadata;  // PageStore::commit()
   Wear wear;
 
   static constexpr auto fields() {
     return field_list(field(1, "PageBytes", &CommitSummary::page_bytes),
                       field(2, "PageCount", &CommitSummary::page_count),
-                      field(3, "Note", &CommitSummary::note),
+                      field(3, "Note", &CommitSummary::metadata),
                       field(4, "Wear", &CommitSummary::wear));
   }
 };

@@ -13,12 +13,14 @@ namespace es::tls_client {
 
 namespace {
 
-constexpr size_t kProgressBytes = 4 << 10;
+// The timeout restarts only after this much data, so that a server cannot hold a connection by
+// sending single bytes.
+constexpr size_t kMinProgressBytes = 4 << 10;
 
 class TcpConnection final : public Connection {
  public:
-  TcpConnection(Duration patience, const os::Cancellation& cancellation)
-      : patience_(patience), cancellation_(cancellation) {}
+  TcpConnection(Duration timeout, const os::Cancellation& cancellation)
+      : timeout_(timeout), cancellation_(cancellation) {}
 
   // Returns 0 or an errno.
   int connect(const sockaddr_storage& address) {
@@ -31,7 +33,7 @@ class TcpConnection final : public Connection {
             0 &&
         errno != EINPROGRESS)
       return errno;
-    if (!cancellation_.wait(socket_.get(), POLLOUT, patience_ / 4).value_or(false))
+    if (!cancellation_.wait(socket_.get(), POLLOUT, timeout_ / 4).value_or(false))
       return ETIMEDOUT;
     int code = 0;
     socklen_t size = sizeof code;
@@ -43,7 +45,7 @@ class TcpConnection final : public Connection {
     while (!bytes.empty()) {
       ES_CHECK(wait(POLLOUT));
       const ssize_t sent = send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-      if (sent < 0 && errno != EAGAIN) return lost();
+      if (sent < 0 && errno != EAGAIN) return connection_lost();
       if (sent > 0) bytes.remove_prefix(static_cast<size_t>(sent));
     }
     return {};
@@ -54,10 +56,10 @@ class TcpConnection final : public Connection {
     while (received < 0) {
       ES_CHECK(wait(POLLIN));
       received = recv(socket_.get(), to.data(), to.size(), 0);
-      if (received < 0 && errno != EAGAIN) return lost();
+      if (received < 0 && errno != EAGAIN) return connection_lost();
     }
     received_bytes_ += static_cast<size_t>(received);
-    if (received_bytes_ >= kProgressBytes) {
+    if (received_bytes_ >= kMinProgressBytes) {
       received_bytes_ = 0;
       waited_ = {};
     }
@@ -65,30 +67,31 @@ class TcpConnection final : public Connection {
   }
 
  private:
-  static Error lost() { return unavailable(os::os_error("lost the connection").message); }
+  static Error connection_lost() { return unavailable(os::os_error("lost the connection").message); }
 
   Status wait(short events) {
-    const Instant begun = os::steady_now();
-    ES_TRY(const bool is_ready, cancellation_.wait(socket_.get(), events, patience_ - waited_));
-    waited_ = waited_ + (os::steady_now() - begun);
+    const Instant start = os::steady_now();
+    ES_TRY(const bool is_ready, cancellation_.wait(socket_.get(), events, timeout_ - waited_));
+    waited_ = waited_ + (os::steady_now() - start);
     if (is_ready) return {};
     return Error{Errc::kTimeout, "the server does not answer, or is too slow"};
   }
 
   os::FileHandle socket_;
-  Duration patience_;
+  Duration timeout_;
   const os::Cancellation& cancellation_;
-  Duration waited_;  // for these bytes:
+  Duration waited_;  // since the timeout restarted
+  // Since the timeout restarted.
   size_t received_bytes_ = 0;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Connection>> connect_tcp(const std::string& host, uint16_t port,
-                                                Duration patience,
+                                                Duration timeout,
                                                 const os::Cancellation& cancellation) {
-  ES_TRY(const std::vector<std::string> addresses, look_up(host, cancellation));
-  auto connection = std::make_unique<TcpConnection>(patience, cancellation);
+  ES_TRY(const std::vector<std::string> addresses, resolve_host(host, cancellation));
+  auto connection = std::make_unique<TcpConnection>(timeout, cancellation);
   int first_code = 0;
   for (const std::string& ip : addresses) {
     ES_TRY(const sockaddr_storage address, transport::to_native({ip, port}));

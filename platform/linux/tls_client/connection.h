@@ -15,16 +15,18 @@ class Connection {
  public:
   virtual ~Connection() = default;
 
-  // Errors of both: kUnavailable; kTimeout if the server is silent or extremely slow.
+  // Writes all bytes. Errors: kUnavailable, kTimeout, kPrecondition (cancelled).
   virtual Status write(std::string_view bytes) = 0;
-  // Returns the number of bytes; 0 at the end.
+  // Returns the number of bytes read; 0 at the end of the stream. Errors: kUnavailable,
+  // kPrecondition (cancelled), kTimeout if the server is silent or extremely slow.
   virtual Result<size_t> read(std::span<char> to) = 0;
 };
 
-// The server must send 4 KiB in each `patience` that is spent waiting for it. `cancellation` must
-// outlive the connection. Errors: kUnavailable.
+// Tries each address of `host` for a quarter of `timeout`. Once connected, the server must send
+// 4 KiB within each `timeout` spent waiting for it. `cancellation` must outlive the connection.
+// Errors: kUnavailable; kPrecondition if cancelled during the lookup.
 Result<std::unique_ptr<Connection>> connect_tcp(const std::string& host, uint16_t port,
-                                                Duration patience,
+                                                Duration timeout,
                                                 const os::Cancellation& cancellation);
 
 }  // namespace es::tls_client

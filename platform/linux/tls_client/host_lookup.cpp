@@ -12,7 +12,8 @@ namespace es::tls_client {
 
 namespace {
 
-constexpr size_t kMaxAddressesOfFamily = 2;
+// Four addresses in all: connect_tcp() gives each a quarter of its timeout.
+constexpr size_t kMaxAddressesPerFamily = 2;
 
 struct Lookup {
   std::vector<pollfd> sockets;
@@ -28,16 +29,16 @@ void on_socket(void* lookup, ares_socket_t socket, int reads, int writes) {
 }
 
 // Keeps some addresses of each family, because one of the two may not work here.
-void on_answer(void* data, int code, int /*timeouts*/, ares_addrinfo* answer) {
+void on_addrinfo(void* data, int code, int /*timeouts*/, ares_addrinfo* result) {
   Lookup& lookup = *static_cast<Lookup*>(data);
   lookup.code = code;
-  if (answer == nullptr) return;
+  if (result == nullptr) return;
   size_t counts[2] = {};
-  for (const ares_addrinfo_node* node = answer->nodes; node != nullptr; node = node->ai_next) {
-    if (counts[node->ai_family == AF_INET6 ? 1 : 0]++ < kMaxAddressesOfFamily)
+  for (const ares_addrinfo_node* node = result->nodes; node != nullptr; node = node->ai_next) {
+    if (counts[node->ai_family == AF_INET6 ? 1 : 0]++ < kMaxAddressesPerFamily)
       lookup.addresses.push_back(transport::from_native(node->ai_addr).ip);
   }
-  ares_freeaddrinfo(answer);
+  ares_freeaddrinfo(result);
 }
 
 // `sockets` is a copy, because c-ares changes the list.
@@ -52,7 +53,7 @@ void process(ares_channel_t* channel, std::vector<pollfd> sockets) {
 
 }  // namespace
 
-Result<std::vector<std::string>> look_up(const std::string& host,
+Result<std::vector<std::string>> resolve_host(const std::string& host,
                                          const os::Cancellation& cancellation) {
   if (is_numeric_ip(host)) return std::vector{host};
   Lookup lookup;
@@ -65,7 +66,7 @@ Result<std::vector<std::string>> look_up(const std::string& host,
   const std::unique_ptr<ares_channel_t, void (*)(ares_channel_t*)> owner(channel, ares_destroy);
   const ares_addrinfo_hints hints{0, AF_UNSPEC, SOCK_STREAM, 0};
   if (opened == ARES_SUCCESS)
-    ares_getaddrinfo(channel, host.c_str(), nullptr, &hints, on_answer, &lookup);
+    ares_getaddrinfo(channel, host.c_str(), nullptr, &hints, on_addrinfo, &lookup);
   else
     lookup.code = opened;
   while (!lookup.code) {

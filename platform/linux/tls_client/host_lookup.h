@@ -9,8 +9,9 @@
 
 namespace es::tls_client {
 
-// Returns one to four addresses, the best first. `host` may be an address. Errors: kUnavailable.
-Result<std::vector<std::string>> look_up(const std::string& host,
+// Returns one to four addresses, the best first. `host` may be an address. Errors: kUnavailable,
+// kPrecondition (cancelled).
+Result<std::vector<std::string>> resolve_host(const std::string& host,
                                          const os::Cancellation& cancellation);
 
 }  // namespace es::tls_client

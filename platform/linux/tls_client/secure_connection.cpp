@@ -16,27 +16,26 @@ const unsigned char* as_bytes(const char* text) {
   return reinterpret_cast<const unsigned char*>(text);
 }
 
-// mbedTLS frees the result.
+// Skips certificates that mbedTLS cannot parse. mbedTLS frees the result.
 int find_issuers(void* trust, const mbedtls_x509_crt* child, mbedtls_x509_crt** issuers) noexcept {
   *issuers = static_cast<mbedtls_x509_crt*>(std::calloc(1, sizeof(mbedtls_x509_crt)));
   if (*issuers == nullptr) return MBEDTLS_ERR_X509_ALLOC_FAILED;
   const std::string_view name(reinterpret_cast<const char*>(child->issuer_raw.p),
                               child->issuer_raw.len);
-  for (const std::string& der : static_cast<const Trust*>(trust)->authorities_with(name))
-    mbedtls_x509_crt_parse_der(*issuers, as_bytes(der.data()),
-                               der.size());  // skips what it cannot read
+  for (const std::string& der : static_cast<const Trust*>(trust)->find_ca_certificates(name))
+    mbedtls_x509_crt_parse_der(*issuers, as_bytes(der.data()), der.size());
   return 0;
 }
 
-int excuse(void* trust, mbedtls_x509_crt*, int /*depth*/, uint32_t* flags) noexcept {
+int ignore_tolerated_errors(void* trust, mbedtls_x509_crt*, int /*depth*/, uint32_t* flags) noexcept {
   *flags &=
-      static_cast<const Trust*>(trust)->accepts_any ? 0 : ~uint32_t{MBEDTLS_X509_BADCERT_FUTURE};
+      static_cast<const Trust*>(trust)->skip_verify ? 0 : ~uint32_t{MBEDTLS_X509_BADCERT_FUTURE};
   return 0;
 }
 
-std::string objection(uint32_t flags, const Trust& trust) {
+std::string verification_error(uint32_t flags, const Trust& trust) {
   if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0)
-    return "is signed by an unknown authority; put the certificate of this authority into " +
+    return "is signed by an unknown authority; put its CA certificate into " +
            trust.directory + "/ca.crt";
   if ((flags & MBEDTLS_X509_BADCERT_CN_MISMATCH) != 0) return "is for another host";
   if ((flags & MBEDTLS_X509_BADCERT_EXPIRED) != 0)
@@ -49,9 +48,9 @@ class SecureConnection final : public Connection {
   explicit SecureConnection(std::unique_ptr<Connection> plain) : plain_(std::move(plain)) {}
 
   // Without renegotiation, nothing uses `trust` afterwards.
-  Status shake_hands(const std::string& host, const Trust& trust, TlsVersions versions) {
+  Status handshake(const std::string& host, const Trust& trust, TlsVersions versions) {
     ES_CHECK(configure(trust));
-    if (versions == TlsVersions::kOnlyOlder)
+    if (versions == TlsVersions::kTls12Only)
       mbedtls_ssl_conf_max_tls_version(&config_.native, MBEDTLS_SSL_VERSION_TLS1_2);
     int code = mbedtls_ssl_setup(&ssl_.native, &config_.native);
     if (code == 0) code = mbedtls_ssl_set_hostname(&ssl_.native, host.c_str());
@@ -64,7 +63,7 @@ class SecureConnection final : public Connection {
     if (code != MBEDTLS_ERR_X509_CERT_VERIFY_FAILED) return failure(Errc::kCorrupt, code);
     return Error{Errc::kUnauthorized,
                  "the certificate of " + host + " " +
-                     objection(mbedtls_ssl_get_verify_result(&ssl_.native), trust)};
+                     verification_error(mbedtls_ssl_get_verify_result(&ssl_.native), trust)};
   }
 
   Status write(std::string_view bytes) override {
@@ -77,7 +76,7 @@ class SecureConnection final : public Connection {
   }
 
   Result<size_t> read(std::span<char> to) override {
-    constexpr int kMaxTickets = 64;  // in a row; we do not use them
+    constexpr int kMaxTickets = 64;  // session tickets in a row; they are ignored
     int code = MBEDTLS_ERR_SSL_WANT_READ;
     for (int i = 0; i < kMaxTickets && code == MBEDTLS_ERR_SSL_WANT_READ; ++i)
       code = mbedtls_ssl_read(&ssl_.native, reinterpret_cast<unsigned char*>(to.data()), to.size());
@@ -96,12 +95,12 @@ class SecureConnection final : public Connection {
     mbedtls_ssl_conf_rng(config, crypto::mbedtls_random, nullptr);
     mbedtls_ssl_conf_authmode(config, MBEDTLS_SSL_VERIFY_REQUIRED);
     mbedtls_ssl_conf_ca_cb(config, find_issuers, const_cast<Trust*>(&trust));
-    mbedtls_ssl_conf_verify(config, excuse, const_cast<Trust*>(&trust));
-    if (trust.own_certificate.empty()) return {};
-    crypto::Secret key(trust.own_key.size() + 1);  // PEM must end with a zero
-    std::ranges::copy(trust.own_key.view(), key.data());
-    int code = mbedtls_x509_crt_parse(&own_.native, as_bytes(trust.own_certificate.c_str()),
-                                      trust.own_certificate.size() + 1);
+    mbedtls_ssl_conf_verify(config, ignore_tolerated_errors, const_cast<Trust*>(&trust));
+    if (trust.client_certificate.empty()) return {};
+    crypto::Secret key(trust.client_key.size() + 1);  // PEM must end with a zero
+    std::ranges::copy(trust.client_key.view(), key.data());
+    int code = mbedtls_x509_crt_parse(&own_.native, as_bytes(trust.client_certificate.c_str()),
+                                      trust.client_certificate.size() + 1);
     if (code >= 0)
       code = mbedtls_pk_parse_key(&key_.native, as_bytes(key.view().data()), key.size(), nullptr, 0,
                                   crypto::mbedtls_random, nullptr);
@@ -114,16 +113,16 @@ class SecureConnection final : public Connection {
   static int send(void* data, const unsigned char* bytes, size_t size) noexcept {
     auto& self = *static_cast<SecureConnection*>(data);
     const Status sent = self.plain_->write({reinterpret_cast<const char*>(bytes), size});
-    return sent.ok() ? static_cast<int>(size) : self.keep(sent.error());
+    return sent.ok() ? static_cast<int>(size) : self.save_error(sent.error());
   }
 
   static int receive(void* data, unsigned char* to, size_t size) noexcept {
     auto& self = *static_cast<SecureConnection*>(data);
     const auto received = self.plain_->read({reinterpret_cast<char*>(to), size});
-    return received.ok() ? static_cast<int>(*received) : self.keep(received.error());
+    return received.ok() ? static_cast<int>(*received) : self.save_error(received.error());
   }
 
-  int keep(const Error& error) {
+  int save_error(const Error& error) {
     plain_error_ = error;
     return MBEDTLS_ERR_SSL_INTERNAL_ERROR;
   }
@@ -147,7 +146,7 @@ Result<std::unique_ptr<Connection>> start_tls(std::unique_ptr<Connection> plain,
                                               const std::string& host, const Trust& trust,
                                               TlsVersions versions) {
   auto secure = std::make_unique<SecureConnection>(std::move(plain));
-  ES_CHECK(secure->shake_hands(host, trust, versions));
+  ES_CHECK(secure->handshake(host, trust, versions));
   return std::unique_ptr<Connection>(std::move(secure));
 }
 

@@ -10,6 +10,7 @@ namespace es::tls_client {
 
 namespace {
 
+// Must exceed the CA bundles of distributions, which have a few hundred kilobytes.
 constexpr size_t kMaxBundleBytes = 4 << 20;
 
 std::string system_bundle() {
@@ -27,26 +28,26 @@ std::string system_bundle() {
 Result<Trust> Trust::load(const std::string& directory) {
   Trust trust;
   trust.directory = directory;
-  trust.authorities = system_bundle();
+  trust.ca_bundle = system_bundle();
   os::DirectoryReader names(directory);
   while (const dirent* entry = names ? names.next() : nullptr) {
     const std::string path = directory + "/" + entry->d_name;
     if (path.ends_with(".crt")) {
       ES_TRY(const std::string text, os::read_file(path, kMaxBundleBytes));
-      trust.authorities += text;
+      trust.ca_bundle += text;
     } else if (path.ends_with(".cert")) {
-      ES_TRY(trust.own_certificate, os::read_file(path, os::kSmallFileBytes));
-      ES_TRY(trust.own_key,
+      ES_TRY(trust.client_certificate, os::read_file(path, os::kSmallFileBytes));
+      ES_TRY(trust.client_key,
              crypto::read_secret(path.substr(0, path.rfind('.')) + ".key", os::kSmallFileBytes));
     }
   }
   return trust;
 }
 
-std::vector<std::string> Trust::authorities_with(std::string_view name) const {
+std::vector<std::string> Trust::find_ca_certificates(std::string_view name) const {
   constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
   std::vector<std::string> found;
-  std::string_view rest = authorities;
+  std::string_view rest = ca_bundle;
   for (size_t at = rest.find(kBegin); at != rest.npos; at = rest.find(kBegin)) {
     rest.remove_prefix(at + kBegin.size());
     auto der = from_base64(rest.substr(0, rest.find('-')));

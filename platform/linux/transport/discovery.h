@@ -1,8 +1,8 @@
 #pragma once
-// Discovery on the LAN. DiscoveryResponder runs on managers, and DiscoveryFinder on a board that
-// wants to join. They use multicast, which switches forward only to listeners, and also broadcast,
-// because some access points drop multicast. Datagrams are sent through each interface explicitly,
-// so no routes are needed. IPv4 only.
+// Discovery on the LAN. DiscoveryResponder runs on managers, and DiscoveryFinder on a joiner, or on
+// a node that has lost its managers. They use multicast, which switches forward only to listeners,
+// and also broadcast, because some access points drop multicast. Datagrams are sent through each
+// interface explicitly, so no routes are needed. IPv4 only.
 
 #include <cstdint>
 #include <functional>
@@ -54,18 +54,18 @@ class LanSocket {
 class DiscoveryResponder {
  public:
   struct Counters {
-    uint64_t answered = 0;
+    uint64_t replied = 0;
     uint64_t ignored = 0;  // not a query, or a query for another cluster
-    uint64_t limited = 0;  // over the limits below
+    uint64_t rate_limited = 0;  // over the limits below
   };
-  // The limit for one address keeps a board that asks all the time from silencing others. The limit
-  // for all addresses stops an attacker that changes its address.
-  static constexpr int kAnswersToOnePerSecond = 5;
-  static constexpr int kAnswersPerSecond = 200;
+  // The limit per IP address keeps one board from starving the others; a finder needs only one
+  // reply. The total limit bounds an attacker who changes addresses, to 100 KiB/s.
+  static constexpr int kMaxRepliesPerIpPerSecond = 5;
+  static constexpr int kMaxRepliesPerSecond = 200;
 
-  // `managers` is called for each answer. It returns the addresses where the cluster's managers can
-  // be dialed, the nearest first.
-  DiscoveryResponder(loop::Loop& loop, crypto::Digest authority,
+  // `managers` is called for each reply. It returns the addresses of the cluster's managers, the
+  // nearest first.
+  DiscoveryResponder(loop::Loop& loop, crypto::Digest ca_digest,
                      std::function<std::vector<SocketAddress>()> managers);
 
   // Errors: kIo.
@@ -74,47 +74,47 @@ class DiscoveryResponder {
 
  private:
   void on_datagram(const SocketAddress& from, std::string_view datagram);
-  bool may_answer(const std::string& ip);
+  bool may_reply(const std::string& ip);
   void join_groups();
 
   loop::Loop& loop_;
-  crypto::Digest authority_;
+  crypto::Digest ca_digest_;
   std::function<std::vector<SocketAddress>()> managers_;
   Counters counters_;
   std::set<std::pair<std::string, uint32_t>> joined_;  // interface and address
-  Instant second_began_;
-  int answers_this_second_ = 0;
-  std::map<std::string, int> answers_to_;  // in this second
+  Instant window_start_;
+  int replies_in_window_ = 0;
+  std::map<std::string, int> replies_by_ip_;  // in the current window of one second
   LanSocket socket_;
   loop::Timer refresh_;
 };
 
-// How long a board searches the LAN each time.
-constexpr Duration kSearchTime = seconds(5);
+// Length of one search of the LAN. With the finder's backoff, this is five queries.
+constexpr Duration kDiscoveryTimeout = seconds(5);
 
 class DiscoveryFinder {
  public:
-  // `on_found` gets managers that claim to belong to this cluster, each address once, as they
-  // answer. `on_end` is called after the deadline. Both may destroy the finder.
-  DiscoveryFinder(loop::Loop& loop, crypto::Digest authority,
+  // `on_found` gets managers that claim to belong to this cluster, each address once, as replies
+  // arrive. `on_end` is called after the deadline. Both may destroy the finder.
+  DiscoveryFinder(loop::Loop& loop, crypto::Digest ca_digest,
                   std::function<void(std::vector<SocketAddress>)> on_found,
                   std::function<void()> on_end);
 
-  // Asks immediately, and again with growing pauses until `deadline`. Errors: kIo, kUnavailable
-  // (this machine is not on a LAN).
+  // Sends a query immediately, and repeats it with exponential backoff until `deadline`. Errors:
+  // kIo, kUnavailable (this machine is not on a LAN).
   Status start(Instant deadline);
 
  private:
-  void ask();
+  void send_query();
   void on_datagram(std::string_view datagram);
 
   loop::Loop& loop_;
-  crypto::Digest authority_;
+  crypto::Digest ca_digest_;
   std::function<void(std::vector<SocketAddress>)> on_found_;
   std::function<void()> on_end_;
   DiscoveryQuery query_;
   Instant deadline_;
-  Duration pause_;
+  Duration backoff_;
   std::set<SocketAddress> found_;
   LanSocket socket_;
   loop::Timer next_;

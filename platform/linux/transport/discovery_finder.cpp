@@ -8,9 +8,12 @@ namespace es::transport {
 
 namespace {
 
-constexpr Duration kFirstPause = milliseconds(250);
-constexpr Duration kLastPause = seconds(4);
-constexpr size_t kMaxFound = 32;
+// Doubles after each query. The minimum must exceed the round trip of a LAN, so that a query is
+// repeated only after a loss.
+constexpr Duration kMinQueryBackoff = milliseconds(250);
+constexpr Duration kMaxQueryBackoff = seconds(4);
+// Replies are not authenticated, so this bounds the addresses that a forger can make us dial.
+constexpr size_t kMaxFoundManagers = 32;
 
 sockaddr_in at_discovery_port(in_addr address) {
   sockaddr_in to{};
@@ -22,18 +25,18 @@ sockaddr_in at_discovery_port(in_addr address) {
 
 }  // namespace
 
-DiscoveryFinder::DiscoveryFinder(loop::Loop& loop, crypto::Digest authority,
+DiscoveryFinder::DiscoveryFinder(loop::Loop& loop, crypto::Digest ca_digest,
                                  std::function<void(std::vector<SocketAddress>)> on_found,
                                  std::function<void()> on_end)
     : loop_(loop),
-      authority_(authority),
+      ca_digest_(ca_digest),
       on_found_(std::move(on_found)),
       on_end_(std::move(on_end)),
-      query_(make_query(authority)),
-      pause_(kFirstPause),
+      query_(make_query(ca_digest)),
+      backoff_(kMinQueryBackoff),
       socket_(loop,
               [this](const SocketAddress&, std::string_view datagram) { on_datagram(datagram); }),
-      next_(loop, [this] { ask(); }) {}
+      next_(loop, [this] { send_query(); }) {}
 
 Status DiscoveryFinder::start(Instant deadline) {
   if (lan_interfaces().empty())
@@ -44,7 +47,7 @@ Status DiscoveryFinder::start(Instant deadline) {
   return {};
 }
 
-void DiscoveryFinder::ask() {
+void DiscoveryFinder::send_query() {
   if (loop_.now() >= deadline_) {
     socket_.close();
     const auto on_end = on_end_;
@@ -57,17 +60,17 @@ void DiscoveryFinder::ask() {
     socket_.send(at_discovery_port(group), one.index, datagram);
     socket_.send(at_discovery_port({INADDR_BROADCAST}), one.index, datagram);
   }
-  next_.at(earlier(loop_.now() + pause_, deadline_));
-  pause_ = std::min(pause_ * 2, kLastPause);
+  next_.at(earlier(loop_.now() + backoff_, deadline_));
+  backoff_ = std::min(backoff_ * 2, kMaxQueryBackoff);
 }
 
 void DiscoveryFinder::on_datagram(std::string_view datagram) {
-  const auto answer = decode_answer(datagram);
-  if (!answer || answer->nonce != query_.nonce || answer->digest != crypto::view(authority_))
+  const auto reply = decode_reply(datagram);
+  if (!reply || reply->nonce != query_.nonce || reply->digest != crypto::view(ca_digest_))
     return;
   std::vector<SocketAddress> fresh;
-  for (const SocketAddress& manager : answer->managers) {
-    if (found_.size() < kMaxFound && found_.insert(manager).second) fresh.push_back(manager);
+  for (const SocketAddress& manager : reply->managers) {
+    if (found_.size() < kMaxFoundManagers && found_.insert(manager).second) fresh.push_back(manager);
   }
   if (fresh.empty()) return;
   const auto on_found = on_found_;

@@ -10,14 +10,14 @@ namespace {
 
 // Kind, then the length of the body (two bytes, big-endian), the body, and zeroes.
 constexpr std::string_view kQueryKind = "edgeswarm?1 ";
-constexpr std::string_view kAnswerKind = "edgeswarm!1 ";
+constexpr std::string_view kReplyKind = "edgeswarm!1 ";
 constexpr size_t kLengthSize = 2;
-constexpr size_t kMaxBody = kDiscoverySize - kQueryKind.size() - kLengthSize;
+constexpr size_t kMaxBodyBytes = kDiscoverySize - kQueryKind.size() - kLengthSize;
 constexpr size_t kPrefixSize = 8;
 constexpr size_t kNonceBytes = 16;
 
 std::string datagram(std::string_view kind, const std::string& body) {
-  ES_ASSERT(body.size() <= kMaxBody);
+  ES_ASSERT(body.size() <= kMaxBodyBytes);
   std::string bytes(kind);
   bytes += static_cast<char>(body.size() >> 8);
   bytes += static_cast<char>(body.size() & 0xff);
@@ -31,14 +31,14 @@ std::optional<std::string_view> body_of(std::string_view bytes, std::string_view
   bytes.remove_prefix(kind.size());
   const size_t size =
       static_cast<size_t>(static_cast<uint8_t>(bytes[0])) << 8 | static_cast<uint8_t>(bytes[1]);
-  if (size > kMaxBody) return std::nullopt;
+  if (size > kMaxBodyBytes) return std::nullopt;
   return bytes.substr(kLengthSize, size);
 }
 
 }  // namespace
 
-DiscoveryQuery make_query(const crypto::Digest& authority) {
-  return {std::string(crypto::view(authority).substr(0, kPrefixSize)),
+DiscoveryQuery make_query(const crypto::Digest& ca_digest) {
+  return {std::string(crypto::view(ca_digest).substr(0, kPrefixSize)),
           crypto::random_bytes(kNonceBytes)};
 }
 
@@ -46,10 +46,10 @@ std::string encode_query(const DiscoveryQuery& query) {
   return datagram(kQueryKind, wire::encode(query));
 }
 
-std::string encode_answer(DiscoveryAnswer answer) {
-  if (answer.managers.size() > kMaxDiscoveryAddresses)
-    answer.managers.resize(kMaxDiscoveryAddresses);
-  return datagram(kAnswerKind, wire::encode(answer));
+std::string encode_reply(DiscoveryReply reply) {
+  if (reply.managers.size() > kMaxDiscoveryAddresses)
+    reply.managers.resize(kMaxDiscoveryAddresses);
+  return datagram(kReplyKind, wire::encode(reply));
 }
 
 std::optional<DiscoveryQuery> decode_query(std::string_view bytes) {
@@ -62,15 +62,15 @@ std::optional<DiscoveryQuery> decode_query(std::string_view bytes) {
   return std::move(query).value();
 }
 
-std::optional<DiscoveryAnswer> decode_answer(std::string_view bytes) {
-  const auto body = body_of(bytes, kAnswerKind);
+std::optional<DiscoveryReply> decode_reply(std::string_view bytes) {
+  const auto body = body_of(bytes, kReplyKind);
   if (!body) return std::nullopt;
-  auto answer = wire::decode<DiscoveryAnswer>(*body);
-  if (!answer.ok() || answer->managers.size() > kMaxDiscoveryAddresses) return std::nullopt;
-  for (const SocketAddress& manager : answer->managers) {
+  auto reply = wire::decode<DiscoveryReply>(*body);
+  if (!reply.ok() || reply->managers.size() > kMaxDiscoveryAddresses) return std::nullopt;
+  for (const SocketAddress& manager : reply->managers) {
     if (!is_numeric_ip(manager.ip) || manager.port == 0) return std::nullopt;
   }
-  return std::move(answer).value();
+  return std::move(reply).value();
 }
 
 }  // namespace es::transport

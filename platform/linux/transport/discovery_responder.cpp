@@ -6,14 +6,15 @@ namespace es::transport {
 
 namespace {
 
-constexpr Duration kRefresh = minutes(1);  // interfaces come and go: Wi-Fi, a cable
+// Interfaces come and go. Until a new one has joined the multicast group, broadcast still works.
+constexpr Duration kGroupRefreshInterval = minutes(1);
 
 }  // namespace
 
-DiscoveryResponder::DiscoveryResponder(loop::Loop& loop, crypto::Digest authority,
+DiscoveryResponder::DiscoveryResponder(loop::Loop& loop, crypto::Digest ca_digest,
                                        std::function<std::vector<SocketAddress>()> managers)
     : loop_(loop),
-      authority_(authority),
+      ca_digest_(ca_digest),
       managers_(std::move(managers)),
       socket_(loop, [this](const SocketAddress& from,
                            std::string_view datagram) { on_datagram(from, datagram); }),
@@ -35,17 +36,17 @@ void DiscoveryResponder::join_groups() {
     now.insert(key);
   }
   joined_ = std::move(now);
-  refresh_.after(kRefresh);
+  refresh_.after(kGroupRefreshInterval);
 }
 
 void DiscoveryResponder::on_datagram(const SocketAddress& from, std::string_view datagram) {
   const auto query = decode_query(datagram);
-  if (!query || !crypto::view(authority_).starts_with(query->digest_prefix)) {
+  if (!query || !crypto::view(ca_digest_).starts_with(query->digest_prefix)) {
     ++counters_.ignored;
     return;
   }
-  if (!may_answer(from.ip)) {
-    ++counters_.limited;
+  if (!may_reply(from.ip)) {
+    ++counters_.rate_limited;
     return;
   }
   sockaddr_in to{};
@@ -53,22 +54,22 @@ void DiscoveryResponder::on_datagram(const SocketAddress& from, std::string_view
   to.sin_port = htons(from.port);
   if (inet_pton(AF_INET, from.ip.c_str(), &to.sin_addr) != 1) return;
   socket_.send(to, 0,
-               encode_answer({query->nonce, std::string(crypto::view(authority_)), managers_()}));
-  ++counters_.answered;
+               encode_reply({query->nonce, std::string(crypto::view(ca_digest_)), managers_()}));
+  ++counters_.replied;
 }
 
-bool DiscoveryResponder::may_answer(const std::string& ip) {
+bool DiscoveryResponder::may_reply(const std::string& ip) {
   const Instant now = loop_.now();
-  if (now - second_began_ >= seconds(1)) {
-    second_began_ = now;
-    answers_this_second_ = 0;
-    answers_to_.clear();
+  if (now - window_start_ >= seconds(1)) {
+    window_start_ = now;
+    replies_in_window_ = 0;
+    replies_by_ip_.clear();
   }
-  if (answers_this_second_ >= kAnswersPerSecond) return false;
-  int& to_this_one = answers_to_[ip];
-  if (to_this_one >= kAnswersToOnePerSecond) return false;
-  ++to_this_one;
-  ++answers_this_second_;
+  if (replies_in_window_ >= kMaxRepliesPerSecond) return false;
+  int& replies = replies_by_ip_[ip];
+  if (replies >= kMaxRepliesPerIpPerSecond) return false;
+  ++replies;
+  ++replies_in_window_;
   return true;
 }
 

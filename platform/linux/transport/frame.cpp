@@ -6,7 +6,8 @@ namespace es::transport {
 
 namespace {
 
-constexpr size_t kKeptCapacity = 1024;  // of an idle connection: enough for a small frame
+// An idle connection keeps a buffer for small frames, such as heartbeats, and frees a larger one.
+constexpr size_t kMaxIdleBufferBytes = 1024;
 
 size_t read_length(const char* at) {
   size_t length = 0;
@@ -17,25 +18,25 @@ size_t read_length(const char* at) {
 }  // namespace
 
 std::array<char, kFrameHeaderSize> frame_header(FrameKind kind, size_t payload_size) {
-  ES_ASSERT(payload_size <= kMaxMemberFrame);
+  ES_ASSERT(payload_size <= kMaxMemberFrameBytes);
   const auto byte = [&](int shift) { return static_cast<char>(payload_size >> shift & 0xff); };
   return {byte(24), byte(16), byte(8), byte(0), static_cast<char>(kind)};
 }
 
 void FrameReader::append(std::string_view bytes) {
-  held_.erase(0, consumed_);
+  buffer_.erase(0, consumed_);
   consumed_ = 0;
-  held_.append(bytes);
+  buffer_.append(bytes);
 }
 
 void FrameReader::release() {
   consumed_ = 0;
-  held_.clear();
-  if (held_.capacity() > kKeptCapacity) std::string().swap(held_);
+  buffer_.clear();
+  if (buffer_.capacity() > kMaxIdleBufferBytes) std::string().swap(buffer_);
 }
 
 Result<std::optional<FrameReader::Frame>> FrameReader::next() {
-  const std::string_view rest = std::string_view(held_).substr(consumed_);
+  const std::string_view rest = std::string_view(buffer_).substr(consumed_);
   if (rest.empty()) release();
   if (rest.size() < kFrameHeaderSize) return std::optional<Frame>();
   const size_t length = read_length(rest.data());

@@ -32,8 +32,11 @@ struct Hello {
 };
 
 constexpr size_t kFrameHeaderSize = 5;
-constexpr size_t kMaxMemberFrame = 4 * 1024 * 1024;
-constexpr size_t kMaxAnonymousFrame = 16 * 1024;  // a join request with room to spare
+// Payload limits. A peer can make this node buffer one frame per connection. The limit for members
+// must exceed the largest message between nodes, and stay below
+// TlsConnection::Limits::send_queue_bytes.
+constexpr size_t kMaxMemberFrameBytes = 4 * 1024 * 1024;
+constexpr size_t kMaxUnauthenticatedFrameBytes = 16 * 1024;  // a join request with room to spare
 
 std::array<char, kFrameHeaderSize> frame_header(FrameKind kind, size_t payload_size);
 
@@ -48,7 +51,7 @@ class FrameReader {
     std::string_view payload;  // valid until the next call of any method
   };
 
-  void max_set(size_t max_payload) { max_payload_ = max_payload; }
+  void set_max_payload(size_t max_payload) { max_payload_ = max_payload; }
   void append(std::string_view bytes);
   // Returns nothing if it needs more bytes. Errors, final: kCorrupt for a frame over the limit.
   Result<std::optional<Frame>> next();
@@ -57,8 +60,8 @@ class FrameReader {
   void release();
 
   size_t max_payload_;
-  size_t consumed_ = 0;  // of held_
-  std::string held_;
+  size_t consumed_ = 0;  // bytes of buffer_
+  std::string buffer_;
 };
 
 }  // namespace es::transport

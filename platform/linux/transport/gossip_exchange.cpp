@@ -6,9 +6,10 @@ namespace es::transport {
 
 namespace {
 
-constexpr std::string_view kQuestion = "edgeswarm gossip question 1";
-constexpr std::string_view kAnswer = "edgeswarm gossip answer 1";
-constexpr size_t kTableLengthSize = 4;
+constexpr std::string_view kRequestContext = "edgeswarm gossip question 1";
+constexpr std::string_view kReplyContext = "edgeswarm gossip answer 1";
+constexpr size_t kLengthPrefixBytes = 4;
+// Twice the default of Limits::max_inbound.
 constexpr int kExchangeBacklog = 16;
 
 std::string with_length(const std::string& sealed) {
@@ -18,29 +19,29 @@ std::string with_length(const std::string& sealed) {
   return message + sealed;
 }
 
-// The context of an answer contains its question's nonce, so that an old answer does not fit a new
-// question.
-std::string answer_context(std::string_view sealed_question) {
-  return std::string(kAnswer) + std::string(sealed_question.substr(0, crypto::kNonceSize));
+// The associated data of a reply contains the nonce of its request, so that an old reply cannot be
+// replayed for a new request.
+std::string reply_context(std::string_view sealed_request) {
+  return std::string(kReplyContext) + std::string(sealed_request.substr(0, crypto::kNonceSize));
 }
 
 }  // namespace
 
-// One TCP connection. The asking side writes a message, then reads one; the other side reads first.
-class GossipExchange::Conversation {
+// One TCP connection. The client writes a message, then reads one; the server reads first.
+class GossipExchange::Stream {
  public:
-  Conversation(GossipExchange& exchange, uint64_t number, Done on_done)
+  Stream(GossipExchange& exchange, uint64_t number, Done on_done)
       : id(number),
         done(std::move(on_done)),
         exchange_(exchange),
-        deadline_(exchange.loop_, [this] { fail(Error{Errc::kTimeout, "no answer in time"}); }),
+        deadline_(exchange.loop_, [this] { fail(Error{Errc::kTimeout, "no reply in time"}); }),
         tcp_(exchange.loop_.native(), this, uv_tcp_init) {
-    deadline_.after(exchange.limits_.patience);
+    deadline_.after(exchange.limits_.timeout);
   }
 
-  void ask(const sockaddr_storage& to, std::string sealed) {
-    question_ = std::move(sealed);
-    const int code = loop::connect<&Conversation::on_connected>(tcp_, to);
+  void call(const sockaddr_storage& to, std::string sealed) {
+    request_ = std::move(sealed);
+    const int code = loop::connect<&Stream::on_connected>(tcp_, to);
     if (code != 0) fail(unavailable(uv_strerror(code)));
   }
 
@@ -57,47 +58,47 @@ class GossipExchange::Conversation {
   bool stopped() const { return !tcp_.open(); }
 
   const uint64_t id;
-  Done done;  // empty: this side answers
+  Done done;  // empty: this side is the server
 
  private:
   void fail(Error error) { exchange_.end(*this, std::move(error)); }
 
   void on_connected(int status) {
     if (status != 0) return fail(unavailable(uv_strerror(status)));
-    write(question_);
+    write(request_);
     if (!stopped()) read();
   }
 
   void read() {
-    const int code = loop::start_reading<&Conversation::on_read>(tcp_);
+    const int code = loop::start_reading<&Stream::on_read>(tcp_);
     if (code != 0) fail(unavailable(uv_strerror(code)));
   }
 
   void on_read(ssize_t size, const char* bytes) {
     if (size < 0) return fail(unavailable("the other end closed the connection"));
-    held_.append(bytes, static_cast<size_t>(size));
-    if (held_.size() < kTableLengthSize) return;
+    buffer_.append(bytes, static_cast<size_t>(size));
+    if (buffer_.size() < kLengthPrefixBytes) return;
     size_t length = 0;
-    for (size_t i = 0; i < kTableLengthSize; ++i)
-      length = length << 8 | static_cast<uint8_t>(held_[i]);
-    if (length > kMaxMessage) return fail(corrupt("a gossip message is larger than 256 KiB"));
-    if (held_.size() - kTableLengthSize < length) return;
+    for (size_t i = 0; i < kLengthPrefixBytes; ++i)
+      length = length << 8 | static_cast<uint8_t>(buffer_[i]);
+    if (length > kMaxMessageBytes) return fail(corrupt("a gossip message is larger than 256 KiB"));
+    if (buffer_.size() - kLengthPrefixBytes < length) return;
     uv_read_stop(tcp_.stream());
-    on_message(std::string_view(held_).substr(kTableLengthSize, length));
+    on_message(std::string_view(buffer_).substr(kLengthPrefixBytes, length));
   }
 
   void on_message(std::string_view sealed) {
-    if (done) return exchange_.end(*this, exchange_.keys_.open(sealed, answer_context(question_)));
-    const auto question = exchange_.keys_.open(sealed, kQuestion);
-    if (!question.ok()) return fail(question.error());
-    const std::string answer = exchange_.answer_(address_of(tcp_, uv_tcp_getpeername), *question);
-    write(exchange_.keys_.seal(answer, answer_context(sealed)));
+    if (done) return exchange_.end(*this, exchange_.keys_.open(sealed, reply_context(request_)));
+    const auto request = exchange_.keys_.open(sealed, kRequestContext);
+    if (!request.ok()) return fail(request.error());
+    const std::string reply = exchange_.handler_(address_of(tcp_, uv_tcp_getpeername), *request);
+    write(exchange_.keys_.seal(reply, reply_context(sealed)));
   }
 
   void write(const std::string& sealed) {
-    if (sealed.size() > kMaxMessage)
+    if (sealed.size() > kMaxMessageBytes)
       return fail(Error{Errc::kLimit, "a gossip message is larger than 256 KiB"});
-    const int code = loop::write<&Conversation::on_written>(tcp_, with_length(sealed));
+    const int code = loop::write<&Stream::on_written>(tcp_, with_length(sealed));
     if (code != 0) fail(unavailable(uv_strerror(code)));
   }
 
@@ -107,17 +108,17 @@ class GossipExchange::Conversation {
   }
 
   GossipExchange& exchange_;
-  std::string question_;  // sealed
-  std::string held_;
+  std::string request_;  // sealed
+  std::string buffer_;
   loop::Timer deadline_;
   loop::Handle<uv_tcp_t> tcp_;
 };
 
-GossipExchange::GossipExchange(loop::Loop& loop, Limits limits, crypto::KeyRing keys, Answer answer)
+GossipExchange::GossipExchange(loop::Loop& loop, Limits limits, crypto::KeyRing keys, Handler handler)
     : loop_(loop),
       limits_(limits),
       keys_(std::move(keys)),
-      answer_(std::move(answer)),
+      handler_(std::move(handler)),
       reaper_(loop, [this] { reap(); }) {}
 
 GossipExchange::~GossipExchange() = default;
@@ -132,50 +133,50 @@ Result<SocketAddress> GossipExchange::listen(const SocketAddress& address) {
 
 void GossipExchange::on_connection(int status) {
   if (status != 0) return;
-  if (count(false) < limits_.answering) return begin(nullptr).accept(listening_.stream());
-  ++counters_.turned_away;
+  if (count_streams(false) < limits_.max_inbound) return add_stream(nullptr).accept(listening_.stream());
+  ++counters_.rejected;
   loop::Handle<uv_tcp_t> refused(loop_.native(), nullptr, uv_tcp_init);
   uv_accept(listening_.stream(), refused.stream());
 }
 
-void GossipExchange::ask(const SocketAddress& to, std::string_view question, Done done) {
+void GossipExchange::call(const SocketAddress& to, std::string_view request, Done done) {
   ES_ASSERT(done != nullptr);
-  ++counters_.asked;
-  const bool busy = count(true) >= limits_.asking;
-  Conversation& conversation = begin(std::move(done));
-  if (busy) return end(conversation, Error{Errc::kLimit, "too many gossip exchanges at once"});
+  ++counters_.calls;
+  const bool busy = count_streams(true) >= limits_.max_outbound;
+  Stream& stream = add_stream(std::move(done));
+  if (busy) return end(stream, Error{Errc::kLimit, "too many gossip exchanges at once"});
   const auto native = to_native(to);
-  if (!native.ok()) return end(conversation, native.error());
-  conversation.ask(*native, keys_.seal(question, kQuestion));
+  if (!native.ok()) return end(stream, native.error());
+  stream.call(*native, keys_.seal(request, kRequestContext));
 }
 
-GossipExchange::Conversation& GossipExchange::begin(Done done) {
+GossipExchange::Stream& GossipExchange::add_stream(Done done) {
   const uint64_t id = ++last_id_;
-  auto& slot = conversations_[id];
-  slot = std::make_unique<Conversation>(*this, id, std::move(done));
+  auto& slot = streams_[id];
+  slot = std::make_unique<Stream>(*this, id, std::move(done));
   return *slot;
 }
 
-size_t GossipExchange::count(bool asking) const {
+size_t GossipExchange::count_streams(bool outbound) const {
   size_t number = 0;
-  for (const auto& [id, one] : conversations_)
-    number += !one->stopped() && (one->done != nullptr) == asking ? 1 : 0;
+  for (const auto& [id, one] : streams_)
+    number += !one->stopped() && (one->done != nullptr) == outbound ? 1 : 0;
   return number;
 }
 
-// The conversation may be on the stack. So reap() destroys it and delivers its result, in a later
+// The stream may be on the stack. So reap() destroys it and delivers its result, in a later
 // iteration of the loop.
-void GossipExchange::end(Conversation& conversation, Result<std::string> result) {
-  if (conversation.stopped()) return;
-  conversation.stop();
+void GossipExchange::end(Stream& stream, Result<std::string> result) {
+  if (stream.stopped()) return;
+  stream.stop();
   if (!result.ok()) ++counters_.failed;
-  if (result.ok() && !conversation.done) ++counters_.answered;
-  if (conversation.done) results_.emplace_back(conversation.done, std::move(result));
+  if (result.ok() && !stream.done) ++counters_.served;
+  if (stream.done) results_.emplace_back(stream.done, std::move(result));
   reaper_.at(loop_.now());
 }
 
 void GossipExchange::reap() {
-  std::erase_if(conversations_, [](const auto& entry) { return entry.second->stopped(); });
+  std::erase_if(streams_, [](const auto& entry) { return entry.second->stopped(); });
   for (auto& [done, result] : std::exchange(results_, {})) done(std::move(result));
 }
 

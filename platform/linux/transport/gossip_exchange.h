@@ -1,8 +1,8 @@
 #pragma once
-// GossipExchange: a question and an answer over TCP, encrypted with the gossip key, for the full
-// exchange of membership, which does not fit into datagrams. An attacker who replays a recorded
-// question cannot read the answer. A question changes nothing that incarnation numbers do not
-// protect.
+// GossipExchange: one request and its reply over TCP, sealed with the gossip key. It carries the
+// full membership state (push/pull in memberlist), which does not fit into a datagram. An attacker
+// who replays a request cannot read the reply, and incarnation numbers make the stale state
+// harmless.
 
 #include <cstdint>
 #include <functional>
@@ -23,21 +23,24 @@ namespace es::transport {
 
 class GossipExchange {
  public:
-  static constexpr size_t kMaxMessage = 256 * 1024;  // encrypted
+  // After sealing. Must hold the whole member list; a peer can make each stream buffer this much.
+  static constexpr size_t kMaxMessageBytes = 256 * 1024;
 
   struct Limits {
-    size_t answering = 8;  // conversations at a time; further ones are turned away
-    size_t asking = 8;
-    Duration patience = seconds(5);  // for one conversation
+    // Concurrent streams; further ones are rejected. With kMaxMessageBytes, the buffers of each
+    // direction stay within 2 MiB.
+    size_t max_inbound = 8;
+    size_t max_outbound = 8;
+    Duration timeout = seconds(5);  // for one stream, from connect to reply
   };
   struct Counters {
-    uint64_t asked = 0, answered = 0, failed = 0, turned_away = 0;
+    uint64_t calls = 0, served = 0, failed = 0, rejected = 0;
   };
   // Called on the loop. They must not destroy the exchange.
-  using Answer = std::function<std::string(const SocketAddress& from, std::string_view question)>;
+  using Handler = std::function<std::string(const SocketAddress& from, std::string_view request)>;
   using Done = std::function<void(Result<std::string>)>;
 
-  GossipExchange(loop::Loop& loop, Limits limits, crypto::KeyRing keys, Answer answer);
+  GossipExchange(loop::Loop& loop, Limits limits, crypto::KeyRing keys, Handler handler);
   ~GossipExchange();
   GossipExchange(const GossipExchange&) = delete;
   GossipExchange& operator=(const GossipExchange&) = delete;
@@ -46,29 +49,29 @@ class GossipExchange {
   Result<SocketAddress> listen(const SocketAddress& address);
   void set_keys(crypto::KeyRing keys) { keys_ = std::move(keys); }
 
-  // Calls `done` once, in a later iteration of the loop. Its errors: kInvalid (not an IP address),
-  // kLimit (too many questions at once, or the question is too large), kUnavailable, kTimeout,
-  // kCorrupt (another key).
-  void ask(const SocketAddress& to, std::string_view question, Done done);
+  // Sends a request. Calls `done` once, with the reply, in a later iteration of the loop. Its
+  // errors: kInvalid (not an IP address), kLimit (too many calls at once, or the request is too
+  // large), kUnavailable, kTimeout, kCorrupt (another key).
+  void call(const SocketAddress& to, std::string_view request, Done done);
 
   const Counters& counters() const { return counters_; }
 
  private:
-  class Conversation;
+  class Stream;
 
   void on_connection(int status);
-  Conversation& begin(Done done);
-  size_t count(bool asking) const;
-  void end(Conversation& conversation, Result<std::string> result);
+  Stream& add_stream(Done done);
+  size_t count_streams(bool outbound) const;
+  void end(Stream& stream, Result<std::string> result);
   void reap();
 
   loop::Loop& loop_;
   Limits limits_;
   crypto::KeyRing keys_;
-  Answer answer_;
+  Handler handler_;
   Counters counters_;
   uint64_t last_id_ = 0;
-  std::map<uint64_t, std::unique_ptr<Conversation>> conversations_;
+  std::map<uint64_t, std::unique_ptr<Stream>> streams_;
   std::vector<std::pair<Done, Result<std::string>>> results_;  // reap() delivers them
   loop::Timer reaper_;
   loop::Handle<uv_tcp_t> listening_;

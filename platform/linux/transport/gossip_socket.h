@@ -1,7 +1,7 @@
 #pragma once
 // GossipSocket: sends and receives gossip datagrams over UDP, encrypted with the cluster's gossip
-// key. Datagrams that cannot be decrypted are counted and dropped. They come from strangers, or
-// from nodes that missed two rotations of the key.
+// key. Datagrams that cannot be decrypted are counted and dropped. They come from outside the
+// cluster, or from nodes that missed two rotations of the key.
 
 #include <cstdint>
 #include <functional>
@@ -18,7 +18,7 @@ namespace es::transport {
 class GossipSocket {
  public:
   // 1400 bytes with the seal. This avoids fragments, even inside VXLAN or WireGuard.
-  static constexpr size_t kMaxPayload = 1372;
+  static constexpr size_t kMaxPayloadBytes = 1372;
 
   struct Counters {
     uint64_t sent = 0, received = 0;

@@ -16,13 +16,16 @@ struct Interface {
   bool has_carrier = true;
 };
 
+// Bounds the datagrams of a discovery query. Must stay below the 20 multicast groups that a socket
+// may join by default (igmp_max_memberships, ip(7)).
+constexpr size_t kMaxInterfaces = 16;
+
 // Interfaces that are up, can broadcast or multicast, and have an IPv4 address in a network of more
 // than one host. This excludes loopback and the veths of tasks. Returns at most kMaxInterfaces,
 // with the first address of each.
-constexpr size_t kMaxInterfaces = 16;
 std::vector<Interface> lan_interfaces();
 
-// True if one of them is connected. An empty bridge such as docker0 has an address, but is not.
+// True if one of lan_interfaces() has a carrier. An empty bridge such as docker0 has none.
 bool has_lan();
 
 }  // namespace es::transport

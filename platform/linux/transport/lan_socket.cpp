@@ -19,7 +19,7 @@ Status LanSocket::open(uint16_t port) {
   if (code == 0) code = uv_udp_set_multicast_ttl(udp.get(), 1);  // never past a router
   if (code == 0) {
     code = uv_udp_recv_start(
-        udp.get(), loop::Loop::lend_buffer,
+        udp.get(), loop::Loop::alloc_read_buffer,
         [](uv_udp_t* handle, ssize_t size, const uv_buf_t* buffer, const sockaddr* from,
            unsigned) noexcept {
           auto* self = loop::owner_of<LanSocket>(handle);

@@ -1,6 +1,6 @@
 #pragma once
-// Log: where this module writes messages for people. It is passed to each object, never global.
-// LogLimit prevents a peer from filling the log.
+// Log: the callback for this module's log lines. It is passed to each object, never global.
+// LogLimit prevents a peer from flooding the log.
 
 #include <algorithm>
 #include <cstdint>
@@ -15,8 +15,8 @@ namespace es::transport {
 enum class LogLevel { kInfo, kWarning };
 using Log = std::function<void(LogLevel, std::string_view line)>;
 
-// Lets `burst` lines pass, then one per `interval`. The next line that passes says how many lines
-// were left out.
+// A token bucket: lets `burst` lines pass, then one per `interval`. The next line that passes says
+// how many lines were left out.
 class LogLimit {
  public:
   LogLimit(Log log, int burst, Duration interval)

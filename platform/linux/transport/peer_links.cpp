@@ -7,9 +7,11 @@ namespace es::transport {
 
 namespace {
 
+// Prevents an overflow of the shift. Must be enough for min_backoff to reach max_backoff.
 constexpr int kMaxDoublings = 16;
-// On a local network, a dial takes much less time.
-constexpr Duration kDialPatience = seconds(1);
+// If the peer connects first, our own dial continues only if it is younger than this. On a LAN, a
+// dial takes much less. Must stay below TlsConnection::Limits::handshake_timeout.
+constexpr Duration kPendingDialGracePeriod = seconds(1);
 
 }  // namespace
 
@@ -29,9 +31,9 @@ PeerLinks::PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Log l
 Status PeerLinks::set_identity(const crypto::NodeIdentity& identity) {
   const auto before = transport_.self();
   ES_CHECK(transport_.set_identity(identity));
-  // After a rotation, a peer must not keep a connection that only the old authority allowed.
-  const bool trusts_fewer = std::exchange(authority_count_, identity.authorities().size()) >
-                            identity.authorities().size();
+  // After a rotation, a peer must not keep a connection that only the old CA allowed.
+  const bool trusts_fewer = std::exchange(ca_count_, identity.ca_certificates().size()) >
+                            identity.ca_certificates().size();
   if (before && (*before != identity.self() || trusts_fewer)) {
     for (const auto& [id, connection] : connections_) transport_.close(id);
   }
@@ -41,7 +43,7 @@ Status PeerLinks::set_identity(const crypto::NodeIdentity& identity) {
 Status PeerLinks::send(NodeId node, const SocketAddress& hint, std::string payload,
                        Channel channel) {
   const Key key{node, channel};
-  if (!links_.contains(key) && links_.size() >= limits_.links)
+  if (!links_.contains(key) && links_.size() >= limits_.max_links)
     return Error{Errc::kLimit, "too many connections to nodes"};
   Link& link = links_[key];
   if (!hint.empty()) link.address = hint;
@@ -49,7 +51,7 @@ Status PeerLinks::send(NodeId node, const SocketAddress& hint, std::string paylo
   ES_CHECK(transport_.send(id, std::move(payload)));
   link.last_sent = loop_.now();
   connections_.at(id).last_used = link.last_sent;
-  if (!sweeper_.armed()) sweeper_.after(limits_.spare);
+  if (!sweeper_.armed()) sweeper_.after(limits_.spare_timeout);
   return {};
 }
 
@@ -69,8 +71,8 @@ void PeerLinks::send_everywhere(NodeId node, const SocketAddress& hint,
 void PeerLinks::close() {
   stop_listening();
   for (const auto& [id, connection] : connections_) transport_.close(id);
-  for (const auto& [id, address] : strangers_) transport_.close(id);
-  for (const auto& [id, address] : meetings_) transport_.close(id);
+  for (const auto& [id, address] : unauthenticated_) transport_.close(id);
+  for (const auto& [id, address] : unknown_dials_) transport_.close(id);
 }
 
 Result<ConnectionId> PeerLinks::connection_for(const Key& key, Link& link) {
@@ -88,9 +90,9 @@ Result<ConnectionId> PeerLinks::connection_for(const Key& key, Link& link) {
   return link.sending;
 }
 
-void PeerLinks::meet(const SocketAddress& address) {
-  if (meetings_.size() >= kMaxMeetings) return;
-  meetings_.emplace(transport_.dial(address, {.channel = Channel::kControl}), address);
+void PeerLinks::dial_unknown(const SocketAddress& address) {
+  if (unknown_dials_.size() >= kMaxUnknownDials) return;
+  unknown_dials_.emplace(transport_.dial(address, {.channel = Channel::kControl}), address);
 }
 
 // Returns the newest connection that the node with the lower id dialed, or else the newest of the
@@ -113,19 +115,19 @@ void PeerLinks::move_to_preferred(Link& link) {
   const bool dialing =
       std::find(link.open.begin(), link.open.end(), link.sending) == link.open.end();
   if (best == link.sending || dialing) return;
-  if (loop_.now() - link.last_sent < limits_.quiet || transport_.queued_bytes(link.sending) > 0)
+  if (loop_.now() - link.last_sent < limits_.switch_delay || transport_.queued_bytes(link.sending) > 0)
     return;
   link.sending = best;
 }
 
 void PeerLinks::on_open(const Opened& opened) {
   if (!opened.peer) {
-    strangers_.emplace(opened.id, opened.address);
+    unauthenticated_.emplace(opened.id, opened.address);
     return;
   }
-  const auto meeting = meetings_.extract(opened.id);
+  const auto unknown_dial = unknown_dials_.extract(opened.id);
   // A search of the LAN also finds this node: both ends of the connection are here.
-  if (!meeting.empty() && opened.peer->node == transport_.self()->node)
+  if (!unknown_dial.empty() && opened.peer->node == transport_.self()->node)
     return transport_.close(opened.id);
   const Key key{opened.peer->node, opened.channel};
   connections_[opened.id] = {.key = key,
@@ -137,16 +139,16 @@ void PeerLinks::on_open(const Opened& opened) {
   link.failures = 0;
   replace_older(link, opened);
   link.open.push_back(opened.id);
-  abandon_dial(link, opened.id, !meeting.empty());
-  if (!sweeper_.armed()) sweeper_.after(limits_.spare);
-  if (meeting.empty()) return;
-  link.address = meeting.mapped();
-  if (callbacks_.on_met) callbacks_.on_met(*opened.peer, meeting.mapped());
+  abandon_dial(link, opened.id, !unknown_dial.empty());
+  if (!sweeper_.armed()) sweeper_.after(limits_.spare_timeout);
+  if (unknown_dial.empty()) return;
+  link.address = unknown_dial.mapped();
+  if (callbacks_.on_member_found) callbacks_.on_member_found(*opened.peer, unknown_dial.mapped());
 }
 
 // A node that dials again has lost its earlier connection, even if this side has not noticed yet:
-// the board was power-cycled. Or another board has the same identity, and both must get messages.
-// So the last older connection stays open for send_everywhere() until sweep() finds it unused.
+// the board was power-cycled. Or it has a clone, and both must get messages. So the last older
+// connection stays open for send_everywhere() until sweep() finds it unused.
 void PeerLinks::replace_older(Link& link, const Opened& opened) {
   ConnectionId last = 0;
   for (const ConnectionId id : link.open) {
@@ -160,12 +162,12 @@ void PeerLinks::replace_older(Link& link, const Opened& opened) {
 }
 
 // Two nodes may dial each other at the same moment, so a recent dial continues. But if a dial takes
-// long, or if meet() found the node elsewhere, the dial goes to an old address: closes it and drops
-// the messages that wait for it.
-void PeerLinks::abandon_dial(Link& link, ConnectionId opened, bool met) {
+// long, or if dial_unknown() found the node elsewhere, the dial goes to an old address: closes it
+// and drops the messages that wait for it.
+void PeerLinks::abandon_dial(Link& link, ConnectionId opened, bool was_unknown) {
   const ConnectionId dial = link.sending;
   if (dial == 0 || std::find(link.open.begin(), link.open.end(), dial) != link.open.end()) return;
-  if (!met && loop_.now() - connections_.at(dial).begun < kDialPatience) return;
+  if (!was_unknown && loop_.now() - connections_.at(dial).begun < kPendingDialGracePeriod) return;
   link.sending = opened;
   transport_.close(dial);
 }
@@ -175,26 +177,26 @@ void PeerLinks::on_message(ConnectionId id, std::string_view payload) {
     at->second.last_used = loop_.now();
     return callbacks_.on_message(at->second.peer, at->second.key.second, payload);
   }
-  const auto stranger = strangers_.find(id);
-  if (stranger != strangers_.end() && callbacks_.on_stranger)
-    callbacks_.on_stranger(id, stranger->second, payload);
+  const auto unauthenticated = unauthenticated_.find(id);
+  if (unauthenticated != unauthenticated_.end() && callbacks_.on_unauthenticated)
+    callbacks_.on_unauthenticated(id, unauthenticated->second, payload);
 }
 
 void PeerLinks::on_closed(ConnectionId id, const Closed& closed) {
-  strangers_.erase(id);
-  meetings_.erase(id);
+  unauthenticated_.erase(id);
+  unknown_dials_.erase(id);
   const auto connection = connections_.extract(id);
   if (connection.empty()) return;
   const Key key = connection.mapped().key;
   Link& link = links_.at(key);
   const bool was_open = std::erase(link.open, id) > 0;
-  if (!was_open) after_failure(link, closed);
+  if (!was_open) back_off(link, closed);
   if (link.sending == id) link.sending = preferred(link);
   // A peer that is gone, or was power-cycled, is gone on both channels. Without this, new bulk
   // messages would wait until TCP notices.
   if (was_open && link.open.empty() && key.second == Channel::kControl && closed.was_reset())
     close_bulk(key.first);
-  // This is a copy of this node, or this node itself: no other node is down.
+  // This is a clone of this node, or this node itself: no other node is down.
   const bool is_self = transport_.self() && transport_.self()->node == key.first;
   if (link.open.empty() && !is_self && callbacks_.on_down)
     callbacks_.on_down(key.first, key.second, closed);
@@ -206,7 +208,7 @@ void PeerLinks::close_bulk(NodeId node) {
   for (const ConnectionId id : link->second.open) transport_.close(id);
 }
 
-void PeerLinks::after_failure(Link& link, const Closed& closed) {
+void PeerLinks::back_off(Link& link, const Closed& closed) {
   // A node that refuses us now will also refuse us in 50 ms.
   const int doublings = closed.kind == CloseKind::kRefused ? kMaxDoublings : link.failures;
   link.failures = std::min(link.failures + 1, kMaxDoublings);
@@ -220,17 +222,17 @@ void PeerLinks::sweep() {
     const ConnectionId best = preferred(link);
     for (const ConnectionId id : link.open) {
       const Duration unused = loop_.now() - connections_.at(id).last_used;
-      if (unused < (id == best ? limits_.idle : limits_.spare)) continue;
+      if (unused < (id == best ? limits_.idle_timeout : limits_.spare_timeout)) continue;
       if (link.sending == id) link.sending = id == best ? 0 : best;
       transport_.close(id);
     }
   }
-  std::erase_if(links_, [&](const auto& entry) { return is_forgotten(entry.second); });
-  if (!links_.empty()) sweeper_.after(std::min(limits_.spare, limits_.idle));
+  std::erase_if(links_, [&](const auto& entry) { return is_expired(entry.second); });
+  if (!links_.empty()) sweeper_.after(std::min(limits_.spare_timeout, limits_.idle_timeout));
 }
 
-bool PeerLinks::is_forgotten(const Link& link) const {
-  return link.open.empty() && link.sending == 0 && loop_.now() - link.last_sent >= limits_.idle;
+bool PeerLinks::is_expired(const Link& link) const {
+  return link.open.empty() && link.sending == 0 && loop_.now() - link.last_sent >= limits_.idle_timeout;
 }
 
 bool PeerLinks::connected(NodeId node, Channel channel) const {

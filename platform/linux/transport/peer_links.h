@@ -3,7 +3,7 @@
 // per channel. A link connects when there is something to send and the other node has not connected
 // yet, reports failures quickly, and closes when it is idle. Messages arrive at most once, and in
 // order while a link keeps its connection. When the connection changes, messages can be lost or
-// reordered; raft and the sessions expect that from a network.
+// reordered; Raft and the sessions tolerate this.
 
 #include <cstdint>
 #include <functional>
@@ -21,14 +21,19 @@ class PeerLinks {
  public:
   struct Limits {
     TlsTransport::Limits transport;
-    size_t links = 2048;
-    Duration min_backoff = milliseconds(50);  // after a failed dial; doubles each time
+    // One link per node and channel, so this allows 1,024 nodes.
+    size_t max_links = 2048;
+    // After a failed dial; doubles each time. The maximum bounds how long a node that has returned
+    // stays undialed.
+    Duration min_backoff = milliseconds(50);
     Duration max_backoff = seconds(2);
-    Duration idle = minutes(5);  // closes connections without messages for this long
-    // The same for the spare connection, if two nodes dialed each other at the same moment.
-    Duration spare = seconds(10);
-    // On a local network, messages that were sent this long ago have arrived.
-    Duration quiet = milliseconds(20);
+    Duration idle_timeout = minutes(5);  // closes a connection without messages
+    // Idle timeout for the spare connection, if two nodes dialed each other at the same moment.
+    // Must exceed the time that its messages need to arrive.
+    Duration spare_timeout = seconds(10);
+    // A link switches to the preferred connection only after this time without sending. On a LAN,
+    // earlier messages have arrived by then, so the order is kept.
+    Duration switch_delay = milliseconds(20);
   };
 
   // Called on the loop, never from inside a method of this class.
@@ -36,10 +41,10 @@ class PeerLinks {
     std::function<void(const PeerIdentity&, Channel, std::string_view payload)> on_message;
     // The last connection of a link ended, or a dial failed.
     std::function<void(NodeId, Channel, const Closed&)> on_down;
-    // meet() found a member at this address.
-    std::function<void(const PeerIdentity&, const SocketAddress&)> on_met = {};
-    // From peers without a certificate. They may only ask to join. Answer with reply().
-    std::function<void(ConnectionId, const SocketAddress&, std::string_view payload)> on_stranger;
+    // dial_unknown() found a member at this address.
+    std::function<void(const PeerIdentity&, const SocketAddress&)> on_member_found = {};
+    // The request of an unauthenticated peer, which may only ask to join. Call reply() or drop().
+    std::function<void(ConnectionId, const SocketAddress&, std::string_view payload)> on_unauthenticated;
   };
 
   PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log);
@@ -49,7 +54,7 @@ class PeerLinks {
   // Keeps open connections if only the dates of the certificate changed. If the node, role or
   // cluster changed, closes them, so that all peers see the new identity. Errors: kIo.
   Status set_identity(const crypto::NodeIdentity& identity);
-  // As TlsTransport::listen. Pre: set_identity().
+  // Port 0 selects a free port. Pre: set_identity(). Errors: kInvalid, kIo.
   Result<SocketAddress> listen(const SocketAddress& address) { return transport_.listen(address); }
   void stop_listening() { transport_.stop_listening(); }
 
@@ -58,23 +63,25 @@ class PeerLinks {
   // dial failed a moment ago), kLimit (the queue is full or the payload too large).
   Status send(NodeId node, const SocketAddress& hint, std::string payload,
               Channel channel = Channel::kControl);
-  // Sends on the control channel, over every open connection, because two boards may show the same
-  // certificate. If no connection is open, the same as send().
+  // Sends on the control channel, over every open connection, because clones present the same
+  // certificate. Falls back to send() if no connection is open. Ignores errors.
   void send_everywhere(NodeId node, const SocketAddress& hint, const std::string& payload);
-  // Sends the only answer that a stranger gets, then ends its connection. Errors: kUnavailable (the
-  // connection is closed), kLimit.
-  Status reply(ConnectionId stranger, std::string payload) {
-    ES_CHECK(transport_.send(stranger, std::move(payload)));
-    transport_.finish(stranger);
+  // Sends the only reply that an unauthenticated peer gets, then ends its connection. Errors:
+  // kUnavailable (the connection is closed), kLimit.
+  Status reply(ConnectionId id, std::string payload) {
+    ES_CHECK(transport_.send(id, std::move(payload)));
+    transport_.finish(id);
     return {};
   }
-  // Closes the connection of a stranger that sent something it may not send.
-  void drop(ConnectionId stranger) { transport_.close(stranger); }
+  // Closes the connection of an unauthenticated peer, without a reply.
+  void drop(ConnectionId id) { transport_.close(id); }
 
-  // Dials an unknown node. If it is a member, calls on_met and uses the connection like any other.
-  // Ignores the call if kMaxMeetings dials are in progress.
-  void meet(const SocketAddress& address);
-  static constexpr size_t kMaxMeetings = 16;
+  // Dials an address without knowing which node has it. If it is a member, calls on_member_found
+  // and uses the connection like any other. Does nothing while kMaxUnknownDials such dials are in
+  // progress.
+  void dial_unknown(const SocketAddress& address);
+  // Must stay below TlsTransport::Limits::max_outbound_handshakes, so that other dials still work.
+  static constexpr size_t kMaxUnknownDials = 16;
 
   // Stops listening and closes all connections.
   void close();
@@ -108,22 +115,22 @@ class PeerLinks {
   void move_to_preferred(Link& link);
   void on_open(const Opened& opened);
   void replace_older(Link& link, const Opened& opened);
-  void abandon_dial(Link& link, ConnectionId opened, bool met);
+  void abandon_dial(Link& link, ConnectionId opened, bool was_unknown);
   void on_message(ConnectionId id, std::string_view payload);
   void on_closed(ConnectionId id, const Closed& closed);
   void close_bulk(NodeId node);
-  void after_failure(Link& link, const Closed& closed);
+  void back_off(Link& link, const Closed& closed);
   void sweep();
-  bool is_forgotten(const Link& link) const;
+  bool is_expired(const Link& link) const;
 
   loop::Loop& loop_;
   Limits limits_;
   Callbacks callbacks_;
-  size_t authority_count_ = 0;
+  size_t ca_count_ = 0;
   std::map<Key, Link> links_;
   std::map<ConnectionId, Connection> connections_;  // to members
-  std::map<ConnectionId, SocketAddress> strangers_;
-  std::map<ConnectionId, SocketAddress> meetings_;  // being dialed
+  std::map<ConnectionId, SocketAddress> unauthenticated_;
+  std::map<ConnectionId, SocketAddress> unknown_dials_;  // being dialed
   loop::Timer sweeper_;
   TlsTransport transport_;  // last, because it calls back
 };

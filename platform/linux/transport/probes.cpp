@@ -23,8 +23,9 @@ namespace es::transport {
 
 namespace {
 
+// PROBE_NUM of RFC 5227 §1.1. Its interval of 1 to 2 s is shortened, because a user is waiting.
 constexpr int kArpProbes = 3;
-constexpr Duration kArpPause = milliseconds(300);
+constexpr Duration kArpProbeInterval = milliseconds(300);
 
 using Mac = std::array<uint8_t, ETH_ALEN>;
 
@@ -37,7 +38,7 @@ bool is_ready_by(int socket, short events, Instant deadline) {
               static_cast<int>(std::max<int64_t>((deadline - monotonic_now()).ms(), 0))) > 0;
 }
 
-Result<os::FileHandle> begin_to_connect(const SocketAddress& address) {
+Result<os::FileHandle> start_connect(const SocketAddress& address) {
   ES_TRY(const sockaddr_storage native, to_native(address));
   os::FileHandle tcp(socket(native.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (connect(tcp.get(), reinterpret_cast<const sockaddr*>(&native), sizeof native) != 0 &&
@@ -46,7 +47,7 @@ Result<os::FileHandle> begin_to_connect(const SocketAddress& address) {
   return tcp;
 }
 
-Status finish_to_connect(const Result<os::FileHandle>& tcp, const SocketAddress& address,
+Status finish_connect(const Result<os::FileHandle>& tcp, const SocketAddress& address,
                          Instant deadline) {
   if (!tcp.ok()) return tcp.error();
   if (!is_ready_by(tcp->get(), POLLOUT, deadline))
@@ -72,10 +73,10 @@ void send_arp_probe(int socket, const Interface& interface, const Mac& own) {
   probe.ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN, 4, htons(ARPOP_REQUEST)};
   std::memcpy(probe.arp_sha, own.data(), own.size());
   std::memcpy(probe.arp_tpa, &interface.address, sizeof probe.arp_tpa);
-  const sockaddr_ll everybody{AF_PACKET, htons(ETH_P_ARP), static_cast<int>(interface.index),   0,
+  const sockaddr_ll broadcast{AF_PACKET, htons(ETH_P_ARP), static_cast<int>(interface.index),   0,
                               0,         ETH_ALEN,         {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
-  sendto(socket, &probe, sizeof probe, 0, reinterpret_cast<const sockaddr*>(&everybody),
-         sizeof everybody);
+  sendto(socket, &probe, sizeof probe, 0, reinterpret_cast<const sockaddr*>(&broadcast),
+         sizeof broadcast);
 }
 
 std::string mac_text(const Mac& mac) {
@@ -97,41 +98,41 @@ Status try_to_bind(const SocketAddress& address, int type) {
   return os::os_error("cannot listen on " + address.to_string());
 }
 
-std::vector<Status> try_to_connect(const std::vector<SocketAddress>& addresses, Duration patience) {
+std::vector<Status> try_to_connect(const std::vector<SocketAddress>& addresses, Duration timeout) {
   std::vector<Result<os::FileHandle>> sockets;
-  for (const SocketAddress& address : addresses) sockets.push_back(begin_to_connect(address));
-  const Instant deadline = monotonic_now() + patience;
+  for (const SocketAddress& address : addresses) sockets.push_back(start_connect(address));
+  const Instant deadline = monotonic_now() + timeout;
   std::vector<Status> outcomes;
   for (size_t i = 0; i < sockets.size(); ++i)
-    outcomes.push_back(finish_to_connect(sockets[i], addresses[i], deadline));
+    outcomes.push_back(finish_connect(sockets[i], addresses[i], deadline));
   return outcomes;
 }
 
-Result<std::vector<AddressRival>> find_address_rivals() {
+Result<std::vector<AddressConflict>> find_address_conflicts() {
   const os::FileHandle arp(socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, htons(ETH_P_ARP)));
   if (!arp) return os::os_error("cannot send ARP probes");
   const std::vector<Interface> interfaces = lan_interfaces();
-  // A board with a cable and Wi-Fi answers its own probes.
+  // A board with a cable and Wi-Fi replies to its own probes.
   std::vector<Mac> own;
   for (const Interface& one : interfaces) own.push_back(mac_of_interface(arp.get(), one.name));
-  std::vector<AddressRival> rivals;
-  for (int round = 0; round < kArpProbes && rivals.empty(); ++round) {
+  std::vector<AddressConflict> conflicts;
+  for (int round = 0; round < kArpProbes && conflicts.empty(); ++round) {
     for (size_t i = 0; i < interfaces.size(); ++i) send_arp_probe(arp.get(), interfaces[i], own[i]);
-    const Instant deadline = monotonic_now() + kArpPause;
+    const Instant deadline = monotonic_now() + kArpProbeInterval;
     while (monotonic_now() < deadline && is_ready_by(arp.get(), POLLIN, deadline)) {
-      ether_arp heard{};
-      if (recv(arp.get(), &heard, sizeof heard, MSG_DONTWAIT) != sizeof heard) continue;
-      const Mac sender = std::to_array(heard.arp_sha);
+      ether_arp packet{};
+      if (recv(arp.get(), &packet, sizeof packet, MSG_DONTWAIT) != sizeof packet) continue;
+      const Mac sender = std::to_array(packet.arp_sha);
       if (std::ranges::count(own, sender) != 0) continue;
       for (const Interface& one : interfaces) {
         const std::string ip = ipv4_text(ntohl(one.address.s_addr));
-        if (std::memcmp(heard.arp_spa, &one.address, sizeof heard.arp_spa) == 0 &&
-            std::ranges::count(rivals, ip, &AddressRival::ip) == 0)
-          rivals.push_back({ip, mac_text(sender)});
+        if (std::memcmp(packet.arp_spa, &one.address, sizeof packet.arp_spa) == 0 &&
+            std::ranges::count(conflicts, ip, &AddressConflict::ip) == 0)
+          conflicts.push_back({ip, mac_text(sender)});
       }
     }
   }
-  return rivals;
+  return conflicts;
 }
 
 }  // namespace es::transport

@@ -1,5 +1,5 @@
 #pragma once
-// Questions to the network, mostly for `edgeswarm doctor`. All but the first one block.
+// Network checks, mostly for `edgeswarm doctor`. All but try_to_bind() block.
 
 #include <string>
 #include <vector>
@@ -10,19 +10,20 @@
 
 namespace es::transport {
 
-// `type`: SOCK_STREAM or SOCK_DGRAM. Errors: kInvalid; kIo if the port is in use, or the address is
-// not one of this machine.
+// Checks that a socket can be bound to the address. `type`: SOCK_STREAM or SOCK_DGRAM. Errors:
+// kInvalid; kIo if the port is in use, or the address is not one of this machine.
 Status try_to_bind(const SocketAddress& address, int type);
 
-// Opens TCP connections to all addresses at once, and closes them. Errors: kInvalid, kIo, kTimeout.
-std::vector<Status> try_to_connect(const std::vector<SocketAddress>& addresses, Duration patience);
+// Opens TCP connections to all addresses at once, and closes them. Returns one status for each
+// address: kInvalid, kIo, kTimeout.
+std::vector<Status> try_to_connect(const std::vector<SocketAddress>& addresses, Duration timeout);
 
-struct AddressRival {
+struct AddressConflict {
   std::string ip;
   std::string mac;  // "dc:a6:32:01:02:03"
 };
-// Finds other machines that use an address of lan_interfaces() (RFC 5227 section 2.1.1). Takes
-// about a second. Errors: kIo, for example without CAP_NET_RAW.
-Result<std::vector<AddressRival>> find_address_rivals();
+// Finds other machines that use an address of lan_interfaces() with ARP probes (RFC 5227 §2.1.1).
+// Takes about a second. Errors: kIo, for example without CAP_NET_RAW.
+Result<std::vector<AddressConflict>> find_address_conflicts();
 
 }  // namespace es::transport

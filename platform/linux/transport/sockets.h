@@ -10,14 +10,14 @@
 
 namespace es::transport {
 
-// The address of one end of a socket; empty if it is no longer connected. `ask` is
+// The address of one end of a socket; empty if it is no longer connected. `get_name` is
 // uv_..._getsockname or uv_..._getpeername.
 template <class T>
-SocketAddress address_of(const loop::Handle<T>& socket, int (*ask)(const T*, sockaddr*, int*)) {
+SocketAddress address_of(const loop::Handle<T>& socket, int (*get_name)(const T*, sockaddr*, int*)) {
   sockaddr_storage storage{};
   int size = sizeof storage;
   auto* const native = reinterpret_cast<sockaddr*>(&storage);
-  return ask(socket.get(), native, &size) == 0 ? from_native(native) : SocketAddress();
+  return get_name(socket.get(), native, &size) == 0 ? from_native(native) : SocketAddress();
 }
 
 // Calls the method on_connection(int status) of the handle's owner for each connection. Port 0

@@ -15,12 +15,16 @@ namespace es::transport {
 namespace {
 
 constexpr size_t kRecordSize = 4096;         // MBEDTLS_SSL_OUT_CONTENT_LEN
-constexpr size_t kEncryptAhead = 64 * 1024;  // ciphertext that waits for the kernel
-constexpr size_t kKeptOutput = 1024;         // capacity that an idle connection keeps
+// Encryption runs at most this far ahead of the socket. The rest stays in the queue, where it
+// counts against Limits::send_queue_bytes.
+constexpr size_t kMaxPendingCiphertextBytes = 64 * 1024;
+// An idle connection keeps an output buffer for small frames, and frees a larger one.
+constexpr size_t kMaxIdleOutputBytes = 1024;
+// Idle time before TCP keepalive probes, which detect a dead peer when nothing is being sent.
 constexpr unsigned kKeepAliveSeconds = 15;
 // RFC 8446 §5.5 limits how much data one key may encrypt, and mbedTLS has no KeyUpdate. So the
 // connection closes, and the next message opens a new one.
-constexpr uint64_t kKeyLifeBytes = uint64_t{64} << 30;
+constexpr uint64_t kMaxBytesPerKey = uint64_t{64} << 30;
 
 // A peer that does not acknowledge data for this long is gone (RFC 5482). Bulk data may cross slow
 // links.
@@ -45,10 +49,10 @@ TlsConnection::TlsConnection(loop::Loop& loop, TlsSession session, TlsSession::S
       limits_(limits),
       listener_(listener),
       last_used_(loop.now()),
-      reader_(kMaxAnonymousFrame),
+      reader_(kMaxUnauthenticatedFrameBytes),
       deadline_(loop, [this] { on_deadline(); }),
       tcp_(loop.native(), this, uv_tcp_init) {
-  deadline_.after(limits.handshake);
+  deadline_.after(limits.handshake_timeout);
 }
 
 void TlsConnection::dial(const SocketAddress& address, Channel channel) {
@@ -82,7 +86,7 @@ void TlsConnection::start() {
   set_user_timeout(tcp_, user_timeout(channel_));
   const int code = loop::start_reading<&TlsConnection::on_read>(tcp_);
   if (code != 0) return fail(CloseKind::kLost, uv_strerror(code));
-  shake_hands();
+  handshake();
   flush();
 }
 
@@ -94,26 +98,26 @@ void TlsConnection::on_read(ssize_t count, const char* bytes) {
                 code == UV_EOF ? "the peer closed the connection unexpectedly" : uv_strerror(code));
   }
   session_.feed({bytes, static_cast<size_t>(count)});
-  if (state_ == State::kHandshake) shake_hands();
-  if (state_ == State::kGreeting || state_ == State::kOpen) read_frames();
+  if (state_ == State::kHandshake) handshake();
+  if (state_ == State::kAwaitingHello || state_ == State::kOpen) read_frames();
   flush();
 }
 
-void TlsConnection::shake_hands() {
-  const auto done = session_.shake_hands();
+void TlsConnection::handshake() {
+  const auto done = session_.handshake();
   if (!done.ok()) {
     const bool refused = done.error().code == Errc::kUnauthorized;
     return fail(refused ? CloseKind::kRefused : CloseKind::kProtocol, done.error().message);
   }
   if (!*done) return;
-  state_ = State::kGreeting;
-  if (session_.peer()) reader_.max_set(kMaxMemberFrame);
-  greet();
+  state_ = State::kAwaitingHello;
+  if (session_.peer()) reader_.set_max_payload(kMaxMemberFrameBytes);
+  send_hello();
 }
 
 // A TLS 1.3 client completes the handshake before the server has checked its certificate. The
-// server's greeting proves that the server accepted it.
-void TlsConnection::greet() {
+// server's Hello proves that the server accepted it.
+void TlsConnection::send_hello() {
   const std::string hello = wire::encode(Hello{.channel = channel_});
   const auto header = frame_header(FrameKind::kHello, hello.size());
   const Status written = session_.write(std::string(header.begin(), header.end()) + hello);
@@ -146,9 +150,9 @@ void TlsConnection::read_frames() {
 }
 
 void TlsConnection::on_frame(const FrameReader::Frame& frame) {
-  if (state_ == State::kGreeting) {
+  if (state_ == State::kAwaitingHello) {
     if (frame.kind != static_cast<uint8_t>(FrameKind::kHello))
-      return fail(CloseKind::kProtocol, "the peer sent no greeting");
+      return fail(CloseKind::kProtocol, "the peer sent no Hello frame");
     return on_hello(frame.payload);
   }
   last_used_ = loop_.now();
@@ -160,7 +164,7 @@ void TlsConnection::on_frame(const FrameReader::Frame& frame) {
 void TlsConnection::on_hello(std::string_view payload) {
   const auto hello = wire::decode<Hello>(payload);
   if (!hello.ok() || hello->version == 0 || hello->channel > Channel::kBulk) {
-    return fail(CloseKind::kProtocol, "the peer sent an invalid greeting");
+    return fail(CloseKind::kProtocol, "the peer sent an invalid Hello frame");
   }
   state_ = State::kOpen;
   deadline_.cancel();
@@ -168,14 +172,14 @@ void TlsConnection::on_hello(std::string_view payload) {
     channel_ = hello->channel;
     set_user_timeout(tcp_, user_timeout(channel_));
     if (!session_.peer())
-      deadline_.after(std::min(limits_.anonymous_silence, limits_.anonymous_life));
+      deadline_.after(std::min(limits_.request_timeout, limits_.reply_timeout));
   }
   listener_.on_open(*this);
 }
 
 Status TlsConnection::send(std::string payload) {
   if (state_ == State::kClosed) return unavailable("the connection is closed");
-  if (payload.size() > kMaxMemberFrame) {
+  if (payload.size() > kMaxMemberFrameBytes) {
     return Error{Errc::kLimit, "a message of " + std::to_string(payload.size()) +
                                    " bytes is larger than a frame"};
   }
@@ -196,14 +200,14 @@ void TlsConnection::flush() {
     if (session_.output().empty()) break;
     write_out();
   }
-  if (!writing_ && queue_.empty() && encrypted_bytes_ > kKeyLifeBytes) {
-    close({CloseKind::kByUs, "its keys have encrypted enough data"});
+  if (!writing_ && queue_.empty() && encrypted_bytes_ > kMaxBytesPerKey) {
+    close({CloseKind::kByUs, "the TLS key usage limit was reached"});
   }
 }
 
 void TlsConnection::encrypt_queued() {
   std::array<char, kRecordSize> record;
-  while (!queue_.empty() && session_.output().size() < kEncryptAhead) {
+  while (!queue_.empty() && session_.output().size() < kMaxPendingCiphertextBytes) {
     const size_t size = take_from_queue(record.data(), record.size());
     encrypted_bytes_ += size;
     const Status written = session_.write({record.data(), size});
@@ -240,7 +244,7 @@ void TlsConnection::write_out() {
   if (taken < 0 && taken != UV_EAGAIN) return fail(CloseKind::kLost, uv_strerror(taken));
   output.erase(0, static_cast<size_t>(std::max(taken, 0)));
   if (output.empty()) {
-    if (queue_.empty() && output.capacity() > kKeptOutput) std::string().swap(output);
+    if (queue_.empty() && output.capacity() > kMaxIdleOutputBytes) std::string().swap(output);
     return;
   }
   const int code = loop::write<&TlsConnection::on_written>(tcp_, std::exchange(output, {}));
@@ -259,7 +263,7 @@ void TlsConnection::on_deadline() {
     case State::kConnecting:
       return fail(CloseKind::kUnreachable, "no answer");
     case State::kOpen:
-      return fail(CloseKind::kByUs, "a peer without a certificate was connected too long");
+      return fail(CloseKind::kByUs, "an unauthenticated peer timed out");
     default:
       return fail(CloseKind::kProtocol, "the peer did not complete the handshake in time");
   }
@@ -267,9 +271,9 @@ void TlsConnection::on_deadline() {
 
 void TlsConnection::close(const Closed& why) {
   if (state_ == State::kClosed) return;
-  if (state_ == State::kOpen || state_ == State::kGreeting) session_.say_goodbye();
+  if (state_ == State::kOpen || state_ == State::kAwaitingHello) session_.send_close_notify();
   state_ = State::kClosed;
-  std::string& output = session_.output();  // the goodbye, or the alert that explains a refusal
+  std::string& output = session_.output();  // close_notify, or the alert for a refusal
   if (!output.empty() && !writing_) {
     const uv_buf_t last = uv_buf_init(output.data(), static_cast<unsigned>(output.size()));
     uv_try_write(tcp_.stream(), &last, 1);

@@ -1,6 +1,7 @@
 #pragma once
-// TlsConnection: a TCP connection with TLS and frames. It is open when both sides have verified and
-// greeted each other. It reports everything to its listener, but nothing after it is closed.
+// TlsConnection: a TCP connection with TLS and frames. It is open when both sides have completed
+// the handshake and sent Hello. It reports everything to its listener, but nothing after it is
+// closed.
 
 #include <cstdint>
 #include <deque>
@@ -20,8 +21,8 @@ namespace es::transport {
 
 enum class CloseKind {
   kByUs,         // close() was called
-  kByPeer,       // the peer said goodbye
-  kLost,         // reset, timed out, or ended without a goodbye: the peer is gone or was restarted
+  kByPeer,  // the peer sent close_notify
+  kLost,  // reset, timed out, or ended without close_notify: the peer is gone or restarted
   kUnreachable,  // a dial failed
   kRefused,      // we refuse the peer or the peer refuses us
   kProtocol,     // not our protocol, or over a limit
@@ -29,7 +30,7 @@ enum class CloseKind {
 
 struct Closed {
   CloseKind kind = CloseKind::kByUs;
-  std::string reason;  // one sentence for people
+  std::string reason;  // for the log
 
   // True if the peer's process or the way to it is gone. False if one side ended the connection.
   bool was_reset() const { return kind == CloseKind::kLost || kind == CloseKind::kUnreachable; }
@@ -38,13 +39,17 @@ struct Closed {
 class TlsConnection {
  public:
   struct Limits {
+    // Must exceed kMaxMemberFrameBytes, or the largest message could never be queued.
     size_t send_queue_bytes = 8 * 1024 * 1024;
-    Duration handshake = seconds(5);  // from the dial or the accept to the peer's greeting
-    // A peer without a certificate may ask one question, within `anonymous_silence` after the
-    // greeting. It then waits at most `anonymous_life` for the answer.
-    Duration anonymous_silence = seconds(3);
-    Duration anonymous_life = seconds(30);
-    Duration farewell = seconds(1);  // time for the answer to reach the peer
+    // From the dial or the accept to the peer's Hello. Must exceed
+    // TlsTransport::Limits::handshake_grace_period.
+    Duration handshake_timeout = seconds(5);
+    // An unauthenticated peer may send one request, within this time after its Hello. A joiner
+    // sends it at once. See decision 0005.
+    Duration request_timeout = seconds(3);
+    // From that request to the reply. Must exceed the time for which a joiner waits (20 s).
+    Duration reply_timeout = seconds(30);
+    Duration linger_timeout = seconds(1);  // time for the reply to reach the peer
   };
 
   // Called on the loop. The calls may close the connection, but must not destroy it.
@@ -72,10 +77,10 @@ class TlsConnection {
   Status send(std::string payload);
   // Drops queued messages.
   void close(const Closed& why);
-  // Call this when a peer without a certificate has asked: starts the time limit for the answer.
-  void await_answer() { deadline_.after(limits_.anonymous_life); }
-  // Call this after the answer: closes the connection after `farewell`, if the peer has not.
-  void end_soon() { deadline_.after(limits_.farewell); }
+  // Call this when an unauthenticated peer has sent its request.
+  void start_reply_timeout() { deadline_.after(limits_.reply_timeout); }
+  // Call this after the reply: closes the connection after `linger_timeout`, if the peer has not.
+  void start_linger_timeout() { deadline_.after(limits_.linger_timeout); }
 
   bool is_open() const { return state_ == State::kOpen; }
   bool is_closed() const { return state_ == State::kClosed; }
@@ -87,13 +92,13 @@ class TlsConnection {
   const std::optional<PeerIdentity>& peer() const { return session_.peer(); }
 
  private:
-  enum class State { kNew, kConnecting, kHandshake, kGreeting, kOpen, kClosed };
+  enum class State { kNew, kConnecting, kHandshake, kAwaitingHello, kOpen, kClosed };
 
   void start();
   void on_connected(int status);
   void on_read(ssize_t count, const char* bytes);
-  void shake_hands();
-  void greet();
+  void handshake();
+  void send_hello();
   void read_frames();
   void on_frame(const FrameReader::Frame& frame);
   void on_hello(std::string_view payload);

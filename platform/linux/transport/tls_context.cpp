@@ -54,8 +54,7 @@ struct TlsContext::State {
       mbedtls_ssl_conf_groups(&native, kGroups);
       mbedtls_ssl_conf_sig_algs(&native, kSignatures);
       mbedtls_ssl_conf_ciphersuites(&native, cipher_suites(endpoint == MBEDTLS_SSL_IS_SERVER));
-      // A board that wants to join has no certificate. TlsSession verifies every certificate that a
-      // peer shows.
+      // A joiner has no certificate. TlsSession verifies every certificate that a peer shows.
       mbedtls_ssl_conf_authmode(&native, MBEDTLS_SSL_VERIFY_OPTIONAL);
       return {};
     }
@@ -63,7 +62,7 @@ struct TlsContext::State {
 
   std::optional<PeerIdentity> self;
   std::optional<crypto::PrivateKey> key;
-  crypto::X509 own;  // the certificates of the node and of its authority
+  crypto::X509 own;  // the certificates of the node and of its CA
   crypto::X509 trusted;
   Config server;
   Config client;  // last: the configurations point to the members above
@@ -73,8 +72,8 @@ struct TlsContext::State {
     key = identity.key().copy();
     ES_ASSERT(own.add_der(identity.certificate().der()) == 0 &&
               own.add_der(identity.issuer().der()) == 0);
-    for (const auto& authority : identity.authorities())
-      ES_ASSERT(trusted.add_der(authority.der()) == 0);
+    for (const auto& ca : identity.ca_certificates())
+      ES_ASSERT(trusted.add_der(ca.der()) == 0);
     for (Config* config : {&server, &client}) {
       mbedtls_ssl_conf_ca_chain(&config->native, &trusted.native, nullptr);
       const int code = mbedtls_ssl_conf_own_cert(&config->native, &own.native, key->native());
@@ -88,7 +87,7 @@ struct TlsContext::State {
 TlsContext::TlsContext(std::unique_ptr<State> state) : state_(std::move(state)) {}
 TlsContext::~TlsContext() = default;
 
-Result<std::shared_ptr<const TlsContext>> TlsContext::newcomer() {
+Result<std::shared_ptr<const TlsContext>> TlsContext::joiner() {
   ES_CHECK(crypto::start_psa());
   auto state = std::make_unique<State>();
   ES_CHECK(state->client.prepare(MBEDTLS_SSL_IS_CLIENT));

@@ -1,5 +1,5 @@
 #pragma once
-// TlsContext: this node's certificate and the authorities that it trusts, in the form that TLS
+// TlsContext: this node's certificate and the CA certificates that it trusts, in the form that TLS
 // sessions need. It never changes. A new identity creates a new context, and open sessions keep
 // their old one.
 
@@ -17,13 +17,13 @@ class TlsContext {
  public:
   // For a member. Errors: kIo.
   static Result<std::shared_ptr<const TlsContext>> member(const crypto::NodeIdentity& identity);
-  // For a board that wants to join: it can only dial, shows no certificate, and trusts only the
-  // authority that a session pins. Errors: kIo.
-  static Result<std::shared_ptr<const TlsContext>> newcomer();
+  // For a joiner: it can only dial, presents no certificate, and trusts only the CA that a session
+  // pins. Errors: kIo.
+  static Result<std::shared_ptr<const TlsContext>> joiner();
 
   ~TlsContext();
 
-  // Empty for a newcomer.
+  // Empty for a joiner.
   const std::optional<PeerIdentity>& self() const;
 
   const mbedtls_ssl_config* server() const;  // Pre: self()

@@ -34,7 +34,7 @@ std::string_view alert_name(int alert) {
   }
 }
 
-bool needs_peer(int code) {
+bool would_block(int code) {
   return code == MBEDTLS_ERR_SSL_WANT_READ || code == MBEDTLS_ERR_SSL_WANT_WRITE;
 }
 
@@ -44,14 +44,14 @@ struct TlsSession::State {
   mbedtls_ssl_context ssl;
   std::shared_ptr<const TlsContext> context;
   Side side;
-  Demands demands;
+  ExpectedPeer expected;
   std::string_view input;
   std::string output;
   std::string refusal;  // why we refuse the peer; empty if we accept it
   std::optional<PeerIdentity> peer;
 
-  State(std::shared_ptr<const TlsContext> of, Side which, Demands what)
-      : context(std::move(of)), side(which), demands(what) {
+  State(std::shared_ptr<const TlsContext> of, Side which, ExpectedPeer what)
+      : context(std::move(of)), side(which), expected(what) {
     mbedtls_ssl_init(&ssl);
   }
   State(const State&) = delete;
@@ -98,15 +98,15 @@ int TlsSession::State::verify(void* self, mbedtls_x509_crt* certificate, int dep
 Status TlsSession::State::check(const mbedtls_x509_crt& certificate, int depth, uint32_t& flags) {
   // Ignore dates: a board without a battery for its clock starts in 1970 (docs/principles.md).
   flags &= ~uint32_t{MBEDTLS_X509_BADCERT_EXPIRED | MBEDTLS_X509_BADCERT_FUTURE};
-  if (demands.authority) {
+  if (expected.ca_digest) {
     const std::string_view der(reinterpret_cast<const char*>(certificate.raw.p),
                                certificate.raw.len);
-    if (crypto::sha256(der) == *demands.authority)
+    if (crypto::sha256(der) == *expected.ca_digest)
       flags &= ~uint32_t{MBEDTLS_X509_BADCERT_NOT_TRUSTED};
   }
   if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0) {
     return Error{Errc::kUnauthorized,
-                 demands.authority
+                 expected.ca_digest
                      ? "the peer's certificate authority is not the one of the join token"
                      : "the peer's certificate is of another cluster"};
   }
@@ -120,12 +120,12 @@ Status TlsSession::State::check_node(const mbedtls_x509_crt& certificate) {
   if (context->self() && context->self()->cluster != identity.cluster) {
     return Error{Errc::kUnauthorized, "the peer's certificate is of another cluster"};
   }
-  if (demands.node && *demands.node != identity.node) {
+  if (expected.node && *expected.node != identity.node) {
     return Error{Errc::kUnauthorized, "node " + identity.node.to_string() + " answers where node " +
-                                          demands.node->to_string() + " was expected"};
+                                          expected.node->to_string() + " was expected"};
   }
-  // A newcomer sends its secret to the node that answers, and a worker must not learn it.
-  if (demands.authority && identity.role != NodeRole::kManager) {
+  // A joiner sends its join secret to this peer, and a worker must not learn it.
+  if (expected.ca_digest && identity.role != NodeRole::kManager) {
     return Error{Errc::kUnauthorized, "node " + identity.node.to_string() +
                                           ", a worker, answers where a manager was expected"};
   }
@@ -137,8 +137,8 @@ Status TlsSession::State::check_node(const mbedtls_x509_crt& certificate) {
 // certificate at all. Only a client may have none.
 Status TlsSession::State::check_result() {
   const uint32_t flags = mbedtls_ssl_get_verify_result(&ssl);
-  const bool anonymous = side == Side::kServer && flags == MBEDTLS_X509_BADCERT_MISSING;
-  if (refusal.empty() && !anonymous && (flags != 0 || !peer))
+  const bool unauthenticated = side == Side::kServer && flags == MBEDTLS_X509_BADCERT_MISSING;
+  if (refusal.empty() && !unauthenticated && (flags != 0 || !peer))
     refusal = "the peer's certificate is not a node certificate";
   if (refusal.empty()) return {};
   peer.reset();
@@ -165,12 +165,12 @@ TlsSession::TlsSession(TlsSession&&) noexcept = default;
 TlsSession& TlsSession::operator=(TlsSession&&) noexcept = default;
 
 Result<TlsSession> TlsSession::make(std::shared_ptr<const TlsContext> context, Side side,
-                                    Demands demands) {
-  // A member trusts the authorities of its cluster, a newcomer only the one of its token. Neither,
-  // or both, would be a security hole.
-  ES_ASSERT(context->self().has_value() != demands.authority.has_value());
+                                    ExpectedPeer expected) {
+  // A member trusts the CAs of its cluster, a joiner only the CA of its token. Neither, or both,
+  // would be a security hole.
+  ES_ASSERT(context->self().has_value() != expected.ca_digest.has_value());
   const mbedtls_ssl_config* config = side == Side::kServer ? context->server() : context->client();
-  auto state = std::make_unique<State>(std::move(context), side, demands);
+  auto state = std::make_unique<State>(std::move(context), side, expected);
   int code = mbedtls_ssl_setup(&state->ssl, config);
   if (code == 0)
     code = mbedtls_ssl_set_hostname(&state->ssl, nullptr);  // nodes have ids, not names
@@ -185,9 +185,9 @@ void TlsSession::feed(std::string_view ciphertext) {
   state_->input = ciphertext;
 }
 
-Result<bool> TlsSession::shake_hands() {
+Result<bool> TlsSession::handshake() {
   const int code = mbedtls_ssl_handshake(&state_->ssl);
-  if (needs_peer(code)) return false;
+  if (would_block(code)) return false;
   if (code != 0) return state_->failure(code);
   ES_CHECK(state_->check_result());
   return true;
@@ -204,7 +204,7 @@ Result<size_t> TlsSession::read(char* to, size_t size) {
   ES_ASSERT(complete());
   const int code = mbedtls_ssl_read(&state_->ssl, reinterpret_cast<unsigned char*>(to), size);
   if (code > 0) return static_cast<size_t>(code);
-  if (needs_peer(code)) return size_t{0};
+  if (would_block(code)) return size_t{0};
   if (code == 0) return unavailable("the peer closed the connection");
   return state_->failure(code);
 }
@@ -220,7 +220,7 @@ Status TlsSession::write(std::string_view plain) {
   return {};
 }
 
-void TlsSession::say_goodbye() {
+void TlsSession::send_close_notify() {
   if (complete()) mbedtls_ssl_close_notify(&state_->ssl);
 }
 

@@ -15,9 +15,11 @@ namespace {
 // 4291 §2.5.4).
 constexpr size_t kNetworkBytes = 8;
 
+// Twice the default of Limits::max_inbound_handshakes.
 constexpr int kBacklog = 64;
+// A peer that is always refused may dial for months, and log lines wear out the card. So after a
+// burst that shows the problem, one line is logged per interval.
 constexpr int kLogBurst = 10;
-// A peer that is always refused may dial for months, and log lines wear out the card.
 constexpr Duration kLogInterval = minutes(1);
 
 // The IPv4 address or IPv6 network of a peer. All its addresses probably have one owner.
@@ -50,8 +52,8 @@ class TlsTransport::Entry final : public TlsConnection::Listener {
   const Instant began;
   std::string origin;  // only for accepted connections
   bool opened = false;
-  bool anonymous = false;
-  bool asked = false;  // the anonymous peer has sent its request
+  bool unauthenticated = false;
+  bool has_request = false;  // the unauthenticated peer has sent its request
   std::optional<NodeId> node;
 
  private:
@@ -109,72 +111,72 @@ void TlsTransport::on_connection(int status) {
   auto* native = reinterpret_cast<sockaddr*>(&storage);
   if (uv_tcp_getpeername(accepted.get(), native, &size) != 0) return;  // the peer is gone already
   const std::string origin = origin_of(native);
-  if (!session.ok() || !make_room(origin)) {
-    ++counters_.turned_away;
+  if (!session.ok() || !make_room_for_handshake(origin)) {
+    ++counters_.rejected;
     log_.line(loop_.now(), LogLevel::kWarning, "refused a connection: too many connections");
     return;
   }
   Entry& entry = add(std::move(session).value(), TlsSession::Side::kServer);
   entry.origin = origin;
-  ++handshakes_accepted_;
+  ++inbound_handshakes_;
   entry.connection.accept(std::move(accepted));
 }
 
 // Makes room for one more handshake. At the limit, the new handshake replaces an older one, so that
-// a few silent sockets cannot keep a node from joining. See Limits::handshake_grace.
-bool TlsTransport::make_room(const std::string& origin) {
-  if (connections_.size() >= limits_.connections) return false;
-  if (handshakes_accepted_ < limits_.handshakes_accepted) return true;
+// a few silent sockets cannot keep a node from joining. See Limits::handshake_grace_period.
+bool TlsTransport::make_room_for_handshake(const std::string& origin) {
+  if (connections_.size() >= limits_.max_connections) return false;
+  if (inbound_handshakes_ < limits_.max_inbound_handshakes) return true;
   std::map<std::string, size_t> count;
-  const auto shakes_hands = [](const Entry& entry) {
+  const auto is_in_handshake = [](const Entry& entry) {
     return !entry.opened && entry.side == TlsSession::Side::kServer &&
            !entry.connection.is_closed();
   };
   for (const auto& [id, entry] : connections_) {
-    if (shakes_hands(*entry)) ++count[entry->origin];
+    if (is_in_handshake(*entry)) ++count[entry->origin];
   }
   for (const auto& [id, entry] : connections_) {
-    if (!shakes_hands(*entry)) continue;
-    const bool old = loop_.now() - entry->began >= limits_.handshake_grace;
+    if (!is_in_handshake(*entry)) continue;
+    const bool old = loop_.now() - entry->began >= limits_.handshake_grace_period;
     if (!old && count[entry->origin] <= count[origin] + 1) continue;
-    entry->connection.close({CloseKind::kProtocol, "a newer handshake took its place"});
+    entry->connection.close({CloseKind::kProtocol, "evicted by a newer handshake"});
     return true;
   }
   return false;
 }
 
-// At the limit for strangers, closes one of them. Strangers without a request go first, because a
-// board with a token sends its request at once. Then strangers from the origin with most of them
-// go, the oldest first.
-void TlsTransport::make_room_for_stranger(const std::string& origin) {
+// At a limit for unauthenticated peers, evicts one. Peers without a request go first, because a
+// joiner sends its request at once; then those of the origin with the most connections, oldest
+// first.
+void TlsTransport::make_room_for_unauthenticated(const std::string& origin) {
   std::map<std::string, size_t> count;
   for (const auto& [id, entry] : connections_) {
-    if (entry->anonymous && !entry->connection.is_closed()) ++count[entry->origin];
+    if (entry->unauthenticated && !entry->connection.is_closed()) ++count[entry->origin];
   }
-  const bool crowded = count[origin] >= limits_.anonymous_per_origin;
-  if (!crowded && anonymous_ < limits_.anonymous) return;
+  const bool is_origin_full = count[origin] >= limits_.max_unauthenticated_per_origin;
+  if (!is_origin_full && unauthenticated_ < limits_.max_unauthenticated) return;
   Entry* victim = nullptr;
   const auto rank = [&](const Entry& entry) {
-    return std::pair(!entry.asked, count[entry.origin]);
+    return std::pair(!entry.has_request, count[entry.origin]);
   };
   for (const auto& [id, entry] : connections_) {
-    if (!entry->anonymous || entry->connection.is_closed()) continue;
-    if (crowded && entry->origin != origin) continue;
+    if (!entry->unauthenticated || entry->connection.is_closed()) continue;
+    if (is_origin_full && entry->origin != origin) continue;
     if (victim == nullptr || rank(*entry) > rank(*victim)) victim = entry.get();
   }
   if (victim != nullptr)
     victim->connection.close(
-        {CloseKind::kByUs, "a newer peer without a certificate took its place"});
+        {CloseKind::kByUs, "evicted by a newer unauthenticated peer"});
 }
 
 Result<TlsSession> TlsTransport::new_session(TlsSession::Side side, const DialOptions& options) {
-  const TlsSession::Demands demands{options.node, options.authority};
-  if (options.authority) {
-    ES_TRY(auto newcomer, TlsContext::newcomer());
-    return TlsSession::make(std::move(newcomer), side, demands);
+  const TlsSession::ExpectedPeer expected{options.node, options.ca_digest};
+  if (options.ca_digest) {
+    ES_TRY(auto joiner, TlsContext::joiner());
+    return TlsSession::make(std::move(joiner), side, expected);
   }
   if (!context_) return unavailable("this node is not a member of a cluster");
-  return TlsSession::make(context_, side, demands);
+  return TlsSession::make(context_, side, expected);
 }
 
 TlsTransport::Entry& TlsTransport::add(TlsSession session, TlsSession::Side side) {
@@ -188,18 +190,18 @@ TlsTransport::Entry& TlsTransport::add(TlsSession session, TlsSession::Side side
 ConnectionId TlsTransport::dial(const SocketAddress& address, const DialOptions& options) {
   ++counters_.dialed;
   auto session = new_session(TlsSession::Side::kClient, options);
-  std::string obstacle;
-  if (!session.ok()) obstacle = session.error().message;
-  if (connections_.size() >= limits_.connections) obstacle = "too many connections";
-  if (handshakes_dialed_ >= limits_.handshakes_dialed)
-    obstacle = "too many connection attempts at once";
-  if (!obstacle.empty()) {
+  std::string error;
+  if (!session.ok()) error = session.error().message;
+  if (connections_.size() >= limits_.max_connections) error = "too many connections";
+  if (outbound_handshakes_ >= limits_.max_outbound_handshakes)
+    error = "too many connection attempts at once";
+  if (!error.empty()) {
     const ConnectionId id = ++last_id_;
-    note(id, {CloseKind::kUnreachable, obstacle});
+    defer_on_closed(id, {CloseKind::kUnreachable, error});
     return id;
   }
   Entry& entry = add(std::move(session).value(), TlsSession::Side::kClient);
-  ++handshakes_dialed_;
+  ++outbound_handshakes_;
   entry.connection.dial(address, options.channel);
   return entry.id;
 }
@@ -207,12 +209,12 @@ ConnectionId TlsTransport::dial(const SocketAddress& address, const DialOptions&
 void TlsTransport::on_open(Entry& entry) {
   const bool accepted = entry.side == TlsSession::Side::kServer;
   const auto& peer = entry.connection.peer();
-  if (!peer) make_room_for_stranger(entry.origin);
-  --(accepted ? handshakes_accepted_ : handshakes_dialed_);
+  if (!peer) make_room_for_unauthenticated(entry.origin);
+  --(accepted ? inbound_handshakes_ : outbound_handshakes_);
   entry.opened = true;
-  entry.anonymous = !peer;
+  entry.unauthenticated = !peer;
   if (peer) entry.node = peer->node;
-  anonymous_ += entry.anonymous ? 1 : 0;
+  unauthenticated_ += entry.unauthenticated ? 1 : 0;
   ++counters_.opened;
   callbacks_.on_open(
       {entry.id, peer, entry.connection.address(), entry.connection.channel(), !accepted});
@@ -220,22 +222,22 @@ void TlsTransport::on_open(Entry& entry) {
 
 void TlsTransport::on_message(Entry& entry, std::string_view payload) {
   ++counters_.messages_received;
-  if (entry.anonymous) {
-    if (std::exchange(entry.asked, true)) {
+  if (entry.unauthenticated) {
+    if (std::exchange(entry.has_request, true)) {
       return entry.connection.close(
-          {CloseKind::kProtocol, "a peer without a certificate may send only one request"});
+          {CloseKind::kProtocol, "an unauthenticated peer may send only one request"});
     }
-    entry.connection.await_answer();
+    entry.connection.start_reply_timeout();
   }
   callbacks_.on_message(entry.id, payload);
 }
 
 void TlsTransport::on_closed(Entry& entry, const Closed& closed) {
   const bool accepted = entry.side == TlsSession::Side::kServer;
-  if (!entry.opened) --(accepted ? handshakes_accepted_ : handshakes_dialed_);
-  if (entry.anonymous) --anonymous_;
+  if (!entry.opened) --(accepted ? inbound_handshakes_ : outbound_handshakes_);
+  if (entry.unauthenticated) --unauthenticated_;
   report_closed(entry, closed);
-  note(entry.id, closed);
+  defer_on_closed(entry.id, closed);
 }
 
 void TlsTransport::report_closed(const Entry& entry, const Closed& closed) {
@@ -250,7 +252,7 @@ void TlsTransport::report_closed(const Entry& entry, const Closed& closed) {
 
 // The connection may be on the stack, in one of its own callbacks. So reap() destroys it and
 // reports its end, in a later iteration of the loop.
-void TlsTransport::note(ConnectionId id, Closed closed) {
+void TlsTransport::defer_on_closed(ConnectionId id, Closed closed) {
   ended_.emplace_back(id, std::move(closed));
   reaper_.at(loop_.now());
 }
@@ -258,7 +260,7 @@ void TlsTransport::note(ConnectionId id, Closed closed) {
 void TlsTransport::reap() {
   for (const auto& [id, closed] : std::exchange(ended_, {})) {
     const auto entry = connections_.extract(id);
-    // The owner never heard of an accepted connection that did not open.
+    // The owner is never told about an accepted connection that did not open.
     const bool known = entry.empty() || entry.mapped()->opened ||
                        entry.mapped()->side == TlsSession::Side::kClient;
     if (known) callbacks_.on_closed(id, closed);
@@ -284,7 +286,7 @@ void TlsTransport::close(ConnectionId id) {
 }
 
 void TlsTransport::finish(ConnectionId id) {
-  if (Entry* entry = find(id)) entry->connection.end_soon();
+  if (Entry* entry = find(id)) entry->connection.start_linger_timeout();
 }
 
 void TlsTransport::disconnect(NodeId node) {

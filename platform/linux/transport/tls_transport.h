@@ -1,8 +1,8 @@
 #pragma once
 // TlsTransport: the control port of a node and its connections to others, with mutual TLS 1.3 over
-// TCP. A peer is either a member with a verified certificate of this cluster, or an anonymous board
-// that has only a join token. This class opens, limits, counts and closes connections. PeerLinks
-// decides which connection a message uses.
+// TCP. A peer is either a member with a verified certificate of this cluster, or unauthenticated: a
+// joiner, which has only a join token. This class opens, limits, counts and closes connections.
+// PeerLinks decides which connection a message uses.
 
 #include <cstdint>
 #include <functional>
@@ -26,7 +26,7 @@ using ConnectionId = uint64_t;
 
 struct Opened {
   ConnectionId id = 0;
-  std::optional<PeerIdentity> peer;  // empty: the peer is anonymous
+  std::optional<PeerIdentity> peer;  // empty: the peer is unauthenticated
   SocketAddress address;             // of the peer
   Channel channel = Channel::kControl;
   bool dialed = false;  // by this node
@@ -34,27 +34,30 @@ struct Opened {
 
 struct DialOptions {
   Channel channel = Channel::kControl;
-  std::optional<NodeId> node = std::nullopt;  // must answer; empty: any member
-  // Dials as a newcomer: shows no certificate, and trusts only the authority with this digest.
-  std::optional<crypto::Digest> authority = std::nullopt;
+  std::optional<NodeId> node = std::nullopt;  // the expected peer; empty: any member
+  // Dials as a joiner: presents no certificate, and trusts only the CA with this digest.
+  std::optional<crypto::Digest> ca_digest = std::nullopt;
 };
 
 class TlsTransport {
  public:
   struct Limits {
-    size_t connections = 512;
-    // Limits for peers without a certificate: in total, so that they cannot lock members out, and
-    // per origin (an IPv4 address or an IPv6 network), so that one origin cannot lock the others
-    // out. At either limit, the newest peer replaces another one.
-    size_t anonymous = 64;
-    size_t anonymous_per_origin = 16;
-    size_t handshakes_accepted = 32;
-    // Each handshake holds one of PSA's 32 key slots between its first and second message.
-    size_t handshakes_dialed = 24;
-    // At the limit for accepted handshakes, a new one replaces one that is older than this. It
-    // replaces a younger one only if that one's origin has at least two more handshakes than its
-    // own.
-    Duration handshake_grace = seconds(1);
+    // Bounds memory and descriptors. A leader needs up to two for each node, one per channel.
+    size_t max_connections = 512;
+    // Limits for unauthenticated peers (decision 0005): in total, so that they cannot lock members
+    // out, and per origin (an IPv4 address or an IPv6 network), so that one origin cannot lock the
+    // others out. At either limit, the newest peer replaces another one.
+    size_t max_unauthenticated = 64;
+    size_t max_unauthenticated_per_origin = 16;
+    // Bounds the memory and processor time that peers can use before they are verified.
+    size_t max_inbound_handshakes = 32;
+    // Each handshake holds one of PSA's 32 key slots between its first and second message, so this
+    // must stay below 32.
+    size_t max_outbound_handshakes = 24;
+    // At max_inbound_handshakes, a new one replaces one that is older than this. It replaces a
+    // younger one only if that one's origin has at least two more handshakes than its own. Must
+    // exceed a normal handshake, and stay below handshake_timeout.
+    Duration handshake_grace_period = seconds(1);
     TlsConnection::Limits connection;
   };
 
@@ -71,8 +74,8 @@ class TlsTransport {
   struct Counters {
     uint64_t accepted = 0, dialed = 0, opened = 0;
     uint64_t refused = 0;          // one side refused the other's certificate
-    uint64_t turned_away = 0;      // over a limit for connections or handshakes
-    uint64_t protocol_errors = 0;  // garbage, oversized frames, handshakes that do not end
+    uint64_t rejected = 0;      // over a limit for connections or handshakes
+    uint64_t protocol_errors = 0;  // malformed or oversized frames, handshake timeouts
     uint64_t sends_refused = 0;    // the connection's queue was full
     uint64_t messages_received = 0, messages_sent = 0;
   };
@@ -100,8 +103,8 @@ class TlsTransport {
   // connection).
   Status send(ConnectionId id, std::string payload);
   void close(ConnectionId id);
-  // Call this after the answer to a peer without a certificate. The connection closes after the
-  // time `farewell`, if the peer has not closed it.
+  // Call this after the reply to an unauthenticated peer. The connection closes after
+  // `linger_timeout`, if the peer has not closed it.
   void finish(ConnectionId id);
   // Closes all connections to this node, because it was removed or must show a new certificate.
   void disconnect(NodeId node);
@@ -117,13 +120,13 @@ class TlsTransport {
   Result<TlsSession> new_session(TlsSession::Side side, const DialOptions& options);
   Entry& add(TlsSession session, TlsSession::Side side);
   void on_connection(int status);
-  bool make_room(const std::string& origin);
-  void make_room_for_stranger(const std::string& origin);
+  bool make_room_for_handshake(const std::string& origin);
+  void make_room_for_unauthenticated(const std::string& origin);
   void on_open(Entry& entry);
   void on_message(Entry& entry, std::string_view payload);
   void on_closed(Entry& entry, const Closed& closed);
   void report_closed(const Entry& entry, const Closed& closed);
-  void note(ConnectionId id, Closed closed);
+  void defer_on_closed(ConnectionId id, Closed closed);
   void reap();
 
   loop::Loop& loop_;
@@ -134,9 +137,9 @@ class TlsTransport {
   Counters counters_;
   ConnectionId last_id_ = 0;
   std::map<ConnectionId, std::unique_ptr<Entry>> connections_;  // oldest first
-  size_t anonymous_ = 0;
-  size_t handshakes_accepted_ = 0;
-  size_t handshakes_dialed_ = 0;
+  size_t unauthenticated_ = 0;
+  size_t inbound_handshakes_ = 0;
+  size_t outbound_handshakes_ = 0;
   std::vector<std::pair<ConnectionId, Closed>> ended_;  // reap() reports them
   loop::Timer reaper_;
   loop::Handle<uv_tcp_t> listening_;

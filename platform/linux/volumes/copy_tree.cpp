@@ -21,10 +21,10 @@ namespace es::volumes {
 
 namespace {
 
-constexpr int kRead = O_RDONLY | O_NOFOLLOW | O_CLOEXEC;
-constexpr size_t kMaxLinkBytes = 4 << 20;  // to remember some 40,000 files with several names
+constexpr int kReadFlags = O_RDONLY | O_NOFOLLOW | O_CLOEXEC;
+constexpr size_t kMaxLinkBytes = 4 << 20;  // memory for some 40,000 hard-linked files
 
-// As far as the target's file system supports them.
+// Ignores errors, because the target's file system may not support them.
 void copy_extended_attributes(int from, int to) {
   if (flistxattr(from, nullptr, 0) <= 0) return;
   std::string names(XATTR_LIST_MAX, '\0');
@@ -39,7 +39,7 @@ void copy_extended_attributes(int from, int to) {
 
 // These return false after an error, and errno says why.
 bool copy_file(int from, int to, const char* name) {
-  const os::FileHandle source(openat(from, name, kRead));
+  const os::FileHandle source(openat(from, name, kReadFlags));
   const os::FileHandle target(openat(to, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!source || !target) return false;
   for (;;) {
@@ -49,14 +49,14 @@ bool copy_file(int from, int to, const char* name) {
   }
 }
 
-bool copy_link_or_pipe(int from, int to, const char* name, const struct stat& facts) {
+bool copy_link_or_pipe(int from, int to, const char* name, const struct stat& info) {
   std::string target(PATH_MAX, '\0');
   const bool is_made =
-      S_ISLNK(facts.st_mode)
+      S_ISLNK(info.st_mode)
           ? readlinkat(from, name, target.data(), target.size()) > 0 &&
                 symlinkat(target.c_str(), to, name) == 0
-          : mkfifoat(to, name, 0600) == 0 && fchmodat(to, name, facts.st_mode & 0777, 0) == 0;
-  return is_made && fchownat(to, name, facts.st_uid, facts.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
+          : mkfifoat(to, name, 0600) == 0 && fchmodat(to, name, info.st_mode & 0777, 0) == 0;
+  return is_made && fchownat(to, name, info.st_uid, info.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 class TreeCopy {
@@ -66,7 +66,7 @@ class TreeCopy {
   // `path`: of `to` below the top, empty or with a slash at its end.
   Status directory(int from, int to, const std::string& path, size_t depth) {
     if (depth > os::kMaxDepth) return Error{Errc::kLimit, "its directories are nested too deeply"};
-    os::DirectoryReader names(os::FileHandle(openat(from, ".", kRead)));
+    os::DirectoryReader names(os::FileHandle(openat(from, ".", kReadFlags)));
     while (const dirent* one = names ? names.next() : nullptr)
       ES_CHECK(entry(from, to, one->d_name, path + one->d_name, depth));
     return errno == 0 ? Status() : os::os_error("cannot read ./" + path);
@@ -77,15 +77,15 @@ class TreeCopy {
     const auto checked = [&](bool is_done) {
       return is_done ? Status() : os::os_error("cannot copy " + path);
     };
-    struct stat facts{};
-    ES_CHECK(checked(fstatat(from, name, &facts, AT_SYMLINK_NOFOLLOW) == 0));
-    if (S_ISREG(facts.st_mode)) return checked(copy_or_link(from, to, name, path, facts));
-    if (S_ISLNK(facts.st_mode) || S_ISFIFO(facts.st_mode))
-      return checked(copy_link_or_pipe(from, to, name, facts));
-    if (!S_ISDIR(facts.st_mode)) return {};
+    struct stat info{};
+    ES_CHECK(checked(fstatat(from, name, &info, AT_SYMLINK_NOFOLLOW) == 0));
+    if (S_ISREG(info.st_mode)) return checked(copy_or_link(from, to, name, path, info));
+    if (S_ISLNK(info.st_mode) || S_ISFIFO(info.st_mode))
+      return checked(copy_link_or_pipe(from, to, name, info));
+    if (!S_ISDIR(info.st_mode)) return {};
     ES_CHECK(checked(mkdirat(to, name, 0700) == 0));
-    const os::FileHandle source(openat(from, name, kRead | O_DIRECTORY));
-    const os::FileHandle target(openat(to, name, kRead | O_DIRECTORY));
+    const os::FileHandle source(openat(from, name, kReadFlags | O_DIRECTORY));
+    const os::FileHandle target(openat(to, name, kReadFlags | O_DIRECTORY));
     ES_CHECK(checked(source && target));
     ES_CHECK(directory(source.get(), target.get(), path + "/", depth + 1));
     return copy_attributes(source.get(), target.get());
@@ -93,9 +93,9 @@ class TreeCopy {
 
   // Separate copies of hard links would let a small image fill the disk.
   bool copy_or_link(int from, int to, const char* name, const std::string& path,
-                    const struct stat& facts) {
-    if (facts.st_nlink < 2) return copy_file(from, to, name);
-    const auto [first, is_new] = copied_.try_emplace({facts.st_dev, facts.st_ino}, path);
+                    const struct stat& info) {
+    if (info.st_nlink < 2) return copy_file(from, to, name);
+    const auto [first, is_new] = copied_.try_emplace({info.st_dev, info.st_ino}, path);
     if (!is_new) return linkat(top_, first->second.c_str(), to, name, 0) == 0;
     copied_bytes_ += sizeof *first + path.size();
     errno = EMLINK;
@@ -113,12 +113,12 @@ Status copy_tree(int from, int to) { return TreeCopy(to).directory(from, to, "",
 
 // The owner comes first: a change of it clears set-user-ID bits and file capabilities.
 Status copy_attributes(int from, int to) {
-  struct stat facts{};
-  if (fstat(from, &facts) != 0 || fchown(to, facts.st_uid, facts.st_gid) != 0 ||
-      fchmod(to, facts.st_mode & 07777) != 0)
+  struct stat info{};
+  if (fstat(from, &info) != 0 || fchown(to, info.st_uid, info.st_gid) != 0 ||
+      fchmod(to, info.st_mode & 07777) != 0)
     return os::os_error("cannot copy the owner and mode of a file");
   copy_extended_attributes(from, to);
-  const timespec times[] = {facts.st_atim, facts.st_mtim};
+  const timespec times[] = {info.st_atim, info.st_mtim};
   futimens(to, times);
   return {};
 }

@@ -5,9 +5,10 @@
 
 namespace es::volumes {
 
-// Copies the content of the open directory `from` into the empty one `to`, with owners, modes, times,
-// extended attributes and hard links. Never follows a link, and leaves out devices and sockets.
-// Pre: nobody else can change either tree. Errors: kIo; kLimit below os::kMaxDepth directories.
+// Copies the content of the open directory `from` into the empty one `to`, with owners, modes,
+// times, extended attributes and hard links. Never follows a link, and leaves out devices and
+// sockets. Pre: nobody else can change either tree. Errors: kIo; kLimit if directories are nested
+// deeper than os::kMaxDepth.
 Status copy_tree(int from, int to);
 
 // Copies the owner, mode, times and extended attributes of one open file. Errors: kIo.

@@ -7,32 +7,32 @@ namespace es::volumes {
 
 LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory)
     : store_(std::move(directory)), results_(loop, layers::Worker::kMaxJobs) {
-  on_disk<std::string>([this] { return store_.empty_trash(); }, [](const auto&) {});
+  run_on_disk_thread<std::string>([this] { return store_.empty_trash(); }, [](const auto&) {});
 }
 
 // `done` moves back to the loop's thread, and only this one may destroy what it holds.
 template <class T>
-void LocalVolumes::on_disk(std::function<Result<T>()> work, Done<T> done) {
-  const auto answer = [this](Done<T> to, Result<T> result) {
+void LocalVolumes::run_on_disk_thread(std::function<Result<T>()> work, Done<T> done) {
+  const auto post_result = [this](Done<T> to, Result<T> result) {
     results_.post(
         [to = std::move(to), result = std::move(result)]() mutable { to(std::move(result)); });
   };
-  if (!disk_.post([answer, work = std::move(work), done]() mutable {
-        answer(std::exchange(done, nullptr), work());
+  if (!disk_.post([post_result, work = std::move(work), done]() mutable {
+        post_result(std::exchange(done, nullptr), work());
       }))
-    answer(std::move(done), Error{Errc::kLimit, "too many requests wait for volumes; try again"});
+    post_result(std::move(done), Error{Errc::kLimit, "too many requests wait for volumes; try again"});
 }
 
 void LocalVolumes::list(Done<std::vector<Volume>> done) {
-  on_disk<std::vector<Volume>>([this] { return store_.list(); }, std::move(done));
+  run_on_disk_thread<std::vector<Volume>>([this] { return store_.list(); }, std::move(done));
 }
 
 void LocalVolumes::find(std::string name, Done<Volume> done) {
-  on_disk<Volume>([this, name = std::move(name)] { return store_.find(name); }, std::move(done));
+  run_on_disk_thread<Volume>([this, name = std::move(name)] { return store_.find(name); }, std::move(done));
 }
 
 void LocalVolumes::create(Volume volume, Done<Volume> done) {
-  on_disk<Volume>([this, volume = std::move(volume)] { return store_.create(volume); },
+  run_on_disk_thread<Volume>([this, volume = std::move(volume)] { return store_.create(volume); },
                   std::move(done));
 }
 
@@ -45,7 +45,7 @@ void LocalVolumes::remove(std::vector<std::string> names, Done<uint64_t> done) {
     }
     return sum;
   };
-  on_disk<uint64_t>(work, std::move(done));
+  run_on_disk_thread<uint64_t>(work, std::move(done));
 }
 
 void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
@@ -64,7 +64,7 @@ void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string ro
     }
     return attached;
   };
-  on_disk<std::vector<Mount>>(work, std::move(done));
+  run_on_disk_thread<std::vector<Mount>>(work, std::move(done));
 }
 
 void LocalVolumes::adopt(TaskId task, std::vector<std::string> names) {
@@ -83,7 +83,7 @@ void LocalVolumes::release(TaskId task) {
       if (volume->labels.contains(kAnonymousLabel)) names.push_back(volume->name);
     }
   };
-  on_disk<std::vector<std::string>>(find_own, [this](Result<std::vector<std::string>> names) {
+  run_on_disk_thread<std::vector<std::string>>(find_own, [this](Result<std::vector<std::string>> names) {
     if (!names.ok() || names->empty()) return;
     for (const auto& [other, used] : uses_) {
       for (const std::string& name : used) std::erase(*names, name);

@@ -25,17 +25,19 @@ class LocalVolumes final : public ports::Volumes {
   const std::map<TaskId, std::vector<std::string>>& uses() const override { return uses_; }
   std::string data_path(const std::string& name) const override { return store_.data_path(name); }
 
-  // Returns the mounts with a bind mount in place of each volume; see VolumeStore::attach().
+  // Returns the mounts with a bind mount in place of each volume; see VolumeStore::attach(). Errors
+  // of `done`: those of VolumeStore::attach(); kLimit if too many requests wait.
   void attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
               Done<std::vector<Mount>> done);
-  // An earlier daemon has attached these.
+  // Records that an earlier daemon has attached these volumes to the task.
   void adopt(TaskId task, std::vector<std::string> names);
-  // The container is gone. Removes its anonymous volumes, unless another one uses them.
+  // Call it when the task's container is gone. Removes its anonymous volumes, unless another one
+  // uses them.
   void release(TaskId task);
 
  private:
   template <class T>
-  void on_disk(std::function<Result<T>()> work, Done<T> done);
+  void run_on_disk_thread(std::function<Result<T>()> work, Done<T> done);
 
   const VolumeStore store_;
   std::map<TaskId, std::vector<std::string>> uses_;  // no list is empty

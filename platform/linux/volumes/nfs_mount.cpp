@@ -32,18 +32,18 @@ constexpr std::pair<std::string_view, unsigned long> kMountFlags[] = {{"nosuid",
                                                                       {"ro", 0},
                                                                       {"rw", 0}};
 
-// Does not ask the server.
+// Does not contact the server.
 bool is_mount_point(const std::string& path) {
-  struct statx facts{};
-  return statx(AT_FDCWD, path.c_str(), AT_STATX_DONT_SYNC, 0, &facts) == 0 &&
-         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+  struct statx info{};
+  return statx(AT_FDCWD, path.c_str(), AT_STATX_DONT_SYNC, 0, &info) == 0 &&
+         (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
 // The kernel takes only addresses, and would wait minutes for a server that is off.
 Result<std::string> find_server(const Volume& volume) {
   const os::Cancellation never;
   const auto port = static_cast<uint16_t>(std::atoi(volume.flag_value("port").c_str()));
-  ES_TRY(const auto addresses, tls_client::look_up(volume.flag_value("addr"), never));
+  ES_TRY(const auto addresses, tls_client::resolve_host(volume.flag_value("addr"), never));
   for (const std::string& address : addresses) {
     if (tls_client::connect_tcp(address, port == 0 ? kNfsPort : port, seconds(3), never).ok())
       return address;
@@ -60,7 +60,7 @@ Status mount_nfs(const Volume& volume, const std::string& path) {
   const std::string given = volume.option("o");
   std::string options = "addr=" + address;
   unsigned long flags = 0;
-  for (const std::string_view option : parts_of(given, ',')) {
+  for (const std::string_view option : split_nonempty(given, ',')) {
     const auto* flag =
         std::ranges::find(kMountFlags, option, [](const auto& one) { return one.first; });
     if (flag != std::end(kMountFlags))

@@ -7,8 +7,8 @@
 
 namespace es::volumes {
 
-// Does nothing if `path` is a mount point already. Blocks, but only for seconds if the server is
-// away. Errors: kUnavailable, kUnsupported, kIo.
+// Mounts the volume at `path`. Does nothing if `path` is a mount point already. Blocks, but only
+// for seconds if the server is unreachable. Errors: kUnavailable, kUnsupported, kIo.
 Status mount_nfs(const Volume& volume, const std::string& path);
 
 }  // namespace es::volumes

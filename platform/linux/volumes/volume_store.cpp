@@ -57,9 +57,9 @@ uint64_t free_bytes(const std::string& path) {
 }
 
 dev_t device_of(const std::string& path) {
-  struct stat facts{};
-  stat(path.c_str(), &facts);
-  return facts.st_dev;
+  struct stat info{};
+  stat(path.c_str(), &info);
+  return info.st_dev;
 }
 
 // Returns a mount without a path, which ends with its descriptor. `options`: as for mount(8).
@@ -116,7 +116,7 @@ Result<Volume> VolumeStore::find(const std::string& name) const {
   if (!check_volume_name(name).ok() || !holds_volume(directory_of(name)))
     return not_found("get " + shortened(name) + ": no such volume");
   const std::string record = directory_of(name) + "/volume";
-  if (!os::exists(record)) return Volume{name, {}, {}};  // somebody has copied it here from Docker
+  if (!os::exists(record)) return Volume{name, {}, {}};  // copied here from Docker
   ES_TRY(const std::string bytes, os::read_small_file(record));
   auto volume = wire::decode<Volume>(bytes);
   if (!volume.ok())
@@ -136,7 +136,7 @@ Result<std::string> VolumeStore::empty_scratch() const {
 Result<Volume> VolumeStore::create(Volume volume) const {
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name))) {
-    ES_CHECK(make_data_directory(directory_of(volume.name)));  // people remove it to start again
+    ES_CHECK(make_data_directory(directory_of(volume.name)));  // users remove it to start again
     return find(volume.name);
   }
   if (names().size() >= kMaxVolumes) {
@@ -183,7 +183,7 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
 
 Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const {
   ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
-  // Somebody wants the data of an anonymous volume, so it must outlive its first task.
+  // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)
     ES_CHECK(save_volume(directory_of(volume.name), volume));
   mount.type = MountType::kBind;
@@ -195,7 +195,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
     ES_CHECK(mount_nfs(volume, mount.source));
   }
   if (volume.is_bind() || volume.is_nfs())
-    return mount;  // perhaps on a file server that hangs: only the shim looks there
+    return mount;  // perhaps on a file server that hangs: only the shim accesses it
   ES_TRY(const os::FileHandle root, open_directory(rootfs));
   os::FileHandle source;
   if (!mount.volume.no_copy) {
@@ -204,13 +204,13 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
     if (!source && errno != ENOENT)
       return os::os_error("cannot open " + mount.target + " in the image");
   }
-  ES_CHECK(volume.is_tmpfs() ? mount_memory(volume, source.get())
+  ES_CHECK(volume.is_tmpfs() ? mount_tmpfs(volume, source.get())
                              : fill(volume.name, source.get()));
   return mount;
 }
 
-// `source`: a directory of an image, or -1. The copy is made where no task can see it, because another
-// one may have mounted the volume already.
+// `source`: a directory of an image, or -1. The copy is made where no task can see it, because
+// another one may have mounted the volume already.
 Status VolumeStore::fill(const std::string& name, int source) const {
   ES_CHECK(move_seed(name));
   ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
@@ -248,7 +248,7 @@ Status VolumeStore::move_seed(const std::string& name) const {
 }
 
 // It stays until the volume is removed, or the node restarts.
-Status VolumeStore::mount_memory(const Volume& volume, int source) const {
+Status VolumeStore::mount_tmpfs(const Volume& volume, int source) const {
   const std::string data = data_path(volume.name);
   if (device_of(data) != device_of(directory_of(volume.name))) return {};
   ES_TRY(const os::FileHandle memory, new_tmpfs(volume.option("o")));

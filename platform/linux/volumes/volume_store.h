@@ -20,6 +20,7 @@
 
 namespace es::volumes {
 
+// Per node. Bounds the time and memory of list(), which reads the record of each volume.
 constexpr size_t kMaxVolumes = 4'096;
 
 // For the errors, see core/ports/volumes.h.
@@ -31,6 +32,7 @@ class VolumeStore {
   Result<std::vector<Volume>> list() const;
   Result<Volume> find(const std::string& name) const;
   Result<Volume> create(Volume volume) const;
+  // Returns the number of bytes that were freed.
   Result<uint64_t> remove(const std::string& name) const;
   // Completes earlier removals, as far as possible. Returns a free path for the next one.
   Result<std::string> empty_trash() const;
@@ -49,7 +51,7 @@ class VolumeStore {
   Result<std::string> empty_scratch() const;
   Status fill(const std::string& name, int source) const;
   Status move_seed(const std::string& name) const;
-  Status mount_memory(const Volume& volume, int source) const;
+  Status mount_tmpfs(const Volume& volume, int source) const;
 
   const std::string directory_;
 };

@@ -104,12 +104,8 @@ template <>
 struct Shape<api::CaConfigForm> {
   static constexpr std::array kRefused{
       Refused{"ExternalCAs", "external certificate authorities are not supported yet"},
-      Refused{
-          "SigningCACert",
-          "a certificate authority of your own is not supported; leave it out to get a new one"},
-      Refused{
-          "SigningCAKey",
-          "a certificate authority of your own is not supported; leave it out to get a new one"}};
+      Refused{"SigningCACert", "a custom CA is not supported; omit it to generate a new one"},
+      Refused{"SigningCAKey", "a custom CA is not supported; omit it to generate a new one"}};
 };
 template <>
 struct Shape<api::EncryptionForm> {

@@ -10,7 +10,7 @@
 #include "core/model/node.h"
 #include "core/model/service.h"
 #include "core/model/task.h"
-#include "core/ports/image_supply.h"
+#include "core/ports/image_distribution.h"
 #include "core/ports/images.h"
 #include "services/json/json.h"
 #include "services/json/path.h"
@@ -55,7 +55,7 @@ Result<ClusterSpec> read_cluster_spec(const Json& in);
 
 Json image_summary(const ports::Image& image);
 Json image_document(const ports::Image& image);
-// Descriptor and platforms, in the format of a registry's answer.
+// Descriptor and platforms, as returned by GET /distribution/{name}/json.
 Json distribution_document(const ports::RegistryEntry& entry);
 
 }  // namespace es::api

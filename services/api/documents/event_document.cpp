@@ -14,7 +14,7 @@ std::string action_of(const state::Altered<T>& change) {
 }
 
 // Adds both values if they differ. Omits an empty old value.
-void note(Labels& attributes, const std::string& name, const std::string& before,
+void add_change(Labels& attributes, const std::string& name, const std::string& before,
           const std::string& after) {
   if (before == after || after.empty()) return;
   if (!before.empty()) attributes[name + ".old"] = before;
@@ -44,10 +44,10 @@ std::optional<DockerEvent> describe(const state::Altered<Service>& change) {
                     change.at};
   if (!change.before || !change.after) return event;
   const Service& before = *change.before;
-  note(event.attributes, "image", before.spec.task->container.image,
+  add_change(event.attributes, "image", before.spec.task->container.image,
        service.spec.task->container.image);
-  note(event.attributes, "replicas", replicas_of(before), replicas_of(service));
-  note(event.attributes, "updatestate", update_state_of(before), update_state_of(service));
+  add_change(event.attributes, "replicas", replicas_of(before), replicas_of(service));
+  add_change(event.attributes, "updatestate", update_state_of(before), update_state_of(service));
   return event;
 }
 
@@ -57,9 +57,9 @@ std::optional<DockerEvent> describe(const state::Altered<Node>& change) {
       "node", action_of(change), node.id.to_string(), {{"name", name_of(node)}}, change.at};
   if (!change.before || !change.after) return event;
   const NodeSpec& before = change.before->spec;
-  note(event.attributes, "availability", std::string(to_string(before.availability)),
+  add_change(event.attributes, "availability", std::string(to_string(before.availability)),
        std::string(to_string(node.spec.availability)));
-  note(event.attributes, "role", std::string(to_string(before.role)),
+  add_change(event.attributes, "role", std::string(to_string(before.role)),
        std::string(to_string(node.spec.role)));
   return event;
 }
@@ -87,9 +87,9 @@ std::optional<DockerEvent> describe(const state::Altered<T>&) {
   return std::nullopt;
 }
 
-std::string reachability(const NodeStanding& standing) {
-  if (standing.state == NodeState::kUnknown) return "unknown";
-  return standing.state == NodeState::kReady ? "reachable" : "unreachable";
+std::string reachability(const NodeStatus& status) {
+  if (status.state == NodeState::kUnknown) return "unknown";
+  return status.state == NodeState::kReady ? "reachable" : "unreachable";
 }
 
 }  // namespace
@@ -98,26 +98,26 @@ std::optional<DockerEvent> change_event(const state::Event& change) {
   return std::visit([](const auto& one) { return describe(one); }, change);
 }
 
-DockerEvent standing_event(const Node& node, const NodeStanding& before, const NodeStanding& after,
+DockerEvent node_status_event(const Node& node, const NodeStatus& before, const NodeStatus& after,
                            WallTime at) {
   DockerEvent event{"node", "update", node.id.to_string(), {{"name", name_of(node)}}, at};
-  note(event.attributes, "state", std::string(to_string(before.state)),
+  add_change(event.attributes, "state", std::string(to_string(before.state)),
        std::string(to_string(after.state)));
   if (!node.manager) return event;
-  note(event.attributes, "leader", before.leads ? "true" : "false", after.leads ? "true" : "false");
-  note(event.attributes, "reachability", reachability(before), reachability(after));
+  add_change(event.attributes, "leader", before.is_leader ? "true" : "false", after.is_leader ? "true" : "false");
+  add_change(event.attributes, "reachability", reachability(before), reachability(after));
   return event;
 }
 
-DockerEvent container_event(const ContainerNews& news, WallTime at) {
-  DockerEvent event{"container", std::string(to_string(news.step)), news.id.to_string(), {}, at};
-  if (news.task != nullptr) {
-    event.attributes = container_labels(*news.task);
-    event.attributes["image"] = news.task->spec->container.image;
-    event.attributes["name"] = container_name(*news.task);
+DockerEvent container_event(const ContainerNotification& notification, WallTime at) {
+  DockerEvent event{"container", std::string(to_string(notification.action)), notification.id.to_string(), {}, at};
+  if (notification.task != nullptr) {
+    event.attributes = container_labels(*notification.task);
+    event.attributes["image"] = notification.task->spec->container.image;
+    event.attributes["name"] = container_name(*notification.task);
   }
-  if (news.step == ContainerStep::kEnded)
-    event.attributes["exitCode"] = std::to_string(news.exit_code);
+  if (notification.action == ContainerAction::kEnded)
+    event.attributes["exitCode"] = std::to_string(notification.exit_code);
   return event;
 }
 

@@ -8,7 +8,7 @@
 #include "core/model/meta.h"
 #include "core/model/node.h"
 #include "core/ports/images.h"
-#include "services/api/news.h"
+#include "services/api/notification.h"
 #include "services/json/json.h"
 
 namespace es::api {
@@ -24,18 +24,18 @@ struct DockerEvent {
 };
 
 // What a manager knows about a node, but does not store in the tables.
-struct NodeStanding {
+struct NodeStatus {
   NodeState state = NodeState::kUnknown;
-  bool leads = false;
+  bool is_leader = false;
 
-  bool operator==(const NodeStanding&) const = default;
+  bool operator==(const NodeStatus&) const = default;
 };
 
 // Returns nothing for a change that Docker does not report.
 std::optional<DockerEvent> change_event(const state::Event& change);
-DockerEvent standing_event(const Node& node, const NodeStanding& before, const NodeStanding& after,
+DockerEvent node_status_event(const Node& node, const NodeStatus& before, const NodeStatus& after,
                            WallTime at);
-DockerEvent container_event(const ContainerNews& news, WallTime at);
+DockerEvent container_event(const ContainerNotification& notification, WallTime at);
 // `name` is the name that was loaded, added or removed, or the image's ID.
 DockerEvent image_event(std::string action, const ports::Image& image, std::string name,
                         WallTime at);

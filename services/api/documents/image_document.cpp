@@ -36,7 +36,7 @@ Json config_document(const ports::ImageConfig& config) {
   return out;
 }
 
-// Of an image without a date Go's zero time, for which clients print "N/A".
+// For an image without a date, returns Go's zero time, for which clients print "N/A".
 int64_t created_seconds(const ports::Image& image) {
   constexpr int64_t kGoZeroTime = -62'135'596'800;
   return image.created_at.ns == 0 ? kGoZeroTime : image.created_at.ns / 1'000'000'000;

@@ -72,7 +72,7 @@ struct Shape<api::RangeForm> {
 template <>
 struct Shape<api::IpamForm> {
   static constexpr std::array kRefused{
-      Refused{"Options", "options of the address management are not supported"}};
+      Refused{"Options", "IPAM options are not supported"}};
 };
 
 template <>
@@ -80,8 +80,8 @@ struct Shape<api::NetworkForm> {
   static constexpr std::array<std::string_view, 1> kIgnored{"CheckDuplicate"};
   static constexpr std::array kRefused{
       Refused{"Ingress", "the ingress network exists already"},
-      Refused{"ConfigOnly", "configurations of networks are not supported"},
-      Refused{"ConfigFrom", "configurations of networks are not supported"}};
+      Refused{"ConfigOnly", "config-only networks are not supported"},
+      Refused{"ConfigFrom", "config-only networks are not supported"}};
 };
 
 }  // namespace es::json
@@ -153,7 +153,7 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
   if (!form.scope.empty() && form.scope != "swarm")
     return Error{Errc::kUnsupported, "networks always have the scope swarm"};
   if (!form.ipam.driver.empty() && form.ipam.driver != "default")
-    return Error{Errc::kUnsupported, "the only address management is \"default\""};
+    return Error{Errc::kUnsupported, "the only IPAM driver is \"default\""};
   if (!form.ipv4.value_or(true))
     return Error{Errc::kUnsupported, "networks without IPv4 addresses are not supported"};
   NetworkSpec spec;

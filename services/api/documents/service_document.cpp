@@ -38,7 +38,7 @@ Status check_resources(const ResourceRequirements& resources) {
 }
 
 // Checks settings that support only one value so far. Clients can set this value, and get it back.
-Status check_only_values(const ServiceSpec& spec) {
+Status check_fixed_settings(const ServiceSpec& spec) {
   const auto is_other = [](const std::string& given, std::string_view only) {
     return !given.empty() && given != only;
   };
@@ -59,7 +59,7 @@ Status check_only_values(const ServiceSpec& spec) {
 // Docker's client needs the mode.
 Json endpoint_spec(const ServiceSpec& spec) {
   EndpointSpec endpoint = spec.endpoint.value_or(EndpointSpec{});
-  if (endpoint.mode.empty()) endpoint.mode = kVirtualMode;
+  if (endpoint.mode.empty()) endpoint.mode = kVipMode;
   return json::write(endpoint);
 }
 
@@ -75,7 +75,7 @@ Json service_document(const Service& service) {
   Json endpoint{{"Spec", endpoint_spec(service.spec)}};
   for (const PublishedPort& port : service.endpoint.ports)
     endpoint["Ports"].push_back(json::write(port));
-  for (const NetworkAddress& one : service.endpoint.virtual_addresses) {
+  for (const NetworkAddress& one : service.endpoint.vips) {
     for (const std::string& text : address_texts(one, one.prefix_bits))
       endpoint["VirtualIPs"].push_back({{"NetworkID", one.network.to_string()}, {"Addr", text}});
   }
@@ -121,7 +121,7 @@ Result<ServiceSpec> read_service_spec(const Json& in, json::UnknownNames& unknow
   }
   ES_CHECK(check_mode(spec.mode));
   ES_CHECK(check_resources(spec.task->resources));
-  ES_CHECK(check_only_values(spec));
+  ES_CHECK(check_fixed_settings(spec));
   return spec;
 }
 

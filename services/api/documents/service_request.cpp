@@ -10,7 +10,7 @@ namespace {
 
 // Docker's client treats the beginning of an ID as a name, and adds a tag. If an image has this
 // name, it has priority over an ID that begins like it.
-void write_whole_id(const ports::Images& images, std::string& name) {
+void expand_image_id(const ports::Images& images, std::string& name) {
   std::string digits = name.starts_with("sha256:") ? name.substr(7) : name;
   if (digits.ends_with(":latest")) digits.resize(digits.size() - 7);
   if (digits.empty() || digits.find_first_not_of("0123456789abcdef") != std::string::npos) return;
@@ -23,7 +23,7 @@ void write_whole_id(const ports::Images& images, std::string& name) {
 void resolve_image(const ports::Images& images, std::string& reference) {
   const size_t at = reference.find('@');
   std::string name = reference.substr(0, at);
-  write_whole_id(images, name);
+  expand_image_id(images, name);
   const auto image = images.find(name);
   const bool has_own_digest =
       at != std::string::npos && image && image->id == reference.substr(at + 1);
@@ -54,7 +54,7 @@ std::vector<std::string> setting_warnings(const ServiceSpec* previous, const Ser
   std::vector<std::string> warnings;
   const std::optional<LogDriver>& driver = spec.task->log_driver;
   if (driver && (previous == nullptr || previous->task->log_driver != driver)) {
-    if (wanted_log_bytes(*driver).value_or(0) > kMaxLogBytes) {
+    if (requested_log_bytes(*driver).value_or(0) > kMaxLogBytes) {
       warnings.push_back(
           "only the newest 2 MiB of each task's output are kept, because logs are in memory");
     }

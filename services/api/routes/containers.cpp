@@ -88,7 +88,7 @@ ports::ContainerConfig config_of(ClusterControl& control, Task task) {
   ports::ContainerConfig known;  // if the image is not here yet
   known.mounts = container.mounts;
   known.env = container.env;
-  return agent::compose_container(task, image.config, {}, control.description())
+  return agent::make_container_config(task, image.config, {}, control.description())
       .value_or(std::move(known));
 }
 
@@ -104,10 +104,10 @@ Json mount_points(const ports::ContainerConfig& config) {
   return list;
 }
 
-// The filters for what a container uses
-bool uses_wanted(ClusterControl& control, const Filters& filters, const Task& task) {
-  const auto any = [&](std::string_view key, const auto& fits) {
-    return !filters.has(key) || std::ranges::any_of(filters.values(key), fits);
+// Checks the filters "ancestor", "volume" and "network".
+bool passes_usage_filters(ClusterControl& control, const Filters& filters, const Task& task) {
+  const auto any = [&](std::string_view key, const auto& is_match) {
+    return !filters.has(key) || std::ranges::any_of(filters.values(key), is_match);
   };
   const auto is_image = [&](const std::string& name) {
     const auto image = control.images().find(name);
@@ -119,7 +119,7 @@ bool uses_wanted(ClusterControl& control, const Filters& filters, const Task& ta
     });
   };
   const auto is_network = [&](const std::string& name) {
-    return is_in(*task.spec, name) ||
+    return is_attached_to(*task.spec, name) ||
            std::ranges::any_of(task.addresses, [&](const NetworkAddress& one) {
              return name_of(control, one.network) == name;
            });
@@ -131,9 +131,9 @@ void list_containers(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"id", "name", "label", "status", "health",
                                                        "ancestor", "volume", "network"}));
-  const std::string_view wish = call->query("limit");
+  const std::string_view limit_text = call->query("limit");
   size_t limit = 0;  // none; Docker's client sends -1 for this
-  std::from_chars(wish.data(), wish.data() + wish.size(), limit);
+  std::from_chars(limit_text.data(), limit_text.data() + limit_text.size(), limit);
   const bool shows_all = call->flag("all") || filters.has("status") || limit != 0;
   std::vector<Task> tasks = call->control.local_tasks();
   std::ranges::stable_sort(tasks, std::ranges::greater(),
@@ -141,15 +141,15 @@ void list_containers(const CallPtr& call) {
   Json list = Json::array();
   for (const Task& task : tasks) {
     const Health* health = call->control.health_of(task.id);
-    const bool fits =
+    const bool is_match =
         (shows_all || container_runs(task.status)) &&
-        filters.is_any_prefix("id", task.id.to_string()) &&
-        filters.is_any_part("name", container_name(task)) &&
-        filters.is_any("status", container_state(task)) &&
-        filters.is_any("health", health != nullptr ? to_string(health->state) : "none") &&
-        filters.are_labels("label", container_labels(task)) &&
-        uses_wanted(call->control, filters, task);
-    if (fits && (limit == 0 || list.size() < limit))
+        filters.matches_prefix("id", task.id.to_string()) &&
+        filters.matches_substring("name", container_name(task)) &&
+        filters.matches_exactly("status", container_state(task)) &&
+        filters.matches_exactly("health", health != nullptr ? to_string(health->state) : "none") &&
+        filters.matches_labels("label", container_labels(task)) &&
+        passes_usage_filters(call->control, filters, task);
+    if (is_match && (limit == 0 || list.size() < limit))
       list.push_back(container_summary(call->control, task));
   }
   call->reply(list);
@@ -208,7 +208,7 @@ Json host_document(const TaskSpec& spec) {
   out["ReadonlyRootfs"] = spec.container.read_only;
   out["CapAdd"] = spec.container.capability_add;
   out["CapDrop"] = spec.container.capability_drop;
-  out["NetworkMode"] = is_in(spec, kHostNetwork) ? kHostNetwork : "default";
+  out["NetworkMode"] = is_attached_to(spec, kHostNetwork) ? kHostNetwork : "default";
   const bool has_driver = spec.log_driver && !spec.log_driver->name.empty();
   out["LogConfig"]["Type"] = has_driver ? spec.log_driver->name : "json-file";
   return out;
@@ -237,24 +237,24 @@ void inspect_container(const CallPtr& call) {
   call->reply(out);
 }
 
-// The head of the answer tells the client that the wait has begun.
+// The head of the response tells the client that the wait has begun.
 void wait_for_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, find_container(*call));
-  const auto answer = [call](int64_t exit_code) {
+  const auto respond = [call](int64_t exit_code) {
     call->responder.write(json::print({{"StatusCode", exit_code}}) + "\n");
     call->responder.finish();
   };
   call->responder.start(200, {{"Content-Type", "application/json"}});
   if (call->query("condition") == "removed")
-    return await_container(call, task.id, ContainerStep::kRemoved, answer);
-  if (!container_runs(task.status)) return answer(task.status.container.exit_code);
-  await_container(call, task.id, ContainerStep::kEnded, answer);
+    return await_container(call, task.id, ContainerAction::kRemoved, respond);
+  if (!container_runs(task.status)) return respond(task.status.container.exit_code);
+  await_container(call, task.id, ContainerAction::kEnded, respond);
 }
 
 constexpr std::array kContainerRoutes{
-    Route{"GET", "/containers/json", Access::kAnyone, list_containers},
-    Route{"GET", "/containers/{}/json", Access::kAnyone, inspect_container},
-    Route{"POST", "/containers/{}/wait", Access::kAnyone, wait_for_container},
+    Route{"GET", "/containers/json", Access::kAnyNode, list_containers},
+    Route{"GET", "/containers/{}/json", Access::kAnyNode, inspect_container},
+    Route{"POST", "/containers/{}/wait", Access::kAnyNode, wait_for_container},
 };
 
 }  // namespace
@@ -304,14 +304,14 @@ Json container_summary(ClusterControl& control, const Task& task) {
           {"Mounts", mount_points(config)}};
 }
 
-void await_container(const CallPtr& call, TaskId task, ContainerStep step,
+void await_container(const CallPtr& call, TaskId task, ContainerAction action,
                      std::function<void(int64_t)> then) {
   const auto watch =
       std::make_shared<std::unique_ptr<Subscription>>();  // owns itself until it is reset
-  *watch = call->control.watch([watch, task, step, then = std::move(then)](const News& news) {
-    const auto* change = std::get_if<ContainerNews>(&news);
+  *watch = call->control.watch([watch, task, action, then = std::move(then)](const Notification& notification) {
+    const auto* change = std::get_if<ContainerNotification>(&notification);
     if (change == nullptr || change->id != task) return;
-    if (change->step != step && change->step != ContainerStep::kRemoved) return;
+    if (change->action != action && change->action != ContainerAction::kRemoved) return;
     const auto ended = std::move(*watch);
     then(change->exit_code);
   });

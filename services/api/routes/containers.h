@@ -7,20 +7,21 @@
 
 namespace es::api {
 
-// The first argument of the call is an ID, the start of an ID, or a name. Errors: kNotFound;
-// kInvalid if several match.
+// Finds the container in the first argument of the call: an ID, a prefix of an ID, or a name.
+// Errors: kNotFound; kInvalid if several match.
 Result<Task> find_container(const Call& call);
-// Errors: also kConflict.
+// Finds the container in the first argument of the call. Errors: kNotFound; kInvalid if several
+// match; kConflict if it is not running.
 Result<Task> find_running_container(const Call& call);
 
 Json container_summary(ClusterControl& control, const Task& task);
 
-// Answers `docker attach` with the output from now on. In logs.cpp.
+// Responds to `docker attach` with the output from now on. In logs.cpp.
 void attach_output(const CallPtr& call);
 
-// Calls `then` when the container takes this step, unless the client is gone by then. It must
-// answer.
-void await_container(const CallPtr& call, TaskId task, ContainerStep step,
+// Calls `then` after this action or the removal of the container, unless the client is gone by
+// then. `then` must respond.
+void await_container(const CallPtr& call, TaskId task, ContainerAction action,
                      std::function<void(int64_t exit_code)> then);
 
 }  // namespace es::api

@@ -54,8 +54,8 @@ void show_metrics(const CallPtr& call) {
 }
 
 constexpr std::array kEdgeswarmRoutes{
-    Route{"POST", "/edgeswarm/v1/join", Access::kAnyone, join},
-    Route{"GET", "/metrics", Access::kAnyone, show_metrics},
+    Route{"POST", "/edgeswarm/v1/join", Access::kAnyNode, join},
+    Route{"GET", "/metrics", Access::kAnyNode, show_metrics},
 };
 
 }  // namespace

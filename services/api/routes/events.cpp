@@ -10,7 +10,8 @@ namespace es::api {
 
 namespace {
 
-// An answer and the sources of its events. The answer's callbacks own it until the answer ends.
+// A response and the sources of its events. The response's callbacks own it until the response
+// ends.
 struct Watch {
   CallPtr call;
   Filters filters;
@@ -36,29 +37,29 @@ const std::string& attribute(const DockerEvent& event, const std::string& name) 
 bool has_image(const Filters& filters, const DockerEvent& event) {
   if (!filters.has("image")) return true;
   const std::string name = attribute(event, event.type == "image" ? "name" : "image");
-  if (filters.is_any("image", event.id) || filters.is_any("image", name)) return true;
+  if (filters.matches_exactly("image", event.id) || filters.matches_exactly("image", name)) return true;
   const auto parts = ImageReference::parse(name);
   if (!parts || parts->tag.empty()) return false;
   const auto tag_begins = static_cast<size_t>(parts->tag.data() - name.data());
-  return filters.is_any("image", std::string_view(name).substr(0, tag_begins - 1));
+  return filters.matches_exactly("image", std::string_view(name).substr(0, tag_begins - 1));
 }
 
-bool fits(const Filters& filters, const DockerEvent& event) {
+bool passes_filters(const Filters& filters, const DockerEvent& event) {
   // "health_status" matches "health_status: healthy".
-  const bool has_action = filters.is_any("event", event.action) ||
-                          filters.is_any("event", event.action.substr(0, event.action.find(':')));
-  return filters.is_any("type", event.type) && has_action &&
-         filters.is_any("scope", scope_of(event)) &&
-         filters.are_labels("label", event.attributes) && has_image(filters, event) &&
+  const bool has_action = filters.matches_exactly("event", event.action) ||
+                          filters.matches_exactly("event", event.action.substr(0, event.action.find(':')));
+  return filters.matches_exactly("type", event.type) && has_action &&
+         filters.matches_exactly("scope", scope_of(event)) &&
+         filters.matches_labels("label", event.attributes) && has_image(filters, event) &&
          std::all_of(kEventFilters.begin(), kEventFilters.begin() + kActorFilters,
                      [&](std::string_view key) {
-                       return filters.is_any_prefix(key, event.id) ||
-                              filters.is_any_prefix(key, attribute(event, "name"));
+                       return filters.matches_prefix(key, event.id) ||
+                              filters.matches_prefix(key, attribute(event, "name"));
                      });
 }
 
-void tell(const Watch& watch, const DockerEvent& event) {
-  if (fits(watch.filters, event))
+void write_event(const Watch& watch, const DockerEvent& event) {
+  if (passes_filters(watch.filters, event))
     watch.call->responder.write(json::print(event_document(event)) + "\n");
 }
 
@@ -71,7 +72,7 @@ void stream_events(const CallPtr& call) {
   call->responder.start(200, {{"Content-Type", "application/json"}});
   for (const DockerEvent& event : call->events.past()) {
     const bool is_wanted = since && event.at >= *since && (!until || event.at <= *until);
-    if (is_wanted) tell(*watch, event);
+    if (is_wanted) write_event(*watch, event);
   }
   if (until && *until <= now) return call->responder.finish();
   call->responder.on_gone([watch] {
@@ -80,7 +81,7 @@ void stream_events(const CallPtr& call) {
   });
   const std::weak_ptr<Watch> weak = watch;
   watch->events = call->events.watch([weak](const DockerEvent& event) {
-    if (const auto self = weak.lock()) tell(*self, event);
+    if (const auto self = weak.lock()) write_event(*self, event);
   });
   if (!until) return;
   watch->deadline = call->control.after(*until - now, [weak] {
@@ -88,7 +89,7 @@ void stream_events(const CallPtr& call) {
   });
 }
 
-constexpr std::array kEventRoutes{Route{"GET", "/events", Access::kAnyone, stream_events}};
+constexpr std::array kEventRoutes{Route{"GET", "/events", Access::kAnyNode, stream_events}};
 
 }  // namespace
 

@@ -7,7 +7,7 @@
 #include "core/base/base64.h"
 #include "core/identity/constant_time.h"
 #include "services/api/filters.h"
-#include "services/api/streams/list_answer.h"
+#include "services/api/streams/list_response.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
 #include "services/api/documents/shapes.h"
@@ -70,9 +70,9 @@ void list_files(const CallPtr& call, FileKind kind) {
   std::vector<state::Ref<StoredFile>> files;
   for (const auto& [id, file] : call->control.tables()->rows<StoredFile>()) {
     const FileSpec& spec = file->spec;
-    if (spec.kind == kind && filters.is_any_prefix("id", id.to_string()) &&
-        filters.is_any_prefix("name", spec.name) && filters.is_any("names", spec.name) &&
-        filters.are_labels("label", spec.labels))
+    if (spec.kind == kind && filters.matches_prefix("id", id.to_string()) &&
+        filters.matches_prefix("name", spec.name) && filters.matches_exactly("names", spec.name) &&
+        filters.matches_labels("label", spec.labels))
       files.push_back(file);
   }
   reply_list(call, files.size(), [files](size_t index) { return file_document(*files[index]); });
@@ -88,8 +88,8 @@ void create_file(const CallPtr& call, FileKind kind) {
   if (const Status valid = orchestrator::validate(spec); !valid.ok())
     return call->fail(valid.error());
   call->control.submit(orchestrator::CreateFile{std::move(spec)},
-                       Call::then<orchestrator::CommandAnswer>(call, [call](const auto& answer) {
-                         call->reply({{"ID", answer.id}}, 201);
+                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
+                         call->reply({{"ID", result.id}}, 201);
                        }));
 }
 
@@ -105,13 +105,13 @@ void update_file(const CallPtr& call, FileKind kind) {
                               std::string(to_string(kind)) + " with another name"));
   call->control.submit(
       orchestrator::LabelFile{file->id, version, std::move(spec.labels)},
-      Call::then<orchestrator::CommandAnswer>(call, [call](const auto&) { call->reply_empty(); }));
+      Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
 }
 
 void remove_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(const auto file, call, find_file(*call->control.tables(), kind, call->argument(0)));
   call->control.submit(orchestrator::RemoveFile{file->id},
-                       Call::then<orchestrator::CommandAnswer>(
+                       Call::then<orchestrator::CommandResult>(
                            call, [call](const auto&) { call->reply_empty(204); }));
 }
 
@@ -125,16 +125,16 @@ void of_configs(const CallPtr& call) {
 }
 
 constexpr std::array kFileRoutes{
-    Route{"GET", "/secrets", Access::kFresh, of_secrets<list_files>},
+    Route{"GET", "/secrets", Access::kLinearizable, of_secrets<list_files>},
     Route{"POST", "/secrets/create", Access::kManager, of_secrets<create_file>},
-    Route{"GET", "/secrets/{}", Access::kFresh, of_secrets<inspect_file>},
-    Route{"POST", "/secrets/{}/update", Access::kFresh, of_secrets<update_file>},
-    Route{"DELETE", "/secrets/{}", Access::kFresh, of_secrets<remove_file>},
-    Route{"GET", "/configs", Access::kFresh, of_configs<list_files>},
+    Route{"GET", "/secrets/{}", Access::kLinearizable, of_secrets<inspect_file>},
+    Route{"POST", "/secrets/{}/update", Access::kLinearizable, of_secrets<update_file>},
+    Route{"DELETE", "/secrets/{}", Access::kLinearizable, of_secrets<remove_file>},
+    Route{"GET", "/configs", Access::kLinearizable, of_configs<list_files>},
     Route{"POST", "/configs/create", Access::kManager, of_configs<create_file>},
-    Route{"GET", "/configs/{}", Access::kFresh, of_configs<inspect_file>},
-    Route{"POST", "/configs/{}/update", Access::kFresh, of_configs<update_file>},
-    Route{"DELETE", "/configs/{}", Access::kFresh, of_configs<remove_file>},
+    Route{"GET", "/configs/{}", Access::kLinearizable, of_configs<inspect_file>},
+    Route{"POST", "/configs/{}/update", Access::kLinearizable, of_configs<update_file>},
+    Route{"DELETE", "/configs/{}", Access::kLinearizable, of_configs<remove_file>},
 };
 
 template <FileKind Kind>

@@ -42,7 +42,7 @@ bool matches_glob(std::string_view pattern, std::string_view text) {
 }
 
 // "busybox" matches "busybox:latest". The colon before a tag is after the last slash.
-bool fits_reference(const std::string& pattern, const std::string& tag) {
+bool matches_reference(const std::string& pattern, const std::string& tag) {
   const size_t slash = tag.rfind('/');
   const size_t colon = tag.find(':', slash == std::string::npos ? 0 : slash);
   return matches_glob(pattern, tag) || matches_glob(pattern, tag.substr(0, colon));
@@ -51,16 +51,16 @@ bool fits_reference(const std::string& pattern, const std::string& tag) {
 // Returns the tags that match the filters, or nothing if the image does not match.
 std::optional<std::vector<std::string>> chosen_tags(const Filters& filters,
                                                     const ports::Image& image) {
-  if (!filters.are_labels("label", image.config.labels)) return std::nullopt;
+  if (!filters.matches_labels("label", image.config.labels)) return std::nullopt;
   const bool is_dangling = image.tags.empty();
-  if (filters.has("dangling") && !filters.is_any("dangling", is_dangling ? "true" : "false") &&
-      !filters.is_any("dangling", is_dangling ? "1" : "0"))
+  if (filters.has("dangling") && !filters.matches_exactly("dangling", is_dangling ? "true" : "false") &&
+      !filters.matches_exactly("dangling", is_dangling ? "1" : "0"))
     return std::nullopt;
   if (!filters.has("reference")) return image.tags;
   std::vector<std::string> tags;
   std::ranges::copy_if(image.tags, std::back_inserter(tags), [&](const std::string& tag) {
     return std::ranges::any_of(filters.values("reference"),
-                               [&](const auto& one) { return fits_reference(one, tag); });
+                               [&](const auto& one) { return matches_reference(one, tag); });
   });
   if (tags.empty()) return std::nullopt;
   return tags;
@@ -114,17 +114,17 @@ void tag_image(const CallPtr& call) {
 
 // Adds the difference between before and after: the removed names, and the image if it was
 // removed.
-void add_what_went(const Call& call, const ports::Image& before,
+void report_removals(const Call& call, const ports::Image& before,
                    const std::optional<ports::Image>& after, Json& list) {
-  const auto went = [&](const char* how, const char* action, const std::string& name) {
+  const auto report = [&](const char* how, const char* action, const std::string& name) {
     list.push_back(Json{{how, name}});
     call.events.add(image_event(action, before, name, call.control.now()));
   };
   for (const std::string& tag : before.tags) {
     const bool is_left = after && std::ranges::find(after->tags, tag) != after->tags.end();
-    if (!is_left) went("Untagged", "untag", tag);
+    if (!is_left) report("Untagged", "untag", tag);
   }
-  if (!after) went("Deleted", "delete", before.id);
+  if (!after) report("Deleted", "delete", before.id);
 }
 
 void remove_image(const CallPtr& call) {
@@ -134,7 +134,7 @@ void remove_image(const CallPtr& call) {
   images.remove(call->argument(0), call->flag("force"),
                 Call::then<void>(call, [call, before = *before] {
                   Json list = Json::array();
-                  add_what_went(*call, before, call->control.images().find(before.id), list);
+                  report_removals(*call, before, call->control.images().find(before.id), list);
                   call->reply(list);
                 }));
 }
@@ -155,7 +155,7 @@ void remove_each(const CallPtr& call, std::vector<ports::Image> images, Json del
   const ports::Image image = std::move(images.back());
   images.pop_back();
   call->control.images().remove(image.id, true, [=](const Status& removed) mutable {
-    if (removed.ok()) add_what_went(*call, image, std::nullopt, deleted);
+    if (removed.ok()) report_removals(*call, image, std::nullopt, deleted);
     remove_each(call, std::move(images), std::move(deleted),
                 freed_bytes + (removed.ok() ? image.size_bytes : 0));
   });
@@ -181,7 +181,7 @@ void prune_images(const CallPtr& call) {
   std::vector<ports::Image> images = call->control.images().list();
   std::erase_if(images, [&](const ports::Image& image) {
     return used.contains(image.id) || (only_dangling != false && !image.tags.empty()) ||
-           image.created_at >= until || !filters.are_labels("label", image.config.labels) ||
+           image.created_at >= until || !filters.matches_labels("label", image.config.labels) ||
            filters.excludes(image.config.labels);
   });
   remove_each(call, std::move(images), {}, 0);
@@ -193,12 +193,12 @@ void refuse_empty_load(const CallPtr& call) {
 }
 
 constexpr std::array kImageRoutes{
-    Route{"GET", "/images/json", Access::kAnyone, list_images},
-    Route{"POST", "/images/prune", Access::kAnyone, prune_images},
-    Route{"POST", "/images/load", Access::kAnyone, refuse_empty_load, upload_image},
-    Route{"GET", "/images/{...}/json", Access::kAnyone, inspect_image},
-    Route{"POST", "/images/{...}/tag", Access::kAnyone, tag_image},
-    Route{"DELETE", "/images/{...}", Access::kAnyone, remove_image},
+    Route{"GET", "/images/json", Access::kAnyNode, list_images},
+    Route{"POST", "/images/prune", Access::kAnyNode, prune_images},
+    Route{"POST", "/images/load", Access::kAnyNode, refuse_empty_load, upload_image},
+    Route{"GET", "/images/{...}/json", Access::kAnyNode, inspect_image},
+    Route{"POST", "/images/{...}/tag", Access::kAnyNode, tag_image},
+    Route{"DELETE", "/images/{...}", Access::kAnyNode, remove_image},
 };
 
 }  // namespace

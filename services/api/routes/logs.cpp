@@ -70,9 +70,9 @@ void container_logs(const CallPtr& call) {
 }
 
 constexpr std::array kLogRoutes{
-    Route{"GET", "/services/{}/logs", Access::kFresh, service_logs},
-    Route{"GET", "/tasks/{}/logs", Access::kFresh, task_logs},
-    Route{"GET", "/containers/{}/logs", Access::kAnyone, container_logs},
+    Route{"GET", "/services/{}/logs", Access::kLinearizable, service_logs},
+    Route{"GET", "/tasks/{}/logs", Access::kLinearizable, task_logs},
+    Route{"GET", "/containers/{}/logs", Access::kAnyNode, container_logs},
 };
 
 }  // namespace

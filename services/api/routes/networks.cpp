@@ -41,7 +41,7 @@ std::optional<std::string> predefined_network(std::string_view name_or_id) {
 }
 
 // What a list shows, and what filters compare.
-struct NetworkFacts {
+struct NetworkSummary {
   std::string id;
   std::string name;
   std::string_view driver;
@@ -50,24 +50,24 @@ struct NetworkFacts {
   Labels labels;
 };
 
-NetworkFacts facts_of(const Predefined& network) {
+NetworkSummary summary_of(const Predefined& network) {
   return {
       std::string(network.name), std::string(network.name), network.driver, "local", "builtin", {}};
 }
 
-// Like Docker, the network that nobody created counts as custom.
-NetworkFacts facts_of(const Network& network) {
+// Like Docker, the ingress network counts as custom.
+NetworkSummary summary_of(const Network& network) {
   return {network.id.to_string(), network.spec.name, "overlay", "swarm", "custom",
           network.spec.labels};
 }
 
-Json common_document(const NetworkFacts& facts) {
+Json common_document(const NetworkSummary& summary) {
   return Json{
-      {"Name", facts.name},
-      {"Id", facts.id},
+      {"Name", summary.name},
+      {"Id", summary.id},
       {"Created", "0001-01-01T00:00:00Z"},
-      {"Scope", facts.scope},
-      {"Driver", facts.driver},
+      {"Scope", summary.scope},
+      {"Driver", summary.driver},
       {"EnableIPv4", true},
       {"EnableIPv6", false},
       {"IPAM", Json{{"Driver", "default"}, {"Options", nullptr}, {"Config", Json::array()}}},
@@ -78,7 +78,7 @@ Json common_document(const NetworkFacts& facts) {
       {"ConfigOnly", false},
       {"Containers", Json::object()},
       {"Options", Json::object()},
-      {"Labels", json::write(facts.labels)}};
+      {"Labels", json::write(summary.labels)}};
 }
 
 // The tasks of this node that are in the network.
@@ -122,14 +122,14 @@ Json services_in(const state::Tables& tables, NetworkId network) {
   Json services = Json::object();
   for (const ServiceId id : tables.services_in(network)) {
     const auto service = tables.service(id);
-    const auto& virtual_addresses = service->endpoint.virtual_addresses;
-    const auto own = std::ranges::find(virtual_addresses, network, &NetworkAddress::network);
+    const auto& vips = service->endpoint.vips;
+    const auto own = std::ranges::find(vips, network, &NetworkAddress::network);
     Json ports = Json::array();
     for (const PublishedPort& port : service->endpoint.ports)
       ports.push_back("Target: " + std::to_string(port.target) +
                       ", Publish: " + std::to_string(port.published));
     services[service->spec.name] = {
-        {"VIP", own == virtual_addresses.end() ? "" : ipv4_text(own->address)},
+        {"VIP", own == vips.end() ? "" : ipv4_text(own->address)},
         {"Ports", std::move(ports)},
         {"LocalLBIndex", 0},
         {"Tasks", tasks_in(tables, network, id)}};
@@ -138,7 +138,7 @@ Json services_in(const state::Tables& tables, NetworkId network) {
 }
 
 Json network_document(const Network& network) {
-  Json out = common_document(facts_of(network));
+  Json out = common_document(summary_of(network));
   out["Created"] = json::rfc3339(network.meta.created_at);
   out["Ingress"] = network.spec.ingress;
   out["Attachable"] = network.spec.attachable;
@@ -156,10 +156,10 @@ Json network_document(const Network& network) {
   return out;
 }
 
-bool fits(const Filters& filters, const NetworkFacts& facts) {
-  return filters.is_any_part("name", facts.name) && filters.is_any_prefix("id", facts.id) &&
-         filters.is_any("driver", facts.driver) && filters.is_any("scope", facts.scope) &&
-         filters.is_any("type", facts.type) && filters.are_labels("label", facts.labels);
+bool passes_filters(const Filters& filters, const NetworkSummary& summary) {
+  return filters.matches_substring("name", summary.name) && filters.matches_prefix("id", summary.id) &&
+         filters.matches_exactly("driver", summary.driver) && filters.matches_exactly("scope", summary.scope) &&
+         filters.matches_exactly("type", summary.type) && filters.matches_labels("label", summary.labels);
 }
 
 void list_networks(const CallPtr& call) {
@@ -169,18 +169,18 @@ void list_networks(const CallPtr& call) {
   ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
   Json list = Json::array();
   for (const Predefined& network : kPredefined) {
-    if (!dangling.value_or(false) && fits(filters, facts_of(network)))
-      list.push_back(common_document(facts_of(network)));
+    if (!dangling.value_or(false) && passes_filters(filters, summary_of(network)))
+      list.push_back(common_document(summary_of(network)));
   }
   if (const state::Tables* tables = call->control.tables()) {
     for (const auto& [id, network] : tables->rows<Network>()) {
       const bool is_dangling = !network->spec.ingress && tables->services_in(id).empty();
-      if (dangling.value_or(is_dangling) == is_dangling && fits(filters, facts_of(*network)))
+      if (dangling.value_or(is_dangling) == is_dangling && passes_filters(filters, summary_of(*network)))
         list.push_back(network_document(*network));
     }
   } else if (!dangling.value_or(false)) {
     for (const Network& network : call->control.local_networks()) {
-      if (fits(filters, facts_of(network))) list.push_back(network_document(network));
+      if (passes_filters(filters, summary_of(network))) list.push_back(network_document(network));
     }
   }
   call->reply(list);
@@ -206,7 +206,7 @@ void inspect_network(const CallPtr& call) {
   for (const Predefined& network : kPredefined) {
     if (network.name != call->argument(0)) continue;
     // Docker's client asks for these in scope "swarm", too.
-    Json document = common_document(facts_of(network));
+    Json document = common_document(summary_of(network));
     if (call->query("scope") == "swarm") document["Scope"] = "swarm";
     return call->reply(document);
   }
@@ -235,8 +235,8 @@ void create_network(const CallPtr& call) {
     warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
   call->control.submit(
       orchestrator::CreateNetwork{std::move(spec)},
-      Call::then<orchestrator::CommandAnswer>(call, [call, warning](const auto& answer) {
-        call->reply({{"Id", answer.id}, {"Warning", warning}}, 201);
+      Call::then<orchestrator::CommandResult>(call, [call, warning](const auto& result) {
+        call->reply({{"Id", result.id}, {"Warning", warning}}, 201);
       }));
 }
 
@@ -247,7 +247,7 @@ void remove_network(const CallPtr& call) {
   }
   ES_REPLY_TRY(const auto network, call, find_network(*call->control.tables(), call->argument(0)));
   call->control.submit(orchestrator::RemoveNetwork{network->id},
-                       Call::then<orchestrator::CommandAnswer>(
+                       Call::then<orchestrator::CommandResult>(
                            call, [call](const auto&) { call->reply_empty(204); }));
 }
 
@@ -262,8 +262,8 @@ void prune_next(const CallPtr& call, const std::shared_ptr<Pruning>& pruning) {
   const state::Ref<Network> network = pruning->rest.back();
   pruning->rest.pop_back();
   call->control.submit(orchestrator::RemoveNetwork{network->id},
-                       [call, pruning, network](const auto& answer) {
-                         if (answer.ok()) pruning->removed.push_back(network->spec.name);
+                       [call, pruning, network](const auto& result) {
+                         if (result.ok()) pruning->removed.push_back(network->spec.name);
                          prune_next(call, pruning);
                        });
 }
@@ -290,18 +290,18 @@ void prune_networks(const CallPtr& call) {
     const bool is_unused = !network->spec.ingress && tables.services_in(id).empty();
     const bool is_kept =
         (until && network->meta.created_at > *until) || filters.excludes(network->spec.labels);
-    if (is_unused && !is_kept && fits(filters, facts_of(*network)))
+    if (is_unused && !is_kept && passes_filters(filters, summary_of(*network)))
       pruning->rest.push_back(network);
   }
   prune_next(call, pruning);
 }
 
 constexpr std::array kNetworkRoutes{
-    Route{"GET", "/networks", Access::kAnyone, list_networks},
-    Route{"GET", "/networks/{}", Access::kAnyone, inspect_network},
+    Route{"GET", "/networks", Access::kAnyNode, list_networks},
+    Route{"GET", "/networks/{}", Access::kAnyNode, inspect_network},
     Route{"POST", "/networks/create", Access::kManager, create_network},
-    Route{"POST", "/networks/prune", Access::kFresh, prune_networks},
-    Route{"DELETE", "/networks/{}", Access::kFresh, remove_network},
+    Route{"POST", "/networks/prune", Access::kLinearizable, prune_networks},
+    Route{"DELETE", "/networks/{}", Access::kLinearizable, remove_network},
 };
 
 }  // namespace

@@ -15,18 +15,18 @@ namespace es::api {
 
 namespace {
 
-bool fits(const Filters& filters, const Node& node) {
-  const bool has_name = filters.is_any_prefix("name", node.description.hostname) ||
-                        (!node.spec.name.empty() && filters.is_any_prefix("name", node.spec.name));
-  return has_name && filters.is_any_prefix("id", node.id.to_string()) &&
-         filters.is_any("role", to_string(node.spec.role)) &&
-         filters.is_any("membership", "accepted") &&
-         filters.are_labels("node.label", node.spec.labels) &&
-         filters.are_labels("label", node.description.engine_labels);
+bool passes_filters(const Filters& filters, const Node& node) {
+  const bool has_name = filters.matches_prefix("name", node.description.hostname) ||
+                        (!node.spec.name.empty() && filters.matches_prefix("name", node.spec.name));
+  return has_name && filters.matches_prefix("id", node.id.to_string()) &&
+         filters.matches_exactly("role", to_string(node.spec.role)) &&
+         filters.matches_exactly("membership", "accepted") &&
+         filters.matches_labels("node.label", node.spec.labels) &&
+         filters.matches_labels("label", node.description.engine_labels);
 }
 
 // Checks the values of a filter. Like Docker, accepts any case. Errors: kInvalid.
-Status check_words(Filters& filters, const std::string& key,
+Status check_filter_values(Filters& filters, const std::string& key,
                    std::initializer_list<std::string_view> known) {
   std::vector<std::string> words;
   for (const std::string& given : filters.values(key)) {
@@ -42,12 +42,12 @@ void list_nodes(const CallPtr& call) {
   ES_REPLY_TRY(Filters filters, call,
                Filters::parse(call->query("filters"),
                               {"id", "name", "label", "node.label", "membership", "role"}));
-  Status known = check_words(filters, "role", {"manager", "worker"});
-  if (known.ok()) known = check_words(filters, "membership", {"accepted", "pending"});
+  Status known = check_filter_values(filters, "role", {"manager", "worker"});
+  if (known.ok()) known = check_filter_values(filters, "membership", {"accepted", "pending"});
   if (!known.ok()) return call->fail(known.error());
   Json list = Json::array();
   for (const auto& [id, node] : call->control.tables()->rows<Node>()) {
-    if (fits(filters, *node)) list.push_back(node_document(*node, node_view(call->control, *node)));
+    if (passes_filters(filters, *node)) list.push_back(node_document(*node, node_view(call->control, *node)));
   }
   call->reply(list);
 }
@@ -66,21 +66,21 @@ void update_node(const CallPtr& call) {
   if (!valid.ok()) return call->fail(valid.error());
   call->control.submit(
       orchestrator::UpdateNode{node->id, version, std::move(spec)},
-      Call::then<orchestrator::CommandAnswer>(call, [call](const auto&) { call->reply_empty(); }));
+      Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
 }
 
 void remove_node(const CallPtr& call) {
   ES_REPLY_TRY(const auto node, call, find_node(*call->control.tables(), call->argument(0)));
   call->control.submit(
       orchestrator::RemoveNode{node->id, call->flag("force")},
-      Call::then<orchestrator::CommandAnswer>(call, [call](const auto&) { call->reply_empty(); }));
+      Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
 }
 
 constexpr std::array kNodeRoutes{
-    Route{"GET", "/nodes", Access::kFresh, list_nodes},
-    Route{"GET", "/nodes/{}", Access::kFresh, inspect_node},
-    Route{"POST", "/nodes/{}/update", Access::kFresh, update_node},
-    Route{"DELETE", "/nodes/{}", Access::kFresh, remove_node},
+    Route{"GET", "/nodes", Access::kLinearizable, list_nodes},
+    Route{"GET", "/nodes/{}", Access::kLinearizable, inspect_node},
+    Route{"POST", "/nodes/{}/update", Access::kLinearizable, update_node},
+    Route{"DELETE", "/nodes/{}", Access::kLinearizable, remove_node},
 };
 
 }  // namespace

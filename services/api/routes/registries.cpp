@@ -15,8 +15,11 @@ namespace es::api {
 
 namespace {
 
+// A login is stored in the specification of a service, so it must be small. The error message
+// repeats the limit.
 constexpr size_t kMaxLoginBytes = 16 << 10;
-constexpr Duration kLookUpPatience = seconds(30);
+// Limit for a whole lookup in a registry, with retries. `docker service create` waits for it.
+constexpr Duration kLookUpTimeout = seconds(30);
 
 Result<RegistryLogin> read_login(std::string_view text) {
   if (text.size() > kMaxLoginBytes)
@@ -24,48 +27,48 @@ Result<RegistryLogin> read_login(std::string_view text) {
   const auto document = json::parse(text);
   RegistryLogin login;
   json::UnknownNames unknown;
-  // Their own messages could quote the password.
+  // The parser's messages could quote the password.
   if (!document.ok() || !json::read(*document, login, json::Path(unknown)).ok())
     return invalid("the registry login must be a JSON object with username and password");
   return login;
 }
 
-Result<ports::ImageWish> wish_of(const Call& call, const std::string& image) {
+Result<ports::PullRequest> pull_request_of(const Call& call, const std::string& image) {
   ES_TRY(std::string reference, images::familiar_reference(image));
   ES_TRY(RegistryLogin login, login_of(call, image));
-  ports::ImageWish wish{std::move(reference), std::move(login), call.control.board().platform};
-  auto parts = parts_of(call.query("platform"), '/');
-  if (parts.empty()) return wish;
+  ports::PullRequest request{std::move(reference), std::move(login), call.control.board().platform};
+  auto parts = split_nonempty(call.query("platform"), '/');
+  if (parts.empty()) return request;
   if (parts.size() == 1) parts.insert(parts.begin(), "linux");
   parts.resize(3);
   if (parts[1] != "linux")
-    wish.platform = {std::string(parts[1]), std::string(parts[0]), std::string(parts[2])};
-  return wish;
+    request.platform = {std::string(parts[1]), std::string(parts[0]), std::string(parts[2])};
+  return request;
 }
 
 Error no_registries() { return {Errc::kUnsupported, "this daemon does not use registries"}; }
 
-// The answer to a pull: one JSON object in each line. An error before the first line gets a status
-// of its own.
-class PullAnswer {
+// The response to a pull: one JSON object in each line. An error before the first line gets a
+// status of its own.
+class PullResponse {
  public:
-  PullAnswer(CallPtr call, std::string reference)
+  PullResponse(CallPtr call, std::string reference)
       : call_(std::move(call)),
         reference_(std::move(reference)),
         before_(call_->control.images().find(reference_)) {}
 
   void progress(const ports::LayerProgress& layer) const {
-    constexpr const char* kWords[] = {"Already exists", "Pulling fs layer", "Downloading",
+    constexpr const char* kStatusTexts[] = {"Already exists", "Pulling fs layer", "Downloading",
                                       "Pull complete"};
-    Json line{{"status", kWords[static_cast<size_t>(layer.step)]},
+    Json line{{"status", kStatusTexts[static_cast<size_t>(layer.step)]},
               {"id", layer.digest.substr(7, 12)},
               {"progressDetail", Json::object()}};
-    if (layer.step == ports::LayerProgress::Step::kDownloads) {
+    if (layer.step == ports::LayerProgress::Step::kDownloading) {
       if (call_->responder.queued_bytes() > 0) return;
       line["progressDetail"]["current"] = layer.done_bytes;
       line["progressDetail"]["total"] = layer.total_bytes;
     }
-    say(line);
+    write_line(line);
   }
 
   void finish(const Result<std::string>& digest) const {
@@ -74,24 +77,24 @@ class PullAnswer {
       const auto image = call_->control.images().find(reference_);
       const bool is_same = image && before_ && image->id == before_->id;
       if (image) call_->events.add(image_event("pull", *image, reference_, call_->control.now()));
-      say({{"status", "Digest: " + *digest}});
-      say({{"status",
+      write_line({{"status", "Digest: " + *digest}});
+      write_line({{"status",
             (is_same ? "Status: Image is up to date for " : "Status: Downloaded newer image for ") +
                 reference_}});
     } else {
-      say({{"error", digest.error().message},
+      write_line({{"error", digest.error().message},
            {"errorDetail", {{"message", digest.error().message}}}});
     }
     call_->responder.finish();
   }
 
  private:
-  void say(const Json& line) const {
+  void write_line(const Json& line) const {
     if (call_->responder.gone()) return;
     if (!call_->responder.started()) {
       const auto name = images::RemoteName::parse(reference_).value_or({});
       call_->responder.start(200, {{"Content-Type", "application/json"}});
-      say({{"status", "Pulling from " + name.path},
+      write_line({{"status", "Pulling from " + name.path},
            {"id", name.digest.empty() ? name.tag : name.digest}});
     }
     call_->responder.write(json::print(line) + "\r\n");
@@ -107,7 +110,7 @@ void pull_image(const CallPtr& call) {
     return call->fail(
         {Errc::kUnsupported,
          "importing a file system is not supported; load an archive that `docker save` made"});
-  if (call->control.supply() == nullptr) return call->fail(no_registries());
+  if (call->control.image_distribution() == nullptr) return call->fail(no_registries());
   std::string image(call->query("fromImage"));
   const std::string tag(call->query("tag"));
   const auto parts = ImageReference::parse(image);
@@ -116,20 +119,20 @@ void pull_image(const CallPtr& call) {
         {Errc::kUnsupported, "pulling all tags of a repository is not supported; name one tag"});
   if (const auto name = images::RemoteName::parse(image); name.ok() && !tag.empty())
     image = name->repository + (is_digest(tag) ? "@" : ":") + tag;
-  ES_REPLY_TRY(ports::ImageWish wish, call, wish_of(*call, image));
-  const auto answer = std::make_shared<PullAnswer>(call, wish.reference);
-  call->responder.on_gone(call->control.supply()->pull(
-      std::move(wish), [answer](const ports::LayerProgress& layer) { answer->progress(layer); },
-      [answer](const Result<std::string>& digest) { answer->finish(digest); }));
+  ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, image));
+  const auto response = std::make_shared<PullResponse>(call, request.reference);
+  call->responder.on_gone(call->control.image_distribution()->pull(
+      std::move(request), [response](const ports::LayerProgress& layer) { response->progress(layer); },
+      [response](const Result<std::string>& digest) { response->finish(digest); }));
 }
 
 // Clients ask this before they create a service. They pin the digest, and take the platforms. An
 // image that a user has loaded here has priority over the registry; its "digest" is removed again
 // (service_request.h).
-void ask_distribution(const CallPtr& call) {
-  const auto answer_here = [call](const Error& why) {
+void inspect_distribution(const CallPtr& call) {
+  const auto reply_from_local = [call](const Error& error) {
     const auto image = call->control.images().find(call->argument(0));
-    if (!image) return call->fail(why);
+    if (!image) return call->fail(error);
     const std::string digest = image->is_copy && !image->digests.empty()
                                    ? std::string(cut_at(image->digests.back(), '@').second)
                                    : image->id;
@@ -137,26 +140,26 @@ void ask_distribution(const CallPtr& call) {
         distribution_document({digest, "application/vnd.oci.image.manifest.v1+json",
                                static_cast<uint64_t>(image->size_bytes), image->platforms}));
   };
-  const auto here = call->control.images().find(call->argument(0));
-  if (call->control.supply() == nullptr || (here && (!here->is_copy || here->digests.empty())))
-    return answer_here(no_registries());
-  ES_REPLY_TRY(ports::ImageWish wish, call, wish_of(*call, call->argument(0)));
+  const auto local = call->control.images().find(call->argument(0));
+  if (call->control.image_distribution() == nullptr || (local && (!local->is_copy || local->digests.empty())))
+    return reply_from_local(no_registries());
+  ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, call->argument(0)));
   const std::shared_ptr<Subscription> deadline = call->control.after(
-      kLookUpPatience,
-      [answer_here] { answer_here({Errc::kTimeout, "the registry does not answer"}); });
-  call->control.supply()->look_up(
-      std::move(wish), [call, answer_here, deadline](const Result<ports::RegistryEntry>& entry) {
-        if (!entry.ok()) return answer_here(entry.error());
+      kLookUpTimeout,
+      [reply_from_local] { reply_from_local({Errc::kTimeout, "the registry does not respond"}); });
+  call->control.image_distribution()->resolve(
+      std::move(request), [call, reply_from_local, deadline](const Result<ports::RegistryEntry>& entry) {
+        if (!entry.ok()) return reply_from_local(entry.error());
         call->reply(distribution_document(*entry));
       });
 }
 
 // The client stores the login itself.
 void check_login(const CallPtr& call) {
-  if (call->control.supply() == nullptr) return call->fail(no_registries());
+  if (call->control.image_distribution() == nullptr) return call->fail(no_registries());
   ES_REPLY_TRY(RegistryLogin login, call, read_login(call->request.body));
   login.registry = images::registry_of_address(login.registry);
-  call->control.supply()->check_login(std::move(login), [call](const Status& checked) {
+  call->control.image_distribution()->check_login(std::move(login), [call](const Status& checked) {
     if (checked.ok()) return call->reply({{"Status", "Login Succeeded"}});
     const Error& error = checked.error();
     call->responder.send(
@@ -165,9 +168,9 @@ void check_login(const CallPtr& call) {
 }
 
 constexpr std::array kRegistryRoutes{
-    Route{"POST", "/auth", Access::kAnyone, check_login},
-    Route{"POST", "/images/create", Access::kAnyone, pull_image},
-    Route{"GET", "/distribution/{...}/json", Access::kAnyone, ask_distribution},
+    Route{"POST", "/auth", Access::kAnyNode, check_login},
+    Route{"POST", "/images/create", Access::kAnyNode, pull_image},
+    Route{"GET", "/distribution/{...}/json", Access::kAnyNode, inspect_distribution},
 };
 
 }  // namespace

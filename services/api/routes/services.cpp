@@ -6,7 +6,7 @@
 #include "services/api/documents/documents.h"
 #include "services/api/routes/files.h"
 #include "services/api/filters.h"
-#include "services/api/streams/list_answer.h"
+#include "services/api/streams/list_response.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/networks.h"
 #include "services/api/routes/registries.h"
@@ -20,7 +20,7 @@ namespace es::api {
 
 namespace {
 
-using orchestrator::CommandAnswer;
+using orchestrator::CommandResult;
 
 std::string_view mode_name(const ServiceMode& mode) {
   if (mode.global) return "global";
@@ -29,12 +29,12 @@ std::string_view mode_name(const ServiceMode& mode) {
   return "replicated";
 }
 
-bool fits(const Filters& filters, const Service& service) {
-  return filters.is_any_prefix("id", service.id.to_string()) &&
-         filters.is_any_prefix("name", service.spec.name) &&
-         filters.are_labels("label", service.spec.labels) &&
-         filters.is_any("mode", mode_name(service.spec.mode)) &&
-         filters.is_any("runtime", "container");
+bool passes_filters(const Filters& filters, const Service& service) {
+  return filters.matches_prefix("id", service.id.to_string()) &&
+         filters.matches_prefix("name", service.spec.name) &&
+         filters.matches_labels("label", service.spec.labels) &&
+         filters.matches_exactly("mode", mode_name(service.spec.mode)) &&
+         filters.matches_exactly("runtime", "container");
 }
 
 void list_services(const CallPtr& call) {
@@ -46,7 +46,7 @@ void list_services(const CallPtr& call) {
   };
   std::vector<ServiceRow> rows;
   for (const auto& [id, service] : call->control.tables()->rows<Service>()) {
-    if (!fits(filters, *service)) continue;
+    if (!passes_filters(filters, *service)) continue;
     rows.push_back(
         {service, call->flag("status") ? service_status(call->control, *service) : Json()});
   }
@@ -64,8 +64,8 @@ void inspect_service(const CallPtr& call) {
                                            : service_document(*service));
 }
 
-Json warnings_document(std::vector<std::string> warnings, const CommandAnswer& answer) {
-  warnings.insert(warnings.end(), answer.warnings.begin(), answer.warnings.end());
+Json warnings_document(std::vector<std::string> warnings, const CommandResult& result) {
+  warnings.insert(warnings.end(), result.warnings.begin(), result.warnings.end());
   return warnings.empty() ? Json() : Json(warnings);
 }
 
@@ -95,9 +95,9 @@ void create_service(const CallPtr& call) {
   auto warnings = warnings_of(unknown, nullptr, spec);
   call->control.submit(
       orchestrator::CreateService{std::move(spec)},
-      Call::then<CommandAnswer>(call, [call, warnings =
-                                                 std::move(warnings)](const CommandAnswer& answer) {
-        call->reply({{"ID", answer.id}, {"Warnings", warnings_document(warnings, answer)}}, 201);
+      Call::then<CommandResult>(call, [call, warnings =
+                                                 std::move(warnings)](const CommandResult& result) {
+        call->reply({{"ID", result.id}, {"Warnings", warnings_document(warnings, result)}}, 201);
       }));
 }
 
@@ -155,9 +155,9 @@ void update_service(const CallPtr& call) {
   auto warnings = warnings_of(unknown, &service->spec, spec);
   call->control.submit(
       orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
-      Call::then<CommandAnswer>(
-          call, [call, warnings = std::move(warnings)](const CommandAnswer& answer) {
-            call->reply({{"Warnings", warnings_document(warnings, answer)}});
+      Call::then<CommandResult>(
+          call, [call, warnings = std::move(warnings)](const CommandResult& result) {
+            call->reply({{"Warnings", warnings_document(warnings, result)}});
           }));
 }
 
@@ -165,15 +165,15 @@ void remove_service(const CallPtr& call) {
   ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
   call->control.submit(
       orchestrator::RemoveService{service->id},
-      Call::then<CommandAnswer>(call, [call](const CommandAnswer&) { call->reply_empty(); }));
+      Call::then<CommandResult>(call, [call](const CommandResult&) { call->reply_empty(); }));
 }
 
 constexpr std::array kServiceRoutes{
-    Route{"GET", "/services", Access::kFresh, list_services},
+    Route{"GET", "/services", Access::kLinearizable, list_services},
     Route{"POST", "/services/create", Access::kManager, create_service},
-    Route{"GET", "/services/{}", Access::kFresh, inspect_service},
-    Route{"POST", "/services/{}/update", Access::kFresh, update_service},
-    Route{"DELETE", "/services/{}", Access::kFresh, remove_service},
+    Route{"GET", "/services/{}", Access::kLinearizable, inspect_service},
+    Route{"POST", "/services/{}/update", Access::kLinearizable, update_service},
+    Route{"DELETE", "/services/{}", Access::kLinearizable, remove_service},
 };
 
 }  // namespace

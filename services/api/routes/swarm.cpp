@@ -24,7 +24,7 @@ struct InitForm {
   bool force_new_cluster = false;
   std::string data_path;
   uint32_t data_port = 0;    // 0: the default
-  uint32_t prefix_bits = 0;  // the same
+  uint32_t prefix_bits = 0;  // 0: the default
   std::vector<std::string> pools;
   bool auto_lock = false;
   NodeAvailability availability = NodeAvailability::kActive;
@@ -59,7 +59,7 @@ struct JoinForm {
   bool operator==(const JoinForm&) const = default;
 };
 
-using orchestrator::CommandAnswer;
+using orchestrator::CommandResult;
 
 Error already_in_swarm() {
   return unavailable(
@@ -115,7 +115,7 @@ void join_swarm(const CallPtr& call) {
 }
 
 // Returns Docker's message why a manager should not leave without force.
-Error why_manager_stays(const CallPtr& call) {
+Error manager_leave_error(const CallPtr& call) {
   std::string message =
       "You are attempting to leave the swarm on a node that is participating as a manager. ";
   const state::Tables* tables = call->control.tables();
@@ -134,7 +134,7 @@ Error why_manager_stays(const CallPtr& call) {
         "Removing the last manager erases all current state of the swarm. Use `--force` to "
         "ignore this message. ");
   }
-  // The node stays a Raft member that does not answer, until the other managers have demoted it.
+  // The node stays a Raft member that does not reply, until the other managers have demoted it.
   if (managers > 1 && reachable - 1 < managers / 2 + 1) {
     message += "Removing this node leaves " + std::to_string(reachable - 1) + " managers out of " +
                std::to_string(managers) +
@@ -152,7 +152,7 @@ void leave_swarm(const CallPtr& call) {
   if (call->control.status().state == SwarmState::kInactive)
     return call->fail(unavailable("This node is not part of a swarm"));
   const bool force = call->flag("force");
-  if (call->control.status().is_manager && !force) return call->fail(why_manager_stays(call));
+  if (call->control.status().is_manager && !force) return call->fail(manager_leave_error(call));
   call->control.leave(force, Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 
@@ -176,7 +176,7 @@ void update_swarm(const CallPtr& call) {
   orchestrator::UpdateCluster update{version, spec, {}};
   const bool rotates_ca = spec.force_rotate != before.force_rotate;
   if (rotates_ca) {
-    ES_REPLY_TRY(update.fresh_ca, call, call->control.new_authority());
+    ES_REPLY_TRY(update.fresh_ca, call, call->control.create_ca());
   }
   if (rotates_ca || call->flag("rotateWorkerToken"))
     update.fresh_secrets.worker = call->control.random_bytes(kSecretBytes);
@@ -186,10 +186,10 @@ void update_swarm(const CallPtr& call) {
     update.fresh_unlock_key = call->control.random_bytes(kUnlockKeyBytes);
   call->control.submit(
       std::move(update),
-      Call::then<CommandAnswer>(call, [call](const CommandAnswer&) { call->reply_empty(); }));
+      Call::then<CommandResult>(call, [call](const CommandResult&) { call->reply_empty(); }));
 }
 
-// Catches up first if it can, but works without a quorum: the other managers may be locked.
+// Tries a read barrier first, but works without a quorum: the other managers may be locked.
 void show_unlock_key(const CallPtr& call) {
   call->control.barrier([call](const Status&) {
     if (call->responder.gone()) return;  // the daemon may be ending
@@ -217,13 +217,13 @@ void unlock_swarm(const CallPtr& call) {
 }
 
 constexpr std::array kSwarmRoutes{
-    Route{"POST", "/swarm/init", Access::kAnyone, init_swarm},
-    Route{"POST", "/swarm/join", Access::kAnyone, join_swarm},
-    Route{"POST", "/swarm/leave", Access::kAnyone, leave_swarm},
-    Route{"GET", "/swarm", Access::kFresh, inspect_swarm},
+    Route{"POST", "/swarm/init", Access::kAnyNode, init_swarm},
+    Route{"POST", "/swarm/join", Access::kAnyNode, join_swarm},
+    Route{"POST", "/swarm/leave", Access::kAnyNode, leave_swarm},
+    Route{"GET", "/swarm", Access::kLinearizable, inspect_swarm},
     Route{"POST", "/swarm/update", Access::kManager, update_swarm},
     Route{"GET", "/swarm/unlockkey", Access::kManager, show_unlock_key},
-    Route{"POST", "/swarm/unlock", Access::kAnyone, unlock_swarm},
+    Route{"POST", "/swarm/unlock", Access::kAnyNode, unlock_swarm},
 };
 
 }  // namespace

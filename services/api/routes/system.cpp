@@ -10,7 +10,7 @@ namespace es::api {
 namespace {
 
 // Docker's CLI uses this value to hide commands that this node does not support.
-std::string swarm_word(const LocalStatus& status) {
+std::string swarm_header(const LocalStatus& status) {
   if (status.state != SwarmState::kActive) return std::string(to_string(status.state));
   return status.is_manager ? "active/manager" : "active/worker";
 }
@@ -21,7 +21,7 @@ void ping(const CallPtr& call) {
                          {"Cache-Control", "no-cache, no-store, must-revalidate"},
                          {"Pragma", "no-cache"},
                          {"Builder-Version", "1"},
-                         {"Swarm", swarm_word(call->control.status())}},
+                         {"Swarm", swarm_header(call->control.status())}},
                         "OK"});
 }
 
@@ -29,36 +29,36 @@ void ping(const CallPtr& call) {
 constexpr const char* kGoVersion = "none (written in C++)";
 
 void show_version(const CallPtr& call) {
-  const DaemonFacts facts = call->control.facts();
-  const ports::BoardFacts board = call->control.board();
+  const DaemonInfo info = call->control.daemon_info();
+  const ports::HostInfo board = call->control.board();
   Json details{{"ApiVersion", kApiVersion},
                {"MinAPIVersion", kMinApiVersion},
                {"Arch", board.platform.architecture},
-               {"BuildTime", facts.build_time},
+               {"BuildTime", info.build_time},
                {"Experimental", "false"},
-               {"GitCommit", facts.git_commit},
+               {"GitCommit", info.git_commit},
                {"GoVersion", kGoVersion},
                {"KernelVersion", board.kernel_release},
                {"Os", "linux"}};
   Json components = Json::array(
-      {Json{{"Name", "Engine"}, {"Version", facts.version}, {"Details", std::move(details)}}});
-  if (!facts.runtime.empty()) {
-    const size_t blank = facts.runtime.find(' ');
+      {Json{{"Name", "Engine"}, {"Version", info.version}, {"Details", std::move(details)}}});
+  if (!info.runtime.empty()) {
+    const size_t blank = info.runtime.find(' ');
     components.push_back(
-        Json{{"Name", facts.runtime.substr(0, blank)},
-             {"Version", blank == std::string::npos ? "" : facts.runtime.substr(blank + 1)}});
+        Json{{"Name", info.runtime.substr(0, blank)},
+             {"Version", blank == std::string::npos ? "" : info.runtime.substr(blank + 1)}});
   }
   call->reply({{"Platform", Json{{"Name", "edgeswarm"}}},
                {"Components", std::move(components)},
-               {"Version", facts.version},
+               {"Version", info.version},
                {"ApiVersion", kApiVersion},
                {"MinAPIVersion", kMinApiVersion},
-               {"GitCommit", facts.git_commit},
+               {"GitCommit", info.git_commit},
                {"GoVersion", kGoVersion},
                {"Os", "linux"},
                {"Arch", board.platform.architecture},
                {"KernelVersion", board.kernel_release},
-               {"BuildTime", facts.build_time}});
+               {"BuildTime", info.build_time}});
 }
 
 Json swarm_document(const ClusterControl& control) {
@@ -99,9 +99,9 @@ TaskCounts count_tasks(const ClusterControl& control) {
   return counts;
 }
 
-void put_engine(Json& out, const DaemonFacts& facts, const ports::BoardFacts& board) {
-  const std::string runtime = facts.runtime.substr(0, facts.runtime.find(' '));
-  out["Driver"] = facts.storage_driver;
+void put_engine(Json& out, const DaemonInfo& info, const ports::HostInfo& board) {
+  const std::string runtime = info.runtime.substr(0, info.runtime.find(' '));
+  out["Driver"] = info.storage_driver;
   out["DriverStatus"] = Json::array();
   out["Plugins"] = Json{{"Volume", Json::array({kVolumeDriver})},
                         {"Network", Json::array({"bridge", "host", "null", "overlay"})},
@@ -121,14 +121,14 @@ void put_engine(Json& out, const DaemonFacts& facts, const ports::BoardFacts& bo
   out["Debug"] = false;
   out["LoggingDriver"] = kJsonFile;
   out["CgroupDriver"] = "cgroupfs";
-  out["CgroupVersion"] = facts.cgroup_version;
+  out["CgroupVersion"] = info.cgroup_version;
   out["DefaultRuntime"] = runtime;
   out["Runtimes"] = runtime.empty() ? Json::object() : Json{{runtime, Json{{"path", runtime}}}};
   // Docker's client prints these as the versions of runc, containerd and the init.
   const auto version = [](std::string id) { return Json{{"ID", id}, {"Expected", std::move(id)}}; };
-  out["RuncCommit"] = version(facts.runtime);
+  out["RuncCommit"] = version(info.runtime);
   out["ContainerdCommit"] = version("none");
-  out["InitCommit"] = version(facts.version);
+  out["InitCommit"] = version(info.version);
   out["SecurityOptions"] = Json::array({"name=seccomp,profile=builtin"});
   out["IndexServerAddress"] = "";
   out["RegistryConfig"] = nullptr;
@@ -136,13 +136,13 @@ void put_engine(Json& out, const DaemonFacts& facts, const ports::BoardFacts& bo
   out["Isolation"] = "";
   out["InitBinary"] = "docker-init";
   out["ExperimentalBuild"] = false;
-  out["ServerVersion"] = facts.version;
-  out["Program"] = facts.program;
-  out["DockerRootDir"] = facts.data_directory;
-  for (const auto& [name, value] : facts.store) out["Store"][name] = value;  // not in Docker
+  out["ServerVersion"] = info.version;
+  out["Program"] = info.program;
+  out["DockerRootDir"] = info.data_directory;
+  for (const auto& [name, value] : info.store) out["Store"][name] = value;  // not in Docker
 }
 
-void put_host(Json& out, const ClusterControl& control, const ports::BoardFacts& board) {
+void put_host(Json& out, const ClusterControl& control, const ports::HostInfo& board) {
   const BoardReadings readings = control.read_board();
   const NodeDescription description = control.description();
   const std::string& model = description.board.model;
@@ -163,24 +163,24 @@ void put_host(Json& out, const ClusterControl& control, const ports::BoardFacts&
 
 void show_info(const CallPtr& call) {
   const ClusterControl& control = call->control;
-  const DaemonFacts facts = control.facts();
-  const ports::BoardFacts board = control.board();
+  const DaemonInfo info = control.daemon_info();
+  const ports::HostInfo board = control.board();
   const TaskCounts tasks = count_tasks(control);
   Json out{
       {"ID", control.status().node.to_string()}, {"Containers", tasks.running + tasks.ended},
       {"ContainersRunning", tasks.running},      {"ContainersPaused", 0},
       {"ContainersStopped", tasks.ended},        {"Images", call->control.images().list().size()}};
-  put_engine(out, facts, board);
+  put_engine(out, info, board);
   put_host(out, control, board);
   out["Swarm"] = swarm_document(control);
-  out["Warnings"] = facts.warnings;
+  out["Warnings"] = info.warnings;
   call->reply(out);
 }
 
 constexpr std::array kSystemRoutes{
-    Route{"GET", "/_ping", Access::kAnyone, ping},
-    Route{"GET", "/version", Access::kAnyone, show_version},
-    Route{"GET", "/info", Access::kAnyone, show_info},
+    Route{"GET", "/_ping", Access::kAnyNode, ping},
+    Route{"GET", "/version", Access::kAnyNode, show_version},
+    Route{"GET", "/info", Access::kAnyNode, show_info},
 };
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include "core/orchestrator/dirty.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
-#include "services/api/streams/list_answer.h"
+#include "services/api/streams/list_response.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
 #include "services/api/views.h"
@@ -47,16 +47,16 @@ bool is_up_to_date(const state::Tables& tables, const Service* service, const Ta
          !orchestrator::is_dirty(*service, task, tables.node(task.node_id).get());
 }
 
-bool fits(const state::Tables& tables, const Filters& filters, const Task& task) {
+bool passes_filters(const state::Tables& tables, const Filters& filters, const Task& task) {
   static const Labels kNoLabels;
   const auto service = tables.service(task.service_id);
-  return filters.is_any_prefix("name", container_name(task)) &&
-         filters.is_any_prefix("id", task.id.to_string()) &&
-         filters.is_any("service", task.service_id.to_string()) &&
-         filters.is_any("node", task.node_id.to_string()) &&
-         filters.is_any("desired-state", to_string(task.desired_state)) &&
-         filters.is_any("runtime", "container") &&
-         filters.are_labels("label", service ? service->spec.labels : kNoLabels) &&
+  return filters.matches_prefix("name", container_name(task)) &&
+         filters.matches_prefix("id", task.id.to_string()) &&
+         filters.matches_exactly("service", task.service_id.to_string()) &&
+         filters.matches_exactly("node", task.node_id.to_string()) &&
+         filters.matches_exactly("desired-state", to_string(task.desired_state)) &&
+         filters.matches_exactly("runtime", "container") &&
+         filters.matches_labels("label", service ? service->spec.labels : kNoLabels) &&
          (!filters.has(kUpToDate) || is_up_to_date(tables, service.get(), task));
 }
 
@@ -70,7 +70,7 @@ void list_tasks(const CallPtr& call) {
   const NodeId self = call->control.status().node;
   std::vector<state::Ref<Task>> tasks;
   for (const auto& [id, task] : tables.rows<Task>()) {
-    if (fits(tables, filters, *task)) tasks.push_back(task);
+    if (passes_filters(tables, filters, *task)) tasks.push_back(task);
   }
   const size_t count = tasks.size();
   reply_list(call, count, [&control = call->control, self, tasks = std::move(tasks)](size_t index) {
@@ -84,8 +84,8 @@ void inspect_task(const CallPtr& call) {
 }
 
 constexpr std::array kTaskRoutes{
-    Route{"GET", "/tasks", Access::kFresh, list_tasks},
-    Route{"GET", "/tasks/{}", Access::kFresh, inspect_task},
+    Route{"GET", "/tasks", Access::kLinearizable, list_tasks},
+    Route{"GET", "/tasks/{}", Access::kLinearizable, inspect_task},
 };
 
 }  // namespace

@@ -16,28 +16,28 @@ void reply_empty_list(const CallPtr& call) { call->reply(Json::array()); }
 void prune_nothing(const CallPtr& call) { call->reply({{"SpaceReclaimed", 0}}); }
 
 constexpr std::array kUnsupportedRoutes{
-    Route{"GET", "/plugins", Access::kAnyone, reply_empty_list},
-    Route{"POST", "/containers/prune", Access::kAnyone, prune_nothing},
-    Route{"POST", "/build/prune", Access::kAnyone, prune_nothing},
+    Route{"GET", "/plugins", Access::kAnyNode, reply_empty_list},
+    Route{"POST", "/containers/prune", Access::kAnyNode, prune_nothing},
+    Route{"POST", "/build/prune", Access::kAnyNode, prune_nothing},
 };
 
 // Requests that read or remove one object. The error has the object's name between the two texts.
-struct Absent {
+struct MissingObject {
   std::string_view pattern;
   std::string_view before;
   std::string_view after;
   std::string_view method = {};  // empty: GET and DELETE
 };
-constexpr std::array kAbsent{
-    Absent{"/volumes/{...}", "get ", ": no such volume"},  // a name with a slash
-    Absent{"/plugins/{}/json", "plugin ", " not found"},
-    Absent{"/plugins/{}", "plugin ", " not found", "DELETE"},
+constexpr std::array kMissingObjects{
+    MissingObject{"/volumes/{...}", "get ", ": no such volume"},  // a name with a slash
+    MissingObject{"/plugins/{}/json", "plugin ", " not found"},
+    MissingObject{"/plugins/{}", "plugin ", " not found", "DELETE"},
 };
 
 // All other requests that match these patterns. The first match counts.
 struct Unsupported {
   std::string_view pattern;
-  std::string_view sentence;
+  std::string_view message;
 };
 constexpr std::string_view kNoBuilds =
     "building images is not supported; build the image elsewhere and load it";
@@ -47,9 +47,8 @@ constexpr std::array kUnsupported{
                 "edgeswarm runs containers only as tasks of services; use `docker service create`, "
                 "with `--mode replicated-job` for a command that runs once"},
     Unsupported{"/containers/{...}",
-                "edgeswarm runs containers only as tasks of services; list them with `docker "
-                "service ps` or "
-                "`docker node ps`"},
+                "edgeswarm runs containers only as tasks of services; list them with "
+                "`docker service ps` or `docker node ps`"},
     Unsupported{"/volumes/{}", "only cluster volumes can be updated, and they are not supported"},
     Unsupported{
         "/networks/{...}",
@@ -71,15 +70,15 @@ constexpr std::array kUnsupported{
 
 std::span<const Route> unsupported_routes() { return kUnsupportedRoutes; }
 
-Error why_no_route(std::string_view method, std::string_view path) {
+Error no_route_error(std::string_view method, std::string_view path) {
   const bool is_object = method == "GET" || method == "HEAD" || method == "DELETE";
-  for (const Absent& one : kAbsent) {
-    const bool fits = one.method.empty() ? is_object : method == one.method;
-    if (const auto name = fits ? match(one.pattern, path) : std::nullopt)
+  for (const MissingObject& one : kMissingObjects) {
+    const bool is_match = one.method.empty() ? is_object : method == one.method;
+    if (const auto name = is_match ? match(one.pattern, path) : std::nullopt)
       return not_found(std::string(one.before) + shortened(name->front()) + std::string(one.after));
   }
   for (const Unsupported& one : kUnsupported) {
-    if (match(one.pattern, path)) return {Errc::kUnsupported, std::string(one.sentence)};
+    if (match(one.pattern, path)) return {Errc::kUnsupported, std::string(one.message)};
   }
   return not_found("page not found");
 }

@@ -75,21 +75,21 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
     Json list = Json::array();
     for (const Volume& volume : all) {
       if (dangling && *dangling == users.of(volume.name).has_value()) continue;
-      if (filters.is_any_part("name", volume.name) && filters.is_any("driver", kVolumeDriver) &&
-          filters.are_labels("label", volume.labels))
+      if (filters.matches_substring("name", volume.name) && filters.matches_exactly("driver", kVolumeDriver) &&
+          filters.matches_labels("label", volume.labels))
         list.push_back(volume_document(call->control, volume));
     }
     call->reply({{"Volumes", std::move(list)}, {"Warnings", nullptr}});
   }));
 }
 
-void announce_volume(const Call& call, const char* action, const std::string& name) {
+void publish_volume_event(const Call& call, const char* action, const std::string& name) {
   call.events.add({"volume", action, name, {{"driver", kVolumeDriver}}, call.control.now()});
 }
 
 Done<Volume> reply_volume(const CallPtr& call, int status) {
   return Call::then<Volume>(call, [call, status](const Volume& volume) {
-    if (status == 201) announce_volume(*call, "create", volume.name);
+    if (status == 201) publish_volume_event(*call, "create", volume.name);
     call->reply(volume_document(call->control, volume), status);
   });
 }
@@ -129,7 +129,7 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
     call->control.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {
-                                      announce_volume(*call, "destroy", call->argument(0));
+                                      publish_volume_event(*call, "destroy", call->argument(0));
                                       call->reply_empty(204);
                                     }));
   });
@@ -150,12 +150,12 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
       const bool is_kept =
           users.of(volume.name) || !volume.options.empty() || filters.excludes(volume.labels);
       const bool is_meant = takes_named == true || volume.labels.contains(kAnonymousLabel);
-      if (is_meant && !is_kept && filters.are_labels("label", volume.labels))
+      if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))
         names.push_back(volume.name);
     }
     call->control.volumes()->remove(
         names, Call::then<uint64_t>(call, [call, names](uint64_t freed) {
-          for (const std::string& name : names) announce_volume(*call, "destroy", name);
+          for (const std::string& name : names) publish_volume_event(*call, "destroy", name);
           call->reply({{"VolumesDeleted", names}, {"SpaceReclaimed", freed}});
         }));
   }));
@@ -170,11 +170,11 @@ void with_volumes(const CallPtr& call) {
 }
 
 constexpr std::array kVolumeRoutes{
-    Route{"GET", "/volumes", Access::kAnyone, with_volumes<list_volumes>},
-    Route{"POST", "/volumes/create", Access::kAnyone, with_volumes<create_volume>},
-    Route{"POST", "/volumes/prune", Access::kAnyone, with_volumes<prune_volumes>},
-    Route{"GET", "/volumes/{}", Access::kAnyone, with_volumes<inspect_volume>},
-    Route{"DELETE", "/volumes/{}", Access::kAnyone, with_volumes<remove_volume>},
+    Route{"GET", "/volumes", Access::kAnyNode, with_volumes<list_volumes>},
+    Route{"POST", "/volumes/create", Access::kAnyNode, with_volumes<create_volume>},
+    Route{"POST", "/volumes/prune", Access::kAnyNode, with_volumes<prune_volumes>},
+    Route{"GET", "/volumes/{}", Access::kAnyNode, with_volumes<inspect_volume>},
+    Route{"DELETE", "/volumes/{}", Access::kAnyNode, with_volumes<remove_volume>},
 };
 
 }  // namespace

@@ -7,7 +7,8 @@
 
 namespace es::api {
 
-// As `docker system df` wants them, but without sizes. Pre: control.volumes().
+// Returns the volumes in the format of `docker system df`, but without sizes. Pre:
+// control.volumes() is not null.
 Json volume_usages(ClusterControl& control, const std::vector<Volume>& volumes);
 
 }  // namespace es::api

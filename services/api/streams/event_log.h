@@ -1,5 +1,5 @@
 #pragma once
-// EventLog: the events of Docker's API. It tells new events to clients that watch, and keeps the
+// EventLog: the events of Docker's API. It sends new events to clients that watch, and keeps the
 // latest ones for clients that request past events (`docker events --since`).
 
 #include <deque>
@@ -11,7 +11,7 @@
 
 namespace es::api {
 
-constexpr size_t kMaxPastEvents = 256;  // as in Docker
+constexpr size_t kMaxPastEvents = 256;  // as in Docker; older events are dropped
 
 class EventLog {
  public:
@@ -28,22 +28,21 @@ class EventLog {
   }
 
  private:
-  void take(const state::Event& change);
-  void take(const BeliefsChanged& news);
-  void take(const ContainerNews& news);
+  void handle(const state::Event& change);
+  void handle(const NodeStatusChanged& notification);
+  void handle(const ContainerNotification& notification);
   void remember(DockerEvent event);
   void catch_up();
 
-  // A new manager reads the changes of the past from the Raft log. Clients that watch want only new
-  // ones.
-  enum class Reading { kPast, kAsked, kPresent };
+  // A new manager replays past changes from the Raft log. Clients that watch want only new ones.
+  enum class ReplayState { kReplaying, kAwaitingBarrier, kLive };
 
   ClusterControl& control_;
-  std::shared_ptr<Reading> reading_ = std::make_shared<Reading>(Reading::kPast);
+  std::shared_ptr<ReplayState> replay_ = std::make_shared<ReplayState>(ReplayState::kReplaying);
   std::deque<DockerEvent> past_;
   Watchers<DockerEvent> watchers_;
-  std::map<NodeId, NodeStanding> standings_;  // as last reported to clients
-  std::unique_ptr<Subscription> news_;
+  std::map<NodeId, NodeStatus> node_statuses_;  // as last reported to clients
+  std::unique_ptr<Subscription> subscription_;
 };
 
 }  // namespace es::api

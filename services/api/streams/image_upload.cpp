@@ -7,32 +7,34 @@ namespace es::api {
 
 namespace {
 
-constexpr Duration kPaceWindow = minutes(1);
-constexpr size_t kMinPaceBytes = 64 << 10;  // in each window; a link of 10 kbit/s is fast enough
+// An upload must deliver kMinIntervalBytes in each interval, which a link of 10 kbit/s can do. The
+// error message repeats both values.
+constexpr Duration kRateCheckInterval = minutes(1);
+constexpr size_t kMinIntervalBytes = 64 << 10;
 
-// Bytes received in this window, and whether the client had to wait during it.
-struct Pace {
+// Bytes received in this interval, and whether the client had to wait during it.
+struct Throughput {
   size_t bytes = 0;
   bool is_paused = false;
   bool was_paused = false;
 };
 
-// Returns Docker's answer to a load, with one JSON object per line. Also adds an event for each
+// Returns Docker's response to a load, with one JSON object per line. Also adds an event for each
 // image.
 std::string progress_lines(ClusterControl& control, EventLog& events,
                            const std::vector<std::string>& loaded) {
   std::string lines;
-  const auto say = [&](const std::string& text) {
+  const auto add_line = [&](const std::string& text) {
     lines += json::print({{"stream", text + "\n"}}) + "\n";
   };
   const Platform node = control.board().platform;
   for (const std::string& name : loaded) {
     const bool is_id = name.starts_with("sha256:");
-    say((is_id ? "Loaded image ID: " : "Loaded image: ") + name);
+    add_line((is_id ? "Loaded image ID: " : "Loaded image: ") + name);
     const auto image = control.images().find(name);
     if (image) events.add(image_event("load", *image, name, control.now()));
     if (image && !runs(node, image->platform))
-      say(name + " is for " + platform_text(image->platform) + "; this node is " +
+      add_line(name + " is for " + platform_text(image->platform) + "; this node is " +
           platform_text(node));
   }
   return lines;
@@ -43,9 +45,9 @@ class Upload : public http::BodySink {
   Upload(ClusterControl& control, EventLog& log, const http::Responder& responder)
       : control_(control), responder_(responder) {
     ImageLoad::Events events;
-    events.flow = [responder, pace = pace_](bool paused) {
-      pace->is_paused = paused;
-      pace->was_paused = true;
+    events.flow = [responder, throughput = throughput_](bool paused) {
+      throughput->is_paused = paused;
+      throughput->was_paused = true;
       responder.pause_body(paused);
     };
     events.done = [&control, &log, responder](Result<std::vector<std::string>> loaded) {
@@ -59,30 +61,30 @@ class Upload : public http::BodySink {
           {200, {{"Content-Type", "application/json"}}, progress_lines(control, log, *loaded)});
     };
     load_ = control.load_image(std::move(events));
-    watch_pace();
+    schedule_rate_check();
   }
 
-  void on_piece(std::string_view piece) override {
-    pace_->bytes += piece.size();
-    load_->feed(piece);
+  void on_chunk(std::string_view chunk) override {
+    throughput_->bytes += chunk.size();
+    load_->feed(chunk);
   }
   void on_end() override {
-    window_.reset();
+    rate_check_.reset();
     load_->finish();
   }
 
  private:
   // Only a few archives can be loaded at a time. Without this check, a client that sends a byte now
-  // and then could block one of these places forever.
-  void watch_pace() {
-    window_ = control_.after(kPaceWindow, [this] {
+  // and then could block one of these slots forever.
+  void schedule_rate_check() {
+    rate_check_ = control_.after(kRateCheckInterval, [this] {
       if (responder_.gone()) return;
-      if (pace_->bytes >= kMinPaceBytes || pace_->was_paused) {
-        *pace_ = {0, pace_->is_paused, pace_->is_paused};
-        return watch_pace();
+      if (throughput_->bytes >= kMinIntervalBytes || throughput_->was_paused) {
+        *throughput_ = {0, throughput_->is_paused, throughput_->is_paused};
+        return schedule_rate_check();
       }
       load_.reset();
-      const http::Responder responder = responder_;  // the answer may destroy this object
+      const http::Responder responder = responder_;  // the response may destroy this object
       responder.send(
           http::error_response(408, "the upload is too slow: less than 64 KiB in a minute"));
     });
@@ -90,8 +92,8 @@ class Upload : public http::BodySink {
 
   ClusterControl& control_;
   http::Responder responder_;
-  std::shared_ptr<Pace> pace_ = std::make_shared<Pace>();
-  std::unique_ptr<Subscription> window_;
+  std::shared_ptr<Throughput> throughput_ = std::make_shared<Throughput>();
+  std::unique_ptr<Subscription> rate_check_;
   std::unique_ptr<ImageLoad> load_;
 };
 

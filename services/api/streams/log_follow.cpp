@@ -2,20 +2,22 @@
 
 #include <algorithm>
 
-#include "core/identity/node_words.h"
+#include "core/identity/node_validation.h"
 #include "services/api/lookup.h"
 
 namespace es::api {
 
 namespace {
 
-// The size of the pieces of all sources together. When the client becomes slow, one piece of each
-// source may still be on its way, and details make each line longer; the total must stay well below
-// kMaxQueuedBytes. A client that follows needs all sources at once; otherwise, a few at a time are
-// enough.
-constexpr uint64_t kPiecesBytes = 256 << 10;
-constexpr size_t kSourcesAtOnce = 4;
-constexpr Duration kRetryInterval = seconds(2);
+// The size of one chunk of each source, together. These may still arrive after the client has
+// become slow, and details make each line longer, so this must stay well below
+// http::kMaxQueuedBytes.
+constexpr uint64_t kMaxInFlightBytes = 256 << 10;
+// Without `follow`; a client that follows needs all sources at once. With 4, each gets chunks of 64
+// KiB, the most that a node sends.
+constexpr size_t kMaxConcurrentSources = 4;
+// Between attempts to reopen an interrupted source. No lines are lost meanwhile, only delayed.
+constexpr Duration kReopenInterval = seconds(2);
 
 // Before a task starts, its node has no log of it, and may not know the task.
 bool has_started(const Task& task) {
@@ -48,10 +50,10 @@ LogFollow::LogFollow(CallPtr call, Subject subject, wire::LogRequest request,
 void LogFollow::start() {
   const char* type = format_.framed ? "application/vnd.docker.multiplexed-stream"
                                     : "application/vnd.docker.raw-stream";
-  const auto self = shared_from_this();  // the answer's callbacks own it until the answer ends
+  const auto self = shared_from_this();  // the response's callbacks own it until the response ends
   call_->responder.start(call_->request.wants_upgrade ? 101 : 200, {{"Content-Type", type}});
   call_->responder.on_gone([self] {
-    self->news_.reset();
+    self->subscription_.reset();
     self->waiting_.clear();
     self->sources_.clear();
   });
@@ -60,8 +62,8 @@ void LogFollow::start() {
     if (has_started(*task)) waiting_.push_back(std::move(task));
   }
   if (request_.follow && !std::holds_alternative<state::Ref<Task>>(subject_)) {
-    news_ = call_->control.watch([weak = weak_from_this()](const News& news) {
-      if (const auto follow = weak.lock()) follow->hear(news);
+    subscription_ = call_->control.watch([weak = weak_from_this()](const Notification& notification) {
+      if (const auto follow = weak.lock()) follow->on_notification(notification);
     });
   }
   open_next();
@@ -72,18 +74,18 @@ bool LogFollow::is_wanted(const Task& task) const {
   return service != nullptr ? task.service_id == *service : task.id == std::get<TaskId>(subject_);
 }
 
-// True if another task can start whose log is part of this answer.
+// True if another task can start whose log is part of this response.
 bool LogFollow::awaits_more() const {
   const state::Tables* tables = call_->control.tables();  // null: this node is no longer a manager
-  if (!news_ || request_.until.ns > 0 || tables == nullptr) return false;
+  if (!subscription_ || request_.until.ns > 0 || tables == nullptr) return false;
   if (const auto* service = std::get_if<ServiceId>(&subject_))
     return tables->service(*service) != nullptr;
   const auto task = tables->task(std::get<TaskId>(subject_));
   return task && !has_started(*task);
 }
 
-void LogFollow::hear(const News& news) {
-  const auto* event = std::get_if<state::Event>(&news);
+void LogFollow::on_notification(const Notification& notification) {
+  const auto* event = std::get_if<state::Event>(&notification);
   const auto* change = event == nullptr ? nullptr : std::get_if<state::Altered<Task>>(event);
   if (change != nullptr && starts(*change) && is_wanted(*change->after)) {
     request_.tail = -1;  // show a new task's log from its first line
@@ -95,7 +97,7 @@ void LogFollow::hear(const News& news) {
 void LogFollow::open_next() {
   if (is_starting_) return;  // a source ended while it was being opened; the loop below goes on
   is_starting_ = true;
-  while (!waiting_.empty() && (request_.follow || sources_.size() < kSourcesAtOnce)) {
+  while (!waiting_.empty() && (request_.follow || sources_.size() < kMaxConcurrentSources)) {
     const state::Ref<Task> task = std::move(waiting_.front());
     waiting_.pop_front();
     open(*task);
@@ -113,10 +115,10 @@ void LogFollow::open(const Task& task) {
   }
   wire::LogRequest request = request_;
   request.task = task.id;
-  // Sources that are already open keep the size of their pieces. If 64 sources join one by one,
-  // their pieces have 1 MB together.
-  const size_t at_once = request_.follow ? sources_.size() + waiting_.size() + 1 : kSourcesAtOnce;
-  request.piece_bytes = kPiecesBytes / std::max(kSourcesAtOnce, at_once);
+  // Sources that are already open keep the size of their chunks. If 64 sources join one by one,
+  // their chunks have 1 MB together.
+  const size_t concurrent = request_.follow ? sources_.size() + waiting_.size() + 1 : kMaxConcurrentSources;
+  request.chunk_bytes = kMaxInFlightBytes / std::max(kMaxConcurrentSources, concurrent);
   Source& source = sources_[task.id];
   source.retry.reset();
   if (source.newest.ns > 0) {
@@ -126,7 +128,7 @@ void LogFollow::open(const Task& task) {
   const std::weak_ptr<LogFollow> weak = weak_from_this();
   auto stream = call_->control.fetch_logs(
       task.node_id, request, [weak, id = task.id, format](const wire::LogBatch& batch) {
-        if (const auto self = weak.lock()) self->take(id, format, batch);
+        if (const auto self = weak.lock()) self->on_batch(id, format, batch);
       });
   // It may have ended while it was being opened.
   const auto it = sources_.find(task.id);
@@ -135,7 +137,7 @@ void LogFollow::open(const Task& task) {
   if (is_paused_) it->second.stream->pause(true);
 }
 
-// Its node may have been out of reach only for a moment.
+// Its node may have been unreachable only for a moment.
 bool LogFollow::may_continue(TaskId id) const {
   const state::Tables* tables = call_->control.tables();
   if (!request_.follow || tables == nullptr) return false;
@@ -151,7 +153,7 @@ void LogFollow::reopen(TaskId id) {
   open_next();
 }
 
-void LogFollow::take(TaskId task, const logs::DockerFormat& format, const wire::LogBatch& batch) {
+void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format, const wire::LogBatch& batch) {
   const auto found = sources_.find(task);
   if (found == sources_.end()) return;
   Source& source = found->second;
@@ -164,25 +166,25 @@ void LogFollow::take(TaskId task, const logs::DockerFormat& format, const wire::
   const bool continues = batch.end && !batch.error.empty() && may_continue(task);
   if (batch.end && !batch.error.empty() && !(continues && source.is_interrupted)) {
     // The text comes from another node, and is printed between the task's own lines.
-    std::string why = batch.error;
-    identity::tidy_text(why);
+    std::string reason = batch.error;
+    identity::sanitize_text(reason);
     const std::string state = continues ? "interrupted" : "incomplete";
-    const wire::LogRecord note{call_->control.now(), true, true,
-                               "edgeswarm: the log is " + state + ": " + why};
-    frames += logs::docker_frame(note, format);
+    const wire::LogRecord notice{call_->control.now(), true, true,
+                               "edgeswarm: the log is " + state + ": " + reason};
+    frames += logs::docker_frame(notice, format);
   }
   if (continues) source.is_interrupted = true;
   call_->responder.write(frames);
   if (call_->responder.gone()) return;  // the client was too slow, and all sources are closed
   if (continues) {
     source.stream.reset();
-    source.retry = call_->control.after(kRetryInterval, [weak = weak_from_this(), task] {
+    source.retry = call_->control.after(kReopenInterval, [weak = weak_from_this(), task] {
       if (const auto self = weak.lock()) self->reopen(task);
     });
   } else if (batch.end) {
     sources_.erase(found);
     open_next();
-  } else if (call_->responder.queued_bytes() > http::kManyQueuedBytes) {
+  } else if (call_->responder.queued_bytes() > http::kQueueHighWaterBytes) {
     pause(true);
   }
 }

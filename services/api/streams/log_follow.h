@@ -1,8 +1,8 @@
 #pragma once
-// LogFollow: combines the logs of a service's tasks, or of one task, into one streamed answer. If
-// the client follows, tasks that start later join, and the answer ends when no more can come: when
-// the service is removed, or the one task has ended. If the connection to a node breaks, its tasks
-// continue when the node is back. If the client is slow, the sources wait.
+// LogFollow: combines the logs of a service's tasks, or of one task, into one streamed response. If
+// the client follows, tasks that start later join, and the response ends when no more can come:
+// when the service is removed, or the one task has ended. If the connection to a node breaks, its
+// tasks continue when the node is back. If the client is slow, the sources wait.
 
 #include <deque>
 #include <map>
@@ -16,31 +16,31 @@ namespace es::api {
 
 class LogFollow : public std::enable_shared_from_this<LogFollow> {
  public:
-  // The last one is a container of this node, which need not be a manager.
+  // A state::Ref<Task> stands for a container of this node, which need not be a manager.
   using Subject = std::variant<ServiceId, TaskId, state::Ref<Task>>;
 
   LogFollow(CallPtr call, Subject subject, wire::LogRequest request, logs::DockerFormat format,
             bool with_details);
 
-  // Starts the answer. Pre: this node is a manager, if the subject is an ID.
+  // Starts the response. Pre: this node is a manager, if the subject is an ID.
   void start();
 
  private:
   bool is_wanted(const Task& task) const;
   bool awaits_more() const;
-  void hear(const News& news);
+  void on_notification(const Notification& notification);
   void open(const Task& task);
   void open_next();
   void reopen(TaskId id);
   bool may_continue(TaskId id) const;
-  void take(TaskId task, const logs::DockerFormat& format, const wire::LogBatch& batch);
+  void on_batch(TaskId task, const logs::DockerFormat& format, const wire::LogBatch& batch);
   void pause(bool paused);
 
   struct Source {
     std::unique_ptr<LogStream> stream;    // null while it is being opened, or interrupted
     std::unique_ptr<Subscription> retry;  // while it is interrupted
-    WallTime newest;                      // record that the client has; 0: none
-    bool is_interrupted = false;          // and the client was told
+    WallTime newest;                      // time of the last record sent; 0: none
+    bool is_interrupted = false;          // and the client was notified
   };
 
   CallPtr call_;
@@ -52,7 +52,7 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
   bool is_paused_ = false;
   std::deque<state::Ref<Task>> waiting_;  // tasks whose logs are not open yet
   std::map<TaskId, Source> sources_;      // that have not ended
-  std::unique_ptr<Subscription> news_;    // while the client follows
+  std::unique_ptr<Subscription> subscription_;    // while the client follows
 };
 
 }  // namespace es::api

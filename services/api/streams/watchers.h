@@ -17,37 +17,37 @@ class Subscription {
   virtual ~Subscription() = default;
 };
 
-template <class News>
+template <class T>
 class Watchers {
  public:
-  using Call = std::function<void(const News&)>;
+  using Callback = std::function<void(const T&)>;
 
   // The subscription may outlive the watchers.
-  std::unique_ptr<Subscription> add(Call call) {
-    calls_->emplace(++last_number_, std::move(call));
-    return std::make_unique<Place>(calls_, last_number_);
+  std::unique_ptr<Subscription> add(Callback callback) {
+    callbacks_->emplace(++last_number_, std::move(callback));
+    return std::make_unique<Entry>(callbacks_, last_number_);
   }
 
-  void tell(const News& news) const {
-    const auto calls = calls_;
-    for (auto next = calls->begin(); next != calls->end();) {
-      const auto [number, call] = *next;
-      call(news);
-      next = calls->upper_bound(number);
+  void notify(const T& value) const {
+    const auto callbacks = callbacks_;
+    for (auto next = callbacks->begin(); next != callbacks->end();) {
+      const auto [number, callback] = *next;
+      callback(value);
+      next = callbacks->upper_bound(number);
     }
   }
 
  private:
-  using Calls = std::map<uint64_t, Call>;
+  using Callbacks = std::map<uint64_t, Callback>;
 
-  struct Place : Subscription {
-    Place(std::shared_ptr<Calls> in, uint64_t at) : calls(std::move(in)), number(at) {}
-    ~Place() override { calls->erase(number); }
-    std::shared_ptr<Calls> calls;
+  struct Entry : Subscription {
+    Entry(std::shared_ptr<Callbacks> in, uint64_t at) : callbacks(std::move(in)), number(at) {}
+    ~Entry() override { callbacks->erase(number); }
+    std::shared_ptr<Callbacks> callbacks;
     uint64_t number;
   };
 
-  std::shared_ptr<Calls> calls_ = std::make_shared<Calls>();
+  std::shared_ptr<Callbacks> callbacks_ = std::make_shared<Callbacks>();
   uint64_t last_number_ = 0;
 };
 

@@ -7,10 +7,11 @@ namespace es::cli {
 
 namespace {
 
-constexpr size_t kMaxCompared = 64;  // for a mistyped word
+// Bounds the quadratic cost of edit_distance(). Must exceed the longest command, flag and key.
+constexpr size_t kMaxComparedBytes = 64;
 
 // Counts insertions, deletions, replacements, and swaps of neighbours (optimal string alignment).
-size_t distance(std::string_view a, std::string_view b) {
+size_t edit_distance(std::string_view a, std::string_view b) {
   std::vector<std::vector<size_t>> cost(a.size() + 1, std::vector<size_t>(b.size() + 1));
   for (size_t i = 0; i <= a.size(); ++i) cost[i][0] = i;
   for (size_t j = 0; j <= b.size(); ++j) cost[0][j] = j;
@@ -30,16 +31,16 @@ struct DockerCommand {
   std::string_view advice;
 };
 
-constexpr std::string_view kRegistries =
+constexpr std::string_view kRegistryAdvice =
     "edgeswarm only pulls from registries; use Docker or skopeo for this";
-constexpr std::string_view kBuilds =
-    "building images is not supported; build the image elsewhere and load it with `edgeswarm image "
-    "load`";
-constexpr std::string_view kContainers =
+constexpr std::string_view kBuildAdvice =
+    "building images is not supported; "
+    "build the image elsewhere and load it with `edgeswarm image load`";
+constexpr std::string_view kContainerAdvice =
     "containers run only as tasks of services; list them with `edgeswarm node ps`";
-constexpr std::string_view kStop =
+constexpr std::string_view kStopAdvice =
     "use `edgeswarm service scale` to stop tasks, for example with web=0";
-constexpr std::string_view kRestart =
+constexpr std::string_view kRestartAdvice =
     "use `edgeswarm service update --force` to replace the tasks of a service";
 
 // `docker image X` and `docker container X` are mostly the same as `docker X`, and are not listed
@@ -50,24 +51,24 @@ constexpr std::array kDockerCommands{
     DockerCommand{"create", "use `edgeswarm service create`"},
     DockerCommand{"update", "use `edgeswarm service update`"},
     DockerCommand{"rm", "use `edgeswarm service rm`"},
-    DockerCommand{"pause", kStop},
-    DockerCommand{"unpause", kStop},
-    DockerCommand{"start", kRestart},
-    DockerCommand{"restart", kRestart},
-    DockerCommand{"diff", kContainers},
-    DockerCommand{"export", kContainers},
-    DockerCommand{"rename", kContainers},
+    DockerCommand{"pause", kStopAdvice},
+    DockerCommand{"unpause", kStopAdvice},
+    DockerCommand{"start", kRestartAdvice},
+    DockerCommand{"restart", kRestartAdvice},
+    DockerCommand{"diff", kContainerAdvice},
+    DockerCommand{"export", kContainerAdvice},
+    DockerCommand{"rename", kContainerAdvice},
     DockerCommand{"port", "use `edgeswarm service ls`"},
 
     DockerCommand{"import", "use `edgeswarm image load` with an archive from `docker save`"},
-    DockerCommand{"push", kRegistries},
-    DockerCommand{"search", kRegistries},
-    DockerCommand{"manifest", kRegistries},
-    DockerCommand{"trust", kRegistries},
-    DockerCommand{"build", kBuilds},
-    DockerCommand{"buildx", kBuilds},
-    DockerCommand{"builder", kBuilds},
-    DockerCommand{"commit", kBuilds},
+    DockerCommand{"push", kRegistryAdvice},
+    DockerCommand{"search", kRegistryAdvice},
+    DockerCommand{"manifest", kRegistryAdvice},
+    DockerCommand{"trust", kRegistryAdvice},
+    DockerCommand{"build", kBuildAdvice},
+    DockerCommand{"buildx", kBuildAdvice},
+    DockerCommand{"builder", kBuildAdvice},
+    DockerCommand{"commit", kBuildAdvice},
 
     DockerCommand{"compose", "use `edgeswarm stack deploy`"},
     DockerCommand{"network connect", "use `edgeswarm service update --network-add`"},
@@ -80,20 +81,20 @@ constexpr std::array kDockerCommands{
 
 }  // namespace
 
-std::optional<std::string> nearest(std::string_view given,
+std::optional<std::string> closest_match(std::string_view given,
                                    const std::vector<std::string>& candidates) {
-  if (given.size() > kMaxCompared) return std::nullopt;
+  if (given.size() > kMaxComparedBytes) return std::nullopt;
   std::optional<std::string> best;
   size_t best_distance = std::max<size_t>(given.size() / 3, 1) + 1;
   for (const std::string& candidate : candidates) {
-    // The beginning of a candidate counts as close, no matter how much is missing: "--replica" and
+    // A prefix of a candidate counts as close, no matter how much is missing: "--replica",
     // "--constr".
-    const bool is_begun = given.size() >= 3 && candidate.starts_with(given);
-    const size_t one = is_begun ? std::min<size_t>(1, candidate.size() - given.size())
-                                : distance(given, candidate);
-    if (one >= best_distance) continue;
+    const bool is_prefix = given.size() >= 3 && candidate.starts_with(given);
+    const size_t distance = is_prefix ? std::min<size_t>(1, candidate.size() - given.size())
+                                : edit_distance(given, candidate);
+    if (distance >= best_distance) continue;
     best = candidate;
-    best_distance = one;
+    best_distance = distance;
   }
   return best;
 }

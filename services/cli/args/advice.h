@@ -8,11 +8,13 @@
 
 namespace es::cli {
 
-// Returns the most similar candidate, or nothing if none is close.
-std::optional<std::string> nearest(std::string_view given,
+// Returns the candidate that is closest to `given`, for "did you mean" hints. Returns nothing if
+// more than a third of `given` (at least one character) would have to change.
+std::optional<std::string> closest_match(std::string_view given,
                                    const std::vector<std::string>& candidates);
 
-// `command` is "swarm init", "ps", "image pull". Returns "" if this is not a Docker command.
+// Returns what to use instead of a Docker command that edgeswarm lacks, such as "run" or "network
+// connect". Returns "" for any other `command`.
 std::string_view advice_for_docker_command(std::string_view command);
 
 }  // namespace es::cli

@@ -15,7 +15,7 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
     };
   };
   syntax.toggle("autolock",
-                "Require a key at each start of a manager; --autolock=false turns this off",
+                "Require an unlock key to start a manager; --autolock=false turns this off",
                 [&changes](const std::string& text) -> Status {
                   ES_TRY(changes["EncryptionConfig"]["AutoLockManagers"], parse_bool(text));
                   return {};
@@ -23,7 +23,8 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
   syntax.value("cert-expiry", "DURATION", "Validity of new node certificates (default 2160h)",
                duration("CAConfig", "NodeCertExpiry"));
   syntax.value("dispatcher-heartbeat", "DURATION",
-               "If more than 5s, a silent node keeps its tasks for three times this long",
+               "Heartbeat period; if above 5s, "
+               "an unreachable node keeps its tasks for three periods",
                duration("Dispatcher", "HeartbeatPeriod"));
   syntax.value("task-history-limit", "N", "Tasks to keep for each replica (default 5)",
                [&changes](const std::string& text) -> Status {
@@ -32,18 +33,18 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
                });
   syntax.refuse("external-ca", "external certificate authorities are not supported");
   for (const char* name : {"max-snapshots", "snapshot-interval"})
-    syntax.refuse(name, "edgeswarm decides this itself");
+    syntax.refuse(name, "not supported: edgeswarm takes snapshots automatically");
 }
 
-Status change_cluster(Engine& engine, const EditObject& edit, const std::string& rotation) {
-  ES_CHECK(change_object(engine, "/swarm", edit ? edit : [](Json&) { return Status(); },
+Status update_cluster(EngineClient& engine, const EditObject& edit, const std::string& rotation) {
+  ES_CHECK(update_object(engine, "/swarm", edit ? edit : [](Json&) { return Status(); },
                          {{rotation, rotation.empty() ? "" : "true"}}));
   return {};
 }
 
-Status print_unlock_key(const Console& console, Engine& engine, bool quiet) {
-  ES_TRY(const Json answer, engine.get("/swarm/unlockkey"));
-  const std::string key = text_at(answer, "/UnlockKey");
+Status print_unlock_key(const Console& console, EngineClient& engine, bool quiet) {
+  ES_TRY(const Json response, engine.get("/swarm/unlockkey"));
+  const std::string key = text_at(response, "/UnlockKey");
   if (key.empty())
     return Error{Errc::kPrecondition,
                  "there is no unlock key; to get one, run `edgeswarm swarm update --autolock`"};

@@ -7,14 +7,15 @@
 
 namespace es::cli {
 
-// The flags write to `changes`, as to the cluster's specification.
+// Declares the flags for cluster settings. They fill `changes` with a partial Swarm specification.
 void declare_cluster_settings(Syntax& syntax, Json& changes);
 
-// `edit` may be empty. `rotation`: the name of a query parameter to set, or empty. Errors: those of
-// change_object().
-Status change_cluster(Engine& engine, const EditObject& edit, const std::string& rotation);
+// Updates the cluster's specification. `edit` may be empty. `rotation` is a query parameter to set
+// to true, such as "rotateWorkerToken", or empty. Errors: those of update_object().
+Status update_cluster(EngineClient& engine, const EditObject& edit, const std::string& rotation);
 
-// Errors: kPrecondition without autolock; those of the daemon.
-Status print_unlock_key(const Console& console, Engine& engine, bool quiet);
+// Prints the unlock key, with instructions unless `quiet` is set. Errors: kPrecondition without
+// autolock; those of the daemon.
+Status print_unlock_key(const Console& console, EngineClient& engine, bool quiet);
 
 }  // namespace es::cli

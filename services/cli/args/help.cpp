@@ -10,16 +10,17 @@ namespace es::cli {
 
 namespace {
 
-constexpr size_t kColumns = 80;
-constexpr size_t kMaxLeftColumn = 36;  // a longer flag has its text on the next line
+constexpr size_t kHelpColumns = 80;
+// Leaves 44 of the 80 columns for the description. That of a longer flag starts on the next line.
+constexpr size_t kMaxFlagColumns = 36;
 
 // "q,quiet" -> "  -q, --quiet"; "quiet" -> "      --quiet".
-std::string shown_names(const FlagHelp& flag) {
+std::string flag_synopsis(const FlagHelp& flag) {
   const size_t comma = flag.names.find(',');
   std::string shown = flag.names.size() == 1 ? "  -" + flag.names : "      --" + flag.names;
   if (comma != std::string::npos)
     shown = "  -" + flag.names.substr(0, comma) + ", --" + flag.names.substr(comma + 1);
-  return flag.word.empty() ? shown : shown + " " + flag.word;
+  return flag.metavar.empty() ? shown : shown + " " + flag.metavar;
 }
 
 std::string sort_key(const FlagHelp& flag) {
@@ -37,7 +38,7 @@ std::string two_columns(const std::string& left, std::string_view right, size_t 
     used = 0;
   };
   if (used + min_gap > width) new_line();
-  for (const std::string& line : wrap(right, kColumns - width)) {
+  for (const std::string& line : wrap(right, kHelpColumns - width)) {
     out += std::string(width - used, ' ') + line;
     new_line();
   }
@@ -47,10 +48,10 @@ std::string two_columns(const std::string& left, std::string_view right, size_t 
 std::string flag_list(std::string_view title, const std::vector<FlagHelp>& flags) {
   if (flags.empty()) return {};
   size_t width = 0;
-  for (const FlagHelp& flag : flags) width = std::max(width, shown_names(flag).size() + 3);
-  width = std::min(width, kMaxLeftColumn);
+  for (const FlagHelp& flag : flags) width = std::max(width, flag_synopsis(flag).size() + 3);
+  width = std::min(width, kMaxFlagColumns);
   std::string out = "\n" + std::string(title) + ":\n";
-  for (const FlagHelp& flag : flags) out += two_columns(shown_names(flag), flag.text, width);
+  for (const FlagHelp& flag : flags) out += two_columns(flag_synopsis(flag), flag.text, width);
   return out;
 }
 
@@ -71,7 +72,7 @@ std::string command_help(const Command& command, std::vector<FlagHelp> flags,
   std::string out = two_columns(usage, command.usage, usage.size() + 1, 1);
   out += "\n" + std::string(command.summary) + "\n";
   if (!command.alias.empty()) out += "\nAlias:\n";
-  for (const std::string_view alias : parts_of(command.alias, ','))
+  for (const std::string_view alias : split_nonempty(command.alias, ','))
     out += "  edgeswarm " + std::string(alias) + "\n";
   out += flag_list("Options", flags);
   out += flag_list("Global options", global_flags(command.is_client));

@@ -9,14 +9,16 @@
 
 namespace es::cli {
 
+// Returns the help of one command. `flags` excludes the global flags.
 std::string command_help(const Command& command, std::vector<FlagHelp> flags,
                          const std::vector<std::string>& examples);
 // Lists the commands of a group ("node", "service" or "image"), or all commands ("").
 std::string group_help(std::string_view group);
 
-// With the global flags, sorted by name.
+// Returns the flags and examples of a command without running it. The flags include the global
+// ones, and are sorted by name.
 Description describe(const Command& command, Console& console);
-// The table, and `daemon`.
+// Returns all_commands(), preceded by `daemon` if the program has it.
 std::vector<const Command*> commands_of(const Call& call);
 
 }  // namespace es::cli

@@ -12,7 +12,7 @@ struct ImageName {
   std::string tag;  // empty: none
 };
 
-// The colon before a tag is after the last slash.
+// Splits at the first colon after the last slash, so a registry's port is not taken for a tag.
 ImageName split_image_name(const std::string& text);
 
 // Checks the image name for a service, and returns its short form with a tag. Errors: kInvalid.

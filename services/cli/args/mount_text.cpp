@@ -55,9 +55,9 @@ Status read_field(const KeyValue& field, Json& mount) {
   } else if (field.key == "tmpfs-mode") {
     ES_TRY(mount["TmpfsOptions"]["Mode"], parse_mode(field));
   } else if (field.key != "consistency") {  // only for Docker Desktop
-    const bool is_dockers = field.key.starts_with("volume-") || field.key.starts_with("bind-") ||
+    const bool is_docker_option = field.key.starts_with("volume-") || field.key.starts_with("bind-") ||
                             field.key == "image-subpath";
-    if (is_dockers)
+    if (is_docker_option)
       return Error{Errc::kUnsupported, "the mount option " + field.key + " is not supported yet"};
     return invalid("unexpected key '" + field.key + "' in '" + field.key + "=" + field.value + "'");
   }
@@ -65,7 +65,7 @@ Status read_field(const KeyValue& field, Json& mount) {
 }
 
 // Checks that the fields fit together, in any order.
-Status check(const Json& mount) {
+Status validate_mount(const Json& mount) {
   const std::string type = mount["Type"];
   if (!mount.contains("Target")) return invalid("target is required");
   if (type == "bind" && !mount.contains("Source"))
@@ -89,7 +89,7 @@ Result<Json> parse_mount(std::string_view text) {
     pair.key = lowered(pair.key);
     ES_CHECK(read_field(pair, mount));
   }
-  ES_CHECK(check(mount));
+  ES_CHECK(validate_mount(mount));
   return mount;
 }
 

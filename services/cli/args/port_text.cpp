@@ -14,8 +14,10 @@ namespace es::cli {
 namespace {
 
 constexpr uint64_t kMaxPort = 65'535;
-constexpr uint64_t kMaxPorts = 1'024;  // core/orchestrator/commands/validate.cpp
-constexpr const char* kForm =
+// Bounds the expansion of a range. Equals the daemon's limit for one service
+// (core/orchestrator/commands/validate.cpp).
+constexpr uint64_t kMaxPorts = 1'024;
+constexpr const char* kPortSyntaxMessage =
     "must be [ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], for example 8080:80, or "
     "published=8080,target=80[,protocol=udp][,mode=host][,source=keep][,address=ADDRESS]";
 
@@ -35,13 +37,14 @@ std::optional<PortRange> parse_range(std::string_view text) {
   return PortRange{*first, *last};
 }
 
-Json port_of(const std::string& protocol, uint64_t target, uint64_t published) {
+Json make_port_config(const std::string& protocol, uint64_t target, uint64_t published) {
   return Json{{"Protocol", protocol},     {"TargetPort", target}, {"PublishedPort", published},
               {"PublishMode", "ingress"}, {"Address", ""},        {"KeepSource", false}};
 }
 
-// The range of a single address has only this one. Empty: all addresses.
-Result<std::string> range_of(std::string_view text) {
+// Converts an address or subnet to CIDR notation. Returns "" for 0.0.0.0, which means all
+// addresses.
+Result<std::string> to_cidr(std::string_view text) {
   const auto address = parse_ipv4(text);
   if (address == 0) return std::string();
   if (address) return Subnet{*address, 32}.to_string();
@@ -55,7 +58,7 @@ Result<std::vector<Json>> parse_short(std::string_view text) {
   std::string address;
   if (std::ranges::count(text, ':') == 2) {
     const size_t colon = text.find(':');
-    ES_TRY(address, range_of(text.substr(0, colon)));
+    ES_TRY(address, to_cidr(text.substr(0, colon)));
     text.remove_prefix(colon + 1);
   }
   const size_t slash = text.find('/');
@@ -67,15 +70,15 @@ Result<std::vector<Json>> parse_short(std::string_view text) {
   const auto published = colon == std::string_view::npos || colon == 0
                              ? PortRange()
                              : parse_range(text.substr(0, colon));
-  if (!target || !published) return invalid(kForm);
-  const bool is_chosen = published->first == 0;  // by the cluster
+  if (!target || !published) return invalid(kPortSyntaxMessage);
+  const bool is_dynamic = published->first == 0;  // by the cluster
   if (target->size() > kMaxPorts)
     return invalid("a service can have at most " + std::to_string(kMaxPorts) + " ports");
-  if (!is_chosen && published->size() != target->size())
+  if (!is_dynamic && published->size() != target->size())
     return invalid("the two ranges must have the same length");
   std::vector<Json> ports;
   for (uint64_t i = 0; i < target->size(); ++i) {
-    ports.push_back(port_of(protocol, target->first + i, is_chosen ? 0 : published->first + i));
+    ports.push_back(make_port_config(protocol, target->first + i, is_dynamic ? 0 : published->first + i));
     ports.back()["Address"] = address;
   }
   return ports;
@@ -83,7 +86,7 @@ Result<std::vector<Json>> parse_short(std::string_view text) {
 
 Result<std::vector<Json>> parse_long(std::string_view text) {
   ES_TRY(const auto fields, split_csv(std::string(text)));
-  Json port = port_of("tcp", 0, 0);
+  Json port = make_port_config("tcp", 0, 0);
   for (const std::string& field : fields) {
     const KeyValue pair = split_key_value(field);
     const auto number = parse_range(pair.value);
@@ -96,9 +99,9 @@ Result<std::vector<Json>> parse_long(std::string_view text) {
     else if (pair.key == "source" && (pair.value == "keep" || pair.value == "node"))
       port["KeepSource"] = pair.value == "keep";
     else if (pair.key == "address") {
-      ES_TRY(port["Address"], range_of(pair.value));
+      ES_TRY(port["Address"], to_cidr(pair.value));
     } else
-      return invalid(kForm);
+      return invalid(kPortSyntaxMessage);
   }
   if (port["TargetPort"] == 0) return invalid("the target port is missing: add target=PORT");
   return std::vector<Json>{std::move(port)};
@@ -111,41 +114,41 @@ Result<std::vector<Json>> parse_ports(std::string_view text) {
 }
 
 std::string ports_text(const Json& ports) {
-  struct Ports {
+  struct PortRun {
     std::string address;
     std::string protocol;
     int64_t published;
     int64_t target;
     bool keeps_source;
-    int64_t more;  // ports that follow
-    auto operator<=>(const Ports&) const = default;
+    int64_t extra;  // number of consecutive ports after the first
+    auto operator<=>(const PortRun&) const = default;
   };
-  std::vector<Ports> all;
+  std::vector<PortRun> all;
   for (const Json& port : ports)
     all.push_back({text_at(port, "/Address"), text_at(port, "/Protocol"),
                    number_at(port, "/PublishedPort"), number_at(port, "/TargetPort"),
                    flag_at(port, "/KeepSource"), 0});
   std::ranges::sort(all);
-  std::vector<Ports> ranges;
-  for (const Ports& one : all) {
+  std::vector<PortRun> ranges;
+  for (const PortRun& one : all) {
     const bool follows = !ranges.empty() && ranges.back().address == one.address &&
                          ranges.back().protocol == one.protocol &&
                          ranges.back().keeps_source == one.keeps_source &&
-                         ranges.back().published + ranges.back().more + 1 == one.published &&
-                         ranges.back().target + ranges.back().more + 1 == one.target;
+                         ranges.back().published + ranges.back().extra + 1 == one.published &&
+                         ranges.back().target + ranges.back().extra + 1 == one.target;
     if (follows)
-      ++ranges.back().more;
+      ++ranges.back().extra;
     else
       ranges.push_back(one);
   }
-  const auto range_text = [](int64_t first, int64_t more) {
-    return std::to_string(first) + (more == 0 ? "" : "-" + std::to_string(first + more));
+  const auto range_text = [](int64_t first, int64_t extra) {
+    return std::to_string(first) + (extra == 0 ? "" : "-" + std::to_string(first + extra));
   };
   std::string text;
-  for (const Ports& one : ranges) {
+  for (const PortRun& one : ranges) {
     if (!text.empty()) text += ", ";
-    text += (one.address.empty() ? "*" : one.address) + ":" + range_text(one.published, one.more) +
-            "->" + range_text(one.target, one.more) + "/" + one.protocol +
+    text += (one.address.empty() ? "*" : one.address) + ":" + range_text(one.published, one.extra) +
+            "->" + range_text(one.target, one.extra) + "/" + one.protocol +
             (one.keeps_source ? " (source=keep)" : "");
   }
   return text;

@@ -17,7 +17,8 @@ using json::Json;
 // for each port. Errors: kInvalid.
 Result<std::vector<Json>> parse_ports(std::string_view text);
 
-// "*:8080->80/tcp, *:9000-9010->9000-9010/tcp, *:53->53/udp"
+// Formats a list of published ports, merging consecutive ones into ranges: "*:8080->80/tcp,
+// *:9000-9010->9000-9010/tcp, *:53->53/udp".
 std::string ports_text(const Json& ports);
 
 }  // namespace es::cli

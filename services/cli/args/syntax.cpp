@@ -37,14 +37,14 @@ struct Syntax::State {
     char letter = 0;   // 0: none
     std::string name;  // "--quiet", or "-H" for a flag without a long name
     bool needs_value = true;
-    Take take;
+    Handler handler;
     std::vector<std::string> values;
   };
 
   Call& call;
   std::vector<std::string> examples;
   std::vector<Option> options;
-  std::vector<FlagHelp> shown;
+  std::vector<FlagHelp> flag_help;
   std::vector<std::string> long_names{"--help"};
   std::vector<std::string>* arguments = nullptr;
   size_t min_arguments = 0;
@@ -52,26 +52,26 @@ struct Syntax::State {
   bool stops_at_first = false;
   bool wants_help = false;
 
-  void declare(std::string_view names, std::string_view word, std::string_view help) {
-    shown.push_back({std::string(names), std::string(word), std::string(help)});
+  void declare(std::string_view names, std::string_view metavar, std::string_view help) {
+    flag_help.push_back({std::string(names), std::string(metavar), std::string(help)});
     long_names.push_back(long_name(names));
   }
-  void add(std::string_view names, bool needs_value, Take take);
+  void add(std::string_view names, bool needs_value, Handler handler);
   Option* find(std::string_view name);
   Option* find(char letter);
-  // Both read the word at `at`, and, for a value, the next one.
+  // Both parse words[at]. If the value is the next word, they advance `at` to it.
   Status read_long(const std::vector<std::string>& words, size_t& at);
-  Status read_letters(const std::vector<std::string>& words, size_t& at);
+  Status read_short(const std::vector<std::string>& words, size_t& at);
   Result<std::vector<std::string>> read_all();
   std::string hint_for(const std::string& flag) const;
-  static Status take(const Option& option, const std::string& text);
-  Status take_all();
+  static Status run_handler(const Option& option, const std::string& text);
+  Status run_handlers();
 };
 
-void Syntax::State::add(std::string_view names, bool needs_value, Take take) {
+void Syntax::State::add(std::string_view names, bool needs_value, Handler handler) {
   const bool has_letter = names.size() == 1 || names.find(',') == 1;
   options.push_back(
-      {has_letter ? names[0] : '\0', long_name(names), needs_value, std::move(take), {}});
+      {has_letter ? names[0] : '\0', long_name(names), needs_value, std::move(handler), {}});
 }
 
 Syntax::State::Option* Syntax::State::find(std::string_view name) {
@@ -108,7 +108,7 @@ Status Syntax::State::read_long(const std::vector<std::string>& words, size_t& a
 }
 
 // "-q", "-dq", "-ePATH", "-e=PATH", "-e PATH".
-Status Syntax::State::read_letters(const std::vector<std::string>& words, size_t& at) {
+Status Syntax::State::read_short(const std::vector<std::string>& words, size_t& at) {
   const std::string& word = words[at];
   if (word == "-h" && find('h') == nullptr) {
     wants_help = true;
@@ -147,7 +147,7 @@ Result<std::vector<std::string>> Syntax::State::read_all() {
     if (word.starts_with("--")) {
       ES_CHECK(read_long(words, at));
     } else if (word.size() > 1 && word[0] == '-') {
-      ES_CHECK(read_letters(words, at));
+      ES_CHECK(read_short(words, at));
     } else if (stops_at_first) {
       rest.insert(rest.end(), words.begin() + static_cast<ptrdiff_t>(at), words.end());
       break;
@@ -159,14 +159,14 @@ Result<std::vector<std::string>> Syntax::State::read_all() {
 }
 
 std::string Syntax::State::hint_for(const std::string& flag) const {
-  const auto meant = nearest(flag.substr(0, flag.find('=')), long_names);
-  return meant ? "; did you mean " + *meant + "?" : "";
+  const auto suggestion = closest_match(flag.substr(0, flag.find('=')), long_names);
+  return suggestion ? "; did you mean " + *suggestion + "?" : "";
 }
 
-Status Syntax::State::take(const Option& option, const std::string& text) {
-  const Status taken = option.take(text);
-  if (taken.ok()) return {};
-  const Error& error = taken.error();
+Status Syntax::State::run_handler(const Option& option, const std::string& text) {
+  const Status status = option.handler(text);
+  if (status.ok()) return {};
+  const Error& error = status.error();
   const std::string quoted = "\"" + shortened(text) + "\"";
   const bool explains_itself =
       error.code != Errc::kInvalid || text.empty() || error.message.starts_with(quoted);
@@ -174,9 +174,9 @@ Status Syntax::State::take(const Option& option, const std::string& text) {
                option.name + ": " + (explains_itself ? "" : quoted + ": ") + error.message};
 }
 
-Status Syntax::State::take_all() {
+Status Syntax::State::run_handlers() {
   for (const Option& one : options) {
-    for (const std::string& text : one.values) ES_CHECK(take(one, text));
+    for (const std::string& text : one.values) ES_CHECK(run_handler(one, text));
   }
   return {};
 }
@@ -206,32 +206,32 @@ void Syntax::flag(bool& value, std::string_view names, std::string_view help) {
   });
 }
 
-void Syntax::text(std::string& value, std::string_view names, std::string_view word,
+void Syntax::text(std::string& value, std::string_view names, std::string_view metavar,
                   std::string_view help) {
-  this->value(names, word, help, [&value](const std::string& text) -> Status {
+  this->value(names, metavar, help, [&value](const std::string& text) -> Status {
     value = text;
     return {};
   });
 }
 
-void Syntax::texts(std::vector<std::string>& values, std::string_view names, std::string_view word,
+void Syntax::texts(std::vector<std::string>& values, std::string_view names, std::string_view metavar,
                    std::string_view help) {
-  value(names, word, help, [&values](const std::string& text) -> Status {
+  value(names, metavar, help, [&values](const std::string& text) -> Status {
     values.push_back(text);
     return {};
   });
 }
 
-void Syntax::value(std::string_view names, std::string_view word, std::string_view help,
-                   Take take) {
-  state_->declare(names, word, help);
-  state_->add(names, true, std::move(take));
+void Syntax::value(std::string_view names, std::string_view metavar, std::string_view help,
+                   Handler handler) {
+  state_->declare(names, metavar, help);
+  state_->add(names, true, std::move(handler));
 }
 
-void Syntax::toggle(std::string_view names, std::string_view help, Take take) {
+void Syntax::toggle(std::string_view names, std::string_view help, Handler handler) {
   state_->declare(names, "", help);
-  state_->add(names, false, [take = std::move(take)](const std::string& text) {
-    return take(text.empty() ? "true" : text);
+  state_->add(names, false, [handler = std::move(handler)](const std::string& text) {
+    return handler(text.empty() ? "true" : text);
   });
 }
 
@@ -252,40 +252,40 @@ void Syntax::stop_at_first_argument() { state_->stops_at_first = true; }
 std::optional<int> Syntax::parse() {
   State& state = *state_;
   if (state.call.description != nullptr) {
-    *state.call.description = {state.shown, state.examples};
-    return kDone;
+    *state.call.description = {state.flag_help, state.examples};
+    return kExitSuccess;
   }
   auto read = state.read_all();
   if (state.wants_help) {
-    state.call.console.out(command_help(state.call.command, state.shown, state.examples));
-    return kDone;
+    state.call.console.out(command_help(state.call.command, state.flag_help, state.examples));
+    return kExitSuccess;
   }
-  if (!read.ok()) return misuse(read.error().message);
+  if (!read.ok()) return usage_error(read.error().message);
   const auto is_given = [](const State::Option* option) {
     return option != nullptr && !option->values.empty();
   };
   if (is_given(state.find('H')) && is_given(state.find("--run-dir")))
-    return misuse("-H and --run-dir both select the daemon socket; use only one of them");
-  if (const Status taken = state.take_all(); !taken.ok()) return misuse(taken.error().message);
+    return usage_error("-H and --run-dir both select the daemon socket; use only one of them");
+  if (const Status status = state.run_handlers(); !status.ok()) return usage_error(status.error().message);
   std::vector<std::string> rest = std::move(read).value();
-  if (rest.size() < state.min_arguments) return misuse("missing argument");
+  if (rest.size() < state.min_arguments) return usage_error("missing argument");
   if (rest.size() > state.max_arguments)
-    return misuse("unexpected argument \"" + rest[state.max_arguments] + "\"");
+    return usage_error("unexpected argument \"" + rest[state.max_arguments] + "\"");
   const auto empty = std::ranges::find(rest, "");
-  // A command for a container can have empty arguments
+  // A container's command can have empty arguments.
   if (empty != rest.end() && !state.stops_at_first)
-    return misuse("argument " + std::to_string(empty - rest.begin() + 1) + " is empty");
+    return usage_error("argument " + std::to_string(empty - rest.begin() + 1) + " is empty");
   if (state.arguments != nullptr) *state.arguments = std::move(rest);
   return std::nullopt;
 }
 
-int Syntax::misuse(const std::string& message) const {
+int Syntax::usage_error(const std::string& message) const {
   const Call& call = state_->call;
   const std::string name = "edgeswarm " + std::string(call.command.name);
   call.console.err(name + ": " + one_line(message) + "\n\nUsage:  " + name + " " +
                    std::string(call.command.usage) + "\nRun `" + name +
                    " --help` for more information.\n");
-  return kMisused;
+  return kExitUsage;
 }
 
 }  // namespace es::cli

@@ -30,23 +30,25 @@ class Syntax {
   Syntax(const Syntax&) = delete;
   Syntax& operator=(const Syntax&) = delete;
 
-  // Names are "quiet" or "q,quiet"; `word` is the name of the value in --help. The bound variables
-  // outlive parse().
+  // flag(), text() and texts() bind a boolean flag, a flag with a value, and a repeatable flag to a
+  // variable, which must outlive parse(). `names` is "quiet" or "q,quiet"; `metavar` is the
+  // placeholder for the value in --help.
   void flag(bool& value, std::string_view names, std::string_view help);
-  void text(std::string& value, std::string_view names, std::string_view word,
+  void text(std::string& value, std::string_view names, std::string_view metavar,
             std::string_view help);
-  void texts(std::vector<std::string>& values, std::string_view names, std::string_view word,
+  void texts(std::vector<std::string>& values, std::string_view names, std::string_view metavar,
              std::string_view help);
-  // Called for each use of the flag, after all flags have been read. An error means that the user
-  // made a mistake.
-  using Take = std::function<Status(const std::string& text)>;
-  void value(std::string_view names, std::string_view word, std::string_view help, Take take);
-  // Like value(), but for a flag without a value: "--init" is "true", "--init=false" is "false".
-  void toggle(std::string_view names, std::string_view help, Take take);
-  // Refuses a Docker flag that is not supported, with the message `why`. Does not list it in
-  // --help.
+  // Called for each use of a flag, after all flags have been read, in the order of their
+  // declaration. parse() reports its error as a usage error.
+  using Handler = std::function<Status(const std::string& text)>;
+  void value(std::string_view names, std::string_view metavar, std::string_view help, Handler handler);
+  // Declares a flag whose value is optional: `handler` gets "true" for "--init", and "false" for
+  // "--init=false".
+  void toggle(std::string_view names, std::string_view help, Handler handler);
+  // Declares an unsupported Docker flag. Using it fails with the message `why`; --help omits it.
   void refuse(std::string_view names, std::string_view why);
 
+  // Binds the positional arguments, of which there must be `min` to `max`.
   void arguments(std::vector<std::string>& values, size_t min, size_t max);
   // Treats all words after the first argument as arguments: they are a command for a container.
   void stop_at_first_argument();
@@ -54,8 +56,8 @@ class Syntax {
   // Returns nothing if the command can run, or its exit code after help or an error.
   std::optional<int> parse();
 
-  // Prints the error in the command line, and how to get help. Returns kMisused.
-  int misuse(const std::string& message) const;
+  // Prints `message`, the usage line, and how to get help. Returns kExitUsage.
+  int usage_error(const std::string& message) const;
 
  private:
   struct State;

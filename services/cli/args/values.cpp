@@ -13,10 +13,11 @@ namespace es::cli {
 
 namespace {
 
+// Guards against reading the wrong file into memory. The error message names this limit.
 constexpr size_t kMaxEnvFileBytes = 1 << 20;
 
 template <class Number>
-Result<Number> parse_whole(std::string_view text, const char* expected) {
+Result<Number> parse_decimal_integer(std::string_view text, const char* expected) {
   Number number = 0;
   const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text.empty() || code != std::errc() || end != text.data() + text.size())
@@ -38,11 +39,11 @@ Result<int64_t> parse_cpus(std::string_view text) {
 }
 
 Result<uint64_t> parse_count(std::string_view text) {
-  return parse_whole<uint64_t>(text, "must be a whole number, 0 or more");
+  return parse_decimal_integer<uint64_t>(text, "must be a whole number, 0 or more");
 }
 
 Result<int64_t> parse_integer(std::string_view text) {
-  return parse_whole<int64_t>(text, "must be a whole number");
+  return parse_decimal_integer<int64_t>(text, "must be a whole number");
 }
 
 Result<bool> parse_bool(std::string_view text) {
@@ -156,7 +157,7 @@ Result<std::string> read_input(const std::string& path, size_t max_bytes) {
                      : os::read_small_file(path, max_bytes);
 }
 
-Result<std::string> since_parameter(const std::string& text, WallTime now) {
+Result<std::string> time_parameter(const std::string& text, WallTime now) {
   if (text.empty()) return text;
   if (const auto ago = parse_duration(text); ago.ok() && text != "0") {
     const int64_t ns = std::max<int64_t>((now.ns - ago->ns), 0);

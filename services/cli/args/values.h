@@ -37,16 +37,17 @@ struct KeyValue {
 };
 KeyValue split_key_value(std::string_view text);
 
-// For flags such as --label. The last value of a key counts.
+// Converts "KEY=VALUE" strings, as from --label, to a map. The last value of a key wins.
 std::map<std::string, std::string> key_values(const std::vector<std::string>& texts);
-// "mode=1777" or "mode=0755": octal, as for chmod.
+// Parses an octal file mode up to 07777, as chmod(1) does: "mode=1777", "mode=0755".
 Result<uint32_t> parse_mode(const KeyValue& field);
 
-// Reads at most this much of a file, or of standard input for "-". Errors: kNotFound, kIo.
+// Reads the first `max_bytes` of a file, or of standard input for "-". Errors: kNotFound, kIo.
 Result<std::string> read_input(const std::string& path, size_t max_bytes);
 
-// Converts a duration such as "42m" to the time that long ago. Returns a time unchanged.
-Result<std::string> since_parameter(const std::string& text, WallTime now);
+// Converts a value of --since or --until to a query parameter. A duration such as "42m" becomes the
+// Unix time that long before `now`; a timestamp or "" is returned unchanged.
+Result<std::string> time_parameter(const std::string& text, WallTime now);
 
 // Reads a file of environment variables. A line is "KEY=value", "KEY" to copy the variable from
 // this process, or a comment that starts with '#'. Errors: kInvalid (a name with white space),

@@ -11,18 +11,18 @@ namespace es::cli::bundle {
 Result<BundleFile> BundleFile::open(const std::string& path,
                                     const std::vector<std::string>* trusted) {
   ES_TRY(const os::FileHandle file, os::open_file(path, O_RDONLY));
-  ES_TRY(const std::string start, os::read_rest(file.get(), path, kMaxHeadBytes));
-  auto head = read_head(start, trusted);
-  if (!head.ok()) return Error{head.error().code, path + " " + head.error().message};
+  ES_TRY(const std::string start, os::read_rest(file.get(), path, kMaxHeaderBytes));
+  auto header = parse_header(start, trusted);
+  if (!header.ok()) return Error{header.error().code, path + " " + header.error().message};
   const off_t size = lseek(file.get(), 0, SEEK_END);
   if (size < 0) return invalid(path + " must be a regular file");
-  uint64_t rest = static_cast<uint64_t>(size) - head->size_bytes;
-  for (const Part& part : head->manifest.parts) {
+  uint64_t rest = static_cast<uint64_t>(size) - header->size_bytes;
+  for (const Part& part : header->manifest.parts) {
     if (part.size_bytes > rest) return corrupt(path + " is incomplete; copy it again");
     rest -= part.size_bytes;
   }
   if (rest != 0) return corrupt(path + " is damaged or was changed: it has bytes after its end");
-  return BundleFile(path, std::move(*head));
+  return BundleFile(path, std::move(*header));
 }
 
 Status BundleFile::verify() const {
@@ -34,7 +34,7 @@ Status BundleFile::verify() const {
 }
 
 Result<std::unique_ptr<layers::ByteSource>> BundleFile::read(const Part& part) const {
-  uint64_t offset = head_.size_bytes;
+  uint64_t offset = header_.size_bytes;
   for (const Part* before = parts().data(); before != &part; ++before) offset += before->size_bytes;
   ES_TRY(os::FileHandle file, os::open_file(path_, O_RDONLY));
   if (lseek(file.get(), static_cast<off_t>(offset), SEEK_SET) < 0)

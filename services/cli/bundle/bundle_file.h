@@ -1,6 +1,6 @@
 #pragma once
-// BundleFile: a bundle on a disk that nobody trusts. Each read of a part is verified again, because
-// a USB stick can answer differently the second time.
+// BundleFile: a bundle on untrusted storage. Each read of a part is verified again, because a USB
+// stick can return different data the second time.
 
 #include <memory>
 #include <string>
@@ -13,25 +13,27 @@ namespace es::cli::bundle {
 
 class BundleFile {
  public:
-  // Does read_head(), and checks the size of the file. Errors: also kNotFound, kIo.
+  // Verifies the header and the size of the file. `trusted`: see parse_header(). Errors: those of
+  // parse_header(); kNotFound, kIo.
   static Result<BundleFile> open(const std::string& path,
                                  const std::vector<std::string>* trusted = nullptr);
 
   const std::string& path() const { return path_; }
-  const Head& head() const { return head_; }
-  const std::vector<Part>& parts() const { return head_.manifest.parts; }
+  const Header& header() const { return header_; }
+  const std::vector<Part>& parts() const { return header_.manifest.parts; }
 
-  // Reads the whole file. Errors: kCorrupt, kIo.
+  // Checks each part against its digest. Errors: kCorrupt, kIo.
   Status verify() const;
 
-  // `part`: an element of parts(). The source ends with kCorrupt if the bytes are wrong.
+  // Opens `part`, which must refer to an element of parts(). The source ends with kCorrupt if the
+  // data does not match the digest. Errors: kNotFound, kIo.
   Result<std::unique_ptr<layers::ByteSource>> read(const Part& part) const;
 
  private:
-  BundleFile(std::string path, Head head) : path_(std::move(path)), head_(std::move(head)) {}
+  BundleFile(std::string path, Header header) : path_(std::move(path)), header_(std::move(header)) {}
 
   std::string path_;
-  Head head_;
+  Header header_;
 };
 
 }  // namespace es::cli::bundle

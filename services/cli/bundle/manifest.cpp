@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view kMagic = "edgeswarm bundle ";
 constexpr std::string_view kFirstLine = "edgeswarm bundle 1\n";
-constexpr size_t kMaxBundleNameBytes = 63;
+constexpr size_t kMaxBundleNameBytes = 63;  // as for the name of a service
 
 }  // namespace
 
@@ -27,13 +27,13 @@ Status check_bundle_name(std::string_view name) {
 
 std::string signer_of(const crypto::PrivateKey& key) { return layers::digest_of(key.public_key()); }
 
-std::string write_head(const Manifest& manifest, const crypto::PrivateKey& key) {
+std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey& key) {
   const std::string signed_lines =
       std::string(kFirstLine) + json::print(json::write(manifest)) + "\n";
   return signed_lines + base64(key.public_key()) + " " + base64(key.sign(signed_lines)) + "\n";
 }
 
-Result<Head> read_head(std::string_view start, const std::vector<std::string>* trusted) {
+Result<Header> parse_header(std::string_view start, const std::vector<std::string>* trusted) {
   if (!start.starts_with(kMagic))
     return invalid("is not a bundle; `edgeswarm bundle create` makes one");
   if (!start.starts_with(kFirstLine))
@@ -48,21 +48,21 @@ Result<Head> read_head(std::string_view start, const std::vector<std::string>* t
       std::ranges::count(*trusted, layers::digest_of(key)) == 0)
     return Error{
         Errc::kUnauthorized,
-        "is signed with a key that this board does not trust; add the line that `edgeswarm "
-        "bundle key` prints for your key to edgeswarm.conf"};
+        "is signed with a key that this board does not trust; "
+        "add the line that `edgeswarm bundle key` prints for your key to edgeswarm.conf"};
   if (key.empty() || !rest.starts_with(base64(key) + " " + base64(signature) + "\n") ||
       !crypto::verify_signature(key, signed_lines, signature))
     return corrupt("is damaged or was changed: its signature does not match");
-  Head head{{},
+  Header header{{},
             layers::digest_of(signed_lines),
             layers::digest_of(key),
             signed_lines.size() + last_line.size() + 1};
   const auto document = json::parse(text);
-  Status read = document.ok() ? json::read(*document, head.manifest) : document.error();
-  if (read.ok()) read = check_bundle_name(head.manifest.name);
-  if (read.ok() && head.manifest.parts.size() > kMaxParts) read = invalid("it has too many parts");
+  Status read = document.ok() ? json::read(*document, header.manifest) : document.error();
+  if (read.ok()) read = check_bundle_name(header.manifest.name);
+  if (read.ok() && header.manifest.parts.size() > kMaxParts) read = invalid("it has too many parts");
   if (!read.ok()) return invalid("has an invalid manifest: " + read.error().message);
-  return head;
+  return header;
 }
 
 }  // namespace es::cli::bundle

@@ -1,5 +1,5 @@
 #pragma once
-// The head of a bundle: its manifest, and the signature of it (docs/formats/bundle.md). The
+// The header of a bundle: its manifest and the manifest's signature (docs/formats/bundle.md). The
 // manifest has the digest of each part, so the signature covers the whole file.
 
 #include <array>
@@ -15,7 +15,9 @@
 
 namespace es::cli::bundle {
 
-constexpr size_t kMaxHeadBytes = 256 << 10;
+// Both limits are part of the file format. The header is read into memory before it is verified; it
+// has 1 KiB for each of kMaxParts parts.
+constexpr size_t kMaxHeaderBytes = 256 << 10;
 constexpr size_t kMaxParts = 256;
 
 enum class PartKind : uint8_t { kImages, kStack, kProgram };
@@ -42,7 +44,7 @@ struct Part {
 };
 
 struct Manifest {
-  // Of the bundles with one name, a node accepts only those with a higher sequence than the last.
+  // Bundles with the same name form a series. A node rejects a sequence that is not above the last.
   std::string name;
   uint64_t sequence = 0;
   std::vector<Part> parts;  // in the order of the file
@@ -54,22 +56,24 @@ struct Manifest {
   bool operator==(const Manifest&) const = default;
 };
 
-struct Head {
+struct Header {
   Manifest manifest;
   std::string digest;  // of the manifest; it identifies the bundle
   std::string signer;  // the digest of the public key
-  size_t size_bytes = 0;
+  size_t size_bytes = 0;  // of the header; the first part starts at this offset
 };
 
-// Errors: kInvalid. The name becomes that of a file and of a label.
+// Checks that `name` is safe as a file name and in a label key. Errors: kInvalid.
 Status check_bundle_name(std::string_view name);
 
+// Returns the digest of the public key, which is the value of bundle-key in edgeswarm.conf.
 std::string signer_of(const crypto::PrivateKey& key);
-std::string write_head(const Manifest& manifest, const crypto::PrivateKey& key);
+std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey& key);
 
-// `start`: the first bytes of the file. `trusted`: the digests of keys; null accepts any key. Checks
-// the key before it parses it, and the signature before the manifest. Errors: kInvalid, kCorrupt,
-// kUnauthorized, kUnsupported; they follow the name of the file.
-Result<Head> read_head(std::string_view start, const std::vector<std::string>* trusted = nullptr);
+// Parses and verifies the header. `start`: the first bytes of the file. `trusted`: the digests of
+// accepted keys; null accepts any key. Checks that the key is trusted before parsing it, and the
+// signature before parsing the manifest. Errors: kInvalid, kCorrupt, kUnauthorized, kUnsupported;
+// the caller puts the file name before the message.
+Result<Header> parse_header(std::string_view start, const std::vector<std::string>* trusted = nullptr);
 
 }  // namespace es::cli::bundle

@@ -30,7 +30,7 @@ Content in_memory(PartKind kind, std::string name, std::string bytes) {
   return {std::move(part), {}, std::move(bytes)};
 }
 
-// See elf(5). All three processors are little-endian, and have numbers below 256.
+// See elf(5). All three architectures are little-endian, and have an e_machine below 256.
 std::optional<Platform> platform_of_program(std::string_view program) {
   if (!program.starts_with(ELFMAG) || program.size() < sizeof(Elf32_Ehdr)) return std::nullopt;
   const auto machine = static_cast<unsigned char>(program[offsetof(Elf32_Ehdr, e_machine)]);
@@ -39,12 +39,12 @@ std::optional<Platform> platform_of_program(std::string_view program) {
   return machine == EM_ARM ? std::optional(Platform{"arm", "linux", "v7"}) : std::nullopt;
 }
 
-// The program has the mark twice, because it also contains this function.
+// The executable contains the marker twice: before the time, and as this function's constant.
 std::optional<WallTime> commit_time_of(std::string_view program) {
-  constexpr std::string_view kMark = ES_COMMIT_TIME_MARK;
+  constexpr std::string_view kMarker = ES_COMMIT_TIME_MARK;
   std::optional<WallTime> found;
-  for (size_t at = program.find(kMark); at != program.npos; at = program.find(kMark, at + 1)) {
-    const std::string_view rest = program.substr(at + kMark.size());
+  for (size_t at = program.find(kMarker); at != program.npos; at = program.find(kMarker, at + 1)) {
+    const std::string_view rest = program.substr(at + kMarker.size());
     found = std::max(found.value_or(WallTime()),
                      json::parse_rfc3339(rest.substr(0, rest.find('\0'))).value_or({}));
   }
@@ -61,16 +61,16 @@ Status append_content(int file, const std::string& path, const Content& content)
   layers::VerifiedSource verified(std::move(source), content.part.digest,
                                   corrupt(content.path + " changed while it was read"));
   for (;;) {
-    ES_TRY(const std::string_view piece, verified.next());
-    if (piece.empty()) return {};
-    if (!os::write_all(file, piece)) return os::os_error("cannot write " + path);
+    ES_TRY(const std::string_view chunk, verified.next());
+    if (chunk.empty()) return {};
+    if (!os::write_all(file, chunk)) return os::os_error("cannot write " + path);
   }
 }
 
-Status write_all_of_bundle(const std::string& path, const std::string& head,
+Status write_and_sync(const std::string& path, const std::string& header,
                            const std::vector<Content>& contents) {
   ES_CHECK(os::remove_file(path));
-  ES_TRY(const os::FileHandle file, os::create_file(path, head, 0644));
+  ES_TRY(const os::FileHandle file, os::create_file(path, header, 0644));
   for (const Content& content : contents) ES_CHECK(append_content(file.get(), path, content));
   return fsync(file.get()) == 0 ? Status() : os::os_error("cannot sync " + path);
 }
@@ -119,12 +119,12 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
   Json list = Json::array();
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret" && !one.spec.is_null())
-      return invalid(one.place +
-                     "a bundle is not encrypted, so it cannot contain secrets; mark this "
-                     "one as external, and create it with `edgeswarm secret create`");
+      return invalid(one.location +
+                     "a bundle is not encrypted, so it cannot contain secrets; "
+                     "mark this one as external, and create it with `edgeswarm secret create`");
     if (const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
         image.ends_with(":latest"))
-      console.err(one_line(one.place + "tasks keep their image until its name changes, so give " +
+      console.err(one_line(one.location + "tasks keep their image until its name changes, so give " +
                            image + " a version as its tag") +
                   "\n");
     Json& packed = list.emplace_back();
@@ -141,13 +141,13 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
 Status write_bundle(const std::string& path, Manifest manifest,
                     const std::vector<Content>& contents, const crypto::PrivateKey& key) {
   for (const Content& content : contents) manifest.parts.push_back(content.part);
-  const std::string head = write_head(manifest, key);
-  if (contents.size() > kMaxParts || head.size() > kMaxHeadBytes)
+  const std::string header = serialize_header(manifest, key);
+  if (contents.size() > kMaxParts || header.size() > kMaxHeaderBytes)
     return Error{Errc::kLimit, "a bundle can have at most " + std::to_string(kMaxParts) + " parts"};
-  const std::string scratch = path + ".new";
-  Status written = write_all_of_bundle(scratch, head, contents);
-  if (written.ok()) return os::rename_durably(scratch, path);
-  unlink(scratch.c_str());
+  const std::string temp_path = path + ".new";
+  Status written = write_and_sync(temp_path, header, contents);
+  if (written.ok()) return os::rename_durably(temp_path, path);
+  unlink(temp_path.c_str());
   return written;
 }
 

@@ -9,7 +9,9 @@
 
 namespace es::cli::bundle {
 
-constexpr size_t kMaxProgramBytes = 256 << 20;  // a build with debug information is large
+// Programs and stacks are held in memory. The first limit must fit a build with debug information,
+// the second a stack with its configs in base64.
+constexpr size_t kMaxProgramBytes = 256 << 20;
 constexpr size_t kMaxStackBytes = 4 << 20;
 
 struct Content {
@@ -18,15 +20,17 @@ struct Content {
   std::string bytes;
 };
 
-// An archive as for `edgeswarm image load`.
+// Packs an image archive in a format that `edgeswarm image load` accepts.
 Result<Content> pack_images(const std::string& path);
-// edgeswarm for any processor.
+// Packs an edgeswarm executable for any supported architecture.
 Result<Content> pack_program(const std::string& path);
-// Resolves variables and reads configs now, so that a board needs no other file.
+// Packs the compose files of a stack. Resolves variables and reads configs now, so that a board
+// needs no other file. Prints warnings.
 Result<Content> pack_stack(const Console& console, const std::string& name,
                            const std::vector<std::string>& files);
 
-// Replaces the file only when all is written and synced. `manifest`: without its parts.
+// Writes and signs the bundle, and replaces `path` atomically and durably. Adds the parts of
+// `contents` to `manifest`.
 Status write_bundle(const std::string& path, Manifest manifest,
                     const std::vector<Content>& contents, const crypto::PrivateKey& key);
 

@@ -14,7 +14,7 @@ namespace es::cli::bundle {
 
 namespace {
 
-// It comes before /usr/bin in PATH, and for systemd.
+// Precedes /usr/bin in PATH and in systemd's search path.
 constexpr const char* kWritableProgram = "/usr/local/bin/edgeswarm";
 
 bool succeeds(const std::vector<std::string>& command) {
@@ -26,13 +26,13 @@ bool succeeds(const std::vector<std::string>& command) {
 // `restart` returns when the daemon has reported that it is ready.
 bool systemctl(const char* verb) { return succeeds({"/bin/systemctl", verb, "edgeswarm.service"}); }
 
-Status restart_or_go_back(const std::string& path, const std::string& old) {
+Status restart_or_roll_back(const std::string& path, const std::string& old) {
   if (systemctl("restart")) return os::remove_file(old);
   ES_CHECK(os::exists(old) ? os::rename_durably(old, path) : os::remove_file(path));
   systemctl("restart");
   return invalid(
-      "the daemon does not start with the bundle's program, so the old one is back; see "
-      "`journalctl -u edgeswarm`");
+      "the daemon does not start with the bundle's program, so the old one was restored; "
+      "see `journalctl -u edgeswarm`");
 }
 
 }  // namespace
@@ -53,7 +53,7 @@ Status update_program(const Console& console, std::string path, std::string_view
   if (restarts && link(path.c_str(), old.c_str()) != 0 && errno != ENOENT)
     return os::os_error("cannot keep " + path + " as " + old);
   ES_CHECK(os::rename_durably(candidate, path));
-  if (restarts) ES_CHECK(restart_or_go_back(path, old));
+  if (restarts) ES_CHECK(restart_or_roll_back(path, old));
   console.out("Installed " + path +
               (restarts ? ", and restarted the daemon" : ". Restart the daemon to use it") +
               "; tasks keep running.\n");

@@ -1,5 +1,5 @@
 #pragma once
-// Replaces the daemon's program. A board in the field must come out of this with one that works.
+// Replaces the daemon's executable so that an unattended board is always left with a working one.
 
 #include <string>
 #include <string_view>
@@ -9,8 +9,9 @@
 
 namespace es::cli::bundle {
 
-// `path`: of the daemon's program. Tries the new one first. If `may_restart` and systemd runs the
-// daemon, restarts it, and puts the old program back if that fails. Errors: kInvalid, kIo.
+// Installs `program` at `path`, or in /usr/local/bin if `path` is on a read-only file system.
+// Checks first that it runs. If `may_restart` is set and systemd runs the daemon, restarts it, and
+// rolls back if that fails. Errors: kInvalid, kIo.
 Status update_program(const Console& console, std::string path, std::string_view program,
                       bool may_restart);
 

@@ -9,20 +9,21 @@ namespace es::cli {
 
 namespace {
 
-constexpr int kMaxTries = 5;
+// Each conflict means that another writer succeeded, so a few attempts without backoff suffice.
+constexpr int kMaxUpdateAttempts = 5;
 
 }  // namespace
 
-Changed changed_of(const Json& answer, std::string id) {
-  Changed changed{std::move(id), {}};
-  for (const Json& warning : value_at(answer, "/Warnings"))
+UpdateResult parse_update_result(const Json& response, std::string id) {
+  UpdateResult changed{std::move(id), {}};
+  for (const Json& warning : value_at(response, "/Warnings"))
     changed.warnings.push_back(text_of(warning));
   return changed;
 }
 
-Result<Changed> change_object(Engine& engine, const std::string& path, const EditObject& edit,
+Result<UpdateResult> update_object(EngineClient& engine, const std::string& path, const EditObject& edit,
                               const std::vector<std::pair<std::string, std::string>>& parameters) {
-  for (int tries = 1;; ++tries) {
+  for (int attempt = 1;; ++attempt) {
     ES_TRY(Json object, engine.get(path));
     const std::string id = text_at(object, "/ID");
     const int64_t version = number_at(object, "/Version/Index");
@@ -33,14 +34,14 @@ Result<Changed> change_object(Engine& engine, const std::string& path, const Edi
     const std::string target = path.substr(0, path.find('/', 1)) +
                                (path == "/swarm" ? "" : "/" + id) + "/update" +
                                query(query_parameters);
-    const auto answer = engine.post(target, object["Spec"]);
-    if (!answer.ok() && answer.error().code == Errc::kOutOfSequence && tries < kMaxTries) continue;
-    if (!answer.ok()) return answer.error();
-    return changed_of(*answer, id);
+    const auto response = engine.post(target, object["Spec"]);
+    if (!response.ok() && response.error().code == Errc::kOutOfSequence && attempt < kMaxUpdateAttempts) continue;
+    if (!response.ok()) return response.error();
+    return parse_update_result(*response, id);
   }
 }
 
-Status finish_change(Call& call, Engine& engine, const std::string& name, const Changed& changed,
+Status finish_change(Call& call, EngineClient& engine, const std::string& name, const UpdateResult& changed,
                      const WaitOptions& options) {
   for (const std::string& warning : changed.warnings) call.console.err(one_line(warning) + "\n");
   call.console.out(name + "\n");

@@ -5,32 +5,34 @@
 #include <functional>
 #include <string>
 
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/command.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 
 namespace es::cli {
 
 // Edits the object; its /Spec is then sent. Fails if the object cannot be edited in this way.
 using EditObject = std::function<Status(Json& object)>;
 
-struct Changed {
+struct UpdateResult {
   std::string id;
   std::vector<std::string> warnings;
 };
 
-// Reads the answer to a create or an update.
-Changed changed_of(const Json& answer, std::string id);
+// Extracts the warnings from the response to a create or update request.
+UpdateResult parse_update_result(const Json& response, std::string id);
 
-// `path` is "/nodes/ID", "/services/NAME" or "/swarm". If the object changes in the meantime, reads
-// and edits it again, a few times. `parameters` are added to the query, after the version.
-Result<Changed> change_object(
-    Engine& engine, const std::string& path, const EditObject& edit,
+// Updates the object at `path`: "/nodes/ID", "/services/NAME" or "/swarm". After a version
+// conflict, reads and edits it again, so `edit` may run several times. `parameters` are added to
+// the query, after the version. Errors: those of `edit` and of the daemon; kOutOfSequence if all
+// attempts conflict.
+Result<UpdateResult> update_object(
+    EngineClient& engine, const std::string& path, const EditObject& edit,
     const std::vector<std::pair<std::string, std::string>>& parameters = {});
 
-// For a service: prints warnings and `name`, and waits until it has converged unless --detach is
-// set.
-Status finish_change(Call& call, Engine& engine, const std::string& name, const Changed& changed,
+// Ends a command that changed a service: prints the warnings and `name`, and waits for convergence
+// unless --detach is set. Errors: those of wait_until_converged().
+Status finish_change(Call& call, EngineClient& engine, const std::string& name, const UpdateResult& changed,
                      const WaitOptions& options);
 
 }  // namespace es::cli

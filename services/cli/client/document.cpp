@@ -8,8 +8,8 @@ namespace es::cli {
 
 const Json& value_at(const Json& document, const char* pointer) {
   static const Json kNone;
-  const Json::json_pointer place(pointer);
-  return document.contains(place) ? document.at(place) : kNone;
+  const Json::json_pointer path(pointer);
+  return document.contains(path) ? document.at(path) : kNone;
 }
 
 std::string text_of(const Json& value) {

@@ -21,7 +21,7 @@ WallTime time_at(const Json& document, const char* pointer);
 // Returns the text of a list's element, or "" if it is not a string.
 std::string text_of(const Json& value);
 
-// A number of bytes, for people: "4.27MB".
+// Formats the byte count at `pointer` with human_size(): "4.27MB".
 std::string size_at(const Json& document, const char* pointer);
 
 }  // namespace es::cli

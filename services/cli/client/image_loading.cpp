@@ -1,7 +1,7 @@
 #include "services/cli/client/image_loading.h"
 
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/json/json.h"
 
@@ -15,7 +15,7 @@ http::ClientRequest load_request(bool quiet) {
   return request;
 }
 
-Status print_load_answer(const Console& console, std::string_view lines, bool quiet) {
+Status print_load_response(const Console& console, std::string_view lines, bool quiet) {
   while (!lines.empty()) {
     const std::string_view line = lines.substr(0, lines.find('\n'));
     lines.remove_prefix(std::min(line.size() + 1, lines.size()));
@@ -23,10 +23,10 @@ Status print_load_answer(const Console& console, std::string_view lines, bool qu
     ES_TRY(const Json message, json::parse(line));
     if (const std::string error = text_at(message, "/error"); !error.empty())
       return Error{Errc::kIo, one_line(error)};
-    std::string said = text_at(message, "/stream");
-    const bool ends_line = said.ends_with('\n');
-    if (ends_line) said.pop_back();
-    if (!quiet) console.out(one_line(said) + (ends_line ? "\n" : ""));
+    std::string text = text_at(message, "/stream");
+    const bool ends_line = text.ends_with('\n');
+    if (ends_line) text.pop_back();
+    if (!quiet) console.out(one_line(text) + (ends_line ? "\n" : ""));
   }
   return {};
 }

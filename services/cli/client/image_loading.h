@@ -1,5 +1,5 @@
 #pragma once
-// The request that loads an image archive, and its answer.
+// The request that loads an image archive, and its response.
 
 #include <string_view>
 
@@ -8,10 +8,11 @@
 
 namespace es::cli {
 
-// The caller adds the archive to upload.
+// Returns a request for POST /images/load. The caller adds the archive to upload.
 http::ClientRequest load_request(bool quiet);
 
-// `lines`: the daemon's answer, with one JSON object per line. Errors: the one in the answer.
-Status print_load_answer(const Console& console, std::string_view lines, bool quiet);
+// Prints the daemon's response, which has one JSON object per line. Errors: kIo if the response
+// reports an error; kInvalid if it is not JSON.
+Status print_load_response(const Console& console, std::string_view lines, bool quiet);
 
 }  // namespace es::cli

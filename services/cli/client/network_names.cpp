@@ -5,12 +5,12 @@
 
 namespace es::cli {
 
-Result<std::string> network_name(Engine& engine, const std::string& name_or_id) {
-  ES_TRY(const json::Json network, engine.get("/networks/" + path_part(name_or_id)));
+Result<std::string> network_name(EngineClient& engine, const std::string& name_or_id) {
+  ES_TRY(const json::Json network, engine.get("/networks/" + path_escape(name_or_id)));
   return text_at(network, "/Name");
 }
 
-Status use_network_names(Engine& engine, json::Json& spec) {
+Status use_network_names(EngineClient& engine, json::Json& spec) {
   if (value_at(spec, "/TaskTemplate/Networks").empty()) return {};
   for (json::Json& one : spec["TaskTemplate"]["Networks"]) {
     ES_TRY(one["Target"], network_name(engine, text_at(one, "/Target")));

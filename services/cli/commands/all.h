@@ -40,7 +40,7 @@ Result<int> volume_create(Call& call);
 Result<int> volume_ls(Call& call);
 Result<int> volume_prune(Call& call);
 
-// For secrets and configs
+// For secrets and configs.
 Result<int> file_create(Call& call);
 Result<int> file_ls(Call& call);
 
@@ -77,7 +77,7 @@ Result<int> container_exec(Call& call);
 Result<int> container_cp(Call& call);
 Result<int> container_top(Call& call);
 Result<int> container_stats(Call& call);
-Result<int> container_end(Call& call);
+Result<int> container_stop_kill_wait(Call& call);
 
 Result<int> system_df(Call& call);
 Result<int> system_events(Call& call);

@@ -4,7 +4,7 @@
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/bundle/installation.h"
+#include "services/cli/bundle/installer.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
@@ -26,19 +26,19 @@ Result<crypto::PrivateKey> read_signing_key(const std::string& path) {
                  " is not a private key on the curve P-256; `edgeswarm bundle key` makes one");
 }
 
-// Wrong lines only lead to a warning: a bundle may bring the program that knows their keys.
+// Invalid lines cause only a warning: the bundle may contain the version that knows their keys.
 Result<Settings> settings_in(const Console& console, const std::string& path) {
   Settings settings;
   if (path.empty()) return settings;
-  ES_TRY(const auto faults, take_config_file(path, settings));
-  for (const ConfigFault& fault : faults)
-    console.err("WARNING: " + one_line(path + ": " + fault.sentence) + "\n");
+  ES_TRY(const auto problems, apply_config_file(path, settings));
+  for (const ConfigError& problem : problems)
+    console.err("WARNING: " + one_line(path + ": " + problem.message) + "\n");
   return settings;
 }
 
-std::string bundle_text(const bundle::Head& head, size_t columns) {
+std::string bundle_text(const bundle::Header& header, size_t columns) {
   Table table{{{"PART"}, {"NAME", 10}, {"SIZE"}, {"PLATFORMS", 20}}, {}, {}};
-  for (const bundle::Part& part : head.manifest.parts) {
+  for (const bundle::Part& part : header.manifest.parts) {
     std::vector<std::string> platforms;
     for (const Platform& platform : part.platforms) platforms.push_back(platform_text(platform));
     table.rows.push_back({std::string(to_string(part.kind)), part.name, human_size(part.size_bytes),
@@ -46,10 +46,10 @@ std::string bundle_text(const bundle::Head& head, size_t columns) {
   }
   constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
   return pretty_line(0, "Name",
-                     head.manifest.name + ", sequence " + std::to_string(head.manifest.sequence),
+                     header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
                      kColumn) +
-         pretty_line(0, "Digest", head.digest, kColumn) +
-         pretty_line(0, "Key", head.signer, kColumn) + "\n" + table.render(columns);
+         pretty_line(0, "Digest", header.digest, kColumn) +
+         pretty_line(0, "Key", header.signer, kColumn) + "\n" + table.render(columns);
 }
 
 }  // namespace
@@ -70,7 +70,7 @@ Result<int> bundle_key(Call& call) {
   // The file to which this is appended may lack its last line feed.
   if (!call.console.is_terminal) call.console.out("\n");
   call.console.out("bundle-key = " + bundle::signer_of(key) + "\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> bundle_create(Call& call) {
@@ -86,7 +86,7 @@ Result<int> bundle_create(Call& call) {
   syntax.text(key_file, "k,key", "FILE", "Sign with this key from `edgeswarm bundle key`");
   syntax.texts(archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
-  syntax.texts(programs, "p,program", "FILE", "Add edgeswarm for one processor; can be repeated");
+  syntax.texts(programs, "p,program", "FILE", "Add an edgeswarm executable; repeat for each architecture");
   syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
                [&stacks](const std::string& text) -> Status {
                  const KeyValue stack = split_key_value(text);
@@ -94,23 +94,23 @@ Result<int> bundle_create(Call& call) {
                  stacks[stack.key].push_back(stack.value);
                  return {};
                });
-  syntax.value("name", "NAME", "Name of a series of bundles (default \"default\")",
+  syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
                [&manifest](const std::string& text) {
                  manifest.name = text;
                  return bundle::check_bundle_name(text);
                });
   syntax.value(
       "sequence", "N",
-      "Number in the series; nodes refuse a lower one than the last (default: seconds since 1970)",
+      "Sequence number in the series; nodes reject older bundles (default: Unix time)",
       [&manifest](const std::string& text) -> Status {
         ES_TRY(manifest.sequence, parse_count(text));
         return {};
       });
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (key_file.empty()) return syntax.misuse("missing key; use --key FILE");
+  if (key_file.empty()) return syntax.usage_error("missing key; use --key FILE");
   if (archives.empty() && programs.empty() && stacks.empty())
-    return syntax.misuse("the bundle would be empty; use --images, --stack or --program");
+    return syntax.usage_error("the bundle would be empty; use --images, --stack or --program");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
   std::vector<bundle::Content> contents;
@@ -125,8 +125,8 @@ Result<int> bundle_create(Call& call) {
   }
   ES_CHECK(bundle::write_bundle(paths[0], std::move(manifest), contents, key));
   ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
-  call.console.out(written.head().digest + "\n");
-  return kDone;
+  call.console.out(written.header().digest + "\n");
+  return kExitSuccess;
 }
 
 Result<int> bundle_inspect(Call& call) {
@@ -140,12 +140,12 @@ Result<int> bundle_inspect(Call& call) {
   ES_TRY(const auto file, bundle::BundleFile::open(paths[0]));
   ES_CHECK(file.verify());
   call.console.out(bundle_text(
-      file.head(), call.console.is_terminal ? static_cast<size_t>(call.console.columns) : 0));
+      file.header(), call.console.is_terminal ? static_cast<size_t>(call.console.columns) : 0));
   if (const auto settings = settings_in(call.console, config);
       !config.empty() && settings.ok() &&
-      std::ranges::count(settings->bundle_keys, file.head().signer) == 0)
+      std::ranges::count(settings->bundle_keys, file.header().signer) == 0)
     call.console.err("WARNING: " + one_line(config) + " does not trust this key\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> bundle_apply(Call& call) {
@@ -153,7 +153,7 @@ Result<int> bundle_apply(Call& call) {
   std::vector<std::string> paths;
   bundle::InstallOptions options;
   Syntax syntax(call, {"bundle apply /mnt/a.bundle"});
-  syntax.flag(options.repeats, "again",
+  syntax.flag(options.reapply, "again",
               "Apply the last bundle again, to restore images or stacks that were removed");
   declare_config(syntax, config);
   syntax.arguments(paths, 1, 1);
@@ -161,12 +161,12 @@ Result<int> bundle_apply(Call& call) {
 
   ES_TRY(const Settings settings, settings_in(call.console, config));
   ES_TRY(const auto file, bundle::BundleFile::open(paths[0], &settings.bundle_keys));
-  // A daemon at a socket that the user has chosen may not be that of the unit.
+  // A daemon at a socket that the user has chosen may not be the one that systemd runs.
   options.may_restart = call.socket_path == kDefaultSocket;
-  follow_run_dir(call, settings);
-  Engine engine(call.socket_path);
+  use_configured_socket(call, settings);
+  EngineClient engine(call.socket_path);
   ES_CHECK(bundle::install(call.console, engine, file, options));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -3,7 +3,7 @@
 #include "core/base/text.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/help.h"
 #include "services/cli/format/human.h"
 #include "services/cli/args/syntax.h"
@@ -13,8 +13,8 @@ namespace es::cli {
 
 namespace {
 
-// The scripts ask this program each time, so they never get out of date. Without an answer, they
-// complete files.
+// The scripts call this program for each completion, so they never get out of date. If it prints
+// nothing, they complete file names.
 constexpr std::pair<std::string_view, std::string_view> kScripts[] = {
     {"bash", R"sh(_edgeswarm() {
   local words
@@ -39,9 +39,9 @@ end
 complete -c edgeswarm -f -a '(__edgeswarm_words)'
 )sh"}};
 
-// Where the daemon lists what a word in a command's usage stands for.
+// Maps a placeholder in a command's usage to the API list that has its possible values.
 struct NameSource {
-  std::string_view word;
+  std::string_view metavar;
   const char* target;
   const char* name;
 };
@@ -61,12 +61,12 @@ void add_arguments(Call& call, const Command& command, const std::vector<std::st
   for (const FlagHelp& flag : describe(command, call.console).flags) {
     const bool is_previous = previous == long_name(flag.names) ||
                              previous == "-" + std::string(cut_at(flag.names, ',').first);
-    if (is_previous && !flag.word.empty()) return found.clear();
+    if (is_previous && !flag.metavar.empty()) return found.clear();
     if (words.back().starts_with('-')) found.insert(long_name(flag.names));
   }
   for (const NameSource& source : kNameSources) {
-    if (!found.empty() || command.usage.find(source.word) == std::string_view::npos) continue;
-    static_cast<void>(Engine(call.socket_path).for_each(source.target, [&](const Json& object) {
+    if (!found.empty() || command.usage.find(source.metavar) == std::string_view::npos) continue;
+    static_cast<void>(EngineClient(call.socket_path).for_each(source.target, [&](const Json& object) {
       const std::string name = text_at(object, source.name);
       if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));
       return Status();
@@ -80,7 +80,7 @@ void complete(Call& call, const std::vector<std::string>& words) {
   for (size_t i = 0; i + 1 < words.size(); ++i) typed += words[i] + " ";
   std::set<std::string> found;
   for (const Command* command : commands_of(call)) {
-    std::vector<std::string_view> names = parts_of(command->alias, ',');
+    std::vector<std::string_view> names = split_nonempty(command->alias, ',');
     names.push_back(command->name);
     for (const std::string_view name : names) {
       if (typed.starts_with(std::string(name) + " ")) add_arguments(call, *command, words, found);
@@ -105,14 +105,14 @@ Result<int> completion(Call& call) {
 
   if (words.size() > 1 && words[0] == "words") {
     complete(call, {words.begin() + 1, words.end()});
-    return kDone;
+    return kExitSuccess;
   }
   for (const auto& [shell, script] : kScripts) {
     if (words.size() > 1 || words[0] != shell) continue;
     call.console.out(script);
-    return kDone;
+    return kExitSuccess;
   }
-  return syntax.misuse("the shell must be bash, zsh or fish");
+  return syntax.usage_error("the shell must be bash, zsh or fish");
 }
 
 }  // namespace es::cli

@@ -1,8 +1,8 @@
 #include "core/base/text.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/each.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/for_each_name.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
 #include "services/cli/args/syntax.h"
@@ -22,8 +22,8 @@ Result<int> container_ls(Call& call) {
                        {"Names", "NAMES", true, 20}},
                       row_of,
                       {.path = "/containers/json",
-                       .order = "Names",
-                       .all = "Also show containers that do not run",
+                       .sort_field = "Names",
+                       .all_help = "Also show stopped containers",
                        .has_last = true});
 }
 
@@ -33,22 +33,22 @@ Result<int> container_top(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(const Json answer,
-         Engine(call.socket_path).get("/containers/" + path_part(names[0]) + "/top"));
+  ES_TRY(const Json response,
+         EngineClient(call.socket_path).get("/containers/" + path_escape(names[0]) + "/top"));
   Listing listing;
-  for (const Json& title : value_at(answer, "/Titles"))
+  for (const Json& title : value_at(response, "/Titles"))
     listing.columns.push_back({text_of(title), text_of(title), true, 20});
-  for (const Json& process : value_at(answer, "/Processes")) {
+  for (const Json& process : value_at(response, "/Processes")) {
     std::vector<std::string>& row = listing.rows.emplace_back();
     for (const Json& cell : process) row.push_back(text_of(cell));
     row.resize(listing.columns.size());
   }
   ES_CHECK(listing.print(call.console, ""));
-  return kDone;
+  return kExitSuccess;
 }
 
-// stop, kill and wait
-Result<int> container_end(Call& call) {
+// Implements stop, kill and wait.
+Result<int> container_stop_kill_wait(Call& call) {
   const std::string verb(call.command.alias);
   std::string signal;
   std::string timeout;
@@ -64,12 +64,12 @@ Result<int> container_end(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     std::string result = name;
     ES_CHECK(engine.follow(
         "POST",
-        "/containers/" + path_part(name) + "/" + verb + query({{"signal", signal}, {"t", timeout}}),
+        "/containers/" + path_escape(name) + "/" + verb + query({{"signal", signal}, {"t", timeout}}),
         [&](const Json& end) {
           result = std::to_string(number_at(end, "/StatusCode"));
           return Status();

@@ -10,7 +10,7 @@
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -18,31 +18,31 @@ namespace es::cli {
 
 namespace {
 
-struct CopyPlace {
+struct CopyLocation {
   std::string container;  // empty: this machine
   std::string path;
 
-  explicit CopyPlace(const std::string& text) : path(text) {
+  explicit CopyLocation(const std::string& text) : path(text) {
     if (text.find(':') >= text.find('/')) return;
     container = cut_at(text, ':').first;
     path = cut_at(text, ':').second;
   }
 
-  std::string bare() const { return path.substr(0, path.find_last_not_of('/') + 1); }
+  std::string trimmed_path() const { return path.substr(0, path.find_last_not_of('/') + 1); }
   std::string name() const {
-    const std::string last = bare().substr(bare().rfind('/') + 1);
+    const std::string last = trimmed_path().substr(trimmed_path().rfind('/') + 1);
     return last.empty() || last == ".." ? "." : last;
   }
-  std::string parent() const { return bare().substr(0, bare().rfind('/') + 1) + "."; }
+  std::string parent() const { return trimmed_path().substr(0, trimmed_path().rfind('/') + 1) + "."; }
   http::ClientRequest request(const char* method, const std::string& at) const {
-    http::ClientRequest made;
-    made.method = method;
-    made.target = "/containers/" + path_part(container) + "/archive" + query({{"path", at}});
-    return made;
+    http::ClientRequest result;
+    result.method = method;
+    result.target = "/containers/" + path_escape(container) + "/archive" + query({{"path", at}});
+    return result;
   }
 };
 
-// Like "write | read" in a shell. The error of the first one counts.
+// Runs "write | read" as a shell would. An error of `write` takes precedence.
 Status through_pipe(const std::function<Status(int)>& write,
                     const std::function<Status(int)>& read) {
   int ends[2];
@@ -56,12 +56,12 @@ Status through_pipe(const std::function<Status(int)>& write,
 }
 
 // As with cp(1), a target that is not a directory is the new name.
-Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlace& to) {
+Status copy_from_container(EngineClient& engine, const CopyLocation& from, const CopyLocation& to) {
   const auto download = [&](int pipe) -> Status {
     http::ClientRequest request = from.request("GET", from.path);
     Status written;
-    request.on_body = [&](std::string_view piece) {
-      if (os::write_all(pipe, piece)) return true;
+    request.on_body = [&](std::string_view chunk) {
+      if (os::write_all(pipe, chunk)) return true;
       if (errno != EPIPE) written = os::os_error("cannot write the archive");
       return false;
     };
@@ -77,7 +77,7 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
     return layers::extract_tree(
         archive, directory.get(), "", os::Links::kRefused, [&](layers::TarEntry& entry) {
           if (!is_directory) entry.path.replace(0, entry.path.find('/'), to.name());
-          // They belong to this user, so a container must not choose set-ID bits.
+          // The files belong to this user, so a container must not choose set-ID bits.
           entry.uid = entry.gid = UINT32_MAX;
           entry.mode =
               (entry.mode & 0777) | (entry.kind == layers::TarEntry::Kind::kDirectory ? 0700 : 0);
@@ -85,7 +85,7 @@ Status copy_from_container(Engine& engine, const CopyPlace& from, const CopyPlac
   });
 }
 
-Status copy_to_container(Engine& engine, const CopyPlace& from, const CopyPlace& to) {
+Status copy_to_container(EngineClient& engine, const CopyLocation& from, const CopyLocation& to) {
   const bool is_directory = from.path == "-" || to.path.ends_with('/') ||
                          engine.request(to.request("HEAD", to.path + "/")).ok();
   http::ClientRequest request = to.request("PUT", is_directory ? to.path : to.parent());
@@ -109,15 +109,15 @@ Result<int> container_cp(Call& call) {
                 {"cp 3kx9:/var/log/app .", "cp site.conf 3kx9:/etc/", "cp 3kx9:/data - | tar -t"});
   syntax.arguments(words, 2, 2);
   if (const auto code = syntax.parse()) return *code;
-  const CopyPlace from(words[0]);
-  const CopyPlace to(words[1]);
+  const CopyLocation from(words[0]);
+  const CopyLocation to(words[1]);
   if (from.container.empty() == to.container.empty())
-    return syntax.misuse("exactly one of the two paths must begin with CONTAINER:");
+    return syntax.usage_error("exactly one of the two paths must begin with CONTAINER:");
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_CHECK(to.container.empty() ? copy_from_container(engine, from, to)
                                 : copy_to_container(engine, from, to));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -9,7 +9,7 @@
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/terminal.h"
@@ -22,7 +22,8 @@ namespace es::cli {
 
 namespace {
 
-// Returns the connection, once it no longer speaks HTTP.
+// Sends a request with "Upgrade: tcp", and returns the raw connection after status 101. Docker
+// calls this hijacking.
 Result<os::FileHandle> upgrade(const std::string& socket_path, const std::string& target,
                                const std::string& body) {
   ES_TRY(os::FileHandle socket, http::connect_unix(socket_path));
@@ -31,16 +32,16 @@ Result<os::FileHandle> upgrade(const std::string& socket_path, const std::string
                     " HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n"
                     "Content-Type: application/json\r\nContent-Length: " +
                     std::to_string(body.size()) + "\r\n\r\n" + body);
-  http::ResponseParser refusal(false, {});
+  http::ResponseParser parser(false, {});
   std::string head;
   // Byte by byte, because the command's output follows at once.
-  for (char c = 0; !refusal.is_complete() && read(socket.get(), &c, 1) == 1;) {
+  for (char c = 0; !parser.is_complete() && read(socket.get(), &c, 1) == 1;) {
     head += c;
     if (head.starts_with("HTTP/1.1 101 ") && head.ends_with("\r\n\r\n")) return socket;
-    ES_CHECK(refusal.feed({&c, 1}));
+    ES_CHECK(parser.feed({&c, 1}));
   }
-  ES_CHECK(refusal.feed_end());
-  return error_of(refusal.take());
+  ES_CHECK(parser.feed_end());
+  return error_of(parser.take());
 }
 
 struct ExecSession {
@@ -49,7 +50,7 @@ struct ExecSession {
   std::string path;
   bool has_input;
   bool has_terminal;
-  bool passes_keys = true;  // also Ctrl-C
+  bool raw_mode = true;  // so that Ctrl-C reaches the container, too
   std::string unsent = {};
   std::array<char, 32 << 10> buffer = {};
 
@@ -60,12 +61,12 @@ struct ExecSession {
 
   void resize() const {
     const Console now = system_console();
-    static_cast<void>(Engine(socket_path)
+    static_cast<void>(EngineClient(socket_path)
                           .post(path + "/resize?h=" + std::to_string(now.rows) +
                                 "&w=" + std::to_string(now.columns)));
   }
 
-  void pass_input(int socket) {
+  void forward_input(int socket) {
     if (unsent.empty()) unsent = receive(STDIN_FILENO);
     const ssize_t sent = send(socket, unsent.data(), unsent.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     has_input = sent > 0 || (sent < 0 && errno == EAGAIN);
@@ -80,9 +81,9 @@ struct ExecSession {
     sigprocmask(SIG_BLOCK, &signals, nullptr);
     const os::FileHandle resized(has_terminal ? signalfd(-1, &signals, SFD_CLOEXEC) : -1);
     std::optional<TerminalMode> raw;
-    if (has_terminal && has_input && passes_keys) raw.emplace(TerminalMode::Kind::kRaw);
-    const auto print = [this](const StreamPiece& piece) {
-      (piece.from_stderr ? console.err : console.out)(piece.text);
+    if (has_terminal && has_input && raw_mode) raw.emplace(TerminalMode::Kind::kRaw);
+    const auto print = [this](const StreamFrame& frame) {
+      (frame.from_stderr ? console.err : console.out)(frame.text);
       return Status();
     };
     for (StreamDecoder decoder;;) {
@@ -91,7 +92,7 @@ struct ExecSession {
       std::array all{pollfd{socket, POLLIN, 0}, input, pollfd{resized.get(), POLLIN, 0}};
       if (poll(all.data(), all.size(), -1) < 0 && errno != EINTR) return os::os_error("poll");
       if (all[2].revents != 0 && !receive(resized.get()).empty()) resize();
-      if (all[1].revents != 0) pass_input(socket);
+      if (all[1].revents != 0) forward_input(socket);
       if (all[0].revents == 0) continue;
       const std::string_view output = receive(socket);
       if (output.empty()) return {};
@@ -111,8 +112,8 @@ Result<int> container_attach(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  const std::string path = "/containers/" + path_part(names[0]);
-  ES_TRY(const Json container, Engine(call.socket_path).get(path + "/json"));
+  const std::string path = "/containers/" + path_escape(names[0]);
+  ES_TRY(const Json container, EngineClient(call.socket_path).get(path + "/json"));
   const bool has_input = !ignores_input && value_at(container, "/Config/OpenStdin") == true;
   const bool has_terminal = value_at(container, "/Config/Tty") == true;
   ES_TRY(const os::FileHandle socket,
@@ -120,7 +121,7 @@ Result<int> container_attach(Call& call) {
                  path + "/attach?stream=1&stdout=1&stderr=1" + (has_input ? "&stdin=1" : ""), ""));
   ES_CHECK((ExecSession{call.console, call.socket_path, path, has_input, has_terminal, false}.run(
       socket.get())));
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> container_exec(Call& call) {
@@ -133,8 +134,8 @@ Result<int> container_exec(Call& call) {
   std::vector<std::string> words;
   Syntax syntax(call, {"exec -it 3kx9 sh", "exec -i -u postgres 3kx9 psql < dump.sql"});
   syntax.flag(has_input, "i,interactive", "Pass standard input to the command");
-  syntax.flag(has_terminal, "t,tty", "Give the command a terminal");
-  syntax.flag(detach, "d,detach", "Do not wait for the command");
+  syntax.flag(has_terminal, "t,tty", "Allocate a pseudo-terminal");
+  syntax.flag(detach, "d,detach", "Run the command in the background");
   syntax.text(user, "u,user", "USER", "User to run as: a name or UID, or USER:GROUP");
   syntax.text(dir, "w,workdir", "DIR", "Working directory in the container");
   syntax.texts(env, "e,env", "KEY=VALUE", "Set an environment variable");
@@ -148,7 +149,7 @@ Result<int> container_exec(Call& call) {
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;
   if (has_input && has_terminal && isatty(STDIN_FILENO) != 1)
-    return syntax.misuse("standard input is not a terminal; leave out -t");
+    return syntax.usage_error("standard input is not a terminal; leave out -t");
 
   Json body;
   body["Cmd"] = std::vector(words.begin() + 1, words.end());
@@ -163,12 +164,12 @@ Result<int> container_exec(Call& call) {
                                     {"Tty", has_terminal},
                                     {"Detach", detach}})
     body[name] = is_on;
-  Engine engine(call.socket_path);
-  ES_TRY(const Json created, engine.post("/containers/" + path_part(words[0]) + "/exec", body));
+  EngineClient engine(call.socket_path);
+  ES_TRY(const Json created, engine.post("/containers/" + path_escape(words[0]) + "/exec", body));
   const std::string path = "/exec/" + text_at(created, "/Id");
   if (detach) {
     ES_CHECK(engine.post(path + "/start", body));
-    return kDone;
+    return kExitSuccess;
   }
   ES_TRY(const os::FileHandle socket,
          upgrade(call.socket_path, path + "/start", json::print(body)));

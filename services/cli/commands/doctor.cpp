@@ -6,7 +6,7 @@
 #include "platform/linux/board/board.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/doctor/examination.h"
+#include "services/cli/doctor/report.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/settings/config_file.h"
@@ -16,65 +16,65 @@ namespace es::cli {
 
 namespace {
 
-bool can_all_read(const std::string& path) {
+bool is_world_readable(const std::string& path) {
   struct stat file = {};
   return stat(path.c_str(), &file) == 0 && (file.st_mode & S_IROTH) != 0;
 }
 
-void check_settings(Examination& exam, const std::string& path) {
+void check_settings(Report& report, const std::string& path) {
   if (path.empty()) return;
-  std::vector<std::string> troubles;
-  const auto faults = take_config_file(path, exam.settings);
-  if (!faults.ok()) {
-    if (faults.error().code != Errc::kIo || exam.can_check("settings"))
-      exam.judge("settings", faults.error().message, {});
+  std::vector<std::string> errors;
+  const auto problems = apply_config_file(path, report.settings);
+  if (!problems.ok()) {
+    if (problems.error().code != Errc::kIo || report.require_root("settings"))
+      report.add_result("settings", problems.error().message, {});
     return;
   }
-  for (const ConfigFault& fault : *faults) troubles.push_back(path + ": " + fault.sentence);
+  for (const ConfigError& problem : *problems) errors.push_back(path + ": " + problem.message);
   const bool has_secret =
-      !exam.settings.join_token.empty() || !exam.settings.board.wifi_password.empty();
-  const bool is_exposed = has_secret && can_all_read(path);
+      !report.settings.join_token.empty() || !report.settings.board.wifi_password.empty();
+  const bool is_exposed = has_secret && is_world_readable(path);
   if (is_exposed)
-    troubles.push_back("all users can read the secrets in " + path + "; run `chmod 600` on it");
-  exam.judge_all("settings", troubles, path + " is correct");
+    errors.push_back("all users can read the secrets in " + path + "; run `chmod 600` on it");
+  report.add_results("settings", errors, path + " is correct");
   if (!is_exposed) return;
-  exam.findings.back().fix = [path]() -> Result<std::string> {
+  report.findings.back().fix = [path]() -> Result<std::string> {
     if (chmod(path.c_str(), 0600) != 0) return os::os_error("cannot set the mode of " + path);
-    if (can_all_read(path))
+    if (is_world_readable(path))
       return invalid("all users can read the secrets in " + path +
                      "; mount its file system with fmask=0177");
     return "only its owner can read " + path + " now";
   };
 }
 
-// Also takes what only a running daemon knows.
-void check_daemon(Examination& exam) {
-  auto info = exam.engine.get("/info");
-  if (!info.ok() && !exam.can_check("daemon")) return;
-  if (!info.ok()) return exam.judge("daemon", info.error().message, {});
-  exam.info = std::move(*info);
-  if (const std::string directory = text_at(exam.info, "/DockerRootDir"); directory.starts_with('/'))
-    exam.settings.data_dir = directory;
-  exam.board.had_undervoltage |= flag_at(exam.info, "/Board/HadUndervoltage");
-  exam.board.was_throttled |= flag_at(exam.info, "/Board/WasThrottled");
-  const std::string state = text_at(exam.info, "/Swarm/LocalNodeState");
-  const char* const role = flag_at(exam.info, "/Swarm/ControlAvailable") ? "running as a manager"
+// Also stores the daemon's /info document in the report, for the later checks.
+void check_daemon(Report& report) {
+  auto info = report.engine.get("/info");
+  if (!info.ok() && !report.require_root("daemon")) return;
+  if (!info.ok()) return report.add_result("daemon", info.error().message, {});
+  report.info = std::move(*info);
+  if (const std::string directory = text_at(report.info, "/DockerRootDir"); directory.starts_with('/'))
+    report.settings.data_dir = directory;
+  report.board.had_undervoltage |= flag_at(report.info, "/Board/HadUndervoltage");
+  report.board.was_throttled |= flag_at(report.info, "/Board/WasThrottled");
+  const std::string state = text_at(report.info, "/Swarm/LocalNodeState");
+  const char* const role = flag_at(report.info, "/Swarm/ControlAvailable") ? "running as a manager"
                                                                          : "running as a worker";
-  exam.judge("daemon",
+  report.add_result("daemon",
              state == "locked" ? "it is locked; run `edgeswarm unlock`"
-                               : text_at(exam.info, "/Swarm/Error"),
+                               : text_at(report.info, "/Swarm/Error"),
              state == "active" ? role : "running; not in a cluster");
 }
 
-// The checks have found most of them, with the same words.
-void add_other_warnings(Examination& exam) {
-  for (const Json& warning : value_at(exam.info, "/Warnings")) {
+// Adds the daemon's warnings, except those that a check has reported in the same words.
+void add_daemon_warnings(Report& report) {
+  for (const Json& warning : value_at(report.info, "/Warnings")) {
     const std::string text = text_of(warning);
-    const bool is_known = std::ranges::any_of(exam.findings, [&](const Finding& found) {
-      return found.verdict != Verdict::kGood &&
-             (text.ends_with(found.sentence) || found.sentence.starts_with(text));
+    const bool is_known = std::ranges::any_of(report.findings, [&](const Finding& found) {
+      return found.severity != Severity::kOk &&
+             (text.ends_with(found.message) || found.message.starts_with(text));
     });
-    if (!is_known) exam.note("daemon", text);
+    if (!is_known) report.add_note("daemon", text);
   }
 }
 
@@ -86,21 +86,22 @@ void print_finding(const Console& console, const char* word, const Finding& find
   left += finding.topic;
   const size_t width =
       console.is_terminal ? std::max<size_t>(static_cast<size_t>(console.columns), 40) : SIZE_MAX;
-  for (const std::string& line : wrap(one_line(finding.sentence), width - kLeftColumns)) {
+  for (const std::string& line : wrap(one_line(finding.message), width - kLeftColumns)) {
     left.resize(kLeftColumns, ' ');
     console.out(std::exchange(left, {}) + line + "\n");
   }
 }
 
-// Returns false if it is still wrong.
-bool report(const Console& console, Finding finding, bool fixes) {
-  if (finding.verdict != Verdict::kWrong) {
-    print_finding(console, finding.verdict == Verdict::kGood ? "ok" : "note", finding);
+// Applies the finding's fix if `fixes` is set, and prints the result. Returns false if an error
+// remains.
+bool fix_and_print(const Console& console, Finding finding, bool fixes) {
+  if (finding.severity != Severity::kError) {
+    print_finding(console, finding.severity == Severity::kOk ? "ok" : "note", finding);
     return true;
   }
-  if (finding.fix && !fixes) finding.sentence += " (`edgeswarm doctor --fix` does this)";
-  const auto fixed = finding.fix && fixes ? finding.fix() : invalid(finding.sentence);
-  finding.sentence = fixed.ok() ? *fixed : fixed.error().message;
+  if (finding.fix && !fixes) finding.message += " (`edgeswarm doctor --fix` does this)";
+  const auto fixed = finding.fix && fixes ? finding.fix() : invalid(finding.message);
+  finding.message = fixed.ok() ? *fixed : fixed.error().message;
   print_finding(console, fixed.ok() ? "fixed" : "WRONG", finding);
   return fixed.ok();
 }
@@ -112,28 +113,29 @@ Result<int> doctor(Call& call) {
   std::string path;
   Syntax syntax(call, {"doctor", "doctor --fix"});
   syntax.flag(fixes, "fix",
-              "Enable the memory controller in the boot line, and protect secrets in the settings");
+              "Enable the memory controller on the kernel command line, "
+              "and restrict access to a configuration file with secrets");
   declare_config(syntax, path);
   if (const auto code = syntax.parse()) return *code;
 
-  Examination exam{Engine(call.socket_path)};
+  Report report{EngineClient(call.socket_path)};
   const auto hardware = board::make_board();
-  exam.facts = hardware->facts();
-  exam.readings = hardware->read();
-  exam.board = hardware->description();
-  exam.is_root = geteuid() == 0;
-  check_settings(exam, path);
-  follow_run_dir(call, exam.settings);
-  exam.engine = Engine(call.socket_path);
-  check_daemon(exam);
-  check_system(exam);
-  check_storage(exam);
-  check_network(exam);
-  add_other_warnings(exam);
+  report.host_info = hardware->host_info();
+  report.readings = hardware->read();
+  report.board = hardware->description();
+  report.is_root = geteuid() == 0;
+  check_settings(report, path);
+  use_configured_socket(call, report.settings);
+  report.engine = EngineClient(call.socket_path);
+  check_daemon(report);
+  check_system(report);
+  check_storage(report);
+  check_network(report);
+  add_daemon_warnings(report);
   bool is_healthy = true;
-  for (Finding& finding : exam.findings)
-    is_healthy &= report(call.console, std::move(finding), fixes);
-  return is_healthy ? kDone : kFailed;
+  for (Finding& finding : report.findings)
+    is_healthy &= fix_and_print(call.console, std::move(finding), fixes);
+  return is_healthy ? kExitSuccess : kExitFailure;
 }
 
 }  // namespace es::cli

@@ -4,7 +4,7 @@
 #include "platform/linux/os/file.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/json/json.h"
@@ -20,19 +20,20 @@ Result<int> file_create(Call& call) {
   Syntax syntax(call, {example});
   syntax.texts(labels, "l,label", "KEY=VALUE", "Add a label");
   syntax.text(template_driver, "template-driver", "DRIVER",
-              "\"golang\": replace placeholders such as {{.Task.Slot}} for each task");
+              "Template driver; \"golang\" expands placeholders such as {{.Task.Slot}} per task");
   syntax.arguments(words, 2, 2);
   if (const auto code = syntax.parse()) return *code;
 
-  constexpr size_t kTooLarge = 1 << 20;  // the daemon refuses this, and names its limit
-  ES_TRY(const std::string data, read_input(words[1], kTooLarge));
+  // Must exceed the daemon's limits for secrets and configs, so that it rejects truncated input.
+  constexpr size_t kMaxInputBytes = 1 << 20;
+  ES_TRY(const std::string data, read_input(words[1], kMaxInputBytes));
   const Json body{{"Name", words[0]},
                   {"Labels", key_values(labels)},
                   {"Data", base64(data)},
                   {"Templating", {{"Name", template_driver}}}};
-  ES_TRY(const Json answer, Engine(call.socket_path).post("/" + kind + "s/create", body));
-  call.console.out(text_at(answer, "/ID") + "\n");
-  return kDone;
+  ES_TRY(const Json response, EngineClient(call.socket_path).post("/" + kind + "s/create", body));
+  call.console.out(text_at(response, "/ID") + "\n");
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

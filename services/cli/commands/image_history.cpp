@@ -1,7 +1,7 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/args/syntax.h"
@@ -18,7 +18,7 @@ Result<int> image_history(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const Json steps,
-         Engine(call.socket_path).get("/images/" + path_part(names[0]) + "/history"));
+         EngineClient(call.socket_path).get("/images/" + path_escape(names[0]) + "/history"));
   Listing listing;
   listing.columns = {
       {"CreatedSince", "CREATED"}, {"CreatedBy", "CREATED BY", true, 20}, {"Size", "SIZE"}};
@@ -29,7 +29,7 @@ Result<int> image_history(Call& call) {
          text_at(step, "/CreatedBy"), size_at(step, "/Size")});
   }
   ES_CHECK(listing.print(call.console, format));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -3,7 +3,7 @@
 
 #include "platform/linux/os/file.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/client/image_loading.h"
 #include "services/cli/args/syntax.h"
@@ -27,8 +27,8 @@ Result<int> image_load(Call& call) {
   bool quiet = false;
   Syntax syntax(call, {"image load -i app.tar.gz", "image load < app.tar"});
   syntax.text(input, "i,input", "FILE",
-              "Archive from `docker save` or in OCI format; gzip and zstd are accepted (default: "
-              "standard input)");
+              "Archive from `docker save` or in OCI format; gzip and zstd are accepted "
+              "(default: standard input)");
   syntax.flag(quiet, "q,quiet", "Print nothing on success");
   if (const auto code = syntax.parse()) return *code;
   const bool is_standard_input = input.empty() || input == "-";
@@ -38,10 +38,10 @@ Result<int> image_load(Call& call) {
   }
   const int archive = is_standard_input ? STDIN_FILENO : file.get();
   if (::isatty(archive) == 1)
-    return syntax.misuse(
+    return syntax.usage_error(
         "standard input is a terminal; use -i FILE, or pipe an archive to this command");
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   std::string shown;
   http::ClientRequest request = load_request(quiet);
   request.upload_fd = archive;
@@ -53,8 +53,8 @@ Result<int> image_load(Call& call) {
   const auto response = engine.request(std::move(request));
   if (!shown.empty()) call.console.out("\r\033[K");
   if (!response.ok()) return response.error();
-  ES_CHECK(print_load_answer(call.console, response->body, quiet));
-  return kDone;
+  ES_CHECK(print_load_response(call.console, response->body, quiet));
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

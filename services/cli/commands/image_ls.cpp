@@ -1,9 +1,9 @@
 #include <algorithm>
 
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/format/listing.h"
@@ -34,7 +34,7 @@ Result<int> image_ls(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (!references.empty()) options.filters.push_back("reference=" + references.front());
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   Listing listing;
   listing.columns = {{"Repository", "REPOSITORY", true, 16, false, true},
                      {"Tag", "TAG", true, 8},
@@ -61,7 +61,7 @@ Result<int> image_ls(Call& call) {
     call.console.out(ids);
   else
     ES_CHECK(listing.print(call.console, options.format));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

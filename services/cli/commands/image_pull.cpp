@@ -2,10 +2,10 @@
 
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/args/image_name.h"
-#include "services/cli/client/logins.h"
+#include "services/cli/client/registry_auth.h"
 #include "services/cli/progress/display.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
@@ -35,13 +35,13 @@ Result<int> image_pull(Call& call) {
   Syntax syntax(call, {"image pull nginx:alpine",
                        "image pull --platform linux/arm/v7 registry.lan:5000/app:2"});
   syntax.flag(quiet, "q,quiet", "Do not show progress");
-  syntax.text(platform, "platform", "PLATFORM", "Pull the image for another kind of board");
+  syntax.text(platform, "platform", "PLATFORM", "Pull the image for this platform, such as linux/arm/v7");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const std::string image, parse_image(names[0]));
-  Engine engine(call.socket_path);
-  engine.use_login(login_for(image));
+  EngineClient engine(call.socket_path);
+  engine.set_registry_auth(registry_auth_for(image));
   ProgressDisplay display(call.console);
   std::vector<ProgressLine> lines;
   const auto show = [&](const Json& message) -> Status {
@@ -59,7 +59,7 @@ Result<int> image_pull(Call& call) {
   ES_CHECK(engine.follow(
       "POST", "/images/create" + query({{"fromImage", image}, {"platform", platform}}), show));
   if (quiet) call.console.out(image + "\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

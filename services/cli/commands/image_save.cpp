@@ -6,7 +6,7 @@
 #include "platform/linux/os/os_error.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -20,29 +20,28 @@ Status save_to(const Call& call, const std::vector<std::string>& names, int file
   Status written;
   http::ClientRequest request;
   request.target = "/images/get" + query(parameters);
-  request.on_body = [&](std::string_view piece) {
-    if (!os::write_all(file, piece)) written = os::os_error("cannot write the archive");
+  request.on_body = [&](std::string_view chunk) {
+    if (!os::write_all(file, chunk)) written = os::os_error("cannot write the archive");
     return written.ok();
   };
-  ES_CHECK(Engine(call.socket_path).request(std::move(request)));
+  ES_CHECK(EngineClient(call.socket_path).request(std::move(request)));
   return written;
 }
 
-// A file with this name is always complete, and on its disk: that may be a stick that is about to
-// be pulled.
+// Replaces `path` atomically and durably: it may be on a USB stick that is about to be unplugged.
 Status save_as(const Call& call, const std::vector<std::string>& names, const std::string& path) {
-  struct stat there{};
-  if (lstat(path.c_str(), &there) == 0 && !S_ISREG(there.st_mode))
+  struct stat existing{};
+  if (lstat(path.c_str(), &existing) == 0 && !S_ISREG(existing.st_mode))
     return invalid(path + " is not a regular file; redirect standard output instead");
-  std::string part = path + ".XXXXXX";
-  const os::FileHandle file(mkstemp(part.data()));
+  std::string temp_path = path + ".XXXXXX";
+  const os::FileHandle file(mkstemp(temp_path.data()));
   if (!file) return os::os_error("cannot create " + path);
   Status saved = save_to(call, names, file.get());
   if (saved.ok())
     saved = fsync(file.get()) == 0
-                ? os::rename_durably(part, path.starts_with('/') ? path : "./" + path)
+                ? os::rename_durably(temp_path, path.starts_with('/') ? path : "./" + path)
                 : os::os_error("cannot write " + path);
-  unlink(part.c_str());
+  unlink(temp_path.c_str());
   return saved;
 }
 
@@ -57,10 +56,10 @@ Result<int> image_save(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   if (output.empty() && call.console.is_terminal)
-    return syntax.misuse("standard output is a terminal; use -o FILE");
+    return syntax.usage_error("standard output is a terminal; use -o FILE");
 
   ES_CHECK(output.empty() ? save_to(call, names, STDOUT_FILENO) : save_as(call, names, output));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

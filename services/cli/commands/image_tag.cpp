@@ -1,5 +1,5 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
@@ -13,10 +13,10 @@ Result<int> image_tag(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   const ImageName target = split_image_name(names[1]);
-  Engine engine(call.socket_path);
-  ES_CHECK(engine.post("/images/" + path_part(names[0]) + "/tag" +
+  EngineClient engine(call.socket_path);
+  ES_CHECK(engine.post("/images/" + path_escape(names[0]) + "/tag" +
                        query({{"repo", target.repository}, {"tag", target.tag}})));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,8 +1,8 @@
 #include "services/cli/format/board_text.h"
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
@@ -82,11 +82,11 @@ Result<int> info(Call& call) {
   options.declare(syntax, false);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_TRY(const Json document, engine.get("/info"));
   if (!options.format.empty()) {
     ES_CHECK(print_document(call.console, document, options.format));
-    return kDone;
+    return kExitSuccess;
   }
   call.console.out(swarm_lines(value_at(document, "/Swarm")) + engine_lines(document) +
                    host_lines(document) + board_lines(value_at(document, "/Board")));
@@ -94,7 +94,7 @@ Result<int> info(Call& call) {
     const std::string text = one_line(text_of(warning));
     call.console.err((text.starts_with("WARNING") ? "" : "WARNING: ") + text + "\n");
   }
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,8 +1,8 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/join_lines.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
@@ -19,12 +19,12 @@ void declare_network_plan(Syntax& syntax, Json& body) {
       return {};
     };
   };
-  syntax.value("data-path-port", "PORT", "UDP port for the traffic of tasks (default 4789)",
+  syntax.value("data-path-port", "PORT", "UDP port for overlay network traffic (default 4789)",
                number("DataPathPort"));
   syntax.value("default-addr-pool-mask-length", "N", "Prefix length of each network (default 24)",
                number("SubnetSize"));
   syntax.value("default-addr-pool", "RANGE",
-               "Addresses for networks; can be repeated (default 10.0.0.0/8)",
+               "Address pool for networks; can be repeated (default 10.0.0.0/8)",
                [&body](const std::string& text) -> Status {
                  body["DefaultAddrPool"].push_back(text);
                  return {};
@@ -50,7 +50,7 @@ Result<int> init(Call& call) {
                member("AdvertiseAddr"));
   syntax.value("listen-addr", "IP[:PORT]",
                "Address to listen on (default: the daemon's --listen-addr)", member("ListenAddr"));
-  syntax.value("availability", "AVAILABILITY", "active, pause or drain (default active)",
+  syntax.value("availability", "AVAILABILITY", "Node availability: active, pause or drain (default active)",
                [&body](const std::string& text) -> Status {
                  ES_CHECK(check_availability(text));
                  body["Availability"] = text;
@@ -63,14 +63,14 @@ Result<int> init(Call& call) {
   declare_cluster_settings(syntax, spec);
   declare_network_plan(syntax, body);
   syntax.value("data-path-addr", "IP",
-               "Address or interface for the traffic of tasks (default: the advertised one)",
+               "Address or interface for overlay traffic (default: the advertise address)",
                member("DataPathAddr"));
   if (const auto code = syntax.parse()) return *code;
 
   body["ForceNewCluster"] = force;
   body["Spec"] = spec;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_TRY(const Json node_id, engine.post("/swarm/init", body));
   ES_TRY(const Json swarm, engine.get("/swarm"));
   call.console.out("Cluster created. This node (" + text_of(node_id) +
@@ -81,7 +81,7 @@ Result<int> init(Call& call) {
     call.console.out("\n");
     ES_CHECK(print_unlock_key(call.console, engine, false));
   }
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

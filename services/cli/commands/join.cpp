@@ -2,10 +2,10 @@
 #include <unistd.h>
 
 #include "platform/linux/os/file.h"
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/json/json.h"
@@ -14,8 +14,8 @@ namespace es::cli {
 
 namespace {
 
-constexpr size_t kMaxAddresses = 16;
-constexpr size_t kMaxTokenBytes = 4'096;
+constexpr size_t kMaxAddresses = 16;  // more than a cluster needs managers
+constexpr size_t kMaxTokenBytes = 4'096;  // must exceed a token with kMaxTokenAddresses addresses
 
 // Returns the first word of a file, or of standard input for "-". Errors: kIo, kInvalid.
 Result<std::string> read_token(const std::string& path) {
@@ -48,26 +48,26 @@ Result<int> join(Call& call) {
   syntax.value("listen-addr", "IP[:PORT]",
                "Address to listen on (default: the daemon's --listen-addr)",
                member("listen_address"));
-  syntax.value("availability", "AVAILABILITY", "active, pause or drain (default active)",
+  syntax.value("availability", "AVAILABILITY", "Node availability: active, pause or drain (default active)",
                [&body](const std::string& text) -> Status {
                  ES_CHECK(check_availability(text));
                  body["availability"] = text;
                  return {};
                });
   syntax.value("data-path-addr", "IP",
-               "Address or interface for the traffic of tasks (default: the advertised one)",
+               "Address or interface for overlay traffic (default: the advertise address)",
                member("data_path_address"));
   syntax.value("token", "TOKEN", "Join token, instead of the TOKEN argument", member("token"));
   syntax.text(token_file, "token-file", "FILE",
-              "Read the token from FILE, to keep it out of the process list (TOKEN \"-\": read "
-              "standard input)");
+              "Read the token from FILE, to keep it out of the process list "
+              "(TOKEN \"-\": read standard input)");
   syntax.arguments(words, 0, kMaxAddresses + 1);
   if (const auto code = syntax.parse()) return *code;
   if (!token_file.empty()) {
     ES_TRY(body["token"], read_token(token_file));
   } else if (body["token"] == "") {
     if (words.empty())
-      return syntax.misuse(
+      return syntax.usage_error(
           "missing TOKEN; to get one, run `edgeswarm join-token worker` on a manager");
     body["token"] = words.front();
     if (words.front() == "-") {
@@ -77,11 +77,11 @@ Result<int> join(Call& call) {
   }
   body["addresses"] = words;
 
-  Engine engine(call.socket_path);
-  ES_TRY(const Json answer, engine.post("/edgeswarm/v1/join", body));
+  EngineClient engine(call.socket_path);
+  ES_TRY(const Json response, engine.post("/edgeswarm/v1/join", body));
   call.console.out("This node joined the cluster as a " +
-                   std::string(flag_at(answer, "/manager") ? "manager" : "worker") + ".\n");
-  return kDone;
+                   std::string(flag_at(response, "/manager") ? "manager" : "worker") + ".\n");
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -18,19 +18,19 @@ Result<int> join_token(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   const std::string role = roles.front();
   if (role != "worker" && role != "manager")
-    return syntax.misuse("\"" + role + "\": must be worker or manager");
+    return syntax.usage_error("\"" + role + "\": must be worker or manager");
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   if (rotate) {
     ES_CHECK(
-        change_cluster(engine, {}, role == "worker" ? "rotateWorkerToken" : "rotateManagerToken"));
+        update_cluster(engine, {}, role == "worker" ? "rotateWorkerToken" : "rotateManagerToken"));
     if (!quiet) call.console.out("Successfully rotated " + role + " join token.\n\n");
   }
   ES_TRY(const Json swarm, engine.get("/swarm"));
   const std::string token =
       text_at(swarm, role == "worker" ? "/JoinTokens/Worker" : "/JoinTokens/Manager");
   call.console.out(quiet ? token + "\n" : join_lines(role, token));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,5 +1,5 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -9,14 +9,14 @@ Result<int> leave(Call& call) {
   bool force = false;
   Syntax syntax(call, {"leave", "leave --force"});
   syntax.flag(force, "f,force",
-              "Leave even if this node is a manager. If it is the last one, the cluster's state is "
-              "deleted");
+              "Leave even if this node is a manager. "
+              "If it is the last one, the cluster's state is deleted");
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_CHECK(engine.post("/swarm/leave" + query({{"force", force ? "1" : ""}})));
   call.console.out("This node left the cluster.\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,8 +1,8 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
-#include "services/cli/client/logins.h"
+#include "services/cli/client/registry_auth.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/terminal.h"
 #include "services/cli/args/values.h"
@@ -24,20 +24,20 @@ Result<int> login(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   if (user.empty() && !reads_input) user = prompt(call.console, "Username: ", false);
-  if (user.empty()) return syntax.misuse("missing user name; use --username");
+  if (user.empty()) return syntax.usage_error("missing user name; use --username");
   ES_TRY(std::string password,
          reads_input ? read_input("-", 16 << 10) : prompt(call.console, "Password: ", true));
   password.erase(password.find_last_not_of("\r\n") + 1);
   if (password.empty() || !is_utf8(password))
     return invalid("the password is empty, or is not UTF-8 text");
   const std::string registry = images::registry_of_address(words.empty() ? "" : words[0]);
-  ES_CHECK(Engine(call.socket_path)
+  ES_CHECK(EngineClient(call.socket_path)
                .post("/auth",
                      {{"username", user}, {"password", password}, {"serveraddress", registry}}));
-  ES_TRY(const std::string path, store_login(registry, user, password));
+  ES_TRY(const std::string path, store_credentials(registry, user, password));
   call.console.err("The password is stored without encryption in " + path + ".\n");
   call.console.out("Login Succeeded\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> logout(Call& call) {
@@ -46,8 +46,8 @@ Result<int> logout(Call& call) {
   syntax.arguments(words, 0, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_CHECK(store_login(images::registry_of_address(words.empty() ? "" : words[0]), "", ""));
-  return kDone;
+  ES_CHECK(store_credentials(images::registry_of_address(words.empty() ? "" : words[0]), "", ""));
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

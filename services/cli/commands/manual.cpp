@@ -36,12 +36,12 @@ std::string page_head(const std::string& name, std::string_view summary,
 std::string page_of(const Command& command, const Description& description) {
   std::string page = page_head(page_name(command), command.summary,
                                std::string(command.name) + " " + std::string(command.usage));
-  for (const std::string_view alias : parts_of(command.alias, ','))
+  for (const std::string_view alias : split_nonempty(command.alias, ','))
     page += ".br\n.B edgeswarm\n" + roff(alias) + roff(command.usage);
   page += ".SH OPTIONS\n";
   for (const FlagHelp& flag : description.flags) {
     const std::string letter = flag.names.find(',') == 1 ? "-" + flag.names.substr(0, 2) + " " : "";
-    page += ".TP\n.B " + roff(letter + long_name(flag.names) + " " + flag.word) + roff(flag.text);
+    page += ".TP\n.B " + roff(letter + long_name(flag.names) + " " + flag.metavar) + roff(flag.text);
   }
   page += ".SH EXAMPLES\n.nf\n";
   for (const std::string& example : description.examples) page += roff("edgeswarm " + example);
@@ -69,7 +69,7 @@ Result<int> manual(Call& call) {
   overview +=
       ".SH EXIT STATUS\n0 on success, 1 after an error, and 2 for an invalid command line.\n";
   ES_CHECK(os::write_file_atomically(words[0] + "/edgeswarm.1", overview, 0644));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/json/json.h"
@@ -20,16 +20,16 @@ Result<int> network_create(Call& call) {
   bool attachable = false;
   Syntax syntax(call, {"network create backend", "network create --subnet 10.9.0.0/24 backend",
                        "network create --opt encrypted backend"});
-  syntax.text(driver, "d,driver", "DRIVER", "Only \"overlay\"");
-  syntax.texts(subnets, "subnet", "RANGE", "Range of addresses (default: any free one)");
+  syntax.text(driver, "d,driver", "DRIVER", "Network driver; only \"overlay\" is supported");
+  syntax.texts(subnets, "subnet", "RANGE", "Subnet in CIDR notation (default: any free one)");
   syntax.text(ip_range, "ip-range", "RANGE", "Part of the subnet from which tasks get addresses");
-  syntax.text(gateway, "gateway", "IP", "Address of the subnet that no task gets");
-  syntax.flag(ipv6, "ipv6", "Give tasks IPv6 addresses, too");
-  syntax.flag(internal, "internal", "No connections to the outside world");
+  syntax.text(gateway, "gateway", "IP", "Gateway address, which is not assigned to any task");
+  syntax.flag(ipv6, "ipv6", "Enable IPv6");
+  syntax.flag(internal, "internal", "Block external access from the network");
   syntax.texts(options, "o,opt", "KEY[=VALUE]",
-               "\"encrypted\", or the MTU with com.docker.network.driver.mtu");
+               "Driver option: encrypted, or com.docker.network.driver.mtu=BYTES");
   syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
-  syntax.flag(attachable, "attachable", "Accepted for Docker; all tasks can be attached");
+  syntax.flag(attachable, "attachable", "Accepted for compatibility with Docker; all tasks can be attached");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
@@ -50,10 +50,10 @@ Result<int> network_create(Call& call) {
       range["Subnet"] = subnet;
   }
   if (!range.empty()) body["IPAM"]["Config"].push_back(std::move(range));
-  Engine engine(call.socket_path);
-  ES_TRY(const Json answer, engine.post("/networks/create", body));
-  call.console.out(text_at(answer, "/Id") + "\n");
-  return kDone;
+  EngineClient engine(call.socket_path);
+  ES_TRY(const Json response, engine.post("/networks/create", body));
+  call.console.out(text_at(response, "/Id") + "\n");
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,6 +1,6 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -11,16 +11,16 @@ Result<int> network_prune(Call& call) {
   bool force = false;
   Syntax syntax(call, {"network prune", "network prune --filter label=temporary"});
   syntax.texts(filters, "filter", "FILTER",
-               "Only some networks: label=KEY[=VALUE], label!=KEY[=VALUE] or until=24h");
-  syntax.flag(force, "f,force", "Accepted for Docker; there is no question");
+               "Filter by until=TIME, label=KEY[=VALUE] or label!=KEY[=VALUE]");
+  syntax.flag(force, "f,force", "Accepted for compatibility with Docker; there is no prompt");
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
-  ES_TRY(const Json answer,
+  EngineClient engine(call.socket_path);
+  ES_TRY(const Json response,
          engine.post("/networks/prune" + query({{"filters", filters_document(filters)}}), {}));
-  for (const Json& name : answer["NetworksDeleted"])
+  for (const Json& name : response["NetworksDeleted"])
     call.console.out(name.get<std::string>() + "\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,8 +1,8 @@
 #include "services/cli/format/board_text.h"
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
@@ -56,7 +56,7 @@ Result<int> node_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   std::vector<Json> nodes;
   for (std::string name : names) {
     if (name == "self") {
@@ -66,14 +66,14 @@ Result<int> node_inspect(Call& call) {
         return unavailable(
             "this node is not in a cluster; run `edgeswarm init` or `edgeswarm join`");
     }
-    ES_TRY(Json node, engine.get("/nodes/" + path_part(name)));
+    ES_TRY(Json node, engine.get("/nodes/" + path_escape(name)));
     nodes.push_back(std::move(node));
   }
   if (!options.pretty)
     ES_CHECK(print_documents(call.console, nodes, options.format));
   else
     for (const Json& node : nodes) call.console.out(pretty(node));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

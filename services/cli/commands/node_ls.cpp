@@ -1,7 +1,7 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
 #include "services/json/json.h"
@@ -10,7 +10,7 @@ namespace es::cli {
 
 namespace {
 
-constexpr int kColumnsForWholeIds = 100;
+constexpr int kMinFullIdColumns = 100;  // the table with full IDs is about 95 columns wide
 
 std::string manager_status(const Json& node) {
   const Json& manager = value_at(node, "/ManagerStatus");
@@ -27,13 +27,13 @@ Result<int> node_ls(Call& call) {
   options.declare(syntax);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_TRY(const Json info, engine.get("/info"));
   const std::string self = text_at(info, "/Swarm/NodeID");
   // Like Docker, show whole IDs, if there is enough space.
   const bool is_table = options.format.empty() || options.format.starts_with("table");
   const bool is_narrow =
-      is_table && call.console.is_terminal && call.console.columns < kColumnsForWholeIds;
+      is_table && call.console.is_terminal && call.console.columns < kMinFullIdColumns;
   Listing listing;
   listing.columns = {{"ID", "ID", false},
                      {"MarkedID", "ID"},
@@ -59,7 +59,7 @@ Result<int> node_ls(Call& call) {
     call.console.out(listing.ids());
   else
     ES_CHECK(listing.print(call.console, options.format));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

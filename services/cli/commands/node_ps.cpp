@@ -13,10 +13,10 @@ Result<int> node_ps(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (nodes.empty()) nodes.emplace_back("self");
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   for (const std::string& node : nodes) options.filters.push_back("node=" + node);
   ES_CHECK(print_tasks(call.console, engine, options));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

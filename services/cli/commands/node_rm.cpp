@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/each.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/for_each_name.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -14,9 +14,9 @@ Result<int> node_rm(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(engine.remove("/nodes/" + path_part(name) + query({{"force", force ? "1" : ""}})));
+    ES_CHECK(engine.remove("/nodes/" + path_escape(name) + query({{"force", force ? "1" : ""}})));
     call.console.out(name + "\n");
     return {};
   });

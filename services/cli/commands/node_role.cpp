@@ -3,7 +3,7 @@
 #include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/each.h"
+#include "services/cli/for_each_name.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -15,15 +15,15 @@ Result<int> set_role(Call& call, Syntax& syntax, const std::string& role) {
   std::vector<std::string> names;
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    bool has_it = false;
-    ES_CHECK(change_object(engine, "/nodes/" + path_part(name), [&](Json& node) -> Status {
-      has_it = text_at(node, "/Spec/Role") == role;
+    bool had_role = false;
+    ES_CHECK(update_object(engine, "/nodes/" + path_escape(name), [&](Json& node) -> Status {
+      had_role = text_at(node, "/Spec/Role") == role;
       node["Spec"]["Role"] = role;
       return {};
     }));
-    if (has_it)
+    if (had_role)
       call.console.out("Node " + name + " is already a " + role + ".\n");
     else if (role == "manager")
       call.console.out("Node " + name + " promoted to manager.\n");

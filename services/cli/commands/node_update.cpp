@@ -1,4 +1,4 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/args/syntax.h"
@@ -35,13 +35,13 @@ Result<int> node_update(Call& call) {
   std::vector<std::string> names;
   Syntax syntax(
       call, {"node update --availability drain pi-3", "node update --label-add rack=kitchen pi-3"});
-  syntax.value("availability", "AVAILABILITY", "active, pause or drain",
+  syntax.value("availability", "AVAILABILITY", "Node availability: active, pause or drain",
                [&edits](const std::string& text) -> Status {
                  ES_CHECK(check_availability(text));
                  edits.availability = text;
                  return {};
                });
-  syntax.value("role", "ROLE", "worker or manager", [&edits](const std::string& text) -> Status {
+  syntax.value("role", "ROLE", "Node role: worker or manager", [&edits](const std::string& text) -> Status {
     if (text != "worker" && text != "manager") return invalid("must be worker or manager");
     edits.role = text;
     return {};
@@ -56,11 +56,11 @@ Result<int> node_update(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
-  ES_CHECK(change_object(engine, "/nodes/" + path_part(names.front()),
+  EngineClient engine(call.socket_path);
+  ES_CHECK(update_object(engine, "/nodes/" + path_escape(names.front()),
                          [&](Json& node) { return edit_spec(edits, node["Spec"]); }));
   call.console.out(names.front() + "\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

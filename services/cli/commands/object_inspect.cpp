@@ -1,6 +1,6 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
 
@@ -18,14 +18,14 @@ Result<int> object_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   std::vector<Json> objects;
   for (const std::string& name : names) {
     ES_TRY(objects.emplace_back(),
-           engine.get("/" + kind + "s/" + path_part(name) + (is_local ? "/json" : "")));
+           engine.get("/" + kind + "s/" + path_escape(name) + (is_local ? "/json" : "")));
   }
   ES_CHECK(print_documents(call.console, objects, options.format));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -20,12 +20,12 @@ namespace {
 std::string default_hostname() {
   constexpr size_t kDigits = 6;
   const board::Machine machine = board::Machine::here();
-  for (std::string mark :
+  for (std::string unique_id :
        {board::make_board()->description().serial, machine.text("/sys/class/net/eth0/address"),
         machine.text("/sys/class/net/wlan0/address"), machine.text("/etc/machine-id")}) {
-    std::erase_if(mark, [](char c) { return !is_alphanumeric(c); });
-    if (mark.size() >= kDigits && mark.find_first_not_of('0') != mark.npos)
-      return "edgeswarm-" + mark.substr(mark.size() - kDigits);
+    std::erase_if(unique_id, [](char c) { return !is_alphanumeric(c); });
+    if (unique_id.size() >= kDigits && unique_id.find_first_not_of('0') != unique_id.npos)
+      return "edgeswarm-" + unique_id.substr(unique_id.size() - kDigits);
   }
   return "edgeswarm";
 }
@@ -39,7 +39,7 @@ Status put_board_file(const std::string& directory, const BoardFile& file) {
 
 }  // namespace
 
-// Goes on after each error, so that somebody can still log in and correct it.
+// Continues after each error, so that an operator can still log in and correct it.
 Result<int> provision(Call& call) {
   std::string path;
   std::string directory = "/run";
@@ -51,10 +51,10 @@ Result<int> provision(Call& call) {
   if (path.empty()) path = kDefaultConfigFile;
   Settings settings;
   std::vector<Error> errors;
-  auto faults = take_config_file(path, settings);
-  if (!faults.ok()) errors.push_back(faults.error());
-  for (const ConfigFault& fault : std::move(faults).value_or({}))
-    errors.push_back(invalid(path + ": " + fault.sentence));
+  auto problems = apply_config_file(path, settings);
+  if (!problems.ok()) errors.push_back(problems.error());
+  for (const ConfigError& problem : std::move(problems).value_or({}))
+    errors.push_back(invalid(path + ": " + problem.message));
   const std::string name = settings.hostname.empty() ? default_hostname() : settings.hostname;
   if (sethostname(name.data(), name.size()) != 0)
     errors.push_back(os::os_error("cannot set the host name"));
@@ -63,7 +63,7 @@ Result<int> provision(Call& call) {
   }
   for (const Error& error : errors)
     call.console.err("edgeswarm: " + one_line(error.message) + "\n");
-  return errors.empty() ? kDone : kFailed;
+  return errors.empty() ? kExitSuccess : kExitFailure;
 }
 
 }  // namespace es::cli

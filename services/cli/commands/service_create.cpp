@@ -1,11 +1,11 @@
 #include "core/base/utf8.h"
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/args/image_name.h"
-#include "services/cli/client/logins.h"
+#include "services/cli/client/registry_auth.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
 
@@ -15,7 +15,7 @@ namespace {
 
 // `words` are the image and its arguments.
 Result<Json> make_spec(const SpecEdits& edits, const std::vector<std::string>& words) {
-  Json spec = edits.of_nothing();
+  Json spec = edits.initial_spec();
   if (!spec.contains("Labels")) spec["Labels"] = Json::object();
   if (!spec.contains("Mode")) spec["Mode"] = Json{{"Replicated", Json::object()}};
   Json& container = spec["TaskTemplate"]["ContainerSpec"];
@@ -47,15 +47,15 @@ Result<int> service_create(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   auto spec = make_spec(edits, words);
-  if (!spec.ok()) return syntax.misuse(spec.error().message);
+  if (!spec.ok()) return syntax.usage_error(spec.error().message);
 
-  Engine engine(call.socket_path);
-  engine.name_flags([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
+  EngineClient engine(call.socket_path);
+  engine.set_flag_lookup([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
   image.apply(call.console, engine, *spec);
-  ES_TRY(const Json answer, engine.post("/services/create", *spec));
-  const std::string id = text_at(answer, "/ID");
-  ES_CHECK(finish_change(call, engine, id, changed_of(answer, id), options));
-  return kDone;
+  ES_TRY(const Json response, engine.post("/services/create", *spec));
+  const std::string id = text_at(response, "/ID");
+  ES_CHECK(finish_change(call, engine, id, parse_update_result(response, id), options));
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

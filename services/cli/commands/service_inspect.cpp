@@ -1,7 +1,7 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/client/network_names.h"
 #include "services/cli/format/service_text.h"
@@ -18,11 +18,11 @@ Result<int> service_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   std::vector<Json> services;
   for (const std::string& name : names) {
-    // For people, include the defaults of settings that are not set.
-    ES_TRY(Json service, engine.get("/services/" + path_part(name) +
+    // With --pretty, include the defaults of settings that are not set.
+    ES_TRY(Json service, engine.get("/services/" + path_escape(name) +
                                     query({{"insertDefaults", options.pretty ? "1" : ""}})));
     if (options.pretty) ES_CHECK(use_network_names(engine, service["Spec"]));
     services.push_back(std::move(service));
@@ -31,7 +31,7 @@ Result<int> service_inspect(Call& call) {
     ES_CHECK(print_documents(call.console, services, options.format));
   else
     for (const Json& service : services) call.console.out(service_text(service));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -2,7 +2,7 @@
 
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/logs/task_prefix.h"
@@ -26,32 +26,32 @@ struct LogsOptions {
 };
 
 // The service or task whose logs are requested.
-struct Source {
+struct LogSource {
   std::string path;  // "/services/ID"
   bool has_terminal = false;
   size_t slot_width = 1;
 };
 
-Result<Source> find_source(Engine& engine, const std::string& name) {
-  const auto service = engine.get("/services/" + path_part(name));
+Result<LogSource> find_source(EngineClient& engine, const std::string& name) {
+  const auto service = engine.get("/services/" + path_escape(name));
   if (service.ok()) {
     const int64_t replicas = number_at(*service, "/Spec/Mode/Replicated/Replicas");
-    return Source{"/services/" + text_at(*service, "/ID"),
+    return LogSource{"/services/" + text_at(*service, "/ID"),
                   flag_at(*service, "/Spec/TaskTemplate/ContainerSpec/TTY"),
                   std::to_string(replicas).size()};
   }
   if (service.error().code != Errc::kNotFound) return service.error();
-  const auto task = engine.get("/tasks/" + path_part(name));
+  const auto task = engine.get("/tasks/" + path_escape(name));
   if (!task.ok() && task.error().code == Errc::kNotFound)
     return not_found("no such service or task: " + name);
   if (!task.ok()) return task.error();
-  return Source{"/tasks/" + text_at(*task, "/ID"), flag_at(*task, "/Spec/ContainerSpec/TTY"),
+  return LogSource{"/tasks/" + text_at(*task, "/ID"), flag_at(*task, "/Spec/ContainerSpec/TTY"),
                 std::to_string(number_at(*task, "/Slot")).size()};
 }
 
-Result<Source> find_container(Engine& engine, const std::string& name) {
-  ES_TRY(const Json found, engine.get("/containers/" + path_part(name) + "/json"));
-  return Source{"/containers/" + text_at(found, "/Id"), flag_at(found, "/Config/Tty")};
+Result<LogSource> find_container(EngineClient& engine, const std::string& name) {
+  ES_TRY(const Json found, engine.get("/containers/" + path_escape(name) + "/json"));
+  return LogSource{"/containers/" + text_at(found, "/Id"), flag_at(found, "/Config/Tty")};
 }
 
 // Returns the details that do not identify the task: the container's labels.
@@ -64,29 +64,29 @@ std::string shown_details(const LogLine& line) {
   return out.empty() ? out : one_line(out) + " ";
 }
 
-void print_piece(const Console& console, const StreamPiece& piece, const std::string& text) {
-  (piece.from_stderr ? console.err : console.out)(text);
+void print_frame(const Console& console, const StreamFrame& frame, const std::string& text) {
+  (frame.from_stderr ? console.err : console.out)(text);
 }
 
-Status stream_logs(const Console& console, Engine& engine, Engine& names, const Source& source,
+Status stream_logs(const Console& console, EngineClient& engine, EngineClient& names, const LogSource& source,
                    const LogsOptions& options) {
   TaskPrefix prefix(names, options.prefix, source.slot_width);
   StreamDecoder decoder;
   Status failure;
-  bool is_line_open = false;  // the next piece continues the line
-  const auto take = [&](const StreamPiece& piece) -> Status {
+  bool is_line_open = false;  // the next frame continues the line
+  const auto on_frame = [&](const StreamFrame& frame) -> Status {
     if (options.raw) {
-      print_piece(console, piece, std::string(piece.text));
+      print_frame(console, frame, std::string(frame.text));
       return {};
     }
-    ES_TRY(const LogLine line, parse_log_line(piece.text, options.timestamps));
+    ES_TRY(const LogLine line, parse_log_line(frame.text, options.timestamps));
     std::string text(line.text);
     if (!is_line_open) {
       text = (line.time.empty() ? "" : std::string(line.time) + " ") + prefix.of(line) +
              (options.details ? shown_details(line) : "") + text;
     }
     is_line_open = !text.ends_with('\n');
-    print_piece(console, piece, text);
+    print_frame(console, frame, text);
     return {};
   };
   http::ClientRequest request;
@@ -103,7 +103,7 @@ Status stream_logs(const Console& console, Engine& engine, Engine& names, const 
       console.out(bytes);
       return true;
     }
-    failure = decoder.feed(bytes, take);
+    failure = decoder.feed(bytes, on_frame);
     return failure.ok();
   };
   ES_CHECK(engine.request(std::move(request)));
@@ -132,7 +132,7 @@ Result<int> service_logs(Call& call) {
   syntax.value("since", "TIME",
                "Show output since a time or duration, such as 2026-11-20T13:00:00Z or 42m",
                [&](const std::string& text) -> Status {
-                 ES_TRY(options.since, since_parameter(text, call.console.now()));
+                 ES_TRY(options.since, time_parameter(text, call.console.now()));
                  return {};
                });
   syntax.flag(options.timestamps, "t,timestamps", "Show timestamps");
@@ -146,11 +146,11 @@ Result<int> service_logs(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
-  Engine for_names(call.socket_path);  // for requests while the stream is open
-  ES_TRY(const Source source, (is_container ? find_container : find_source)(engine, names.front()));
+  EngineClient engine(call.socket_path);
+  EngineClient for_names(call.socket_path);  // for requests while the stream is open
+  ES_TRY(const LogSource source, (is_container ? find_container : find_source)(engine, names.front()));
   ES_CHECK(stream_logs(call.console, engine, for_names, source, options));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

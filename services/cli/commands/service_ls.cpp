@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
 #include "services/cli/args/port_text.h"
@@ -31,15 +31,15 @@ std::string replicas(const Json& service) {
   }
   if (value_at(service, "/Spec/Mode").contains("GlobalJob")) {
     const int64_t completed = number_at(service, "/ServiceStatus/CompletedTasks");
-    const int64_t wanted = completed + number_at(service, "/ServiceStatus/DesiredTasks");
-    return text + " (" + std::to_string(completed) + "/" + std::to_string(wanted) + " completed)";
+    const int64_t desired = completed + number_at(service, "/ServiceStatus/DesiredTasks");
+    return text + " (" + std::to_string(completed) + "/" + std::to_string(desired) + " completed)";
   }
   const int64_t max_per_node = number_at(service, "/Spec/TaskTemplate/Placement/MaxReplicas");
   return max_per_node == 0 ? text : text + " (max " + std::to_string(max_per_node) + " per node)";
 }
 
-// `service ps` shows the others with their nodes.
-Json everywhere(const Json& ports) {
+// Omits host-mode ports, which `service ps` shows with their nodes.
+Json ingress_ports(const Json& ports) {
   Json found = Json::array();
   for (const Json& port : ports) {
     if (text_at(port, "/PublishMode") != "host") found.push_back(port);
@@ -57,7 +57,7 @@ Result<int> service_ls(Call& call) {
             mode_name(service),
             replicas(service),
             image.substr(0, image.find('@')),
-            ports_text(everywhere(value_at(service, "/Endpoint/Ports")))};
+            ports_text(ingress_ports(value_at(service, "/Endpoint/Ports")))};
   };
   const std::string example =
       call.command.group() == "stack" ? "stack services shop" : "service ls";

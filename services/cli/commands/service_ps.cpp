@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/each.h"
+#include "services/cli/for_each_name.h"
 #include "services/cli/format/task_listing.h"
 #include "services/json/json.h"
 
@@ -15,11 +15,11 @@ Result<int> service_ps(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   // List the services that exist, even if others do not.
   std::vector<std::string> ids;
   const int code = for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_TRY(const Json service, engine.get("/services/" + path_part(name)));
+    ES_TRY(const Json service, engine.get("/services/" + path_escape(name)));
     ids.push_back(text_at(service, "/ID"));
     return {};
   });

@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
-#include "services/cli/each.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/for_each_name.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -12,9 +12,9 @@ Result<int> service_rm(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(engine.remove("/services/" + path_part(name)));
+    ES_CHECK(engine.remove("/services/" + path_escape(name)));
     call.console.out(name + "\n");
     return {};
   });

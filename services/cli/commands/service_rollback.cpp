@@ -1,4 +1,4 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
 #include "services/json/json.h"
@@ -13,12 +13,12 @@ Result<int> service_rollback(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
-  const auto as_it_is = [](Json&) -> Status { return {}; };
-  ES_TRY(const Changed changed, change_object(engine, "/services/" + path_part(names.front()),
-                                              as_it_is, {{"rollback", "previous"}}));
+  EngineClient engine(call.socket_path);
+  const auto no_edit = [](Json&) -> Status { return {}; };
+  ES_TRY(const UpdateResult changed, update_object(engine, "/services/" + path_escape(names.front()),
+                                              no_edit, {{"rollback", "previous"}}));
   ES_CHECK(finish_change(call, engine, names.front(), changed, options));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

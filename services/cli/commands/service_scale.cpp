@@ -1,10 +1,10 @@
 #include <algorithm>
 
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/each.h"
+#include "services/cli/for_each_name.h"
 #include "services/cli/format/human.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/args/values.h"
@@ -14,35 +14,35 @@ namespace es::cli {
 
 namespace {
 
-struct Wish {
+struct ScaleRequest {
   std::string service;
   uint64_t replicas = 0;
 };
 
 // As in Docker, the number sets the replicas of a service, or the completions of a job.
-Status set_replicas(Json& service, const Wish& wish) {
+Status set_replicas(Json& service, const ScaleRequest& request) {
   Json& mode = service["Spec"]["Mode"];
   if (mode.contains("Replicated"))
-    mode["Replicated"]["Replicas"] = wish.replicas;
+    mode["Replicated"]["Replicas"] = request.replicas;
   else if (mode.contains("ReplicatedJob"))
-    mode["ReplicatedJob"]["TotalCompletions"] = wish.replicas;
+    mode["ReplicatedJob"]["TotalCompletions"] = request.replicas;
   else
-    return invalid(wish.service +
+    return invalid(request.service +
                    ": scale can only be used with replicated or replicated-job mode");
   return {};
 }
 
-Result<std::vector<Wish>> read_wishes(const std::vector<std::string>& words) {
-  std::vector<Wish> wishes;
+Result<std::vector<ScaleRequest>> parse_scale_requests(const std::vector<std::string>& words) {
+  std::vector<ScaleRequest> requests;
   for (const std::string& word : words) {
     const KeyValue pair = split_key_value(word);
     if (pair.key.empty() || !pair.has_value)
       return invalid("\"" + word + "\": must be SERVICE=REPLICAS");
     const auto count = parse_count(pair.value);
     if (!count.ok()) return invalid("\"" + word + "\": REPLICAS " + count.error().message);
-    wishes.push_back({pair.key, *count});
+    requests.push_back({pair.key, *count});
   }
-  return wishes;
+  return requests;
 }
 
 }  // namespace
@@ -54,21 +54,21 @@ Result<int> service_scale(Call& call) {
   options.declare(syntax);
   syntax.arguments(words, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
-  const auto wishes = read_wishes(words);
-  if (!wishes.ok()) return syntax.misuse(wishes.error().message);
+  const auto requests = parse_scale_requests(words);
+  if (!requests.ok()) return syntax.usage_error(requests.error().message);
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   std::vector<std::string> scaled;
   std::vector<std::string> names;
-  for (const Wish& wish : *wishes) names.push_back(wish.service);
-  auto next = wishes->begin();  // a name can occur twice
+  for (const ScaleRequest& request : *requests) names.push_back(request.service);
+  auto next = requests->begin();  // a name can occur twice
   const int code = for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    const Wish& wish = *next++;
-    ES_TRY(const Changed changed,
-           change_object(engine, "/services/" + path_part(name),
-                         [&](Json& service) { return set_replicas(service, wish); }));
+    const ScaleRequest& request = *next++;
+    ES_TRY(const UpdateResult changed,
+           update_object(engine, "/services/" + path_escape(name),
+                         [&](Json& service) { return set_replicas(service, request); }));
     for (const std::string& warning : changed.warnings) call.console.err(one_line(warning) + "\n");
-    call.console.out(name + " scaled to " + std::to_string(wish.replicas) + "\n");
+    call.console.out(name + " scaled to " + std::to_string(request.replicas) + "\n");
     scaled.push_back(changed.id);
     return {};
   });

@@ -1,7 +1,7 @@
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/client/logins.h"
+#include "services/cli/client/registry_auth.h"
 #include "services/cli/client/network_names.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
@@ -25,26 +25,26 @@ Result<int> service_update(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (roll_back && !edits.empty())
-    return syntax.misuse(
-        "--rollback restores the whole previous specification; it cannot be combined with other "
-        "changes");
+    return syntax.usage_error(
+        "--rollback restores the whole previous specification; "
+        "it cannot be combined with other changes");
 
-  Engine engine(call.socket_path);
-  engine.name_flags([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
+  EngineClient engine(call.socket_path);
+  engine.set_flag_lookup([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
   for (std::string* network : edits.values_of("--network-rm")) {
     ES_TRY(*network, network_name(engine, *network));
   }
-  image.keeps_name = image.keeps_name || edits.values_of("--image").empty();
+  image.no_resolve = image.no_resolve || edits.values_of("--image").empty();
   const auto edit = [&](Json& service) -> Status {
     ES_CHECK(use_network_names(engine, service["Spec"]));
     ES_CHECK(edits.apply(service["Spec"]));
     image.apply(call.console, engine, service["Spec"]);
     return {};
   };
-  ES_TRY(const Changed changed, change_object(engine, "/services/" + path_part(names.front()), edit,
+  ES_TRY(const UpdateResult changed, update_object(engine, "/services/" + path_escape(names.front()), edit,
                                               {{"rollback", roll_back ? "previous" : ""}}));
   ES_CHECK(finish_change(call, engine, names.front(), changed, options));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,7 +1,7 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/each.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/for_each_name.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/format/object_list.h"
@@ -17,8 +17,8 @@ namespace {
 
 Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
 
-Status wait_for_end(Engine& engine, const StackObjects& services) {
-  for (bool runs = true; std::exchange(runs, false); pause_for(milliseconds(150))) {
+Status wait_for_tasks_to_stop(EngineClient& engine, const StackObjects& services) {
+  for (bool runs = true; std::exchange(runs, false); sleep_for(milliseconds(150))) {
     ES_CHECK(engine.for_each("/tasks", [&](const Json& task) {
       for (const auto& [name, id] : services)
         runs = runs ||
@@ -29,18 +29,18 @@ Status wait_for_end(Engine& engine, const StackObjects& services) {
   return {};
 }
 
-Status remove_stack(const Console& console, Engine& engine, const std::string& stack, bool waits) {
+Status remove_stack(const Console& console, EngineClient& engine, const std::string& stack, bool waits) {
   ES_TRY(const StackObjects services, objects_in_stack(engine, "service", stack));
-  Status first = remove_objects(console, engine, "service", services);
+  Status status = remove_objects(console, engine, "service", services);
   size_t count = services.size();
   for (const char* kind : {"secret", "config", "network"}) {
     ES_TRY(const StackObjects objects, objects_in_stack(engine, kind, stack));
     count += objects.size();
-    if (Status removed = remove_objects(console, engine, kind, objects); first.ok())
-      first = std::move(removed);
+    if (Status removed = remove_objects(console, engine, kind, objects); status.ok())
+      status = std::move(removed);
   }
   if (count == 0) console.err(one_line(empty_stack(stack).message) + "\n");
-  return first.ok() && waits ? wait_for_end(engine, services) : first;
+  return status.ok() && waits ? wait_for_tasks_to_stop(engine, services) : status;
 }
 
 }  // namespace
@@ -52,7 +52,7 @@ Result<int> stack_ls(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   std::map<std::string, int64_t> counts;
-  ES_CHECK(Engine(call.socket_path).for_each("/services", [&](const Json& service) {
+  ES_CHECK(EngineClient(call.socket_path).for_each("/services", [&](const Json& service) {
     ++counts[text_at(service, "/Spec/Labels/com.docker.stack.namespace")];
     return Status();
   }));
@@ -61,7 +61,7 @@ Result<int> stack_ls(Call& call) {
   listing.columns = {{"Name", "NAME"}, {"Services", "SERVICES"}};
   for (const auto& [name, count] : counts) listing.rows.push_back({name, std::to_string(count)});
   ES_CHECK(listing.print(call.console, format));
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> stack_ps(Call& call) {
@@ -72,12 +72,12 @@ Result<int> stack_ps(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_TRY(const StackObjects services, objects_in_stack(engine, "service", names[0]));
   if (services.empty()) return empty_stack(names[0]);
   options.filters.push_back(stack_filter(names[0]));
   ES_CHECK(print_tasks(call.console, engine, options));
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> stack_rm(Call& call) {
@@ -88,7 +88,7 @@ Result<int> stack_rm(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) {
     return remove_stack(call.console, engine, name, !detach);
   });

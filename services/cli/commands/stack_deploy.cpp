@@ -1,11 +1,11 @@
 #include <algorithm>
 #include <map>
 
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/stack/deployment.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
@@ -17,10 +17,10 @@ namespace {
 using compose::StackObject;
 
 constexpr const char* kComposeHelp =
-    "Compose file, or \"-\" for standard input; later files change earlier ones";
+    "Compose file, or \"-\" for standard input; later files override earlier ones";
 
 // Stacks often have a service that runs once, for example to migrate a database.
-bool has_completed(Engine& engine, const std::string& service) {
+bool has_completed(EngineClient& engine, const std::string& service) {
   std::map<std::string, const Json*> newest;  // by slot, or by node
   const Json tasks =
       engine.get("/tasks" + query({{"filters", filters_document({"service=" + service})}}))
@@ -47,24 +47,24 @@ Result<int> stack_deploy(Call& call) {
   Syntax syntax(call, {"stack deploy -c compose.yaml shop",
                        "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
   syntax.texts(files, "c,compose-file", "FILE", kComposeHelp);
-  syntax.flag(options.prunes, "prune", "Remove services that the files no longer have");
-  syntax.flag(options.sends_login, "with-registry-auth",
-              "Send your registry logins to the nodes that run the tasks");
+  syntax.flag(options.prunes, "prune", "Remove services that are no longer in the compose files");
+  syntax.flag(options.with_registry_auth, "with-registry-auth",
+              "Send registry credentials to the nodes that run the tasks");
   syntax.text(options.resolve, "resolve-image", "WHEN",
-              "When to ask registries for digests: always, changed or never (default always)");
+              "When to resolve image digests: always, changed or never (default always)");
   syntax.flag(wait.detach, "d,detach",
               "Do not wait for the services; without a terminal, only --detach=false waits");
   syntax.flag(wait.quiet, "q,quiet", "Do not show progress");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (files.empty()) return syntax.misuse("missing compose file; use -c FILE");
+  if (files.empty()) return syntax.usage_error("missing compose file; use -c FILE");
   if (const std::string& resolve = options.resolve;
       resolve != "always" && resolve != "changed" && resolve != "never")
-    return syntax.misuse("--resolve-image: must be always, changed or never");
+    return syntax.usage_error("--resolve-image: must be always, changed or never");
 
   ES_TRY(compose::Project project, compose::load_project(files, names[0]));
   ES_TRY(const auto objects, plan_with_warnings(call.console, project));
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_CHECK(deploy_stack(call.console, engine, names[0], objects, options));
   for (const StackObject& one : objects) {
     if (one.kind != "service" || wait.detach) continue;
@@ -74,7 +74,7 @@ Result<int> stack_deploy(Call& call) {
       return Error{converged.error().code, one.name + ": " + converged.error().message};
     wait.detach = was_wait_interrupted();
   }
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> stack_config(Call& call) {
@@ -82,12 +82,12 @@ Result<int> stack_config(Call& call) {
   Syntax syntax(call, {"stack config -c base.yaml -c field.yaml"});
   syntax.texts(files, "c,compose-file", "FILE", kComposeHelp);
   if (const auto code = syntax.parse()) return *code;
-  if (files.empty()) return syntax.misuse("missing compose file; use -c FILE");
+  if (files.empty()) return syntax.usage_error("missing compose file; use -c FILE");
 
   ES_TRY(compose::Project project, compose::load_project(files, "stack"));
   ES_CHECK(plan_with_warnings(call.console, project));
   call.console.out(compose::write_yaml(project.document));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,7 +1,7 @@
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/terminal.h"
@@ -14,18 +14,18 @@ Result<int> swarm_update(Call& call) {
   Syntax syntax(call, {"swarm update --task-history-limit 2", "swarm update --autolock"});
   declare_cluster_settings(syntax, changes);
   if (const auto code = syntax.parse()) return *code;
-  if (changes.empty()) return syntax.misuse("name at least one setting");
+  if (changes.empty()) return syntax.usage_error("specify at least one setting");
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   const auto edit = [&](Json& cluster) {
     cluster["Spec"].update(changes, true);
     return Status();
   };
-  ES_CHECK(change_cluster(engine, edit, ""));
+  ES_CHECK(update_cluster(engine, edit, ""));
   call.console.out("Cluster updated.\n");
   if (flag_at(changes, "/EncryptionConfig/AutoLockManagers"))
     ES_CHECK(print_unlock_key(call.console, engine, false));
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> swarm_ca(Call& call) {
@@ -34,29 +34,29 @@ Result<int> swarm_ca(Call& call) {
   bool quiet = false;
   Syntax syntax(call, {"swarm ca", "swarm ca --rotate"});
   syntax.flag(rotate, "rotate",
-              "Replace the authority, all node certificates and both join tokens");
-  syntax.flag(detach, "d,detach", "Do not wait until all nodes have the new authority");
+              "Rotate the root CA, all node certificates and both join tokens");
+  syntax.flag(detach, "d,detach", "Do not wait for the rotation to finish on all nodes");
   syntax.flag(quiet, "q,quiet", "Do not show progress");
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   const auto edit = [](Json& cluster) {
     cluster["Spec"]["CAConfig"]["ForceRotate"] =
         number_at(cluster, "/Spec/CAConfig/ForceRotate") + 1;
     return Status();
   };
-  if (rotate) ES_CHECK(change_cluster(engine, edit, ""));
-  if (rotate && detach) return kDone;
-  constexpr int kPatientLooks = 25;
-  for (int looks = 0;; ++looks) {
+  if (rotate) ES_CHECK(update_cluster(engine, edit, ""));
+  if (rotate && detach) return kExitSuccess;
+  constexpr int kPollsBeforeHint = 25;  // 5 s; a longer rotation may be waiting for a node
+  for (int polls = 0;; ++polls) {
     ES_TRY(const Json cluster, engine.get("/swarm"));
     if (!rotate || !flag_at(cluster, "/RootRotationInProgress")) {
       call.console.out(text_at(cluster, "/TLSInfo/TrustRoot"));
-      return kDone;
+      return kExitSuccess;
     }
-    if (looks == kPatientLooks && !quiet)
+    if (polls == kPollsBeforeHint && !quiet)
       call.console.err("Waiting for all nodes; start or remove those that are down.\n");
-    pause_for(milliseconds(200));
+    sleep_for(milliseconds(200));
   }
 }
 
@@ -64,12 +64,12 @@ Result<int> swarm_unlock(Call& call) {
   Syntax syntax(call, {"unlock", "unlock < /media/usb/key.txt"});
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_TRY(const Json node, engine.get("/info"));
   if (text_at(node, "/Swarm/LocalNodeState") != "locked") return invalid("this node is not locked");
   ES_CHECK(engine.post("/swarm/unlock",
                        {{"UnlockKey", prompt(call.console, "Enter the unlock key: ", true)}}));
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> swarm_unlock_key(Call& call) {
@@ -81,10 +81,10 @@ Result<int> swarm_unlock_key(Call& call) {
   syntax.flag(quiet, "q,quiet", "Show only the key");
   if (const auto code = syntax.parse()) return *code;
 
-  Engine engine(call.socket_path);
-  if (rotate) ES_CHECK(change_cluster(engine, {}, "rotateManagerUnlockKey"));
+  EngineClient engine(call.socket_path);
+  if (rotate) ES_CHECK(update_cluster(engine, {}, "rotateManagerUnlockKey"));
   ES_CHECK(print_unlock_key(call.console, engine, quiet));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,8 +1,8 @@
 #include "core/base/text.h"
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/listing.h"
@@ -52,7 +52,7 @@ Result<int> system_df(Call& call) {
   declare_format(syntax, format);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(const Json usage, Engine(call.socket_path).get("/system/df"));
+  ES_TRY(const Json usage, EngineClient(call.socket_path).get("/system/df"));
   Listing listing;
   listing.columns = {{"Type", "TYPE"},
                      {"TotalCount", "TOTAL"},
@@ -66,7 +66,7 @@ Result<int> system_df(Call& call) {
   listing.rows.push_back(usage_row("Local Volumes", value_at(usage, "/Volumes"), "/UsageData/Size",
                                    "/UsageData/RefCount"));
   ES_CHECK(listing.print(call.console, format));
-  return kDone;
+  return kExitSuccess;
 }
 
 Result<int> system_events(Call& call) {
@@ -78,24 +78,24 @@ Result<int> system_events(Call& call) {
   syntax.texts(filters, "f,filter", "KEY=VALUE", "Show only events that match");
   syntax.text(format, "format", "FORMAT",
               "Output format: json, or a template such as '{{.Action}}'");
-  syntax.text(since, "since", "TIME", "Begin at this time, or this long ago");
-  syntax.text(until, "until", "TIME", "End at this time, or this long ago");
+  syntax.text(since, "since", "TIME", "Show events since a timestamp or duration, such as 42m");
+  syntax.text(until, "until", "TIME", "Show events until a timestamp or duration, such as 10m");
   if (const auto code = syntax.parse()) return *code;
   for (std::string* time : {&since, &until}) {
-    const auto parameter = since_parameter(*time, call.console.now());
-    if (!parameter.ok()) return syntax.misuse(*time + ": " + parameter.error().message);
+    const auto parameter = time_parameter(*time, call.console.now());
+    if (!parameter.ok()) return syntax.usage_error(*time + ": " + parameter.error().message);
     *time = *parameter;
   }
 
   const std::string target =
       "/events" +
       query({{"since", since}, {"until", until}, {"filters", filters_document(filters)}});
-  ES_CHECK(Engine(call.socket_path).follow("GET", target, [&](const Json& event) {
+  ES_CHECK(EngineClient(call.socket_path).follow("GET", target, [&](const Json& event) {
     if (!format.empty()) return print_document(call.console, event, format);
     call.console.out(event_line(event));
     return Status();
   }));
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

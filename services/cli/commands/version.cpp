@@ -1,8 +1,8 @@
 #include "services/daemon/version.h"
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
 
@@ -16,14 +16,14 @@ Result<int> version(Call& call) {
 
   // Client and daemon are the same program, unless it was replaced while the daemon ran.
   if (options.format.empty()) call.console.out(pretty_line(0, "Client", daemon::kVersion, 18));
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   ES_TRY(const Json document, engine.get("/version"));
   if (!options.format.empty()) {
     // Like Docker's client: one object for the client, and one for the server.
     Json both{{"Client", {{"Version", daemon::kVersion}}}, {"Server", document}};
     both["Server"]["APIVersion"] = document.value("ApiVersion", "");
     ES_CHECK(print_document(call.console, both, options.format));
-    return kDone;
+    return kExitSuccess;
   }
   call.console.out(
       pretty_line(0, "Daemon", text_at(document, "/Version"), 18) +
@@ -40,7 +40,7 @@ Result<int> version(Call& call) {
     call.console.out(pretty_line(
         1, "Runtime", text_at(runtime, "/Name") + " " + text_at(runtime, "/Version"), 18));
   }
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

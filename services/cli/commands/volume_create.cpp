@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/json/json.h"
@@ -15,7 +15,7 @@ Result<int> volume_create(Call& call) {
   Syntax syntax(
       call, {"volume create data", "volume create -o type=none -o o=bind -o device=/mnt/usb data",
              "volume create -o type=tmpfs -o o=size=16m cache"});
-  syntax.text(driver, "d,driver", "DRIVER", "Only \"local\"");
+  syntax.text(driver, "d,driver", "DRIVER", "Volume driver; only \"local\" is supported");
   syntax.texts(options, "o,opt", "KEY=VALUE", "Set type, device or o, as for mount(8)");
   syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
   syntax.arguments(names, 0, 1);
@@ -25,9 +25,9 @@ Result<int> volume_create(Call& call) {
                   {"Driver", driver},
                   {"DriverOpts", key_values(options)},
                   {"Labels", key_values(labels)}};
-  ES_TRY(const Json volume, Engine(call.socket_path).post("/volumes/create", body));
+  ES_TRY(const Json volume, EngineClient(call.socket_path).post("/volumes/create", body));
   call.console.out(text_at(volume, "/Name") + "\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -11,7 +11,7 @@ Result<int> volume_ls(Call& call) {
   return list_objects(
       call, {"volume ls", "volume ls --filter dangling=true"},
       {{"Name", "VOLUME NAME"}, {"Driver", "DRIVER"}, {"Mountpoint", "MOUNTPOINT", false}}, row_of,
-      {.inside = "/Volumes"});
+      {.list_pointer = "/Volumes"});
 }
 
 }  // namespace es::cli

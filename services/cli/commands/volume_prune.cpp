@@ -1,6 +1,6 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
@@ -11,20 +11,20 @@ Result<int> volume_prune(Call& call) {
   bool all = false;
   bool force = false;
   Syntax syntax(call, {"volume prune --force", "volume prune --force --all --filter label!=keep"});
-  syntax.flag(all, "a,all", "Also remove volumes that have names");
+  syntax.flag(all, "a,all", "Also remove named volumes");
   syntax.texts(filters, "filter", "FILTER",
-               "Only some volumes: label=KEY[=VALUE] or label!=KEY[=VALUE]");
-  syntax.flag(force, "f,force", "Confirm that their data can be deleted");
+               "Filter by label=KEY[=VALUE] or label!=KEY[=VALUE]");
+  syntax.flag(force, "f,force", "Confirm the deletion of the volumes' data (required)");
   if (const auto code = syntax.parse()) return *code;
-  // Docker asks at this point, and people rely on that.
-  if (!force) return syntax.misuse("this deletes the data of unused volumes; confirm with --force");
+  // Docker prompts for confirmation here, and users rely on that.
+  if (!force) return syntax.usage_error("this deletes the data of unused volumes; confirm with --force");
 
   if (all) filters.emplace_back("all=true");
   const std::string target = "/volumes/prune" + query({{"filters", filters_document(filters)}});
-  ES_TRY(const Json answer, Engine(call.socket_path).post(target));
-  for (const Json& name : value_at(answer, "/VolumesDeleted"))
+  ES_TRY(const Json response, EngineClient(call.socket_path).post(target));
+  for (const Json& name : value_at(response, "/VolumesDeleted"))
     call.console.out(text_of(name) + "\n");
-  return kDone;
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -10,7 +10,10 @@ namespace es::cli::compose {
 
 namespace {
 
+// Bounds the recursion for nested defaults, ${A:-${B:-…}}.
 constexpr int kMaxDefaultsDepth = 8;
+// Bounds the memory for a file that repeats a large variable: eight times kMaxFileBytes. The error
+// message names this limit.
 constexpr size_t kMaxInsertedBytes = 8 << 20;
 
 std::string_view take_name(std::string_view& text) {
@@ -65,17 +68,17 @@ struct Interpolator {
     const std::string name(take_name(rest));
     const bool has_colon = rest.starts_with(':') && rest.size() > 1;
     if (has_colon) rest.remove_prefix(1);
-    const char sign = rest.empty() ? '=' : rest[0];
+    const char operation = rest.empty() ? '=' : rest[0];
     if (name.empty() || depth == kMaxDefaultsDepth ||
-        (!rest.empty() && sign != '-' && sign != '?' && sign != '+'))
-      return value.wrong(
-          "invalid use of $; write ${NAME} or ${NAME:-default} for a variable, and $$ for a dollar "
-          "sign");
+        (!rest.empty() && operation != '-' && operation != '?' && operation != '+'))
+      return value.make_error(
+          "invalid use of $; "
+          "write ${NAME} or ${NAME:-default} for a variable, and $$ for a dollar sign");
     const auto found = variables.find(name);
     const bool is_set = found != variables.end() && !(has_colon && found->second.empty());
-    if (sign == (is_set ? '+' : '-')) {
+    if (operation == (is_set ? '+' : '-')) {
       if (rest.find("${") != rest.npos) return expand(rest.substr(1), value, depth + 1);
-      // Docker's client takes it as it is. It is often the hash of a password, such as "$2y$05$…".
+      // Docker's client keeps such a default literally. It is often a password hash: "$2y$05$…".
       value.text += rest.substr(1);
       return {};
     }
@@ -84,14 +87,14 @@ struct Interpolator {
       inserted_bytes += found->second.size();
       return inserted_bytes <= kMaxInsertedBytes
                  ? Status()
-                 : value.wrong("variables add more than 8 MiB to the file");
+                 : value.make_error("variables add more than 8 MiB to the file");
     }
-    if (sign == '?')
-      return value.wrong("the variable " + shortened(name) + " must be set" +
+    if (operation == '?')
+      return value.make_error("the variable " + shortened(name) + " must be set" +
                          (rest.size() > 1 ? ": " : "") + shortened(rest.substr(1)));
-    if (sign == '=' && unset.insert(name).second)
+    if (operation == '=' && unset.insert(name).second)
       warnings.push_back(
-          value.say("the variable " + shortened(name) + " is not set, so it is empty"));
+          value.diagnostic("the variable " + shortened(name) + " is not set, so it is empty"));
     return {};
   }
 };

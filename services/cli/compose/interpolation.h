@@ -13,7 +13,8 @@ namespace es::cli::compose {
 
 using Variables = std::map<std::string, std::string, std::less<>>;
 
-// Warns of variables that are not set. Errors: kInvalid.
+// Interpolates all values of `document` in place. Adds a warning for each variable that is not set.
+// Errors: kInvalid.
 Status interpolate(Value& document, const Variables& variables, std::vector<std::string>& warnings);
 
 }  // namespace es::cli::compose

@@ -19,21 +19,21 @@ namespace {
 
 using enum Value::Kind;
 
-// These can also be lists of KEY=VALUE. As maps, they can be merged.
-void turn_into_maps(Value& value, int depth) {
-  for (Value& child : value.children) turn_into_maps(child, depth + 1);
+// Converts lists of KEY=VALUE to mappings, where Compose allows both, so that they can be merged.
+void lists_to_mappings(Value& value, int depth) {
+  for (Value& child : value.children) lists_to_mappings(child, depth + 1);
   const std::string& key = value.key;
   const bool has_pairs =
       key == "environment" || key == "labels" || key == "sysctls" || key == "networks";
-  const auto is_text = [](const Value& one) { return one.kind == kText; };
-  if (depth < 3 || !has_pairs || value.kind != kList ||
-      !std::ranges::all_of(value.children, is_text))
+  const auto is_scalar = [](const Value& one) { return one.kind == kScalar; };
+  if (depth < 3 || !has_pairs || value.kind != kSequence ||
+      !std::ranges::all_of(value.children, is_scalar))
     return;
-  value.kind = kMap;
+  value.kind = kMapping;
   for (Value& one : std::exchange(value.children, {})) {
     KeyValue pair = split_key_value(one.text);
     std::erase_if(value.children, [&](const Value& earlier) { return earlier.key == pair.key; });
-    one.kind = pair.has_value ? kText : kNull;
+    one.kind = pair.has_value ? kScalar : kNull;
     one.is_quoted = true;
     one.key = std::move(pair.key);
     one.text = std::move(pair.value);
@@ -41,42 +41,42 @@ void turn_into_maps(Value& value, int depth) {
   }
 }
 
-// Empty if the cluster chooses it.
+// Returns "8080" or "53/udp"; empty if the cluster assigns the port.
 std::string published_port(const Value& port) {
   const auto [numbers, protocol] = cut_at(port.text, '/');
-  const auto parts = parts_of(numbers, ':');
+  const auto parts = split_nonempty(numbers, ':');
   const std::string number(parts.size() > 1 ? parts[parts.size() - 2] : port["published"].text);
   return !number.empty() && (protocol == "udp" || port["protocol"].text == "udp") ? number + "/udp"
                                                                                   : number;
 }
 
-// What an entry of a list replaces; empty: nothing. Volumes with the same target replace each other
-// later.
-std::string identity_in(const Value& list, const Value& entry) {
+// Returns the key by which a list entry overrides one of an earlier file; empty: it is appended.
+// Volumes with the same target override each other later, in the specification.
+std::string override_key(const Value& list, const Value& entry) {
   if (list.key == "ports") return published_port(entry);
-  return entry.kind == kMap && (list.key == "secrets" || list.key == "configs")
+  return entry.kind == kMapping && (list.key == "secrets" || list.key == "configs")
              ? entry["source"].text
              : entry.text;
 }
 
 void merge_into(Value& base, Value later) {
-  const bool is_command = base.kind == kList &&
+  const bool is_command = base.kind == kSequence &&
                           (base.key == "command" || base.key == "entrypoint" || base.key == "test");
   const bool is_other_log =
       base.key == "logging" && later["driver"] && later["driver"].text != base["driver"].text;
-  if (!later && base.kind > kText) return;
-  if (later.kind != base.kind || later.kind <= kText || is_command || is_other_log) {
+  if (!later && base.kind > kScalar) return;
+  if (later.kind != base.kind || later.kind <= kScalar || is_command || is_other_log) {
     base = std::move(later);
     return;
   }
   for (Value& child : later.children) {
-    const std::string identity = base.kind == kMap ? child.key : identity_in(base, child);
+    const std::string identity = base.kind == kMapping ? child.key : override_key(base, child);
     const auto same = std::ranges::find_if(base.children, [&](const Value& one) {
-      return identity == (base.kind == kMap ? one.key : identity_in(base, one));
+      return identity == (base.kind == kMapping ? one.key : override_key(base, one));
     });
     if (same == base.children.end() || identity.empty())
       base.children.push_back(std::move(child));
-    else if (base.kind == kMap)
+    else if (base.kind == kMapping)
       merge_into(*same, std::move(child));
     else
       *same = std::move(child);
@@ -85,7 +85,7 @@ void merge_into(Value& base, Value later) {
 
 // Unlike env_file, `.env` may have "export", quotes, and comments at the end of a line.
 void add_dotenv(std::string_view text, Variables& variables) {
-  for (std::string_view line : parts_of(text, '\n')) {
+  for (std::string_view line : split_nonempty(text, '\n')) {
     line = trimmed(line);
     if (line.starts_with("export ")) line.remove_prefix(7);
     if (line.starts_with('#') || line.find('=') == line.npos) continue;
@@ -101,18 +101,18 @@ void add_dotenv(std::string_view text, Variables& variables) {
 
 Status Project::add_file(std::string_view text, const std::string& file) {
   ES_TRY(Value added, read_yaml(text, file));
-  if (added.kind != kMap)
-    return added.wrong("a compose file must be a mapping with the key services");
+  if (added.kind != kMapping)
+    return added.make_error("a compose file must be a mapping with the key services");
   std::erase_if(added.children, [](const Value& one) { return one.key.starts_with("x-"); });
   ES_CHECK(interpolate(added, variables, warnings));
   ES_CHECK(check_keys(added, "version name services* networks* volumes* secrets* configs*"));
   for (const Value& section : added.children) {
-    if (section.key.ends_with('s') && section && section.kind != kMap)
-      return section.wrong("must be a mapping");
+    if (section.key.ends_with('s') && section && section.kind != kMapping)
+      return section.make_error("must be a mapping");
   }
   if (const Value& version = added["version"]; version && cut_at(version.text, '.').first != "3")
-    return version.wrong("stacks need version 3.x of the format, or no version");
-  turn_into_maps(added, 0);
+    return version.make_error("stacks need version 3.x of the format, or no version");
+  lists_to_mappings(added, 0);
   merge_into(document, std::move(added));
   return {};
 }
@@ -124,7 +124,7 @@ std::string Project::absolute(const std::string& path) const {
                             : path.starts_with('/') ? path
                                                     : directory + "/" + path;
   std::string clean;
-  for (const std::string_view part : parts_of(whole, '/')) {
+  for (const std::string_view part : split_nonempty(whole, '/')) {
     if (part == "..") clean.resize(std::min(clean.rfind('/'), clean.size()));
     if (part != ".." && part != ".") clean.append("/").append(part);
   }
@@ -141,7 +141,7 @@ std::string Project::name_of(const Value& definition) const {
 Result<const Value*> Project::find(const char* section, const std::string& key,
                                    const Value& user) const {
   if (const Value* definition = document[section].find(key)) return definition;
-  return user.wrong("\"" + shortened(key) + "\" is not defined; add it below the top-level key " +
+  return user.make_error("\"" + shortened(key) + "\" is not defined; add it below the top-level key " +
                     section);
 }
 
@@ -167,20 +167,20 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
   return project;
 }
 
-Result<bool> truth_of(const Value& value) {
+Result<bool> bool_of(const Value& value) {
   const std::string word = lowered(value.text);
   if (word == "true" || word == "yes" || word == "on") return true;
   if (!value || word == "false" || word == "no" || word == "off") return false;
-  return value.wrong("must be true or false");
+  return value.make_error("must be true or false");
 }
 
 bool is_external(const Value& definition) {
-  return truth_of(definition["external"]).value_or(true);
+  return bool_of(definition["external"]).value_or(true);
 }
 
 Status check_keys(const Value& map, std::string_view known) {
-  if (map && map.kind != kMap) return map.wrong("must be a mapping");
-  const std::vector<std::string_view> words = parts_of(known, ' ');
+  if (map && map.kind != kMapping) return map.make_error("must be a mapping");
+  const std::vector<std::string_view> words = split_nonempty(known, ' ');
   for (const Value& child : map.children) {
     if (child.key.starts_with("x-") || std::ranges::count(words, child.key + "*") > 0) continue;
     if (std::ranges::count(words, child.key) == 0) {
@@ -188,15 +188,15 @@ Status check_keys(const Value& map, std::string_view known) {
       for (const std::string_view word : words) names.emplace_back(cut_at(word, '*').first);
       return unknown_key(child, names);
     }
-    if (child.kind > kText) return child.wrong("must be a single value");
+    if (child.kind > kScalar) return child.make_error("must be a single value");
   }
   return {};
 }
 
 Error unknown_key(const Value& value, const std::vector<std::string>& known) {
-  const auto meant = nearest(value.key, known);
-  return value.wrong("stacks do not have this key" +
-                     (meant ? "; did you mean " + *meant + "?" : ""));
+  const auto suggestion = closest_match(value.key, known);
+  return value.make_error("stacks do not have this key" +
+                     (suggestion ? "; did you mean " + *suggestion + "?" : ""));
 }
 
 }  // namespace es::cli::compose

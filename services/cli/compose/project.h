@@ -11,34 +11,37 @@ namespace es::cli::compose {
 
 struct Project {
   std::string name;    // of the stack
-  std::string directory;  // absolute; relative paths begin there
+  std::string directory;  // absolute; the base of relative paths
   Variables variables;
   Value document;
   std::vector<std::string> warnings;
 
-  // Later files change earlier ones: they replace texts and commands, and add to mappings and other
-  // lists. Errors: kInvalid.
+  // Parses a file and merges it into `document`. It overrides scalars and commands, and extends
+  // mappings and other lists. `file` is its name in messages. Errors: kInvalid.
   Status add_file(std::string_view text, const std::string& file);
 
-  // Replaces "~", "." and "..".
+  // Returns `path` as an absolute path without "~", "." and "..".
   std::string absolute(const std::string& path) const;
-  // The name in the cluster of an entry below networks, volumes, secrets or configs.
+  // Returns the name in the cluster of an entry below networks, volumes, secrets or configs.
   std::string name_of(const Value& definition) const;
-  // Finds such an entry, for `user`. Errors: kInvalid.
+  // Finds the entry `key` in a top-level section such as "networks". Errors: kInvalid, at the
+  // location of `user`, the value that refers to it.
   Result<const Value*> find(const char* section, const std::string& key, const Value& user) const;
 };
 
-// "-" is standard input. Takes variables from this process, or else from `.env` beside the first
-// file. Errors: kInvalid, kNotFound, kIo.
+// Loads and merges the files of the stack `name`; "-" is standard input. Takes variables from the
+// environment, or else from `.env` beside the first file. Pre: `paths` is not empty. Errors:
+// kInvalid, kNotFound, kIo.
 Result<Project> load_project(const std::vector<std::string>& paths, std::string name);
 
-// YAML has several words for each. Errors: kInvalid.
-Result<bool> truth_of(const Value& value);
-// The stack uses the object, but does not own it.
+// Parses a YAML 1.1 boolean: true, yes, on, false, no, off. Null is false. Errors: kInvalid.
+Result<bool> bool_of(const Value& value);
+// True if the stack uses the object, but does not own it.
 bool is_external(const Value& definition);
-// Checks that `map` is null, or a map with only "x-…" and the keys in `known`, which has spaces
-// between them. Keys with the suffix "*" may have a list or map as their value. Errors: kInvalid.
+// Checks that `map` is null, or a mapping with only "x-…" and the space-separated keys in `known`.
+// Only keys with the suffix "*" may have a list or mapping as their value. Errors: kInvalid.
 Status check_keys(const Value& map, std::string_view known);
+// Returns the error for the key of `value`, with a hint if one of `known` is similar.
 Error unknown_key(const Value& value, const std::vector<std::string>& known);
 
 }  // namespace es::cli::compose

@@ -11,8 +11,9 @@ namespace es::cli::compose {
 
 namespace {
 
-// For a flag with comma-separated fields; with a comma before it. Empty for an empty text.
-std::string csv(std::string_view name, std::string_view text) {
+// Returns a comma and the quoted field name=text, to append to a flag's value; "" if `text` is
+// empty.
+std::string csv_field(std::string_view name, std::string_view text) {
   if (text.empty()) return {};
   std::string field = ",\"" + std::string(name) + "=";
   for (const char c : text) field.append(c == '"' ? 2 : 1, c);
@@ -30,19 +31,19 @@ std::string octal(const Value& mode) {
   return digits;
 }
 
-// The third part of "data:/data:ro,nocopy"
+// Converts the options of the short syntax, such as "ro,nocopy" in "data:/data:ro,nocopy".
 Result<std::string> short_options(const Value& volume, std::string_view options) {
   std::string fields;
-  for (const std::string_view option : parts_of(options, ',')) {
+  for (const std::string_view option : split_nonempty(options, ',')) {
     // The last five are for SELinux and Docker Desktop, and Swarm ignores them.
-    if (std::ranges::count(parts_of("rw z Z cached delegated consistent", ' '), option) > 0)
+    if (std::ranges::count(split_nonempty("rw z Z cached delegated consistent", ' '), option) > 0)
       continue;
     if (option == "ro" || option == "nocopy")
       fields += option == "ro" ? ",readonly" : ",volume-nocopy";
     else if (option.ends_with("private") || option.ends_with("shared") || option.ends_with("slave"))
-      fields += csv("bind-propagation", option);
+      fields += csv_field("bind-propagation", option);
     else
-      return volume.wrong("unknown option " + shortened(option) + "; use ro, rw or nocopy");
+      return volume.make_error("unknown option " + shortened(option) + "; use ro, rw or nocopy");
   }
   return fields;
 }
@@ -52,71 +53,71 @@ Result<std::string> long_options(const Value& volume) {
   ES_CHECK(check_keys(volume["bind"], "propagation"));
   ES_CHECK(check_keys(volume["volume"], "nocopy subpath"));
   ES_CHECK(check_keys(volume["tmpfs"], "size mode"));
-  ES_TRY(const bool is_read_only, truth_of(volume["read_only"]));
-  ES_TRY(const bool has_no_copy, truth_of(volume["volume.nocopy"]));
-  return csv("bind-propagation", volume["bind.propagation"].text) +
-         csv("volume-subpath", volume["volume.subpath"].text) +
-         csv("tmpfs-size", volume["tmpfs.size"].text) +
-         csv("tmpfs-mode", octal(volume["tmpfs.mode"])) + (is_read_only ? ",readonly" : "") +
+  ES_TRY(const bool is_read_only, bool_of(volume["read_only"]));
+  ES_TRY(const bool has_no_copy, bool_of(volume["volume.nocopy"]));
+  return csv_field("bind-propagation", volume["bind.propagation"].text) +
+         csv_field("volume-subpath", volume["volume.subpath"].text) +
+         csv_field("tmpfs-size", volume["tmpfs.size"].text) +
+         csv_field("tmpfs-mode", octal(volume["tmpfs.mode"])) + (is_read_only ? ",readonly" : "") +
          (has_no_copy ? ",volume-nocopy" : "");
 }
 
 }  // namespace
 
-Status ServiceBuilder::port(const Value& value, const char* flag) {
-  if (value.kind != Value::Kind::kMap) return text(value, flag);
+Status ServiceBuilder::read_port(const Value& value, const char* flag) {
+  if (value.kind != Value::Kind::kMapping) return read_text(value, flag);
   ES_CHECK(check_keys(value, "target published protocol mode host_ip name app_protocol"));
-  std::string fields = "protocol=tcp" + csv("address", value["host_ip"].text) +
-                       csv("source", value["x-edgeswarm.source"].text);
+  std::string fields = "protocol=tcp" + csv_field("address", value["host_ip"].text) +
+                       csv_field("source", value["x-edgeswarm.source"].text);
   for (const char* key : {"target", "published", "protocol", "mode"})
-    fields += csv(key, value[key].text);
+    fields += csv_field(key, value[key].text);
   return set(flag, fields, value);
 }
 
-Status ServiceBuilder::network(const Value& value, const char* flag) {
+Status ServiceBuilder::read_network(const Value& value, const char* flag) {
   ES_CHECK(check_keys(value, "aliases* ipv4_address ipv6_address"));
   for (const char* key : {"ipv4_address", "ipv6_address"}) {
-    if (value[key]) project_.warnings.push_back(value[key].say("stacks ignore this key"));
+    if (value[key]) project_.warnings.push_back(value[key].diagnostic("stacks ignore this key"));
   }
   const auto definition = project_.find("networks", value.key, value);
   if (!definition.ok() && value.key != "default") return definition.error();
   const std::string name =
       definition.ok() ? project_.name_of(**definition) : project_.name + "_default";
-  if (value["aliases"] && value["aliases"].kind != Value::Kind::kList)
-    return value["aliases"].wrong("must be a list");
-  std::string fields = "name=" + csv("name", name);
-  for (const Value& alias : value["aliases"].children) fields += csv("alias", alias.text);
-  if (name != "host" && name != "none" && name != "bridge") fields += csv("alias", service_.key);
+  if (value["aliases"] && value["aliases"].kind != Value::Kind::kSequence)
+    return value["aliases"].make_error("must be a list");
+  std::string fields = "name=" + csv_field("name", name);
+  for (const Value& alias : value["aliases"].children) fields += csv_field("alias", alias.text);
+  if (name != "host" && name != "none" && name != "bridge") fields += csv_field("alias", service_.key);
   return set(flag, fields, value);
 }
 
-Status ServiceBuilder::file(const Value& value, const char* flag) {
-  const bool is_short = value.kind == Value::Kind::kText;
+Status ServiceBuilder::read_file_reference(const Value& value, const char* flag) {
+  const bool is_short = value.kind == Value::Kind::kScalar;
   if (!is_short) ES_CHECK(check_keys(value, "source target uid gid mode"));
   const std::string& source = is_short ? value.text : value["source"].text;
   ES_TRY(const Value* const definition,
          project_.find((flag + std::string("s")).c_str(), source, value));
-  std::string fields = "mode=0444" + csv("source", project_.name_of(*definition)) +
-                       csv("target", source) + csv("mode", octal(value["mode"]));
-  for (const char* key : {"target", "uid", "gid"}) fields += csv(key, value[key].text);
+  std::string fields = "mode=0444" + csv_field("source", project_.name_of(*definition)) +
+                       csv_field("target", source) + csv_field("mode", octal(value["mode"]));
+  for (const char* key : {"target", "uid", "gid"}) fields += csv_field(key, value[key].text);
   return set(flag, fields, value);
 }
 
 // "/run:size=1m,mode=755"
-Status ServiceBuilder::tmpfs(const Value& value, const char* flag) {
+Status ServiceBuilder::read_tmpfs(const Value& value, const char* flag) {
   const auto [target, options] = cut_at(value.text, ':');
-  std::string fields = "type=tmpfs" + csv("target", target);
-  for (const std::string_view option : parts_of(options, ',')) {
+  std::string fields = "type=tmpfs" + csv_field("target", target);
+  for (const std::string_view option : split_nonempty(options, ',')) {
     if (option.starts_with("size=") || option.starts_with("mode="))
       fields.append(",tmpfs-").append(option);
     else
-      project_.warnings.push_back(value.say("stacks ignore the option " + shortened(option)));
+      project_.warnings.push_back(value.diagnostic("stacks ignore the option " + shortened(option)));
   }
   return set(flag, fields, value);
 }
 
-Status ServiceBuilder::volume(const Value& value, const char* flag) {
-  const bool is_short = value.kind == Value::Kind::kText;
+Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
+  const bool is_short = value.kind == Value::Kind::kScalar;
   const auto [first, rest] = cut_at(value.text, ':');
   const std::string source(!is_short ? value["source"].text : rest.empty() ? "" : first);
   const std::string target(!is_short      ? value["target"].text
@@ -128,7 +129,7 @@ Status ServiceBuilder::volume(const Value& value, const char* flag) {
   ES_TRY(const std::string options,
          is_short ? short_options(value, cut_at(rest, ':').second) : long_options(value));
   ES_TRY(const std::string from, source_fields(type, source, value));
-  return set(flag, "type=volume" + csv("type", type) + csv("target", target) + from + options,
+  return set(flag, "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
              value);
 }
 
@@ -137,18 +138,18 @@ Result<std::string> ServiceBuilder::source_fields(const std::string& type,
                                                   const Value& from) const {
   if (source.empty()) return source;
   if (type != "volume")
-    return csv("source", source.starts_with('/') ? source : project_.absolute(source));
+    return csv_field("source", source.starts_with('/') ? source : project_.absolute(source));
   ES_TRY(const Value* const definition, project_.find("volumes", source, from));
-  std::string fields = csv("source", project_.name_of(*definition));
+  std::string fields = csv_field("source", project_.name_of(*definition));
   if (is_external(*definition)) return fields;
   ES_TRY(const Json labels, labels_of(project_, *definition));
   ES_TRY(const Json options, object_of((*definition)["driver_opts"]));
   for (const auto& [name, pairs] :
        {std::pair("volume-label", &labels), std::pair("volume-opt", &options)}) {
     for (const auto& [key, text] : pairs->get_ref<const Json::object_t&>())
-      fields += csv(name, key + "=" + text.get<std::string>());
+      fields += csv_field(name, key + "=" + text.get<std::string>());
   }
-  return fields + csv("volume-driver", (*definition)["driver"].text);
+  return fields + csv_field("volume-driver", (*definition)["driver"].text);
 }
 
 }  // namespace es::cli::compose

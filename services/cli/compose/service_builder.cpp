@@ -10,7 +10,7 @@ namespace es::cli::compose {
 
 namespace {
 
-// As Docker does. The last three are from the Compose specification.
+// Docker ignores these keys, too. The last three are from the Compose specification.
 constexpr std::string_view kIgnoredKeys =
     "build cgroup_parent cgroupns_mode container_name depends_on devices domainname expose "
     "external_links ipc links mac_address network_mode pid privileged security_opt shm_size "
@@ -24,108 +24,108 @@ constexpr std::pair<std::string_view, std::string_view> kForbiddenKeys[] = {
     {"credential_spec", "it applies only to Windows containers"}};
 
 bool has_word(std::string_view words, const std::string& word) {
-  return std::ranges::count(parts_of(words, ' '), word) > 0;
+  return std::ranges::count(split_nonempty(words, ' '), word) > 0;
 }
 
 }  // namespace
 
-// They apply in this order.
+// The rules apply in this order.
 const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
-    {"image", &B::image},
-    {"command", &B::words, "Args"},
-    {"entrypoint", &B::words, "Command"},
-    {"hostname", &B::text, "hostname"},
-    {"user", &B::text, "user"},
-    {"working_dir", &B::text, "workdir"},
-    {"tty", &B::truth, "tty"},
-    {"stdin_open", &B::open_input},
-    {"init", &B::truth, "init"},
-    {"read_only", &B::truth, "read-only"},
-    {"stop_grace_period", &B::text, "stop-grace-period"},
-    {"stop_signal", &B::text, "stop-signal"},
-    {"oom_score_adj", &B::text, "oom-score-adj"},
-    {"cap_drop", &B::text, "cap-drop", kEachItem},
-    {"cap_add", &B::text, "cap-add", kEachItem},
-    {"group_add", &B::text, "group", kEachItem},
-    {"env_file", &B::path, "env-file", kEachItem},
-    {"environment", &B::variable, "env", kEachMember},
-    {"labels", &B::pair, "container-label", kEachMember},
-    {"sysctls", &B::pair, "sysctl", kEachMember},
-    {"ulimits", &B::ulimit, "ulimit", kEachMember},
-    {"extra_hosts", &B::host, "host", kEachOfBoth},
-    {"dns", &B::text, "dns", kEachItem},
-    {"dns_search", &B::text, "dns-search", kEachItem},
-    {"dns_opt", &B::text, "dns-option", kEachItem},
-    {"logging.driver", &B::text, "log-driver"},
-    {"logging.options", &B::pair, "log-opt", kEachMember},
-    {"healthcheck.test", &B::health_test, "health-cmd"},
-    {"healthcheck.interval", &B::text, "health-interval"},
-    {"healthcheck.timeout", &B::text, "health-timeout"},
-    {"healthcheck.retries", &B::text, "health-retries"},
-    {"healthcheck.start_period", &B::text, "health-start-period"},
-    {"healthcheck.start_interval", &B::text, "health-start-interval"},
-    {"healthcheck.disable", &B::truth, "no-healthcheck"},
-    {"ports", &B::port, "publish", kEachItem},
-    {"networks", &B::network, "network", kEachMember},
-    {"secrets", &B::file, "secret", kEachItem},
-    {"configs", &B::file, "config", kEachItem},
-    {"tmpfs", &B::tmpfs, "mount", kEachItem},  // a volume at the same path replaces it
-    {"volumes", &B::volume, "mount", kEachItem},
-    {"restart", &B::restart},
-    {"deploy.mode", &B::text, "mode"},
-    {"deploy.replicas", &B::text, "replicas"},
-    {"deploy.endpoint_mode", &B::text, "endpoint-mode"},
-    {"deploy.labels", &B::pair, "label", kEachMember},
-    {"deploy.placement.constraints", &B::text, "constraint", kEachItem},
-    {"deploy.placement.preferences", &B::preference, "placement-pref", kEachItem},
-    {"deploy.placement.max_replicas_per_node", &B::text, "replicas-max-per-node"},
-    {"deploy.resources.limits.cpus", &B::text, "limit-cpu"},
-    {"deploy.resources.limits.memory", &B::text, "limit-memory"},
-    {"deploy.resources.limits.pids", &B::text, "limit-pids"},
-    {"deploy.resources.reservations.cpus", &B::text, "reserve-cpu"},
-    {"deploy.resources.reservations.memory", &B::text, "reserve-memory"},
-    {"deploy.resources.reservations.generic_resources", &B::resource, "generic-resource",
+    {"image", &B::read_image},
+    {"command", &B::read_words, "Args"},
+    {"entrypoint", &B::read_words, "Command"},
+    {"hostname", &B::read_text, "hostname"},
+    {"user", &B::read_text, "user"},
+    {"working_dir", &B::read_text, "workdir"},
+    {"tty", &B::read_bool, "tty"},
+    {"stdin_open", &B::read_stdin_open},
+    {"init", &B::read_bool, "init"},
+    {"read_only", &B::read_bool, "read-only"},
+    {"stop_grace_period", &B::read_text, "stop-grace-period"},
+    {"stop_signal", &B::read_text, "stop-signal"},
+    {"oom_score_adj", &B::read_text, "oom-score-adj"},
+    {"cap_drop", &B::read_text, "cap-drop", kEachItem},
+    {"cap_add", &B::read_text, "cap-add", kEachItem},
+    {"group_add", &B::read_text, "group", kEachItem},
+    {"env_file", &B::read_path, "env-file", kEachItem},
+    {"environment", &B::read_variable, "env", kEachMember},
+    {"labels", &B::read_pair, "container-label", kEachMember},
+    {"sysctls", &B::read_pair, "sysctl", kEachMember},
+    {"ulimits", &B::read_ulimit, "ulimit", kEachMember},
+    {"extra_hosts", &B::read_host, "host", kEachChild},
+    {"dns", &B::read_text, "dns", kEachItem},
+    {"dns_search", &B::read_text, "dns-search", kEachItem},
+    {"dns_opt", &B::read_text, "dns-option", kEachItem},
+    {"logging.driver", &B::read_text, "log-driver"},
+    {"logging.options", &B::read_pair, "log-opt", kEachMember},
+    {"healthcheck.test", &B::read_health_test, "health-cmd"},
+    {"healthcheck.interval", &B::read_text, "health-interval"},
+    {"healthcheck.timeout", &B::read_text, "health-timeout"},
+    {"healthcheck.retries", &B::read_text, "health-retries"},
+    {"healthcheck.start_period", &B::read_text, "health-start-period"},
+    {"healthcheck.start_interval", &B::read_text, "health-start-interval"},
+    {"healthcheck.disable", &B::read_bool, "no-healthcheck"},
+    {"ports", &B::read_port, "publish", kEachItem},
+    {"networks", &B::read_network, "network", kEachMember},
+    {"secrets", &B::read_file_reference, "secret", kEachItem},
+    {"configs", &B::read_file_reference, "config", kEachItem},
+    {"tmpfs", &B::read_tmpfs, "mount", kEachItem},  // a volume at the same path replaces it
+    {"volumes", &B::read_volume, "mount", kEachItem},
+    {"restart", &B::read_restart},
+    {"deploy.mode", &B::read_text, "mode"},
+    {"deploy.replicas", &B::read_text, "replicas"},
+    {"deploy.endpoint_mode", &B::read_text, "endpoint-mode"},
+    {"deploy.labels", &B::read_pair, "label", kEachMember},
+    {"deploy.placement.constraints", &B::read_text, "constraint", kEachItem},
+    {"deploy.placement.preferences", &B::read_preference, "placement-pref", kEachItem},
+    {"deploy.placement.max_replicas_per_node", &B::read_text, "replicas-max-per-node"},
+    {"deploy.resources.limits.cpus", &B::read_text, "limit-cpu"},
+    {"deploy.resources.limits.memory", &B::read_text, "limit-memory"},
+    {"deploy.resources.limits.pids", &B::read_text, "limit-pids"},
+    {"deploy.resources.reservations.cpus", &B::read_text, "reserve-cpu"},
+    {"deploy.resources.reservations.memory", &B::read_text, "reserve-memory"},
+    {"deploy.resources.reservations.generic_resources", &B::read_resource, "generic-resource",
      kEachItem},
-    {"deploy.restart_policy.condition", &B::text, "restart-condition"},
-    {"deploy.restart_policy.delay", &B::text, "restart-delay"},
-    {"deploy.restart_policy.max_attempts", &B::text, "restart-max-attempts"},
-    {"deploy.restart_policy.window", &B::text, "restart-window"},
-    {"deploy.update_config.parallelism", &B::text, "update-parallelism"},
-    {"deploy.update_config.delay", &B::text, "update-delay"},
-    {"deploy.update_config.monitor", &B::text, "update-monitor"},
-    {"deploy.update_config.failure_action", &B::text, "update-failure-action"},
-    {"deploy.update_config.max_failure_ratio", &B::text, "update-max-failure-ratio"},
-    {"deploy.update_config.order", &B::text, "update-order"},
-    {"deploy.rollback_config.parallelism", &B::text, "rollback-parallelism"},
-    {"deploy.rollback_config.delay", &B::text, "rollback-delay"},
-    {"deploy.rollback_config.monitor", &B::text, "rollback-monitor"},
-    {"deploy.rollback_config.failure_action", &B::text, "rollback-failure-action"},
-    {"deploy.rollback_config.max_failure_ratio", &B::text, "rollback-max-failure-ratio"},
-    {"deploy.rollback_config.order", &B::text, "rollback-order"},
+    {"deploy.restart_policy.condition", &B::read_text, "restart-condition"},
+    {"deploy.restart_policy.delay", &B::read_text, "restart-delay"},
+    {"deploy.restart_policy.max_attempts", &B::read_text, "restart-max-attempts"},
+    {"deploy.restart_policy.window", &B::read_text, "restart-window"},
+    {"deploy.update_config.parallelism", &B::read_text, "update-parallelism"},
+    {"deploy.update_config.delay", &B::read_text, "update-delay"},
+    {"deploy.update_config.monitor", &B::read_text, "update-monitor"},
+    {"deploy.update_config.failure_action", &B::read_text, "update-failure-action"},
+    {"deploy.update_config.max_failure_ratio", &B::read_text, "update-max-failure-ratio"},
+    {"deploy.update_config.order", &B::read_text, "update-order"},
+    {"deploy.rollback_config.parallelism", &B::read_text, "rollback-parallelism"},
+    {"deploy.rollback_config.delay", &B::read_text, "rollback-delay"},
+    {"deploy.rollback_config.monitor", &B::read_text, "rollback-monitor"},
+    {"deploy.rollback_config.failure_action", &B::read_text, "rollback-failure-action"},
+    {"deploy.rollback_config.max_failure_ratio", &B::read_text, "rollback-max-failure-ratio"},
+    {"deploy.rollback_config.order", &B::read_text, "rollback-order"},
 };
 
 Result<Json> ServiceBuilder::build() {
   ES_CHECK(check(service_, ""));
   if (!service_["image"])
-    return service_.wrong("the key image is missing; stacks do not build images");
+    return service_.make_error("the key image is missing; stacks do not build images");
   spec_["Name"] = project_.name + "_" + service_.key;
   spec_["Mode"]["Replicated"] = Json::object();
   spec_["EndpointSpec"] = Json::object();
   for (const Rule& rule : kRules) {
     const Value& value = service_[rule.key];
     if (!value) continue;
-    if (rule.reach == kEachMember && value.kind != Value::Kind::kMap)
-      return value.wrong("must be a mapping");
-    if (rule.reach == kEachItem && value.kind == Value::Kind::kMap)
-      return value.wrong("must be a list");
-    const bool is_one = rule.reach == kWhole || value.kind == Value::Kind::kText;
+    if (rule.scope == kEachMember && value.kind != Value::Kind::kMapping)
+      return value.make_error("must be a mapping");
+    if (rule.scope == kEachItem && value.kind == Value::Kind::kMapping)
+      return value.make_error("must be a list");
+    const bool is_one = rule.scope == kWhole || value.kind == Value::Kind::kScalar;
     for (const Value& one : is_one ? std::span(&value, 1) : value.children)
       ES_CHECK((this->*rule.read)(one, rule.flag));
   }
   if (service_["networks"].children.empty()) {
-    Value standard;
-    standard.key = "default";
-    ES_CHECK(network(standard, "network"));
+    Value default_network;
+    default_network.key = "default";
+    ES_CHECK(read_network(default_network, "network"));
   }
   spec_["Labels"][kImageLabel] = service_["image"].text;
   spec_["Labels"][kStackLabel] = project_.name;
@@ -135,7 +135,7 @@ Result<Json> ServiceBuilder::build() {
 }
 
 Status ServiceBuilder::check(const Value& map, const std::string& prefix) {
-  if (map && map.kind != Value::Kind::kMap) return map.wrong("must be a mapping");
+  if (map && map.kind != Value::Kind::kMapping) return map.make_error("must be a mapping");
   std::vector<std::string> known;
   for (const Rule& rule : kRules) {
     if (rule.key.starts_with(prefix))
@@ -145,11 +145,11 @@ Status ServiceBuilder::check(const Value& map, const std::string& prefix) {
     const std::string key = prefix + child.key;
     for (const auto& [keys, advice] : kForbiddenKeys) {
       if (has_word(keys, key))
-        return child.wrong("stacks do not allow this key; " + std::string(advice));
+        return child.make_error("stacks do not allow this key; " + std::string(advice));
     }
     if (child.key.starts_with("x-")) continue;
     if (has_word(kIgnoredKeys, key))
-      project_.warnings.push_back(child.say("stacks ignore this key"));
+      project_.warnings.push_back(child.diagnostic("stacks ignore this key"));
     else if (std::ranges::count(known, child.key) == 0)
       return unknown_key(child, known);
     else if (std::ranges::count(kRules, key, &Rule::key) == 0)
@@ -158,7 +158,8 @@ Status ServiceBuilder::check(const Value& map, const std::string& prefix) {
   return {};
 }
 
-// As Docker's client does. Otherwise, a deploy with the other client would replace all tasks.
+// Sorts lists as Docker's client does. Otherwise, a deploy with the other client would replace all
+// tasks.
 void ServiceBuilder::sort_lists() {
   const auto sort = [](Json& holder, const char* name, const char* by) {
     if (!holder.contains(name)) return;
@@ -185,7 +186,7 @@ Json& ServiceBuilder::container() { return cli::container(spec_); }
 
 Status ServiceBuilder::set(std::string_view flag, const std::string& text, const Value& from) {
   const Status applied = create_flag(flag)(spec_, text);
-  return applied.ok() ? applied : from.wrong(applied.error().message);
+  return applied.ok() ? applied : from.make_error(applied.error().message);
 }
 
 }  // namespace es::cli::compose

@@ -1,5 +1,5 @@
 #pragma once
-// ServiceBuilder: makes the specification of a service from its keys. Most keys stand for a flag of
+// ServiceBuilder: converts a compose service to a service specification. Most keys map to a flag of
 // `service create`, so both follow the same rules.
 
 #include <span>
@@ -15,27 +15,29 @@ using json::Json;
 constexpr const char* kStackLabel = "com.docker.stack.namespace";
 constexpr const char* kImageLabel = "com.docker.stack.image";  // as the file names it
 
-// The texts of a map as an object. Errors: kInvalid.
+// Converts a mapping of scalars to a JSON object of strings. Errors: kInvalid.
 Result<Json> object_of(const Value& map);
-// The labels of a network, volume, secret or config, with that of the stack. Errors: kInvalid.
+// Returns the labels of a network, volume, secret or config, plus kStackLabel. Errors: kInvalid.
 Result<Json> labels_of(const Project& project, const Value& definition);
 
 class ServiceBuilder {
  public:
-  // Adds to the project's warnings.
+  // Both arguments must outlive the builder.
   ServiceBuilder(Project& project, const Value& service) : project_(project), service_(service) {}
 
-  // Errors: kInvalid.
+  // Returns Docker's ServiceSpec, and adds to the project's warnings. Errors: kInvalid.
   Result<Json> build();
 
  private:
   using B = ServiceBuilder;
-  enum Reach : uint8_t { kWhole, kEachItem, kEachMember, kEachOfBoth };
+  // What a rule's reader is called with: the whole value, each item of a list, each member of a
+  // mapping, or each child of either.
+  enum Scope : uint8_t { kWhole, kEachItem, kEachMember, kEachChild };
   struct Rule {
     std::string_view key;
     Status (ServiceBuilder::*read)(const Value& value, const char* flag);
     const char* flag = "";
-    Reach reach = kWhole;
+    Scope scope = kWhole;
   };
   static const Rule kRules[];
 
@@ -45,26 +47,26 @@ class ServiceBuilder {
   Status set(std::string_view flag, const std::string& text, const Value& from);
 
   // Each of these reads one value, or one entry, for the flag of its rule.
-  Status text(const Value& value, const char* flag);
-  Status truth(const Value& value, const char* flag);
-  Status pair(const Value& value, const char* flag);
-  Status variable(const Value& value, const char* flag);
-  Status path(const Value& value, const char* flag);
-  Status words(const Value& value, const char* member);
-  Status image(const Value& value, const char* flag);
-  Status open_input(const Value& value, const char* flag);
-  Status health_test(const Value& value, const char* flag);
-  Status restart(const Value& value, const char* flag);
-  Status host(const Value& value, const char* flag);
-  Status ulimit(const Value& value, const char* flag);
-  Status preference(const Value& value, const char* flag);
-  Status resource(const Value& value, const char* flag);
+  Status read_text(const Value& value, const char* flag);
+  Status read_bool(const Value& value, const char* flag);
+  Status read_pair(const Value& value, const char* flag);
+  Status read_variable(const Value& value, const char* flag);
+  Status read_path(const Value& value, const char* flag);
+  Status read_words(const Value& value, const char* member);
+  Status read_image(const Value& value, const char* flag);
+  Status read_stdin_open(const Value& value, const char* flag);
+  Status read_health_test(const Value& value, const char* flag);
+  Status read_restart(const Value& value, const char* flag);
+  Status read_host(const Value& value, const char* flag);
+  Status read_ulimit(const Value& value, const char* flag);
+  Status read_preference(const Value& value, const char* flag);
+  Status read_resource(const Value& value, const char* flag);
   // service_attachments.cpp
-  Status port(const Value& value, const char* flag);
-  Status network(const Value& value, const char* flag);
-  Status file(const Value& value, const char* flag);
-  Status tmpfs(const Value& value, const char* flag);
-  Status volume(const Value& value, const char* flag);
+  Status read_port(const Value& value, const char* flag);
+  Status read_network(const Value& value, const char* flag);
+  Status read_file_reference(const Value& value, const char* flag);
+  Status read_tmpfs(const Value& value, const char* flag);
+  Status read_volume(const Value& value, const char* flag);
   Result<std::string> source_fields(const std::string& type, const std::string& source,
                                     const Value& from) const;
 

@@ -9,16 +9,16 @@ namespace es::cli::compose {
 
 namespace {
 
-Status check_single(const Value& value) {
-  return value.kind <= Value::Kind::kText ? Status() : value.wrong("must be a single value");
+Status check_scalar(const Value& value) {
+  return value.kind <= Value::Kind::kScalar ? Status() : value.make_error("must be a single value");
 }
 
 Result<std::vector<std::string>> words_of(const Value& value) {
-  if (value.kind == Value::Kind::kMap) return value.wrong("must be a text or a list");
+  if (value.kind == Value::Kind::kMapping) return value.make_error("must be a string or a list");
   auto words = split_words(value.text);
-  if (!words.ok()) return value.wrong(words.error().message);
+  if (!words.ok()) return value.make_error(words.error().message);
   for (const Value& word : value.children) {
-    ES_CHECK(check_single(word));
+    ES_CHECK(check_scalar(word));
     words->push_back(word.text);
   }
   return words;
@@ -27,10 +27,10 @@ Result<std::vector<std::string>> words_of(const Value& value) {
 }  // namespace
 
 Result<Json> object_of(const Value& map) {
-  if (map && map.kind != Value::Kind::kMap) return map.wrong("must be a mapping");
+  if (map && map.kind != Value::Kind::kMapping) return map.make_error("must be a mapping");
   Json object = Json::object();
   for (const Value& one : map.children) {
-    ES_CHECK(check_single(one));
+    ES_CHECK(check_scalar(one));
     object[one.key] = one.text;
   }
   return object;
@@ -42,64 +42,64 @@ Result<Json> labels_of(const Project& project, const Value& definition) {
   return labels;
 }
 
-Status ServiceBuilder::text(const Value& value, const char* flag) {
-  ES_CHECK(check_single(value));
+Status ServiceBuilder::read_text(const Value& value, const char* flag) {
+  ES_CHECK(check_scalar(value));
   return set(flag, value.text, value);
 }
 
-Status ServiceBuilder::truth(const Value& value, const char* flag) {
-  ES_TRY(const bool is_on, truth_of(value));
+Status ServiceBuilder::read_bool(const Value& value, const char* flag) {
+  ES_TRY(const bool is_on, bool_of(value));
   return is_on || value.key == "init" ? set(flag, is_on ? "true" : "false", value) : Status();
 }
 
-Status ServiceBuilder::pair(const Value& value, const char* flag) {
-  ES_CHECK(check_single(value));
+Status ServiceBuilder::read_pair(const Value& value, const char* flag) {
+  ES_CHECK(check_scalar(value));
   if (value.key.empty() && value.text.empty()) return {};  // from a variable that is not set
   return set(flag, value.key + "=" + value.text, value);
 }
 
-// Without a value, it has that of the client.
-Status ServiceBuilder::variable(const Value& value, const char* flag) {
-  if (value) return pair(value, flag);
+// A variable without a value takes it from the client's environment.
+Status ServiceBuilder::read_variable(const Value& value, const char* flag) {
+  if (value) return read_pair(value, flag);
   const auto own = project_.variables.find(value.key);
   return set(flag, own == project_.variables.end() ? value.key : value.key + "=" + own->second,
              value);
 }
 
-Status ServiceBuilder::path(const Value& value, const char* flag) {
-  ES_CHECK(check_single(value));
+Status ServiceBuilder::read_path(const Value& value, const char* flag) {
+  ES_CHECK(check_scalar(value));
   return set(flag, project_.absolute(value.text), value);
 }
 
-Status ServiceBuilder::words(const Value& value, const char* member) {
+Status ServiceBuilder::read_words(const Value& value, const char* member) {
   ES_TRY(container()[member], words_of(value));
   return {};
 }
 
-Status ServiceBuilder::image(const Value& value, const char*) {
+Status ServiceBuilder::read_image(const Value& value, const char*) {
   const auto name = parse_image(value.text);
-  if (!name.ok()) return value.wrong(name.error().message);
+  if (!name.ok()) return value.make_error(name.error().message);
   container()["Image"] = *name;
   return {};
 }
 
-Status ServiceBuilder::open_input(const Value& value, const char*) {
-  ES_TRY(container()["OpenStdin"], truth_of(value));
+Status ServiceBuilder::read_stdin_open(const Value& value, const char*) {
+  ES_TRY(container()["OpenStdin"], bool_of(value));
   return {};
 }
 
-Status ServiceBuilder::health_test(const Value& value, const char* flag) {
-  if (value.kind == Value::Kind::kText) return text(value, flag);
+Status ServiceBuilder::read_health_test(const Value& value, const char* flag) {
+  if (value.kind == Value::Kind::kScalar) return read_text(value, flag);
   ES_TRY(container()["Healthcheck"]["Test"], words_of(value));
   return {};
 }
 
-// Docker says that it ignores this key, but follows it, except for "no".
-Status ServiceBuilder::restart(const Value& value, const char*) {
+// Docker reports this key as ignored, but applies it, except for "no".
+Status ServiceBuilder::read_restart(const Value& value, const char*) {
   const auto [when, attempts] = cut_at(value.text, ':');
   if (when == "always" || when == "unless-stopped") return {};
   if (when != "on-failure" || service_["deploy.restart_policy"]) {
-    project_.warnings.push_back(value.say("stacks ignore this value; use deploy.restart_policy"));
+    project_.warnings.push_back(value.diagnostic("stacks ignore this value; use deploy.restart_policy"));
     return {};
   }
   ES_CHECK(set("restart-condition", "on-failure", value));
@@ -107,26 +107,26 @@ Status ServiceBuilder::restart(const Value& value, const char*) {
 }
 
 // "name:ip", "name=ip", or a member of a mapping
-Status ServiceBuilder::host(const Value& value, const char* flag) {
+Status ServiceBuilder::read_host(const Value& value, const char* flag) {
   std::string entry =
-      service_["extra_hosts"].kind == Value::Kind::kMap ? value.key + ":" + value.text : value.text;
+      service_["extra_hosts"].kind == Value::Kind::kMapping ? value.key + ":" + value.text : value.text;
   std::ranges::replace(entry, '=', ':');
   std::erase_if(entry, [](char c) { return c == '[' || c == ']'; });
   return set(flag, entry, value);
 }
 
-Status ServiceBuilder::ulimit(const Value& value, const char* flag) {
-  if (value.kind != Value::Kind::kMap) return pair(value, flag);
+Status ServiceBuilder::read_ulimit(const Value& value, const char* flag) {
+  if (value.kind != Value::Kind::kMapping) return read_pair(value, flag);
   ES_CHECK(check_keys(value, "soft hard"));
   return set(flag, value.key + "=" + value["soft"].text + ":" + value["hard"].text, value);
 }
 
-Status ServiceBuilder::preference(const Value& value, const char* flag) {
+Status ServiceBuilder::read_preference(const Value& value, const char* flag) {
   ES_CHECK(check_keys(value, "spread"));
   return set(flag, "spread=" + value["spread"].text, value);
 }
 
-Status ServiceBuilder::resource(const Value& value, const char* flag) {
+Status ServiceBuilder::read_resource(const Value& value, const char* flag) {
   const Value& discrete = value["discrete_resource_spec"];
   ES_CHECK(check_keys(value, "discrete_resource_spec*"));
   ES_CHECK(check_keys(discrete, "kind value"));

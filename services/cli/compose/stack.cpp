@@ -12,16 +12,16 @@ namespace es::cli::compose {
 
 namespace {
 
-constexpr size_t kMaxServiceName = 63;
+constexpr size_t kMaxServiceNameBytes = 63;  // a DNS label (RFC 1035 section 2.3.4)
 
 Status check_service_name(const Value& service, const std::string& name) {
   const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
-  if (name.size() <= kMaxServiceName && std::ranges::all_of(name, is_allowed) &&
+  if (name.size() <= kMaxServiceNameBytes && std::ranges::all_of(name, is_allowed) &&
       is_alphanumeric(name.front()) && is_alphanumeric(name.back()))
     return {};
-  return service.wrong(
-      "with the name of the stack, the name of a service can have at most 63 letters, digits, '-' "
-      "and '_'");
+  return service.make_error(
+      "with the name of the stack, "
+      "the name of a service can have at most 63 letters, digits, '-' and '_'");
 }
 
 Result<Json> network_spec(const Project& project, const Value& network) {
@@ -37,7 +37,7 @@ Result<Json> network_spec(const Project& project, const Value& network) {
   for (const auto& [key, member] : {std::pair("attachable", "Attachable"),
                                     {"internal", "Internal"},
                                     {"enable_ipv6", "EnableIPv6"}}) {
-    ES_TRY(spec[member], truth_of(network[key]));
+    ES_TRY(spec[member], bool_of(network[key]));
   }
   spec["IPAM"]["Driver"] = network["ipam.driver"].text;
   for (const Value& range : network["ipam.config"].children) {
@@ -66,7 +66,7 @@ Result<Json> file_spec(const Project& project, const Value& file) {
   Json spec;
   if (is_external(file)) return spec;
   const auto content = content_of(project, file);
-  if (!content.ok()) return file.wrong(content.error().message);
+  if (!content.ok()) return file.make_error(content.error().message);
   spec["Name"] = project.name_of(file);
   spec["Data"] = base64(*content);
   spec["Templating"]["Name"] = file["template_driver"].text;
@@ -74,7 +74,7 @@ Result<Json> file_spec(const Project& project, const Value& file) {
   return spec;
 }
 
-// Only those that a service uses.
+// Adds only the networks that a service uses.
 Status add_networks(const Project& project, const std::vector<StackObject>& services,
                     std::vector<StackObject>& objects) {
   std::set<std::string> used;
@@ -88,7 +88,7 @@ Status add_networks(const Project& project, const std::vector<StackObject>& serv
     ES_TRY(Json spec, network_spec(project, network));
     const std::string name = project.name_of(network);
     if (used.erase(name) > 0)
-      objects.push_back({"network", name, network.say(""), std::move(spec)});
+      objects.push_back({"network", name, network.diagnostic(""), std::move(spec)});
   }
   return {};
 }
@@ -97,7 +97,7 @@ Status add_networks(const Project& project, const std::vector<StackObject>& serv
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
   const Value& document = project.document;
-  if (document["services"].children.empty()) return document.wrong("the stack has no services");
+  if (document["services"].children.empty()) return document.make_error("the stack has no services");
   for (const Value& volume : document["volumes"].children)
     ES_CHECK(check_keys(volume, "name external* labels* driver driver_opts*"));
   std::vector<StackObject> services;
@@ -105,14 +105,14 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
     const std::string name = project.name + "_" + service.key;
     ES_CHECK(check_service_name(service, name));
     ES_TRY(Json spec, ServiceBuilder(project, service).build());
-    services.push_back({"service", name, service.say(""), std::move(spec)});
+    services.push_back({"service", name, service.diagnostic(""), std::move(spec)});
   }
   std::vector<StackObject> objects;
   ES_CHECK(add_networks(project, services, objects));
   for (const std::string kind : {"secret", "config"}) {
     for (const Value& file : document[kind + "s"].children) {
       ES_TRY(Json spec, file_spec(project, file));
-      objects.push_back({kind, project.name_of(file), file.say(""), std::move(spec)});
+      objects.push_back({kind, project.name_of(file), file.diagnostic(""), std::move(spec)});
     }
   }
   for (StackObject& service : services) objects.push_back(std::move(service));

@@ -11,11 +11,11 @@ namespace es::cli::compose {
 struct StackObject {
   std::string kind;  // "network", "secret", "config" or "service"
   std::string name;
-  std::string place;  // the start of a message about it
+  std::string location;  // prefix for messages: "compose.yaml:7: services.web: "
   Json spec;          // null: it is external, and must exist
 };
 
-// Each object comes after those that it uses. Reads the files of secrets and configs. Errors:
+// Returns the objects in dependency order. Reads the files of secrets and configs. Errors:
 // kInvalid.
 Result<std::vector<StackObject>> plan_stack(Project& project);
 

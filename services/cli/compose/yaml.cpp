@@ -19,8 +19,11 @@ namespace {
 
 using enum Value::Kind;
 
-constexpr size_t kMaxTreeBytes = 16 << 20;  // in memory
-constexpr size_t kMaxNesting = 32;
+// Bounds the tree in memory, against alias expansion ("billion laughs"): 16 times kMaxFileBytes.
+constexpr size_t kMaxTreeBytes = 16 << 20;
+// Bounds the recursion. The deepest compose key is at level 9. The error message names this limit.
+constexpr size_t kMaxNestingDepth = 32;
+// Bounds lookups and merges, which search linearly. The error message names this limit.
 constexpr size_t kMaxChildren = 4'096;
 
 std::string text_from(const yaml_char_t* text) {
@@ -49,36 +52,36 @@ class YamlReader {
       ES_CHECK(advance());
       if (event_.type == YAML_SCALAR_EVENT && event_.data.scalar.length == 0)
         continue;  // only "---"
-      if (++documents > 1) return wrong("the file must have only one YAML document");
+      if (++documents > 1) return make_error("the file must have only one YAML document");
       ES_CHECK(read_value(document, 0));
     }
     return {};
   }
 
  private:
-  Error wrong(const std::string& sentence) const {
+  Error make_error(const std::string& message) const {
     const yaml_mark_t& mark = parser_.problem != nullptr ? parser_.problem_mark : event_.start_mark;
-    return invalid(*file_ + ":" + std::to_string(mark.line + 1) + ": " + sentence);
+    return invalid(*file_ + ":" + std::to_string(mark.line + 1) + ": " + message);
   }
 
   Status advance() {
     yaml_event_delete(&event_);
     if (yaml_parser_parse(&parser_, &event_) != 0) return {};
-    return wrong(std::string("invalid YAML: ") +
+    return make_error(std::string("invalid YAML: ") +
                  (parser_.problem != nullptr ? parser_.problem : "out of memory"));
   }
 
-  // Counts a value before it is copied.
-  Status spend(const Value& value, size_t depth) {
+  // Charges a value against kMaxTreeBytes and kMaxNestingDepth before it is copied.
+  Status charge_size(const Value& value, size_t depth) {
     bytes_ += sizeof value + value.key.size() + value.text.size();
     if (bytes_ > kMaxTreeBytes)
-      return wrong("the file has too many values, or its aliases repeat too many");
-    if (depth > kMaxNesting) return wrong("values are nested more than 32 levels deep");
-    for (const Value& child : value.children) ES_CHECK(spend(child, depth + 1));
+      return make_error("the file has too many values after expanding its aliases");
+    if (depth > kMaxNestingDepth) return make_error("values are nested more than 32 levels deep");
+    for (const Value& child : value.children) ES_CHECK(charge_size(child, depth + 1));
     return {};
   }
 
-  // Begins at the present event, and ends at the last one of the value.
+  // Begins at the current event, and ends at the last event of the value.
   Status read_value(Value& value, size_t depth) {
     // The events of all four kinds of values begin with an anchor, and three of them continue with
     // a tag.
@@ -86,20 +89,20 @@ class YamlReader {
     if (event_.type == YAML_ALIAS_EVENT) {
       const auto known = anchors_.find(anchor);
       if (known == anchors_.end())
-        return wrong("the anchor &" + shortened(anchor) + " must be complete before this alias");
-      ES_CHECK(spend(known->second, depth));
+        return make_error("the anchor &" + shortened(anchor) + " must be complete before this alias");
+      ES_CHECK(charge_size(known->second, depth));
       value = known->second;
       return {};
     }
     const std::string tag = text_from(event_.data.scalar.tag);
-    if (tag.starts_with('!')) return wrong("the tag " + shortened(tag) + " is not supported");
+    if (tag.starts_with('!')) return make_error("the tag " + shortened(tag) + " is not supported");
     value.file = file_;
     value.line = static_cast<uint32_t>(event_.start_mark.line + 1);
     if (event_.type == YAML_SCALAR_EVENT) read_scalar(value, tag);
-    ES_CHECK(spend(value, depth));
+    ES_CHECK(charge_size(value, depth));
     if (event_.type != YAML_SCALAR_EVENT) ES_CHECK(read_children(value, depth + 1));
     if (anchor.empty()) return {};
-    ES_CHECK(spend(value, depth));
+    ES_CHECK(charge_size(value, depth));
     anchors_[anchor] = value;
     return {};
   }
@@ -108,26 +111,26 @@ class YamlReader {
     const auto& scalar = event_.data.scalar;
     const std::string_view text(reinterpret_cast<const char*>(scalar.value), scalar.length);
     value.is_quoted = scalar.style != YAML_PLAIN_SCALAR_STYLE || tag == YAML_STR_TAG;
-    if (!value.is_quoted && (text.empty() || text == "~" || equal_in_any_case(text, "null")))
+    if (!value.is_quoted && (text.empty() || text == "~" || equal_ignoring_case(text, "null")))
       return;
-    value.kind = kText;
+    value.kind = kScalar;
     value.text = text;
   }
 
   Status read_children(Value& value, size_t depth) {
-    value.kind = event_.type == YAML_MAPPING_START_EVENT ? kMap : kList;
+    value.kind = event_.type == YAML_MAPPING_START_EVENT ? kMapping : kSequence;
     for (std::set<std::string> keys;;) {
       ES_CHECK(advance());
       if (event_.type == YAML_SEQUENCE_END_EVENT) return {};
       if (event_.type == YAML_MAPPING_END_EVENT) return merge(value, keys);
       if (value.children.size() == kMaxChildren)
-        return wrong("a list or mapping has more than 4096 entries");
+        return make_error("a list or mapping has more than 4096 entries");
       Value key;
-      if (value.kind == kMap) {
+      if (value.kind == kMapping) {
         ES_CHECK(read_value(key, depth));
-        if (key.kind != kText) return wrong("a key must be a text");
+        if (key.kind != kScalar) return make_error("a key must be a string");
         if (key.text != "<<" && !keys.insert(key.text).second)
-          return wrong("the key " + shortened(key.text) + " is there twice");
+          return make_error("the key " + shortened(key.text) + " is defined twice");
         ES_CHECK(advance());
       }
       Value& child = value.children.emplace_back();
@@ -137,15 +140,15 @@ class YamlReader {
     }
   }
 
-  // yaml.org/type/merge.html: the map's own keys win, and then the earlier ones.
+  // yaml.org/type/merge.html: the mapping's own keys win, and then the earlier ones.
   Status merge(Value& map, std::set<std::string>& keys) const {
     for (Value& child : std::exchange(map.children, {})) {
       if (child.key != "<<") {
         map.children.push_back(std::move(child));
         continue;
       }
-      for (Value& other : child.kind == kList ? std::span(child.children) : std::span(&child, 1)) {
-        if (other.kind != kMap) return child.wrong("<< needs a mapping, or a list of mappings");
+      for (Value& other : child.kind == kSequence ? std::span(child.children) : std::span(&child, 1)) {
+        if (other.kind != kMapping) return child.make_error("<< needs a mapping, or a list of mappings");
         for (Value& one : other.children) {
           if (keys.insert(one.key).second) map.children.push_back(std::move(one));
         }
@@ -163,30 +166,30 @@ class YamlReader {
 
 void add_paths(Value& value) {
   for (Value& child : value.children) {
-    child.path = value.kind == kList
+    child.path = value.kind == kSequence
                      ? value.path
                      : shortened(value.path + (value.path.empty() ? "" : ".") + child.key);
     add_paths(child);
   }
 }
 
-// A string of JSON is also one of YAML.
+// Quotes as JSON where needed: a JSON string is also a YAML scalar.
 std::string scalar_text(const std::string& text, bool is_quoted) {
   const bool is_plain =
       !is_quoted && !text.empty() && !text.ends_with(':') && text != "-" &&
-      !equal_in_any_case(text, "null") && std::ranges::all_of(text, [](char c) {
+      !equal_ignoring_case(text, "null") && std::ranges::all_of(text, [](char c) {
         return is_alphanumeric(c) || std::string_view("_-./:=").find(c) != std::string_view::npos;
       });
-  return is_plain ? text : shown_json(json::print(text));
+  return is_plain ? text : printable_json(json::print(text));
 }
 
 void write_children(const Value& value, const std::string& indent, std::string& out) {
   for (const Value& child : value.children) {
-    out += indent + (value.kind == kList ? "-" : scalar_text(child.key, false) + ":");
+    out += indent + (value.kind == kSequence ? "-" : scalar_text(child.key, false) + ":");
     std::string text;
     for (const char c : child.text) text.append(c == '$' ? 2 : 1, c);
-    if (child.kind == kText) out += " " + scalar_text(text, child.is_quoted);
-    if (child.kind > kText && child.children.empty()) out += child.kind == kList ? " []" : " {}";
+    if (child.kind == kScalar) out += " " + scalar_text(text, child.is_quoted);
+    if (child.kind > kScalar && child.children.empty()) out += child.kind == kSequence ? " []" : " {}";
     out += '\n';
     write_children(child, indent + "  ", out);
   }
@@ -196,7 +199,7 @@ void write_children(const Value& value, const std::string& indent, std::string& 
 
 const Value* Value::find(std::string_view name) const {
   const auto found = std::ranges::find(children, name, &Value::key);
-  return kind == kMap && found != children.end() ? &*found : nullptr;
+  return kind == kMapping && found != children.end() ? &*found : nullptr;
 }
 
 const Value& Value::operator[](std::string_view names) const {
@@ -207,10 +210,10 @@ const Value& Value::operator[](std::string_view names) const {
   return rest.empty() ? *child : (*child)[rest];
 }
 
-std::string Value::say(std::string_view sentence) const {
-  std::string place = file ? *file + ":" + std::to_string(std::max(line, 1u)) + ": " : "";
-  if (!path.empty()) place += path + ": ";
-  return place.append(sentence);
+std::string Value::diagnostic(std::string_view message) const {
+  std::string location = file ? *file + ":" + std::to_string(std::max(line, 1u)) + ": " : "";
+  if (!path.empty()) location += path + ": ";
+  return location.append(message);
 }
 
 Result<Value> read_yaml(std::string_view text, const std::string& file) {

@@ -1,5 +1,5 @@
 #pragma once
-// Reads a YAML document with libyaml into a tree that knows where each value comes from. Replaces
+// Parses a YAML document with libyaml into a tree that records the location of each value. Replaces
 // aliases by copies, and applies merge keys ("<<").
 
 #include <cstdint>
@@ -12,34 +12,37 @@
 
 namespace es::cli::compose {
 
+// Limit for a compose file, `.env`, and the file of a secret or config. Must not be below the
+// daemon's limit for a config. An error message names this limit.
 constexpr size_t kMaxFileBytes = 1 << 20;
 
 struct Value {
-  enum class Kind : uint8_t { kNull, kText, kList, kMap };
+  enum class Kind : uint8_t { kNull, kScalar, kSequence, kMapping };
 
   Kind kind = Kind::kNull;
   bool is_quoted = false;
   uint32_t line = 0;
   std::shared_ptr<const std::string> file;
-  std::string key;   // in a map
+  std::string key;  // in the parent mapping
   std::string path;  // "services.web.ports"
   std::string text;  // also of numbers and booleans
   std::vector<Value> children;
 
   explicit operator bool() const { return kind != Kind::kNull; }
-  // Null unless this is a map with that key.
+  // Returns the child with this key, or null if there is none or this is not a mapping.
   const Value* find(std::string_view name) const;
-  // "deploy.mode". A value that is missing has the kind kNull.
+  // Looks up a dotted path such as "deploy.mode". A missing value has the kind kNull.
   const Value& operator[](std::string_view names) const;
 
-  // "compose.yaml:7: services.web.ports: " and the sentence
-  std::string say(std::string_view sentence) const;
-  Error wrong(std::string_view sentence) const { return invalid(say(sentence)); }
+  // Prefixes `message` with the location of this value: "compose.yaml:7: services.web.ports: ".
+  std::string diagnostic(std::string_view message) const;
+  Error make_error(std::string_view message) const { return invalid(diagnostic(message)); }
 };
 
-// Errors: kInvalid, also if the document is too large, too deep, or has too many aliases.
+// Parses `text`; `file` is its name in messages. Errors: kInvalid, also if the document is too
+// large, too deep, or has too many aliases.
 Result<Value> read_yaml(std::string_view text, const std::string& file);
-// read_yaml() and interpolate() turn the result into the same tree.
+// Serializes `document` so that read_yaml() and interpolate() reproduce the same tree.
 std::string write_yaml(const Value& document);
 
 }  // namespace es::cli::compose

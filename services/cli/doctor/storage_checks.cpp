@@ -7,23 +7,26 @@
 #include <algorithm>
 #include <chrono>
 
-#include "platform/linux/board/troubles.h"
+#include "platform/linux/board/health_conditions.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/doctor/examination.h"
+#include "services/cli/doctor/report.h"
 #include "services/cli/format/human.h"
 
 namespace es::cli {
 
 namespace {
 
-constexpr uint64_t kLeastFreeBytes = 100'000'000;
-constexpr uint64_t kLeastFreeFiles = 1'000;
+// With fewer free bytes or inodes, even a small image may not fit.
+constexpr uint64_t kMinFreeBytes = 100'000'000;
+constexpr uint64_t kMinFreeInodes = 1'000;
 
-// Each change of the cluster waits for two syncs. A good card needs 2 to 20 ms for one.
+// Each change of the cluster waits for two syncs. Must stay well above the 2 to 20 ms that a good
+// card needs for one.
 constexpr int64_t kSlowSyncMs = 100;
-constexpr size_t kSyncs = 9;
-constexpr std::chrono::seconds kSyncPatience(3);
+constexpr size_t kSyncSamples = 9;  // odd, so that the median is one of them
+// Ends the sampling early on a very slow disk. Must exceed kSyncSamples times kSlowSyncMs.
+constexpr std::chrono::seconds kSyncSamplingTimeout(3);
 
 // The data directory, or the directory in which the daemon would create it.
 std::string existing_directory(std::string path) {
@@ -31,7 +34,7 @@ std::string existing_directory(std::string path) {
   return path.empty() ? "/" : path;
 }
 
-std::string disk_trouble(const std::string& directory, const struct statfs& disk,
+std::string file_system_error(const std::string& directory, const struct statfs& disk,
                          uint64_t free_bytes) {
   constexpr uint32_t kExfatMagic = 0x2011bab0;
   const auto type = static_cast<uint32_t>(disk.f_type);
@@ -39,27 +42,27 @@ std::string disk_trouble(const std::string& directory, const struct statfs& disk
     return directory + " is read-only; look for errors of the card in `dmesg`, and run fsck";
   if (type == TMPFS_MAGIC || type == RAMFS_MAGIC)
     return directory +
-           " is in memory, so this node forgets its cluster when it boots; set data-dir "
-           "to a directory on a disk";
+           " is in memory, so this node loses its cluster membership at each boot; "
+           "set data-dir to a directory on a disk";
   if (type == MSDOS_SUPER_MAGIC || type == kExfatMagic || type == OVERLAYFS_SUPER_MAGIC ||
       type == NFS_SUPER_MAGIC)
     return "the file system of " + directory + " cannot hold containers; use ext4";
-  if (free_bytes >= kLeastFreeBytes && (disk.f_files == 0 || disk.f_ffree >= kLeastFreeFiles))
+  if (free_bytes >= kMinFreeBytes && (disk.f_files == 0 || disk.f_ffree >= kMinFreeInodes))
     return {};
   return directory + " has room for only " +
-         (free_bytes < kLeastFreeBytes ? human_size(free_bytes)
+         (free_bytes < kMinFreeBytes ? human_size(free_bytes)
                                        : std::to_string(disk.f_ffree) + " more files") +
          "; run `edgeswarm image prune --all`, or use a larger card";
 }
 
-// As a commit does: it overwrites one block, and waits for the disk. Returns the median.
-Result<int64_t> time_to_sync_us(const std::string& directory) {
+// Returns the median time to overwrite one block and sync it, as a commit does.
+Result<int64_t> median_sync_latency_us(const std::string& directory) {
   using Clock = std::chrono::steady_clock;
   const os::FileHandle file(open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
   const std::string block(4'096, 'x');
   std::vector<int64_t> times_us;
   for (const auto first = Clock::now();
-       times_us.size() < kSyncs && Clock::now() < first + kSyncPatience;) {
+       times_us.size() < kSyncSamples && Clock::now() < first + kSyncSamplingTimeout;) {
     const auto began = Clock::now();
     if (!file || pwrite(file.get(), block.data(), block.size(), 0) < 0 ||
         fdatasync(file.get()) != 0)
@@ -70,14 +73,14 @@ Result<int64_t> time_to_sync_us(const std::string& directory) {
   return times_us[times_us.size() / 2];
 }
 
-void check_sync(Examination& exam, const std::string& directory) {
-  if (!exam.can_check("time to sync")) return;
-  const auto took_us = time_to_sync_us(directory);
+void check_sync(Report& report, const std::string& directory) {
+  if (!report.require_root("sync latency")) return;
+  const auto took_us = median_sync_latency_us(directory);
   if (!took_us.ok())
-    return exam.judge("time to sync", took_us.error().message + "; check the disk", {});
+    return report.add_result("sync latency", took_us.error().message + "; check the disk", {});
   const int64_t took_ms = (*took_us + 999) / 1'000;
   const std::string takes = "a write to the disk takes " + std::to_string(took_ms) + " ms";
-  exam.judge("time to sync",
+  report.add_result("sync latency",
              took_ms > kSlowSyncMs
                  ? takes + ", which delays each change; use a card of class A1 or A2"
                  : "",
@@ -86,23 +89,23 @@ void check_sync(Examination& exam, const std::string& directory) {
 
 }  // namespace
 
-void check_storage(Examination& exam) {
-  const std::string directory = existing_directory(exam.settings.data_dir);
+void check_storage(Report& report) {
+  const std::string directory = existing_directory(report.settings.data_dir);
   struct statfs disk{};
   if (statfs(directory.c_str(), &disk) != 0)
-    return exam.judge("disk", os::os_error("cannot examine " + directory).message, {});
+    return report.add_result("disk", os::os_error("cannot examine " + directory).message, {});
   const uint64_t free_bytes = disk.f_bavail * static_cast<uint64_t>(disk.f_bsize);
-  exam.judge("disk", disk_trouble(directory, disk, free_bytes),
+  report.add_result("disk", file_system_error(directory, disk, free_bytes),
              directory + " has " + human_size(free_bytes) + " free");
-  if (const Card& card = exam.board.card; !card.kind.empty()) {
-    exam.judge(
-        "card", board::card_trouble(exam.board),
+  if (const Card& card = report.board.card; !card.kind.empty()) {
+    report.add_result(
+        "card", board::card_condition(report.board),
         card.kind + " " + card.name +
             (card.wear_percent == 0
                  ? " does not report its wear"
                  : " has used up to " + std::to_string(card.wear_percent) + " % of its life"));
   }
-  if ((disk.f_flags & ST_RDONLY) == 0) check_sync(exam, directory);
+  if ((disk.f_flags & ST_RDONLY) == 0) check_sync(report, directory);
 }
 
 }  // namespace es::cli

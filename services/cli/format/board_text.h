@@ -8,7 +8,7 @@
 
 namespace es::cli {
 
-// `board`: the member "Board" of the daemon's document. Omits what the board does not tell.
+// Formats the member "Board" of the daemon's document. Omits values that the board does not report.
 std::string board_lines(const json::Json& board);
 
 // "48.3 °C"

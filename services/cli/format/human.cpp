@@ -28,7 +28,7 @@ struct Range {
 // characters (Unicode's Default_Ignorable_Code_Point). With any of them, a text could look
 // different from what it is. This includes joiners, so Persian text and some emoji are shown in
 // separate parts, but stay readable.
-constexpr std::array kHarmful{
+constexpr std::array kUnprintable{
     Range{0x00, 0x1f},       Range{0x7f, 0x9f},       Range{0xad, 0xad},
     Range{0x34f, 0x34f},     Range{0x61c, 0x61c},     Range{0x115f, 0x1160},
     Range{0x17b4, 0x17b5},   Range{0x180b, 0x180f},   Range{0x200b, 0x200f},
@@ -38,9 +38,9 @@ constexpr std::array kHarmful{
     Range{0xe0000, 0xe0fff},
 };
 
-bool is_harmful(uint32_t c) {
+bool is_unprintable(uint32_t c) {
   return std::ranges::any_of(
-      kHarmful, [c](const Range& range) { return c >= range.first && c <= range.last; });
+      kUnprintable, [c](const Range& range) { return c >= range.first && c <= range.last; });
 }
 
 // Returns the escape sequence of JSON. A character above U+FFFF becomes a surrogate pair (RFC 8259
@@ -82,8 +82,8 @@ std::string decimal(int64_t value, int64_t whole) {
 }  // namespace
 
 std::string human_age(WallTime at, WallTime now) {
-  constexpr WallTime kFirstSwarm{1'767'225'600 * kNsPerSecond};  // 2026
-  return at < kFirstSwarm ? "before the clock was set" : human_duration(now - at) + " ago";
+  constexpr WallTime kMinPlausibleTime{1'767'225'600 * kNsPerSecond};  // 2026
+  return at < kMinPlausibleTime ? "before the clock was set" : human_duration(now - at) + " ago";
 }
 
 std::string go_duration(Duration duration) {
@@ -121,8 +121,8 @@ size_t text_width(std::string_view text) {
 
 bool is_utf8(std::string_view text) {
   while (!text.empty()) {
-    const CodePoint next = first_character(text);
-    if (next.value == kNoCharacter) return false;
+    const CodePoint next = first_code_point(text);
+    if (next.value == kInvalidCodePoint) return false;
     text.remove_prefix(next.size);
   }
   return true;
@@ -141,10 +141,10 @@ std::string ellipsis(std::string_view text, size_t width) {
 std::string one_line(std::string_view text) {
   std::string line;
   while (!text.empty()) {
-    const CodePoint next = first_character(text);
-    if (next.value == kNoCharacter)
+    const CodePoint next = first_code_point(text);
+    if (next.value == kInvalidCodePoint)
       line += "?";
-    else if (is_harmful(next.value))
+    else if (is_unprintable(next.value))
       line += " ";
     else
       line += text.substr(0, next.size);
@@ -153,12 +153,12 @@ std::string one_line(std::string_view text) {
   return line;
 }
 
-std::string shown_json(std::string_view document) {
+std::string printable_json(std::string_view document) {
   std::string out;
   while (!document.empty()) {
-    const CodePoint next = first_character(document);
+    const CodePoint next = first_code_point(document);
     const bool is_layout = next.value == '\n';  // inside a string it is escaped already
-    if (is_harmful(next.value) && !is_layout)
+    if (is_unprintable(next.value) && !is_layout)
       out += json_escape(next.value);
     else
       out += document.substr(0, next.size);

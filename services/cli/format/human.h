@@ -1,5 +1,5 @@
 #pragma once
-// Formats numbers, times and texts for people, in the same way as Docker.
+// Formats numbers, times and text in human-readable form, as Docker does.
 
 #include <cstdint>
 #include <string>
@@ -24,23 +24,23 @@ std::string human_memory(uint64_t size_bytes);
 // "0.25", without rounding.
 std::string cpu_text(int64_t cpu_nano);
 
-// The first 12 characters.
+// Returns the first 12 characters of an ID, without "sha256:".
 std::string short_id(std::string_view id);
-// Characters (UTF-8 code points), not bytes.
+// Returns the number of UTF-8 code points.
 size_t text_width(std::string_view text);
 bool is_utf8(std::string_view text);
 // Returns at most `width` characters. A shortened text ends with "…".
 std::string ellipsis(std::string_view text, size_t width);
-// Makes text from outside safe to print. Replaces characters that break a line, move the cursor,
+// Makes untrusted text safe to print. Replaces characters that break a line, move the cursor,
 // change the writing direction or are invisible with spaces, and bytes that are not UTF-8 with "?".
 std::string one_line(std::string_view text);
-// Makes a JSON document safe to print. Writes such characters as \uXXXX, so the values stay the
-// same.
-std::string shown_json(std::string_view document);
+// Makes a JSON document safe to print. Escapes the characters that one_line() replaces as \uXXXX,
+// except newlines, so the values stay the same.
+std::string printable_json(std::string_view document);
 // Splits text at spaces into lines of at most `width` characters. A longer word gets a line of its
 // own. Returns at least one line.
 std::vector<std::string> wrap(std::string_view text, size_t width);
-// "web.2" before "web.10".
+// Natural sort order: "web.2" before "web.10".
 bool natural_less(std::string_view a, std::string_view b);
 // "running" -> "Running".
 std::string capitalized(std::string_view text);

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "services/cli/console.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 
 namespace es::cli {
 

@@ -100,7 +100,7 @@ Status Listing::print(const Console& console, const std::string& format) const {
   if (format.empty() || format == "table") return print_table(*this, console);
   if (format == "json") {
     for (const auto& row : rows)
-      console.out(shown_json(json::print(sorted_document(*this, row))) + "\n");
+      console.out(printable_json(json::print(sorted_document(*this, row))) + "\n");
     return {};
   }
   const bool is_table = format.starts_with("table ");

@@ -15,7 +15,7 @@ struct ListingColumn {
   std::string field;     // in templates and JSON: "DesiredState"
   std::string header;    // in tables: "DESIRED STATE"
   bool in_table = true;  // without --format
-  size_t min_width = 0;  // table.h
+  size_t min_width = 0;  // this and the next two: see TableColumn
   bool has_notes = false;
   bool has_paths = false;
 };
@@ -23,7 +23,7 @@ struct ListingColumn {
 struct Listing {
   std::vector<ListingColumn> columns;
   std::vector<std::vector<std::string>> rows;
-  std::vector<std::string> notes;  // table.h
+  std::vector<std::string> notes;  // see Table::notes
 
   void sort_by(std::string_view field);  // "web.2" before "web.10"
   // Returns the first column, with one line for each row.

@@ -1,6 +1,6 @@
 #include "services/cli/format/object_list.h"
 
-#include "services/cli/args/call_options.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/compose/service_builder.h"
 #include "services/cli/client/document.h"
 #include "services/cli/args/values.h"
@@ -17,10 +17,10 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   options.declare(syntax);
   bool all = false;
   std::vector<std::string> stacks;
-  if (source.all != nullptr) syntax.flag(all, "a,all", source.all);
+  if (source.all_help != nullptr) syntax.flag(all, "a,all", source.all_help);
   std::string last;
   if (source.has_last) {
-    syntax.value("n,last", "N", "Show only the N newest, in any state",
+    syntax.value("n,last", "N", "Show the N most recent containers, in any state",
                  [&](const std::string& text) -> Status {
                    ES_CHECK(parse_count(text));
                    last = text;
@@ -31,7 +31,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   if (const auto code = syntax.parse()) return *code;
   for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
 
-  Engine engine(call.socket_path);
+  EngineClient engine(call.socket_path);
   Listing listing;
   listing.columns = std::move(columns);
   const std::string target =
@@ -44,18 +44,18 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
     listing.rows.push_back(row_of(object));
     return {};
   };
-  if (source.inside != nullptr) {
-    ES_TRY(const Json answer, engine.get(target));
-    for (const Json& object : value_at(answer, source.inside)) ES_CHECK(add(object));
+  if (source.list_pointer != nullptr) {
+    ES_TRY(const Json response, engine.get(target));
+    for (const Json& object : value_at(response, source.list_pointer)) ES_CHECK(add(object));
   } else {
     ES_CHECK(engine.for_each(target, add));
   }
-  if (last.empty()) listing.sort_by(source.order);
+  if (last.empty()) listing.sort_by(source.sort_field);
   if (options.quiet)
     call.console.out(listing.ids());
   else
     ES_CHECK(listing.print(call.console, options.format));
-  return kDone;
+  return kExitSuccess;
 }
 
 std::string stack_filter(const std::string& stack) {

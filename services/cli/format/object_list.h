@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "services/cli/command.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/format/listing.h"
 
 namespace es::cli {
@@ -17,20 +17,21 @@ namespace es::cli {
 // How a list of Docker's API differs from the others.
 struct ListSource {
   bool with_status = false;      // ask for the counts of tasks
-  const char* inside = nullptr;  // the answer is an object, with the list at this JSON pointer
+  const char* list_pointer = nullptr;  // where the list is, if the response is an object
   const char* path = nullptr;    // default: the plural of the command's group
-  const char* order = "Name";    // the column
-  const char* all = nullptr;     // the help of --all, if there is such a flag
+  const char* sort_field = "Name";  // the column to sort by
+  const char* all_help = nullptr;  // help text of --all; null: no such flag
   bool has_last = false;         // there is a flag --last
 };
 
-// "secret ls" lists /secrets. Returns the exit code. Errors: those of the daemon and of --format.
+// Runs an `ls` command; for example, "secret ls" lists /secrets. Returns the exit code. Errors:
+// those of the daemon and of --format.
 Result<int> list_objects(Call& call, std::initializer_list<std::string_view> examples,
                          std::vector<ListingColumn> columns,
                          const std::function<std::vector<std::string>(const Json& object)>& row_of,
                          const ListSource& source = {});
 
-// For filters_document().
+// Returns the filter that selects the objects of `stack`, for filters_document().
 std::string stack_filter(const std::string& stack);
 
 }  // namespace es::cli

@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kGap = 3;              // Docker's
 constexpr size_t kMinColumnWidth = 10;  // Docker's, with the gap
-constexpr size_t kNarrowGap = 2;
+constexpr size_t kNarrowGap = 2;  // the least that differs from a space within a cell
 constexpr size_t kNoteIndent = 4;
 
 struct Layout {
@@ -59,7 +59,7 @@ void drop_empty(const Table& table, Layout& layout) {
 }
 
 // Hides the column that has notes. Returns false if there is none.
-bool drop_noted(const Table& table, Layout& layout) {
+bool drop_note_column(const Table& table, Layout& layout) {
   for (size_t i = 0; i < layout.shown.size(); ++i) {
     if (!table.columns[layout.shown[i]].has_notes) continue;
     layout.hide(i);
@@ -68,7 +68,7 @@ bool drop_noted(const Table& table, Layout& layout) {
   return false;
 }
 
-void cut(const Table& table, Layout& layout, size_t terminal_columns) {
+void shrink_columns(const Table& table, Layout& layout, size_t terminal_columns) {
   for (size_t too_much = layout.total(); too_much > terminal_columns; --too_much) {
     size_t widest = layout.shown.size();
     for (size_t i = 0; i < layout.shown.size(); ++i) {
@@ -82,7 +82,7 @@ void cut(const Table& table, Layout& layout, size_t terminal_columns) {
   }
 }
 
-std::string fitted(const TableColumn& column, std::string text, size_t width) {
+std::string fit_cell(const TableColumn& column, std::string text, size_t width) {
   for (size_t start = 0; column.has_paths && text_width(text) > width; start = sizeof "…") {
     const size_t slash = text.find('/', start);
     if (slash == text.npos) break;
@@ -96,7 +96,7 @@ std::string render_row(const Table& table, const Layout& layout,
   std::string line;
   for (size_t i = 0; i < layout.shown.size(); ++i) {
     const std::string cell =
-        fitted(table.columns[layout.shown[i]], cells[layout.shown[i]], layout.widths[i]);
+        fit_cell(table.columns[layout.shown[i]], cells[layout.shown[i]], layout.widths[i]);
     line += cell;
     line.append(layout.cell(i) - std::min(layout.cell(i), text_width(cell)), ' ');
   }
@@ -134,8 +134,8 @@ std::string Table::render_clean(size_t terminal_columns) const {
     layout.min_width = 0;
   }
   if (is_too_wide()) drop_empty(*this, layout);
-  const bool shows_notes = is_too_wide() && drop_noted(*this, layout);
-  if (is_too_wide()) cut(*this, layout, terminal_columns);
+  const bool shows_notes = is_too_wide() && drop_note_column(*this, layout);
+  if (is_too_wide()) shrink_columns(*this, layout, terminal_columns);
   std::vector<std::string> headers;
   for (const TableColumn& column : columns) headers.push_back(column.header);
   std::string out = render_row(*this, layout, headers);

@@ -8,10 +8,9 @@ namespace es::cli {
 
 struct TableColumn {
   std::string header;
-  size_t min_width = 0;    // a narrow terminal can cut texts to this width; 0: never cut
-  bool has_notes = false;  // the table's notes are the full texts of this column
-  bool has_paths =
-      false;  // such as "registry/team/app:2": their first parts go before their end does
+  size_t min_width = 0;  // a narrow terminal truncates down to this width; 0: never
+  bool has_notes = false;  // Table::notes has the full text of this column's cells
+  bool has_paths = false;  // cells such as "registry/team/app:2" lose leading components first
 };
 
 struct Table {

@@ -24,7 +24,7 @@ struct TaskRow {
   std::string note;
 };
 
-Result<Names> names_of(Engine& engine, const std::string& list, const char* name,
+Result<Names> names_of(EngineClient& engine, const std::string& list, const char* name,
                        const char* other_name) {
   Names names;
   ES_CHECK(engine.for_each(list, [&](const Json& object) -> Status {
@@ -42,8 +42,8 @@ std::string resolved(const Names& names, const std::string& id) {
 
 std::string task_name(const Json& task, const Names& services) {
   const int64_t slot = number_at(task, "/Slot");
-  const std::string place = slot != 0 ? std::to_string(slot) : text_at(task, "/NodeID");
-  return resolved(services, text_at(task, "/ServiceID")) + "." + place;
+  const std::string suffix = slot != 0 ? std::to_string(slot) : text_at(task, "/NodeID");
+  return resolved(services, text_at(task, "/ServiceID")) + "." + suffix;
 }
 
 std::string error_cell(const std::string& error, bool no_trunc) {
@@ -65,11 +65,11 @@ std::string state_cell(const Json& task, WallTime now) {
 }
 
 // Sorts by name, and puts the newest task of a slot first.
-bool stands_before(const TaskRow& a, const TaskRow& b) {
+bool task_row_less(const TaskRow& a, const TaskRow& b) {
   return a.name != b.name ? natural_less(a.name, b.name) : a.created > b.created;
 }
 
-Result<std::vector<TaskRow>> read_tasks(const Console& console, Engine& engine,
+Result<std::vector<TaskRow>> read_tasks(const Console& console, EngineClient& engine,
                                         const ListOptions& options) {
   Names services;
   Names nodes;
@@ -93,13 +93,13 @@ Result<std::vector<TaskRow>> read_tasks(const Console& console, Engine& engine,
          error.empty() ? "" : "Error: " + error});
     return {};
   }));
-  std::ranges::stable_sort(rows, stands_before);
+  std::ranges::stable_sort(rows, task_row_less);
   return rows;
 }
 
 }  // namespace
 
-Status print_tasks(const Console& console, Engine& engine, const ListOptions& options) {
+Status print_tasks(const Console& console, EngineClient& engine, const ListOptions& options) {
   Listing listing;
   listing.columns = {{"ID", "ID"},
                      {"Name", "NAME", true, 10},

@@ -2,12 +2,12 @@
 // Prints the tasks of `service ps` and `node ps`: Docker's table, with the old tasks of a slot
 // below the current one.
 
-#include "services/cli/args/call_options.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/args/common_flags.h"
+#include "services/cli/client/engine_client.h"
 
 namespace es::cli {
 
 // Prints the tasks that match the filters. Errors: those of the daemon and of Listing::print().
-Status print_tasks(const Console& console, Engine& engine, const ListOptions& options);
+Status print_tasks(const Console& console, EngineClient& engine, const ListOptions& options);
 
 }  // namespace es::cli

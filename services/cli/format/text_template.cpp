@@ -133,7 +133,7 @@ Result<std::string> TextTemplate::render(const Json& document, bool strict) cons
         out += one_line(plain(*value));
         break;
       case Function::kJson:
-        out += shown_json(json::print(*value));
+        out += printable_json(json::print(*value));
         break;
       case Function::kUpper:
         out += in_case(one_line(plain(*value)), 'a', 'z', 'A' - 'a');

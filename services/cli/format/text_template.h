@@ -14,7 +14,7 @@ namespace es::cli {
 
 class TextTemplate {
  public:
-  // Errors: kInvalid, kUnsupported; both with one sentence.
+  // Errors: kInvalid (an unclosed action), kUnsupported.
   static Result<TextTemplate> parse(std::string_view text);
 
   // Returns text without a newline at the end. If `strict` is set (for rows), a missing field is an

@@ -35,16 +35,16 @@ std::string LogLine::detail(const std::string& name) const {
   return found == details.end() ? std::string() : found->second;
 }
 
-Result<LogLine> parse_log_line(std::string_view piece, bool has_time) {
+Result<LogLine> parse_log_line(std::string_view payload, bool has_time) {
   LogLine line;
-  const auto word = [&piece] {
-    const std::string_view first = piece.substr(0, piece.find(' '));
-    piece.remove_prefix(std::min(first.size() + 1, piece.size()));
+  const auto word = [&payload] {
+    const std::string_view first = payload.substr(0, payload.find(' '));
+    payload.remove_prefix(std::min(first.size() + 1, payload.size()));
     return first;
   };
   if (has_time) line.time = word();
   std::string_view details = word();
-  line.text = piece;
+  line.text = payload;
   while (!details.empty()) {
     const std::string_view pair = details.substr(0, details.find(','));
     details.remove_prefix(std::min(pair.size() + 1, details.size()));

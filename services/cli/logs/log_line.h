@@ -1,5 +1,5 @@
 #pragma once
-// LogLine: a piece of a log, "[TIME ]DETAILS TEXT". The details identify the task.
+// LogLine: the payload of one log frame, "[TIME ]DETAILS TEXT". The details identify the task.
 
 #include <map>
 #include <string>
@@ -17,7 +17,7 @@ struct LogLine {
   std::string detail(const std::string& name) const;
 };
 
-// Errors: kCorrupt.
-Result<LogLine> parse_log_line(std::string_view piece, bool has_time);
+// Parses the payload of a frame. The result points into it. Errors: kCorrupt.
+Result<LogLine> parse_log_line(std::string_view payload, bool has_time);
 
 }  // namespace es::cli

@@ -1,7 +1,8 @@
 #pragma once
-// StreamDecoder: splits Docker's log stream ("stdcopy") into frames. The data can arrive in pieces
-// of any size. A frame has a header of 8 bytes (stream, 3 zeros, length in network byte order) and
-// a payload. A payload without a newline continues in the next frame of the same stream and task.
+// StreamDecoder: splits Docker's multiplexed stream ("stdcopy") into frames. The data can arrive in
+// chunks of any size. A frame has a header of 8 bytes (stream, 3 zeros, length in network byte
+// order) and a payload. A payload without a newline continues in the next frame of the same stream
+// and task.
 
 #include <cstdint>
 #include <functional>
@@ -12,19 +13,21 @@
 
 namespace es::cli {
 
+// Bounds the buffer if the stream is corrupt. Must exceed the largest frame that the daemon sends.
 constexpr size_t kMaxFrameBytes = 1 << 20;
 
-struct StreamPiece {
+struct StreamFrame {
   bool from_stderr = false;
   std::string_view text;  // a frame's payload
 };
 
 class StreamDecoder {
  public:
-  using Take = std::function<Status(const StreamPiece& piece)>;
+  using Handler = std::function<Status(const StreamFrame& frame)>;
 
-  // Calls `take` for each complete frame. Errors: kCorrupt (not frames), those of `take`.
-  Status feed(std::string_view bytes, const Take& take);
+  // Calls `handler` for each complete frame. Errors: kCorrupt (an invalid header), those of
+  // `handler`.
+  Status feed(std::string_view bytes, const Handler& handler);
   // False if part of a frame has arrived, but not all of it.
   bool is_empty() const { return buffer_.empty(); }
 

@@ -36,13 +36,13 @@ std::string TaskPrefix::make(const LogLine& line) {
   std::string slot = "0";
   if (!options_.no_resolve) {
     const std::string service_name =
-        name_at("/services/" + path_part(service), "/Spec/Name", "/ID");
+        name_at("/services/" + path_escape(service), "/Spec/Name", "/ID");
     const std::string node_name =
-        name_at("/nodes/" + path_part(node), "/Spec/Name", "/Description/Hostname");
+        name_at("/nodes/" + path_escape(node), "/Spec/Name", "/Description/Hostname");
     if (!service_name.empty()) service = service_name;
     if (!node_name.empty()) node = node_name;
   }
-  if (const auto task = engine_.get("/tasks/" + path_part(task_id)); task.ok())
+  if (const auto task = engine_.get("/tasks/" + path_escape(task_id)); task.ok())
     slot = std::to_string(number_at(*task, "/Slot"));
   std::string prefix = service + "." + slot;
   if (!options_.no_task_ids) prefix += "." + (options_.no_trunc ? task_id : short_id(task_id));

@@ -7,12 +7,14 @@ namespace es::cli {
 
 namespace {
 
-constexpr Duration kDefaultMonitor = seconds(5);
-constexpr Duration kStandstillPatience = seconds(5);  // the leader may only be late
+constexpr Duration kDefaultMonitorPeriod = seconds(5);  // the default of --update-monitor
+// How long a stall must last to be final. Must exceed the time that the leader needs to create or
+// replace tasks.
+constexpr Duration kStallTimeout = seconds(5);
 
 Duration monitor_of(const Json& service) {
   const int64_t ns = number_at(service, "/Spec/UpdateConfig/Monitor");
-  return ns > 0 ? Duration{ns} : kDefaultMonitor;
+  return ns > 0 ? Duration{ns} : kDefaultMonitorPeriod;
 }
 
 // Returns the reason if an update has paused, or "".
@@ -26,25 +28,25 @@ std::string pause_reason(const Json& service) {
 
 }  // namespace
 
-void Convergence::end_standstill(const TaskProgress& progress, Instant now, Step& step) {
-  if (progress.standstill.empty()) return still_since_.reset();
-  if (!still_since_) still_since_ = now;
-  if (now - *still_since_ < kStandstillPatience) return;
+void Convergence::check_stall(const TaskProgress& progress, Instant now, Step& step) {
+  if (progress.stall_reason.empty()) return stalled_since_.reset();
+  if (!stalled_since_) stalled_since_ = now;
+  if (now - *stalled_since_ < kStallTimeout) return;
   if (progress.has_failed) {
-    step.verdict = Verdict::kFailure;
-    step.error = progress.standstill;
+    step.outcome = Outcome::kFailure;
+    step.error = progress.stall_reason;
   } else {
-    step.verdict = Verdict::kConverged;
-    step.lines.push_back({"verify", progress.standstill, 0, false});
+    step.outcome = Outcome::kConverged;
+    step.lines.push_back({"verify", progress.stall_reason, 0, false});
   }
 }
 
 Convergence::Step Convergence::step(const Json& service, const Json& tasks, const Json& nodes,
                                     Instant now) {
   TaskProgress progress = measure_progress(service, tasks, nodes);
-  Step step{Verdict::kWait, std::move(progress.lines), pause_reason(service)};
+  Step step{Outcome::kWait, std::move(progress.lines), pause_reason(service)};
   if (!step.error.empty()) {
-    step.verdict = Verdict::kFailure;
+    step.outcome = Outcome::kFailure;
     return step;
   }
   if (text_at(service, "/UpdateStatus/State").starts_with("rollback_")) {
@@ -53,19 +55,19 @@ Convergence::Step Convergence::step(const Json& service, const Json& tasks, cons
   if (!progress.is_converged) {
     if (converged_since_) step.lines.push_back({"verify", "Detected task failure", 0, false});
     converged_since_.reset();
-    end_standstill(progress, now, step);
+    check_stall(progress, now, step);
     return step;
   }
-  still_since_.reset();
+  stalled_since_.reset();
   if (progress.is_job) {
-    step.verdict = Verdict::kConverged;
+    step.outcome = Outcome::kConverged;
     step.lines.push_back({"job complete", "", 0, false});
     return step;
   }
   if (!converged_since_) converged_since_ = now;
   const Duration left = monitor_of(service) - (now - *converged_since_);
   if (left <= Duration{} || progress.is_idle) {
-    step.verdict = Verdict::kConverged;
+    step.outcome = Outcome::kConverged;
     step.lines.push_back({"verify", "Service " + text_at(service, "/ID") + " converged", 0, false});
     return step;
   }

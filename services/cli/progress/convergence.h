@@ -1,6 +1,6 @@
 #pragma once
-// Convergence: decides whether a service has converged, or never will. It repeatedly receives the
-// state of the cluster.
+// Convergence: decides from repeated polls of the cluster whether a service has converged, or never
+// will.
 
 #include <optional>
 #include <string>
@@ -12,22 +12,22 @@ namespace es::cli {
 
 class Convergence {
  public:
-  enum class Verdict { kWait, kConverged, kFailure };
+  enum class Outcome { kWait, kConverged, kFailure };
   struct Step {
-    Verdict verdict = Verdict::kWait;
+    Outcome outcome = Outcome::kWait;
     std::vector<ProgressLine> lines;
     std::string error;  // with kFailure
   };
 
-  // A running service has converged when it was stable for the time that updates monitor a new task
-  // (`Monitor`).
+  // Evaluates one poll. A service has converged when all its tasks have kept running for its update
+  // monitor period (UpdateConfig.Monitor); a job, when it is complete.
   Step step(const Json& service, const Json& tasks, const Json& nodes, Instant now);
 
  private:
-  void end_standstill(const TaskProgress& progress, Instant now, Step& step);
+  void check_stall(const TaskProgress& progress, Instant now, Step& step);
 
   std::optional<Instant> converged_since_;
-  std::optional<Instant> still_since_;
+  std::optional<Instant> stalled_since_;
 };
 
 }  // namespace es::cli

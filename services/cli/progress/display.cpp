@@ -9,8 +9,8 @@ namespace es::cli {
 namespace {
 
 constexpr size_t kStateWidth = 9;  // of the longest state before "running", "preparing"
-constexpr size_t kMaxBarWidth = 50;
-constexpr size_t kMinBarWidth = 10;
+constexpr size_t kMaxBarWidth = 50;  // as in Docker
+constexpr size_t kMinBarWidth = 10;  // above kStepsToRunning, so that each step is visible
 
 std::string bar(size_t steps, size_t width) {
   const size_t filled = std::min(width, width * steps / kStepsToRunning);
@@ -39,7 +39,7 @@ void ProgressDisplay::show(std::vector<ProgressLine> lines) {
   if (console_.is_terminal)
     redraw(lines);
   else
-    print_news(lines);
+    print_changes(lines);
   shown_ = std::move(lines);
 }
 
@@ -52,7 +52,7 @@ void ProgressDisplay::redraw(const std::vector<ProgressLine>& lines) {
   console_.out(out + "\033[J");  // also clears the lines below
 }
 
-void ProgressDisplay::print_news(const std::vector<ProgressLine>& lines) {
+void ProgressDisplay::print_changes(const std::vector<ProgressLine>& lines) {
   const auto is_countdown = [](const ProgressLine& line) {
     return line.label == "verify" && line.text.starts_with("Waiting");
   };

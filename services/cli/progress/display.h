@@ -18,13 +18,13 @@ class ProgressDisplay {
 
  private:
   void redraw(const std::vector<ProgressLine>& lines);
-  void print_news(const std::vector<ProgressLine>& lines);
+  void print_changes(const std::vector<ProgressLine>& lines);
 
   const Console& console_;
   std::vector<ProgressLine> shown_;
 };
 
-// "2/5: running   [=====================>      ]", at most `columns` wide.
+// Formats a line to at most `columns` characters: "2/5: running   [=====================>      ]".
 std::string progress_text(const ProgressLine& line, size_t columns);
 
 }  // namespace es::cli

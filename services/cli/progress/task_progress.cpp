@@ -13,7 +13,7 @@ namespace es::cli {
 
 namespace {
 
-constexpr size_t kMaxErrorCharacters = 60;
+constexpr size_t kMaxErrorCharacters = 60;  // fits into 80 columns with its label
 constexpr int kStepOfComplete = kStepsToRunning + 1;
 
 // Returns the position in the order of states, 1 for "new", or 0 if a task in this state is no
@@ -31,11 +31,11 @@ struct TaskView {
   std::string node;
   std::string state;
   std::string error;
-  int wanted = 0;    // step
-  int observed = 0;  // step
+  int desired = 0;  // see step_of()
+  int observed = 0;  // see step_of()
   WallTime created;
 
-  bool is_running() const { return wanted < kStepOfComplete && state == "running"; }
+  bool is_running() const { return desired < kStepOfComplete && state == "running"; }
 };
 
 std::set<std::string> live_nodes(const Json& nodes) {
@@ -52,7 +52,7 @@ TaskView view_of(const Json& task, bool by_node) {
   view.key = by_node ? view.node : std::to_string(number_at(task, "/Slot"));
   view.state = text_at(task, "/Status/State");
   view.error = text_at(task, "/Status/Err");
-  view.wanted = step_of(text_at(task, "/DesiredState"));
+  view.desired = step_of(text_at(task, "/DesiredState"));
   view.observed = step_of(view.state);
   view.created = time_at(task, "/CreatedAt");
   return view;
@@ -65,7 +65,7 @@ struct LastEnd {
   std::string error;
 };
 
-void note_end(const TaskView& ended, std::map<std::string, LastEnd>& ends) {
+void record_end(const TaskView& ended, std::map<std::string, LastEnd>& ends) {
   LastEnd& last = ends[ended.key];
   if (ended.created >= last.created) last = {ended.created, ended.error};
 }
@@ -73,7 +73,7 @@ void note_end(const TaskView& ended, std::map<std::string, LastEnd>& ends) {
 // If a slot has several tasks, the one that should run counts. During a start-first update, two
 // should run, and the less advanced one counts.
 bool replaces(const TaskView& candidate, const TaskView& current) {
-  if (candidate.wanted != current.wanted) return candidate.wanted < current.wanted;
+  if (candidate.desired != current.desired) return candidate.desired < current.desired;
   return candidate.observed < current.observed;
 }
 
@@ -83,8 +83,8 @@ std::vector<TaskView> current_tasks(const Json& tasks, const std::set<std::strin
   std::map<std::string, LastEnd> ends;
   for (const Json& task : tasks) {
     TaskView view = view_of(task, by_node);
-    if (view.wanted == 0 || view.observed == 0) continue;
-    if (view.observed >= kStepOfComplete) note_end(view, ends);
+    if (view.desired == 0 || view.observed == 0) continue;
+    if (view.observed >= kStepOfComplete) record_end(view, ends);
     if (!view.node.empty() && live.count(view.node) == 0) continue;
     const auto found = by_key.find(view.key);
     if (found == by_key.end())
@@ -105,8 +105,8 @@ std::vector<TaskView> current_tasks(const Json& tasks, const std::set<std::strin
 ProgressLine task_line(const std::string& label, const TaskView& task) {
   if (!task.error.empty())
     return {label, ellipsis(one_line(task.error), kMaxErrorCharacters), 0, false};
-  const bool is_on_its_way = task.wanted < kStepOfComplete && task.observed < kStepOfComplete;
-  return {label, task.state, is_on_its_way ? task.observed : 0, true};
+  const bool is_in_progress = task.desired < kStepOfComplete && task.observed < kStepOfComplete;
+  return {label, task.state, is_in_progress ? task.observed : 0, true};
 }
 
 std::string sum_text(uint64_t done, uint64_t total, const char* what) {
@@ -127,20 +127,20 @@ void add_task_lines(const std::vector<TaskView>& tasks, uint64_t total, bool by_
 
 // A task that has ended is replaced at once, unless the restart policy forbids it. `total`: tasks
 // that the service should have.
-void find_standstill(const std::vector<TaskView>& tasks, uint64_t total, TaskProgress& progress) {
+void detect_stall(const std::vector<TaskView>& tasks, uint64_t total, TaskProgress& progress) {
   if (progress.is_converged) return;
   if (total == 0) {
-    progress.standstill =
+    progress.stall_reason =
         "no node can run the service; tasks start when a node meets its constraints";
     return;
   }
   const auto has_ended = [](const TaskView& task) { return task.observed >= kStepOfComplete; };
   const bool any_ended = std::ranges::any_of(tasks, has_ended);
-  const bool all_settled = std::ranges::all_of(tasks, [&](const TaskView& task) {
+  const bool all_final = std::ranges::all_of(tasks, [&](const TaskView& task) {
     return has_ended(task) || (!progress.is_job && task.is_running());
   });
-  if (!any_ended || !all_settled) return;
-  progress.standstill = "tasks have ended, and the restart policy does not allow new ones";
+  if (!any_ended || !all_final) return;
+  progress.stall_reason = "tasks have ended, and the restart policy does not allow new ones";
   progress.has_failed = true;
 }
 
@@ -162,7 +162,7 @@ TaskProgress job_progress(const Json& tasks, const std::set<std::string>& live, 
   progress.is_converged = completed.size() >= total && (!by_node || total > 0);
   const std::vector<TaskView> current = current_tasks(tasks, live, by_node);
   add_task_lines(current, total, by_node, progress.lines);
-  find_standstill(current, total, progress);
+  detect_stall(current, total, progress);
   return progress;
 }
 
@@ -191,7 +191,7 @@ TaskProgress measure_progress(const Json& service, const Json& tasks, const Json
   // While a global service is updated node by node, all its tasks may run.
   progress.is_converged = running == total && (!by_node || (total > 0 && !is_updating));
   progress.is_idle = progress.is_converged && total == 0;
-  if (!is_updating) find_standstill(current, total, progress);
+  if (!is_updating) detect_stall(current, total, progress);
   return progress;
 }
 

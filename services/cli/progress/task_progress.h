@@ -12,7 +12,7 @@ namespace es::cli {
 using json::Json;
 
 constexpr int kStepsToRunning = 9;       // number of states from "new" to "running"
-constexpr size_t kMaxProgressBars = 20;  // for more tasks, only the total is shown
+constexpr size_t kMaxProgressBars = 20;  // as in Docker; for more tasks, only the total is shown
 
 struct ProgressLine {
   std::string label;       // "overall progress", "2/5"
@@ -28,12 +28,12 @@ struct TaskProgress {
   bool is_converged = false;
   bool is_job = false;
   bool is_idle = false;  // converged, and there is no task that could fail
-  // Not converged, and it seems that nothing more will happen: why. Empty: tasks are on their way.
-  std::string standstill;
-  bool has_failed = false;  // with `standstill`: this is not what the user asked for
+  // Why the service appears to make no more progress; empty if it is converged or progressing.
+  std::string stall_reason;
+  bool has_failed = false;  // with `stall_reason`: the stall is a failure
 };
 
-// `tasks` are the up-to-date tasks of the service, `nodes` are all nodes.
+// Returns the progress of `service`. `tasks` are its up-to-date tasks; `nodes` are all nodes.
 TaskProgress measure_progress(const Json& service, const Json& tasks, const Json& nodes);
 
 }  // namespace es::cli

@@ -12,9 +12,10 @@ namespace es::cli {
 
 namespace {
 
+// Short enough for smooth progress bars. Each poll costs the daemon three requests.
 constexpr Duration kPollInterval = milliseconds(150);
-// The cluster may have no leader for a moment, so ignore kUnavailable for this long.
-constexpr Duration kPatience = seconds(15);
+// How long kUnavailable is retried. Must exceed a leader election.
+constexpr Duration kUnavailableTimeout = seconds(15);
 
 volatile std::sig_atomic_t was_interrupted = 0;
 
@@ -38,7 +39,7 @@ class InterruptScope {
 };
 
 // Gets a list, but removes `member` from each object: it is large and not needed to show progress.
-Result<Json> list_without(const char* member, Engine& engine, const std::string& target) {
+Result<Json> list_without(const char* member, EngineClient& engine, const std::string& target) {
   Json list = Json::array();
   ES_CHECK(engine.for_each(target, [&](Json& object) -> Status {
     if (object.is_object()) object.erase(member);
@@ -48,9 +49,9 @@ Result<Json> list_without(const char* member, Engine& engine, const std::string&
   return list;
 }
 
-Result<Convergence::Step> look(Engine& engine, const std::string& service_id,
+Result<Convergence::Step> poll_progress(EngineClient& engine, const std::string& service_id,
                                Convergence& convergence) {
-  ES_TRY(const Json service, engine.get("/services/" + path_part(service_id)));
+  ES_TRY(const Json service, engine.get("/services/" + path_escape(service_id)));
   const std::string filters = filters_document({"service=" + service_id, "_up-to-date=true"});
   ES_TRY(const Json tasks, list_without("Spec", engine, "/tasks" + query({{"filters", filters}})));
   ES_TRY(const Json nodes, list_without("Description", engine, "/nodes"));
@@ -59,33 +60,33 @@ Result<Convergence::Step> look(Engine& engine, const std::string& service_id,
 
 }  // namespace
 
-Status wait_until_converged(const Console& console, Engine& engine, const std::string& service_id,
+Status wait_until_converged(const Console& console, EngineClient& engine, const std::string& service_id,
                             bool quiet) {
   const InterruptScope scope;
   engine.set_cancelled([] { return was_interrupted != 0; });
   Convergence convergence;
   ProgressDisplay display(console);
-  Instant last_answer = os::steady_now();
+  Instant last_response = os::steady_now();
   while (was_interrupted == 0) {
-    auto step = look(engine, service_id, convergence);
+    auto step = poll_progress(engine, service_id, convergence);
     if (step.ok()) {
-      last_answer = os::steady_now();
+      last_response = os::steady_now();
       if (!quiet) display.show(step->lines);
-      if (step->verdict == Convergence::Verdict::kConverged) return {};
-      if (step->verdict == Convergence::Verdict::kFailure)
+      if (step->outcome == Convergence::Outcome::kConverged) return {};
+      if (step->outcome == Convergence::Outcome::kFailure)
         return Error{Errc::kPrecondition, step->error};
     } else if (was_interrupted == 0 && (step.error().code != Errc::kUnavailable ||
-                                        os::steady_now() - last_answer > kPatience)) {
+                                        os::steady_now() - last_response > kUnavailableTimeout)) {
       return std::move(step).error();
     }
-    pause_for(kPollInterval);
+    sleep_for(kPollInterval);
   }
   console.out("Operation continuing in background.\nUse `edgeswarm service ps " + service_id +
               "` to check progress.\n");
   return {};
 }
 
-void pause_for(Duration duration) {
+void sleep_for(Duration duration) {
   const timespec time{static_cast<time_t>(duration.ns / 1'000'000'000),
                       static_cast<long>(duration.ns % 1'000'000'000)};
   ::nanosleep(&time, nullptr);  // Ctrl-C ends it early

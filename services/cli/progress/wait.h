@@ -5,18 +5,20 @@
 #include <string>
 
 #include "services/cli/console.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 
 namespace es::cli {
 
 // Waits until the service has converged, and shows the progress unless `quiet` is set. Ctrl-C ends
-// the waiting, not the service. Errors: kPrecondition if an update has paused; those of the daemon.
-Status wait_until_converged(const Console& console, Engine& engine, const std::string& service_id,
+// the wait with success, and leaves the service unchanged. Errors: kPrecondition if an update has
+// paused, or if tasks have ended and cannot be restarted; those of the daemon.
+Status wait_until_converged(const Console& console, EngineClient& engine, const std::string& service_id,
                             bool quiet);
 
-// Ctrl-C has ended the last such wait.
+// True if Ctrl-C ended the last wait_until_converged().
 bool was_wait_interrupted();
 
-void pause_for(Duration duration);
+// Sleeps for `duration`, or until a signal is handled.
+void sleep_for(Duration duration);
 
 }  // namespace es::cli

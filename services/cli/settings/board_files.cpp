@@ -5,7 +5,8 @@ namespace es::cli {
 namespace {
 
 // See systemd.network(5). Without a DHCP server, boards still find each other by their link-local
-// addresses. With the MAC address as its name, a board keeps its lease when it gets a new card.
+// addresses. With the MAC address as DHCP client identifier, a board keeps its lease when it gets a
+// new card.
 std::string network_file(const char* devices, int route_metric, const BoardSettings& board,
                          bool is_static) {
   const std::string metric = "Metric=" + std::to_string(route_metric) + "\n";

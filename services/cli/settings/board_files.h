@@ -1,5 +1,6 @@
 #pragma once
-// The files with which systemd-networkd, wpa_supplicant and sshd carry out a board's settings.
+// The configuration files through which systemd-networkd, wpa_supplicant and sshd apply
+// BoardSettings.
 
 #include <string>
 #include <vector>

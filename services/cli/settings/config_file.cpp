@@ -17,8 +17,9 @@ namespace es::cli {
 
 namespace {
 
-constexpr size_t kMaxConfigBytes = 64 << 10;
-constexpr size_t kMaxKeyBytes = 24;  // a longer word may be a secret without its key
+constexpr size_t kMaxConfigBytes = 64 << 10;  // enough for dozens of SSH keys
+// Must not be below the longest key. Messages do not quote a longer one, as it may be a secret.
+constexpr size_t kMaxKeyBytes = 24;
 
 struct ConfigLine {
   int number = 0;
@@ -45,13 +46,13 @@ std::string unknown_setting(std::string_view key) {
   for (const auto table : {daemon_flags(), file_keys()}) {
     for (const Setting& setting : table) keys.emplace_back(setting.key);
   }
-  const auto meant = nearest(key, keys);
+  const auto suggestion = closest_match(key, keys);
   return "unknown key \"" + std::string(key) + "\"" +
-         (meant ? "; did you mean " + *meant + "?" : "");
+         (suggestion ? "; did you mean " + *suggestion + "?" : "");
 }
 
 // A comment after a value would silently become a part of it.
-Result<std::string> value_in(const ConfigLine& line) {
+Result<std::string> parse_line_value(const ConfigLine& line) {
   const std::string_view value = trimmed(cut_at(line.text, '=').second);
   if (std::ranges::any_of(value, [](unsigned char c) { return c < ' ' && c != '\t'; }))
     return invalid("contains a control character");
@@ -62,22 +63,22 @@ Result<std::string> value_in(const ConfigLine& line) {
   return std::string(value);
 }
 
-std::optional<ConfigFault> take_config_line(const ConfigLine& line, Settings& to) {
+std::optional<ConfigError> apply_config_line(const ConfigLine& line, Settings& to) {
   const std::string_view key = line.key();
   if (line.text.find('=') == line.text.npos || key.size() > kMaxKeyBytes ||
       key.find(' ') != key.npos)
-    return ConfigFault{"must be KEY = VALUE"};
-  if (key == "config") return ConfigFault{"a configuration file cannot include another one"};
+    return ConfigError{"must be KEY = VALUE"};
+  if (key == "config") return ConfigError{"a configuration file cannot include another one"};
   const auto flag = std::ranges::find(daemon_flags(), key, &Setting::key);
   const bool is_flag = flag != daemon_flags().end();
   const auto setting = is_flag ? flag : std::ranges::find(file_keys(), key, &Setting::key);
-  if (!is_flag && setting == file_keys().end()) return ConfigFault{unknown_setting(key)};
-  const auto value = value_in(line);
-  const Status taken = value.ok() ? setting->take(*value, to) : value.error();
-  if (taken.ok()) return std::nullopt;
-  std::string why = taken.error().message;
+  if (!is_flag && setting == file_keys().end()) return ConfigError{unknown_setting(key)};
+  const auto value = parse_line_value(line);
+  const Status status = value.ok() ? setting->apply(*value, to) : value.error();
+  if (status.ok()) return std::nullopt;
+  std::string why = status.error().message;
   if (is_flag && value.ok() && !why.starts_with('"')) why = "\"" + shortened(*value) + "\": " + why;
-  return ConfigFault{std::string(key) + ": " + why, is_flag};
+  return ConfigError{std::string(key) + ": " + why, is_flag};
 }
 
 Status overwrite(int file, const std::string& path, std::string_view bytes, ptrdiff_t offset) {
@@ -88,23 +89,23 @@ Status overwrite(int file, const std::string& path, std::string_view bytes, ptrd
 
 }  // namespace
 
-std::vector<ConfigFault> take_config(std::string_view text, Settings& to) {
+std::vector<ConfigError> apply_config(std::string_view text, Settings& to) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
     return {{"the file is in UTF-16; save it as UTF-8"}};
-  std::vector<ConfigFault> faults;
+  std::vector<ConfigError> problems;
   for (const ConfigLine& line : config_lines(text)) {
-    if (const auto fault = take_config_line(line, to))
-      faults.push_back(
-          {"line " + std::to_string(line.number) + ": " + fault->sentence, fault->stops_daemon});
+    if (const auto problem = apply_config_line(line, to))
+      problems.push_back(
+          {"line " + std::to_string(line.number) + ": " + problem->message, problem->is_fatal});
   }
-  for (const char* sentence : drop_contradictions(to)) faults.push_back({sentence, false});
-  return faults;
+  for (const char* message : drop_conflicting_settings(to)) problems.push_back({message, false});
+  return problems;
 }
 
-Result<std::vector<ConfigFault>> take_config_file(const std::string& path, Settings& to) {
+Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Settings& to) {
   ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
   to.config_file = path;
-  return take_config(text, to);
+  return apply_config(text, to);
 }
 
 std::optional<int> read_daemon_flags(Call& call, Settings& to) {
@@ -114,17 +115,17 @@ std::optional<int> read_daemon_flags(Call& call, Settings& to) {
   syntax.value("config", "FILE",
                "Read settings from FILE, one KEY = VALUE per line; each flag is also a key",
                [&](const std::string& path) -> Status {
-                 ES_TRY(const auto faults, take_config_file(path, to));
-                 for (const ConfigFault& fault : faults) {
-                   if (fault.stops_daemon) return invalid(fault.sentence);
+                 ES_TRY(const auto problems, apply_config_file(path, to));
+                 for (const ConfigError& problem : problems) {
+                   if (problem.is_fatal) return invalid(problem.message);
                  }
-                 for (const ConfigFault& fault : faults)
-                   call.console.err("edgeswarm: " + one_line(path + ": " + fault.sentence) + "\n");
+                 for (const ConfigError& problem : problems)
+                   call.console.err("edgeswarm: " + one_line(path + ": " + problem.message) + "\n");
                  return {};
                });
   for (const Setting& flag : daemon_flags()) {
-    syntax.value(flag.key, flag.word, flag.help,
-                 [&flag, &to](const std::string& text) { return flag.take(text, to); });
+    syntax.value(flag.key, flag.metavar, flag.help,
+                 [&flag, &to](const std::string& text) { return flag.apply(text, to); });
   }
   to.registries.proxies = registry::Proxies::from_environment();
   return syntax.parse();
@@ -132,14 +133,14 @@ std::optional<int> read_daemon_flags(Call& call, Settings& to) {
 
 void declare_config(Syntax& syntax, std::string& path) {
   if (os::exists(kDefaultConfigFile)) path = kDefaultConfigFile;
-  syntax.text(path, "config", "FILE", "Settings of this board (default /etc/edgeswarm.conf)");
+  syntax.text(path, "config", "FILE", "Configuration file (default /etc/edgeswarm.conf)");
 }
 
-void follow_run_dir(Call& call, const Settings& settings) {
+void use_configured_socket(Call& call, const Settings& settings) {
   if (call.socket_path == kDefaultSocket) call.socket_path = socket_in(settings.run_dir);
 }
 
-Status strike_out(const std::string& path, std::string_view key) {
+Status erase_setting(const std::string& path, std::string_view key) {
   ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
   for (const ConfigLine& line : config_lines(text)) {
     if (line.key() != key) continue;

@@ -1,6 +1,6 @@
 #pragma once
-// The file edgeswarm.conf: lines KEY = VALUE, empty lines, and comments that begin with '#'. People
-// edit it on any system, so it may have a byte order mark and CRLF. Double quotes around a value
+// The file edgeswarm.conf: lines KEY = VALUE, empty lines, and comments that begin with '#'. It may
+// be edited on any system, so it may have a byte order mark and CRLF. Double quotes around a value
 // keep the blanks at its ends, and allow ' #' in it.
 
 #include <optional>
@@ -17,30 +17,32 @@ class Syntax;
 
 constexpr const char* kDefaultConfigFile = "/etc/edgeswarm.conf";
 
-struct ConfigFault {
-  std::string sentence;  // "line 3: …"
-  // A wrong value for one of file_keys() does not: a typing error in the name of a Wi-Fi must not
-  // stop the tasks of a board.
-  bool stops_daemon = true;
+struct ConfigError {
+  std::string message;  // "line 3: …"
+  // Whether the daemon refuses to start. False for an invalid value of one of file_keys(): a typo
+  // in a Wi-Fi setting must not stop the tasks of a board.
+  bool is_fatal = true;
 };
 
-// Applies all correct lines, and returns the faults of the others.
-std::vector<ConfigFault> take_config(std::string_view text, Settings& to);
-// The same for a file. Errors: kNotFound, kIo, kLimit.
-Result<std::vector<ConfigFault>> take_config_file(const std::string& path, Settings& to);
+// Applies all valid lines of `text` to `to`, and returns the errors in the others.
+std::vector<ConfigError> apply_config(std::string_view text, Settings& to);
+// Reads the file at `path`, applies its valid lines to `to`, and returns the errors in the others.
+// Errors: kNotFound, kIo, kLimit.
+Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Settings& to);
 
 // Reads the flags of `edgeswarm daemon`, which override its file. Returns nothing if the daemon can
 // start, or an exit code after help or an error.
 std::optional<int> read_daemon_flags(Call& call, Settings& to);
 
-// For other commands: declares --config. After parsing, `path` is empty if there is no such file.
+// Declares --config for commands other than `daemon`. After parsing, `path` is empty if the flag
+// was not used and kDefaultConfigFile does not exist.
 void declare_config(Syntax& syntax, std::string& path);
 
-// Uses the socket of the daemon with these settings, unless the user has chosen one.
-void follow_run_dir(Call& call, const Settings& settings);
+// Points `call` to the socket in the run directory of `settings`, unless the user has chosen one.
+void use_configured_socket(Call& call, const Settings& settings);
 
 // Turns each line with this key into a comment without its value, durably. Overwrites the bytes in
 // place: a new file would leave the old one on the card. Errors: kNotFound, kIo, kLimit.
-Status strike_out(const std::string& path, std::string_view key);
+Status erase_setting(const std::string& path, std::string_view key);
 
 }  // namespace es::cli

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "core/identity/node_words.h"
+#include "core/identity/node_validation.h"
 #include "core/model/ipv4.h"
 #include "platform/linux/store/geometry.h"
 #include "services/cli/settings/settings.h"
@@ -12,20 +12,20 @@ namespace es::cli {
 
 namespace {
 
-Status take_path(const std::string& text, std::string& path) {
+Status set_absolute_path(const std::string& text, std::string& path) {
   if (!text.starts_with('/')) return invalid("must be an absolute path");
   path = text;
   return {};
 }
 
-Status take_port_number(const std::string& text, uint16_t& port) {
+Status set_port_number(const std::string& text, uint16_t& port) {
   ES_TRY(const uint64_t number, parse_count(text));
   if (number == 0 || number > 65'535) return invalid("must be a port between 1 and 65535");
   port = static_cast<uint16_t>(number);
   return {};
 }
 
-Status take_offered_resource(const std::string& text, std::map<std::string, int64_t>& resources) {
+Status add_offered_resource(const std::string& text, std::map<std::string, int64_t>& resources) {
   const KeyValue resource = split_key_value(text);
   const auto count = parse_count(resource.value);
   if (!count.ok() || *count == 0) return invalid("must be KIND=COUNT, for example gpu=2");
@@ -38,21 +38,21 @@ Status take_offered_resource(const std::string& text, std::map<std::string, int6
   return {};
 }
 
-Status take_engine_label(const std::string& text, Settings& to) {
+Status add_engine_label(const std::string& text, Settings& to) {
   const KeyValue label = split_key_value(text);
   if (label.key.empty()) return invalid("must be KEY=VALUE");
   to.engine_labels[label.key] = label.value;
   return {};
 }
 
-Status take_share_rate(const std::string& text, Settings& to) {
+Status set_share_rate(const std::string& text, Settings& to) {
   ES_TRY(const int64_t rate, parse_size(text));
   if (rate < 64 << 10) return invalid("must be at least 64K");
   to.share_bytes_per_second = rate;
   return {};
 }
 
-Status take_insecure_registry(const std::string& text, Settings& to) {
+Status add_insecure_registry(const std::string& text, Settings& to) {
   const auto url = registry::Url::parse("http://" + text);
   if (!parse_subnet(text) && !(url.ok() && text.find('/') == text.npos))
     return invalid("must be HOST, HOST:PORT, or a range such as 192.168.1.0/24");
@@ -60,30 +60,30 @@ Status take_insecure_registry(const std::string& text, Settings& to) {
   return {};
 }
 
-Status take_store_alignment(const std::string& text, Settings& to) {
+Status set_store_alignment(const std::string& text, Settings& to) {
   const int64_t bytes = parse_size(text).value_or(0);
-  if (!store::is_alignment(bytes)) return invalid("must be 512, 4096 or 16384");
+  if (!store::is_valid_alignment(bytes)) return invalid("must be 512, 4096 or 16384");
   to.store_alignment_bytes = static_cast<uint32_t>(bytes);
   return {};
 }
 
 constexpr std::array kDaemonFlags{
     Setting{"data-dir",
-            [](const std::string& text, Settings& to) { return take_path(text, to.data_dir); },
+            [](const std::string& text, Settings& to) { return set_absolute_path(text, to.data_dir); },
             "DIR", "Directory for persistent data (default /var/lib/edgeswarm)"},
     Setting{"run-dir",
-            [](const std::string& text, Settings& to) { return take_path(text, to.run_dir); },
+            [](const std::string& text, Settings& to) { return set_absolute_path(text, to.run_dir); },
             "DIR", "Directory for sockets and task state (default /run/edgeswarm)"},
     Setting{"runtime",
-            [](const std::string& text, Settings& to) { return take_path(text, to.runtime); },
+            [](const std::string& text, Settings& to) { return set_absolute_path(text, to.runtime); },
             "PATH",
-            "Path of crun or runc (default: the crun beside edgeswarm, or the one installed)"},
-    Setting{"store-alignment", take_store_alignment, "SIZE",
-            "What a power cut may destroy around a write to the data disk: 4K, 16K, or 512 if the "
-            "file system's blocks are that small (default 4K)"},
+            "Path of crun or runc (default: the bundled crun, or else the system's)"},
+    Setting{"store-alignment", set_store_alignment, "SIZE",
+            "Atomic write size of the data disk: 4K, 16K, "
+            "or 512 if the file system's blocks are that small (default 4K)"},
     Setting{"gossip-port",
             [](const std::string& text, Settings& to) {
-              return take_port_number(text, to.gossip_port);
+              return set_port_number(text, to.gossip_port);
             },
             "PORT", "Gossip port, the same on every node (default 7946)"},
     Setting{"hostname",
@@ -93,17 +93,17 @@ constexpr std::array kDaemonFlags{
               return {};
             },
             "NAME", "Name of this node (default: the host name)"},
-    Setting{"label", take_engine_label, "KEY=VALUE",
+    Setting{"label", add_engine_label, "KEY=VALUE",
             "Set an engine label, for constraints on engine.labels.KEY; can be repeated"},
     Setting{"listen-addr",
             [](const std::string& text, Settings& to) -> Status {
               ES_TRY(to.listen, SocketAddress::parse(text, to.listen.port));
               return {};
             },
-            "IP[:PORT]", "Address of the control port (default 0.0.0.0:2377)"},
+            "IP[:PORT]", "Listen address for cluster management traffic (default 0.0.0.0:2377)"},
     Setting{"node-generic-resource",
             [](const std::string& text, Settings& to) {
-              return take_offered_resource(text, to.generic_resources);
+              return add_offered_resource(text, to.generic_resources);
             },
             "KIND=COUNT",
             "Offer a generic resource that tasks can reserve, for example gpu=2; can be repeated"},
@@ -121,14 +121,14 @@ constexpr std::array kDaemonFlags{
             "SIZE", "Memory that tasks can reserve (default: all, minus a reserve for the system)"},
     Setting{"certs-dir",
             [](const std::string& text, Settings& to) {
-              return take_path(text, to.registries.certificates_dir);
+              return set_absolute_path(text, to.registries.certificates_dir);
             },
             "DIR",
-            "Directory with certificates for registries, such as HOST:PORT/ca.crt (default "
-            "/etc/edgeswarm/certs.d)"},
-    Setting{"image-share-rate", take_share_rate, "SIZE",
-            "Bytes of images to send to other nodes per second (default 8M)"},
-    Setting{"insecure-registry", take_insecure_registry, "HOST[:PORT]",
+            "Directory with certificates for registries, such as HOST:PORT/ca.crt "
+            "(default /etc/edgeswarm/certs.d)"},
+    Setting{"image-share-rate", set_share_rate, "SIZE",
+            "Upload rate limit for sharing images, in bytes per second (default 8M)"},
+    Setting{"insecure-registry", add_insecure_registry, "HOST[:PORT]",
             "Allow plain HTTP and any certificate for this registry, or for a range of addresses; "
             "can be repeated"},
     Setting{"registry-mirror",

@@ -1,5 +1,5 @@
-// The settings that only edgeswarm.conf has. `edgeswarm provision` copies some values into the files
-// of other programs, so they are checked strictly.
+// The settings that only edgeswarm.conf has. `edgeswarm provision` copies some values into the
+// files of other programs, so they are checked strictly.
 
 #include <array>
 
@@ -16,125 +16,125 @@ namespace es::cli {
 
 namespace {
 
-Status keep_if(bool is_good, const char* rule, const std::string& text, std::string& to) {
-  if (!is_good) return invalid(rule);
+Status set_if_valid(bool is_valid, const char* rule, const std::string& text, std::string& to) {
+  if (!is_valid) return invalid(rule);
   to = text;
   return {};
 }
 
-Status add_if(bool is_good, const char* rule, const std::string& text,
+Status add_if_valid(bool is_valid, const char* rule, const std::string& text,
               std::vector<std::string>& to) {
-  if (!is_good) return invalid(rule);
+  if (!is_valid) return invalid(rule);
   to.push_back(text);
   return {};
 }
 
-Status take_join_token(const std::string& text, Settings& to) {
+Status set_join_token(const std::string& text, Settings& to) {
   ES_CHECK(identity::JoinToken::parse(text));
   to.join_token = text;
   return {};
 }
 
-Status take_first_board(const std::string& text, Settings& to) {
+Status set_first_board(const std::string& text, Settings& to) {
   if (text != "yes" && text != "no") return invalid("must be yes or no");
   to.is_first_board = text == "yes";
   return {};
 }
 
 // A passphrase, or the key that wpa_passphrase(8) derives from it (IEEE 802.11, annex J.4).
-Status take_wifi_password(const std::string& text, Settings& to) {
+Status set_wifi_password(const std::string& text, Settings& to) {
   const bool is_key =
       text.size() == 64 && text.find_first_not_of("0123456789abcdefABCDEF") == text.npos;
   // wpa_supplicant would take the rest of the line for a comment.
   if (text.find('#', text.find('"')) != text.npos)
     return invalid("cannot have '#' after a double quote; use the 64 digits from wpa_passphrase");
-  return keep_if(is_key || text == kOpenWifi || (text.size() >= 8 && text.size() <= 63),
+  return set_if_valid(is_key || text == kOpenWifi || (text.size() >= 8 && text.size() <= 63),
                  "must have 8 to 63 characters, or 64 hexadecimal digits", text,
                  to.board.wifi_password);
 }
 
-Status take_wifi_country(const std::string& text, Settings& to) {
+Status set_wifi_country(const std::string& text, Settings& to) {
   std::string code;
   for (const char c : text) {
     if (lower(c) >= 'a' && lower(c) <= 'z') code += static_cast<char>(lower(c) - 'a' + 'A');
   }
-  return keep_if(text.size() == 2 && code.size() == 2, "must be two letters, such as GB", code,
+  return set_if_valid(text.size() == 2 && code.size() == 2, "must be two letters, such as GB", code,
                  to.board.wifi_country);
 }
 
-Status take_static_address(const std::string& text, Settings& to) {
+Status set_static_address(const std::string& text, Settings& to) {
   const auto [ip, prefix] = cut_at(text, '/');
   const uint64_t bits = parse_count(prefix).value_or(0);
-  return keep_if(parse_ipv4(ip) && bits >= 1 && bits <= 31,
+  return set_if_valid(parse_ipv4(ip) && bits >= 1 && bits <= 31,
                  "must be an IPv4 address with the length of its prefix, such as 192.168.1.10/24",
                  text, to.board.address);
 }
 
-Status take_ssh_key(const std::string& text, Settings& to) {
-  const auto words = parts_of(text, ' ');
+Status add_ssh_key(const std::string& text, Settings& to) {
+  const auto words = split_nonempty(text, ' ');
   // The key repeats its type, after four bytes of length (RFC 4253 section 6.6).
   const bool is_key = words.size() >= 2 && from_base64(words[1]).value_or("").find(words[0]) == 4;
-  return add_if(is_key, "must be the line in a file such as ~/.ssh/id_ed25519.pub", text,
+  return add_if_valid(is_key, "must be the line in a file such as ~/.ssh/id_ed25519.pub", text,
                 to.board.ssh_keys);
 }
 
 constexpr const char* kIpRule = "must be an address such as 192.168.1.1";
 
 constexpr std::array kFileKeys{
-    Setting{kJoinTokenKey, take_join_token},
-    Setting{kFirstBoardKey, take_first_board},
+    Setting{kJoinTokenKey, set_join_token},
+    Setting{kFirstBoardKey, set_first_board},
     Setting{"advertise-addr",
             [](const std::string& text, Settings& to) {
-              return keep_if(!text.empty(), "must be an address or the name of an interface", text,
+              return set_if_valid(!text.empty(), "must be an address or the name of an interface", text,
                              to.advertise_address);
             }},
     Setting{"bundle-key",
             [](const std::string& text, Settings& to) {
-              return add_if(is_digest(text),
+              return add_if_valid(is_digest(text),
                             "must be the digest that `edgeswarm bundle key` prints", text,
                             to.bundle_keys);
             }},
     Setting{"wifi-ssid",
             [](const std::string& text, Settings& to) {
-              return keep_if(!text.empty() && text.size() <= 32, "must have 1 to 32 bytes", text,
+              return set_if_valid(!text.empty() && text.size() <= 32, "must have 1 to 32 bytes", text,
                              to.board.wifi_ssid);
             }},
-    Setting{"wifi-password", take_wifi_password},
-    Setting{"wifi-country", take_wifi_country},
-    Setting{"address", take_static_address},
+    Setting{"wifi-password", set_wifi_password},
+    Setting{"wifi-country", set_wifi_country},
+    Setting{"address", set_static_address},
     Setting{"gateway",
             [](const std::string& text, Settings& to) {
-              return keep_if(parse_ipv4(text).has_value(), kIpRule, text, to.board.gateway);
+              return set_if_valid(parse_ipv4(text).has_value(), kIpRule, text, to.board.gateway);
             }},
     Setting{"dns",
             [](const std::string& text, Settings& to) {
-              return add_if(is_numeric_ip(text), kIpRule, text, to.board.name_servers);
+              return add_if_valid(is_numeric_ip(text), kIpRule, text, to.board.name_servers);
             }},
-    Setting{"ssh-key", take_ssh_key},
+    Setting{"ssh-key", add_ssh_key},
 };
 
 }  // namespace
 
 std::span<const Setting> file_keys() { return kFileKeys; }
 
-std::vector<const char*> drop_contradictions(Settings& settings) {
-  std::vector<const char*> sentences;
+std::vector<const char*> drop_conflicting_settings(Settings& settings) {
+  std::vector<const char*> messages;
   BoardSettings& board = settings.board;
   if (settings.is_first_board && !settings.join_token.empty()) {
-    sentences.push_back("a board cannot have both join-token and first-board; remove one of them");
+    messages.push_back("a board cannot have both join-token and first-board; remove one of them");
     settings.is_first_board = false;
     settings.join_token.clear();
   }
   // After a wrong password, the board must not join any open network with that name.
   if (board.wifi_ssid.empty() != board.wifi_password.empty()) {
-    sentences.push_back(
+    messages.push_back(
         "Wi-Fi needs both wifi-ssid and wifi-password, which is \"none\" for an open network");
     board.wifi_ssid.clear();
     board.address.clear();  // it was meant for the Wi-Fi, and a cable must still work
   } else if (board.address.empty() && !board.gateway.empty()) {
-    sentences.push_back("gateway has no effect without address");
+    messages.push_back("gateway has no effect without address");
   }
-  return sentences;
+  return messages;
 }
 
 }  // namespace es::cli

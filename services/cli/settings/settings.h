@@ -1,6 +1,6 @@
 #pragma once
-// Settings: everything that edgeswarm.conf can say (config/edgeswarm.conf). The flags of `edgeswarm
-// daemon` set a part of them.
+// Settings: all keys of edgeswarm.conf (config/edgeswarm.conf). The flags of `edgeswarm daemon` set
+// a subset of them.
 
 #include <cstdint>
 #include <map>
@@ -34,48 +34,52 @@ struct Settings {
   std::string data_dir = "/var/lib/edgeswarm";
   std::string store_dir() const { return data_dir + "/store"; }
   // This file exists while the data of a former cluster is being removed.
-  std::string left_mark() const { return data_dir + "/left"; }
+  std::string leave_marker_path() const { return data_dir + "/left"; }
   std::string run_dir = "/run/edgeswarm";
   std::string hostname;  // empty: the machine's
   SocketAddress listen{"0.0.0.0", 2377};
   uint16_t gossip_port = 7946;
   Labels engine_labels;
-  // What tasks can reserve; if not set, what the board can spare
+  // Allocatable resources; if not set, the board's total minus a reserve for the system.
   std::optional<int64_t> offered_memory_bytes;
   std::optional<int64_t> offered_cpu_nano;
   std::map<std::string, int64_t> generic_resources;  // kind -> count
-  // Absolute path of crun or runc; empty: see runtime::find_engine()
+  // Absolute path of crun or runc; empty: see runtime::find_oci_runtime()
   std::string runtime;
   registry::Settings registries;
-  int64_t share_bytes_per_second = 8 << 20;  // of images; two thirds of Fast Ethernet
-  uint32_t store_alignment_bytes = 4096;
+  // Upload rate limit for sharing images: two thirds of Fast Ethernet, which leaves bandwidth for
+  // the cluster's own traffic.
+  int64_t share_bytes_per_second = 8 << 20;
+  uint32_t store_alignment_bytes = 4096;  // a file system block (docs/decisions/0002-storage.md)
 
-  // How a node that is in no cluster gets into one. At most one of the first two is set.
+  // Enrollment of a node that is in no cluster. At most one of the first two is set.
   std::string join_token;
   bool is_first_board = false;
   std::string advertise_address;
 
-  std::vector<std::string> bundle_keys;  // the digests of the keys whose bundles it applies
+  std::vector<std::string> bundle_keys;  // digests of the trusted bundle signing keys
   BoardSettings board;
 };
 
 struct Setting {
   std::string_view key;
-  // Changes nothing if it fails. Errors: kInvalid, with a description of a correct value.
-  Status (*take)(const std::string& text, Settings& to);
-  std::string_view word = {};  // both for --help
+  // Parses `text` into `to`, which is unchanged on failure. Errors: kInvalid, with a description of
+  // a valid value.
+  Status (*apply)(const std::string& text, Settings& to);
+  std::string_view metavar = {};  // this and `help` are for --help
   std::string_view help = {};
 };
 
 constexpr std::string_view kJoinTokenKey = "join-token";
 constexpr std::string_view kFirstBoardKey = "first-board";
 
+// Settings that are both flags of `edgeswarm daemon` and keys of the file.
 std::span<const Setting> daemon_flags();
-// Keys that only the file has. Some values are secret, so messages never repeat any of them.
+// Settings that only the file has. Some values are secret, so messages never quote any of them.
 std::span<const Setting> file_keys();
 
-// Clears those of them that make no sense with, or without, another one. Returns a sentence for
-// each.
-std::vector<const char*> drop_contradictions(Settings& settings);
+// Clears settings that conflict with another one, or lack one that they need. Returns a message for
+// each problem.
+std::vector<const char*> drop_conflicting_settings(Settings& settings);
 
 }  // namespace es::cli

@@ -29,7 +29,7 @@ void erase_from(Json& holder, const char* member, const std::string& value) {
   std::erase_if(elements, [&](const Json& one) { return one == value; });
 }
 
-// The last flag for a capability counts.
+// The last flag for a capability wins.
 Status move_capability(Json& spec, const std::string& text, const char* to, const char* from) {
   const std::string name = capability_name(text);
   Json& holder = container(spec);
@@ -102,8 +102,8 @@ constexpr std::array kContainerFlags{
              }},
     // Options belong to a driver, so a new driver starts without options.
     SpecFlag{"log-driver", "DRIVER",
-             "Log driver: json-file or memory, which both keep the newest output in RAM, or none "
-             "(default json-file)",
+             "Log driver: json-file or memory, which both keep the newest output in RAM, "
+             "or none (default json-file)",
              [](Json& spec, const std::string& text) -> Status {
                spec["TaskTemplate"]["LogDriver"] = Json{{"Name", text}};
                return {};

@@ -46,7 +46,7 @@ SpecEdits::SpecEdits() : scratch_(std::make_unique<Json>(Json::object())) {}
 SpecEdits::~SpecEdits() = default;
 
 void SpecEdits::declare(Syntax& syntax, const SpecFlag& flag) {
-  const auto take = [this, name = long_name(flag.names),
+  const auto handler = [this, name = long_name(flag.names),
                      apply = flag.apply](const std::string& text) -> Status {
     const auto sets_health = [](const Edit& edit) { return edit.flag.starts_with("--health-"); };
     if (name == "--no-healthcheck" && std::ranges::any_of(edits_, sets_health))
@@ -55,10 +55,10 @@ void SpecEdits::declare(Syntax& syntax, const SpecFlag& flag) {
     edits_.push_back({name, apply, text});
     return {};
   };
-  if (flag.word.empty())
-    syntax.toggle(flag.names, flag.help, take);
+  if (flag.metavar.empty())
+    syntax.toggle(flag.names, flag.help, handler);
   else
-    syntax.value(flag.names, flag.word, flag.help, take);
+    syntax.value(flag.names, flag.metavar, flag.help, handler);
 }
 
 void SpecEdits::declare_common(Syntax& syntax, bool is_update) {
@@ -82,7 +82,7 @@ void SpecEdits::declare_create(Syntax& syntax) {
   for (const SpecListFlag& flag : list_flags()) {
     const std::string names =
         (flag.letter == 0 ? "" : std::string(1, flag.letter) + ",") + std::string(flag.name);
-    declare(syntax, {names, flag.word, "Add " + std::string(flag.noun) + std::string(flag.add_note),
+    declare(syntax, {names, flag.metavar, "Add " + std::string(flag.noun) + std::string(flag.add_note),
                      flag.add});
   }
 }
@@ -99,9 +99,9 @@ void SpecEdits::declare_update(Syntax& syntax) {
     if (flag.remove == nullptr) continue;
     const std::string name(flag.name);
     declare(syntax,
-            {name + "-rm", flag.remove_word, "Remove " + std::string(flag.noun), flag.remove});
+            {name + "-rm", flag.remove_metavar, "Remove " + std::string(flag.noun), flag.remove});
     declare(syntax,
-            {name + "-add", flag.word,
+            {name + "-add", flag.metavar,
              "Add or change " + std::string(flag.noun) + std::string(flag.add_note), flag.add});
   }
 }

@@ -18,9 +18,9 @@ class SpecEdits {
   SpecEdits(const SpecEdits&) = delete;
   SpecEdits& operator=(const SpecEdits&) = delete;
 
-  // This object outlives `syntax`. While the command line is parsed, each value is applied to an
-  // empty specification. This reports an invalid value with the name of its flag, before any
-  // request to the daemon.
+  // Declare the flags of `service create` and `service update`; this object must outlive `syntax`.
+  // While the command line is parsed, each value is applied to an empty specification. This reports
+  // an invalid value with the name of its flag, before any request to the daemon.
   void declare_create(Syntax& syntax);
   void declare_update(Syntax& syntax);
 
@@ -29,7 +29,7 @@ class SpecEdits {
   // did.
   std::string flag_of(const std::string& pointer) const;
   // Returns an empty specification with the edits applied.
-  const Json& of_nothing() const { return *scratch_; }
+  const Json& initial_spec() const { return *scratch_; }
   // Returns the values of a flag such as "--network-rm", to look them up and replace them.
   std::vector<std::string*> values_of(std::string_view flag);
   // Applies the edits in the order of the tables, so removals come before additions. Errors:

@@ -14,13 +14,13 @@ namespace es::cli {
 
 using json::Json;
 
-// Errors: kInvalid and kUnsupported for mistakes of the user; kIo.
+// Applies the value of a flag to `spec`. Errors: kInvalid and kUnsupported for usage errors; kIo.
 using ApplyToSpec = Status (*)(Json& spec, const std::string& text);
 
 // A flag of both commands.
 struct SpecFlag {
   std::string_view names;  // "u,user"
-  std::string_view word;   // for the value; empty: `apply` gets "true" or "false"
+  std::string_view metavar;  // placeholder for the value; empty: `apply` gets "true" or "false"
   std::string_view help;
   ApplyToSpec apply;
 };
@@ -29,9 +29,9 @@ struct SpecFlag {
 struct SpecListFlag {
   std::string_view name;
   char letter;  // for create; 0: none
-  std::string_view word;
+  std::string_view metavar;
   std::string_view noun;         // "an environment variable"
-  std::string_view remove_word;  // value of the -rm flag: "KEY"
+  std::string_view remove_metavar;  // value of the -rm flag: "KEY"
   ApplyToSpec add;
   ApplyToSpec remove;
   std::string_view add_note = {};  // for the -add flag's help: ", for example nofile=1024:4096"
@@ -45,10 +45,10 @@ std::span<const SpecFlag> update_config_flags();
 std::span<const SpecListFlag> list_flags();
 
 Status set_mode(Json& spec, const std::string& text);  // --mode
-// What the flag of `service create` with this long name does. Pre: there is one.
+// Returns the function of the `service create` flag with this long name. Pre: the flag exists.
 ApplyToSpec create_flag(std::string_view name);
 
-// The part of a service's specification that describes its containers.
+// Returns TaskTemplate.ContainerSpec of `spec`, and adds it if it is missing.
 Json& container(Json& spec);
 
 }  // namespace es::cli

@@ -8,7 +8,7 @@ namespace es::cli {
 
 namespace {
 
-// Any setting turns a check on again that --no-healthcheck has turned off.
+// Any setting re-enables a check that --no-healthcheck has disabled.
 Json& health_check(Json& spec) {
   Json& check = container(spec)["Healthcheck"];
   if (check.contains("Test") && check["Test"] == Json::array({"NONE"})) check.erase("Test");
@@ -38,7 +38,7 @@ constexpr std::array kHealthFlags{
                return set_health_duration(spec, "Timeout", text);
              }},
     SpecFlag{"health-start-period", "DURATION",
-             "Time after the start in which failed health checks do not count (default 0s)",
+             "Startup period in which failed health checks do not count (default 0s)",
              [](Json& spec, const std::string& text) {
                return set_health_duration(spec, "StartPeriod", text);
              }},
@@ -48,12 +48,12 @@ constexpr std::array kHealthFlags{
                return set_health_duration(spec, "StartInterval", text);
              }},
     SpecFlag{"health-retries", "N",
-             "Failed health checks in a row after which the task is replaced (default 3)",
+             "Consecutive failed health checks before the task is replaced (default 3)",
              [](Json& spec, const std::string& text) -> Status {
                ES_TRY(health_check(spec)["Retries"], parse_count(text));
                return {};
              }},
-    SpecFlag{"no-healthcheck", "", "Run no health check, not even the image's",
+    SpecFlag{"no-healthcheck", "", "Disable health checks, including the image's",
              [](Json& spec, const std::string& text) -> Status {
                ES_TRY(const bool is_off, parse_bool(text));
                if (is_off)

@@ -16,16 +16,16 @@ namespace {
 
 Json& placement(Json& spec) { return spec["TaskTemplate"]["Placement"]; }
 
-// True if an element sets the same thing as a new value, which then replaces it.
-using SameThing = std::function<bool(const Json& element)>;
+// Selects the elements of a list that a flag replaces or removes.
+using ElementMatcher = std::function<bool(const Json& element)>;
 
-void remove_from(Json& list, const SameThing& is_same) {
-  if (list.is_array()) std::erase_if(list.get_ref<Json::array_t&>(), is_same);
+void remove_from(Json& list, const ElementMatcher& matches) {
+  if (list.is_array()) std::erase_if(list.get_ref<Json::array_t&>(), matches);
 }
 
-void replace_in(Json& list, const SameThing& is_same, Json value) {
+void replace_in(Json& list, const ElementMatcher& matches, Json value) {
   if (list.is_array()) {
-    const auto same = std::ranges::find_if(list, is_same);
+    const auto same = std::ranges::find_if(list, matches);
     if (same != list.end()) {
       *same = std::move(value);
       return;
@@ -34,18 +34,18 @@ void replace_in(Json& list, const SameThing& is_same, Json value) {
   list.push_back(std::move(value));
 }
 
-SameThing is_equal(const std::string& text) {
+ElementMatcher is_equal(const std::string& text) {
   return [text](const Json& element) { return element == text; };
 }
 
 // Matches "KEY=…" with this key.
-SameThing has_key(const std::string& key) {
+ElementMatcher has_key(const std::string& key) {
   return [key](const Json& element) {
     return element.is_string() && split_key_value(element.get<std::string>()).key == key;
   };
 }
 
-SameThing has_member(const char* name, const std::string& value) {
+ElementMatcher has_member(const char* name, const std::string& value) {
   return [name, value](const Json& element) {
     return element.is_object() && element.contains(name) && element[name] == value;
   };
@@ -92,7 +92,7 @@ Result<std::string> spread_descriptor(const std::string& text) {
   return preference.value;
 }
 
-SameThing spreads_over(const std::string& descriptor) {
+ElementMatcher spreads_over(const std::string& descriptor) {
   return [descriptor](const Json& element) {
     return element.value("/Spread/SpreadDescriptor"_json_pointer, "") == descriptor;
   };
@@ -152,8 +152,8 @@ Status add_network(Json& spec, const std::string& text) {
 
 Json& ports(Json& spec) { return spec["EndpointSpec"]["Ports"]; }
 
-// The same target port and protocol.
-SameThing is_same_port(const Json& port) {
+// Matches the target port and protocol of `port`.
+ElementMatcher is_same_port(const Json& port) {
   return [port](const Json& element) {
     return element.is_object() && element.value("TargetPort", 0) == port["TargetPort"] &&
            port["Protocol"] == element.value("Protocol", "tcp");
@@ -235,7 +235,7 @@ Json& generic_resources(Json& spec) {
   return spec["TaskTemplate"]["Resources"]["Reservations"]["GenericResources"];
 }
 
-SameThing is_of_kind(const std::string& kind) {
+ElementMatcher is_of_kind(const std::string& kind) {
   return [kind](const Json& element) {
     return element.value("/DiscreteResourceSpec/Kind"_json_pointer, "") == kind;
   };
@@ -259,7 +259,7 @@ Status add_sysctl(Json& spec, const std::string& text) {
   return {};
 }
 
-// A flag for a list of texts in DNSConfig.
+// Flags for the lists of strings in DNSConfig.
 template <const char* const& kList>
 Status add_dns(Json& spec, const std::string& text) {
   replace_in(container(spec)["DNSConfig"][kList], is_equal(text), text);

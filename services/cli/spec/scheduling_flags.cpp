@@ -50,8 +50,8 @@ Status set_restart_duration(Json& spec, const char* member, const std::string& t
 
 constexpr std::array kSchedulingFlags{
     SpecFlag{"endpoint-mode", "MODE",
-             "What the name of the service stands for: a virtual address (vip, default) or the "
-             "addresses of its tasks (dnsrr)",
+             "Resolve the service name to a virtual IP (vip, default) "
+             "or to the addresses of its tasks (dnsrr)",
              [](Json& spec, const std::string& text) -> Status {
                if (text != "vip" && text != "dnsrr") return invalid("must be vip or dnsrr");
                spec["EndpointSpec"]["Mode"] = text;

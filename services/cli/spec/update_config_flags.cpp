@@ -91,9 +91,9 @@ constexpr std::array kUpdateConfigFlags{
              "What to do when the update fails: pause, continue or rollback (default pause)",
              set_failure_action<kUpdate>},
     SpecFlag{"update-max-failure-ratio", "RATIO",
-             "Share of failed tasks to tolerate during an update, from 0 to 1 (default 0)",
+             "Fraction of tasks that may fail during an update, from 0 to 1 (default 0)",
              set_max_failure_ratio<kUpdate>},
-    SpecFlag{"update-order", "ORDER", "stop-first or start-first (default stop-first)",
+    SpecFlag{"update-order", "ORDER", "Order of operations: stop-first or start-first (default stop-first)",
              set_order<kUpdate>},
     SpecFlag{"rollback-parallelism", "N",
              "Number of tasks to roll back at once; 0 means all (default 1)",
@@ -107,9 +107,9 @@ constexpr std::array kUpdateConfigFlags{
              "What to do when the rollback fails: pause or continue (default pause)",
              set_failure_action<kRollback>},
     SpecFlag{"rollback-max-failure-ratio", "RATIO",
-             "Share of failed tasks to tolerate during a rollback, from 0 to 1 (default 0)",
+             "Fraction of tasks that may fail during a rollback, from 0 to 1 (default 0)",
              set_max_failure_ratio<kRollback>},
-    SpecFlag{"rollback-order", "ORDER", "stop-first or start-first (default stop-first)",
+    SpecFlag{"rollback-order", "ORDER", "Order of operations: stop-first or start-first (default stop-first)",
              set_order<kRollback>},
 };
 

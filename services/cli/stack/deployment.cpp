@@ -5,7 +5,7 @@
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
-#include "services/cli/client/logins.h"
+#include "services/cli/client/registry_auth.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
 
@@ -17,22 +17,22 @@ using compose::StackObject;
 
 struct Deployment {
   const Console& console;
-  Engine& engine;
+  EngineClient& engine;
   std::string stack;
-  bool sends_login;
+  bool with_registry_auth;
   std::string resolve;                                // "always", "changed" or "never"
   std::map<std::string, StackObjects> existing = {};  // by kind
 
-  // Nothing is changed if an external object is missing.
-  Status look(const std::vector<StackObject>& objects) {
+  // Fills `existing`. Fails, before anything is changed, if an external object is missing.
+  Status find_existing(const std::vector<StackObject>& objects) {
     for (const char* kind : {"service", "network", "secret", "config"}) {
       ES_TRY(existing[kind], objects_in_stack(engine, kind, stack));
     }
     for (const StackObject& one : objects) {
       if (one.kind == "service" || (one.kind == "network" && !one.spec.is_null())) continue;
-      const auto found = engine.get("/" + one.kind + "s/" + path_part(one.name));
+      const auto found = engine.get("/" + one.kind + "s/" + path_escape(one.name));
       if (!found.ok() && one.spec.is_null())
-        return invalid(one.place + found.error().message +
+        return invalid(one.location + found.error().message +
                        "; it is external, so create it with `edgeswarm " + one.kind + " create`");
       // Several stacks may define a secret with the same name and content.
       if (found.ok() && text_at(*found, "/Spec/Name") == one.name)
@@ -45,8 +45,8 @@ struct Deployment {
   Json complete_service(Json spec, const Json& old) {
     constexpr const char* kNamedImage = "/Labels/com.docker.stack.image";
     const bool is_same = text_at(old, kNamedImage) == text_at(spec, kNamedImage);
-    const ImageOptions image{sends_login, resolve == "never" || (resolve == "changed" && is_same)};
-    // Without an answer of the registry, the tasks keep the digest that they have.
+    const ImageOptions image{with_registry_auth, resolve == "never" || (resolve == "changed" && is_same)};
+    // If the registry does not respond, the tasks keep their current digest.
     const bool keeps_image =
         !image.apply(console, engine, spec) && is_same &&
         text_at(old, "/TaskTemplate/ContainerSpec/Image")
@@ -60,44 +60,44 @@ struct Deployment {
   }
 
   // As with Docker, a network stays as it is, and only the labels of a secret or config can change.
-  Result<Changed> put(const StackObject& one) {
+  Result<UpdateResult> create_or_update(const StackObject& one) {
     const bool is_service = one.kind == "service";
     const auto known = existing[one.kind].find(one.name);
     if (known == existing[one.kind].end()) {
       console.out("Creating " + one.kind + " " + one_line(one.name) + "\n");
-      ES_TRY(const Json answer,
+      ES_TRY(const Json response,
              engine.post("/" + one.kind + "s/create",
                          is_service ? complete_service(one.spec, {}) : one.spec));
-      return changed_of(answer, text_at(answer, "/ID"));
+      return parse_update_result(response, text_at(response, "/ID"));
     }
-    if (one.kind == "network") return Changed();
+    if (one.kind == "network") return UpdateResult();
     if (is_service) console.out("Updating service " + one.name + "\n");
-    return change_object(engine, "/" + one.kind + "s/" + known->second, [&](Json& object) {
+    return update_object(engine, "/" + one.kind + "s/" + known->second, [&](Json& object) {
       object["Spec"] = is_service ? complete_service(one.spec, object["Spec"]) : one.spec;
       return Status();
     });
   }
 
   Status run(const std::vector<StackObject>& objects, bool prunes) {
-    ES_CHECK(look(objects));
-    StackObjects surplus = prunes ? existing["service"] : StackObjects();
+    ES_CHECK(find_existing(objects));
+    StackObjects to_prune = prunes ? existing["service"] : StackObjects();
     for (const StackObject& one : objects) {
-      if (one.kind == "service") surplus.erase(one.name);
+      if (one.kind == "service") to_prune.erase(one.name);
     }
     for (const StackObject& one : objects) {
       if (one.spec.is_null()) continue;
-      auto changed = put(one);
+      auto changed = create_or_update(one);
       // A deploy that fails removes nothing, unless a new service needs the port of an old one.
-      if (!changed.ok() && !surplus.empty() &&
+      if (!changed.ok() && !to_prune.empty() &&
           changed.error().message.find("already in use") != std::string::npos) {
-        ES_CHECK(remove_objects(console, engine, "service", std::exchange(surplus, {})));
-        changed = put(one);
+        ES_CHECK(remove_objects(console, engine, "service", std::exchange(to_prune, {})));
+        changed = create_or_update(one);
       }
-      if (!changed.ok()) return Error{changed.error().code, one.place + changed.error().message};
+      if (!changed.ok()) return Error{changed.error().code, one.location + changed.error().message};
       for (const std::string& warning : changed->warnings)
-        console.err(one_line(one.place + warning) + "\n");
+        console.err(one_line(one.location + warning) + "\n");
     }
-    return remove_objects(console, engine, "service", surplus);
+    return remove_objects(console, engine, "service", to_prune);
   }
 };
 
@@ -110,9 +110,9 @@ Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
   return objects;
 }
 
-Status deploy_stack(const Console& console, Engine& engine, const std::string& stack,
+Status deploy_stack(const Console& console, EngineClient& engine, const std::string& stack,
                     const std::vector<StackObject>& objects, const DeployOptions& options) {
-  Deployment deployment{console, engine, stack, options.sends_login, options.resolve};
+  Deployment deployment{console, engine, stack, options.with_registry_auth, options.resolve};
   return deployment.run(objects, options.prunes);
 }
 

@@ -6,7 +6,7 @@
 
 namespace es::cli {
 
-Result<StackObjects> objects_in_stack(Engine& engine, const std::string& kind,
+Result<StackObjects> objects_in_stack(EngineClient& engine, const std::string& kind,
                                       const std::string& stack) {
   StackObjects objects;
   const bool is_network = kind == "network";
@@ -20,7 +20,7 @@ Result<StackObjects> objects_in_stack(Engine& engine, const std::string& kind,
   return objects;
 }
 
-Status remove_objects(const Console& console, Engine& engine, const std::string& kind,
+Status remove_objects(const Console& console, EngineClient& engine, const std::string& kind,
                       const StackObjects& objects) {
   Status first;
   for (const auto& [name, id] : objects) {

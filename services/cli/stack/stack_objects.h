@@ -5,17 +5,19 @@
 #include <string>
 
 #include "services/cli/console.h"
-#include "services/cli/client/engine.h"
+#include "services/cli/client/engine_client.h"
 
 namespace es::cli {
 
 using StackObjects = std::map<std::string, std::string>;  // name -> ID
 
-// `kind`: "service", "secret", "config" or "network". Errors of both: those of the daemon.
-Result<StackObjects> objects_in_stack(Engine& engine, const std::string& kind,
+// Lists the stack's objects of one `kind`: "service", "secret", "config" or "network". Errors:
+// those of the daemon.
+Result<StackObjects> objects_in_stack(EngineClient& engine, const std::string& kind,
                                       const std::string& stack);
-// Says what it removes. Goes on after an error, and returns the first one.
-Status remove_objects(const Console& console, Engine& engine, const std::string& kind,
+// Removes `objects`, and prints each name. Continues after an error of the daemon, and returns the
+// first one.
+Status remove_objects(const Console& console, EngineClient& engine, const std::string& kind,
                       const StackObjects& objects);
 
 }  // namespace es::cli

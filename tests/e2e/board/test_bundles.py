@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 STACK = """
@@ -19,37 +19,37 @@ services:
     deploy: {mode: global, update_config: {parallelism: 0}}
 configs:
   greeting: {file: ./greeting}
-""" % STAYS[-1]
-OTHER = "arm/v7"  # than the machine that runs the tests
+""" % SLEEPER[-1]
+OTHER_ARCH = "arm/v7"  # than the machine that runs the tests
 
 
 @pytest.fixture(scope="module")
 def lab(lab):
     lab.form(("m1", "m2"), ("w1",), with_image=False)
     lab.key = os.path.join(lab.directory, "field.key")
-    lab.config = lab.write("edgeswarm.conf", laptop(lab, "key", lab.key).stdout)
+    lab.config = lab.write("edgeswarm.conf", run_bundle(lab, "key", lab.key).stdout)
     lab.write("greeting", "hello")
     lab.stack = lab.write("compose.yaml", STACK)
     return lab
 
 
-def laptop(lab, *words, version="1"):
+def run_bundle(lab, *args, version="1"):
     """Runs `edgeswarm bundle` where there is no daemon."""
-    return subprocess.run([lab.binary, "bundle", *words], capture_output=True, text=True, check=False,
+    return subprocess.run([lab.binary, "bundle", *args], capture_output=True, text=True, check=False,
                           env={**os.environ, "VERSION": version})
 
 
-def create(lab, name, *words, version="1", key=None):
+def create(lab, name, *args, version="1", key=None):
     path = os.path.join(lab.directory, name)
-    done = laptop(lab, "create", "--key", key or lab.key, *words, path, version=version)
-    assert (done.returncode, done.stderr) == (0, "")
+    result = run_bundle(lab, "create", "--key", key or lab.key, *args, path, version=version)
+    assert (result.returncode, result.stderr) == (0, "")
     return path
 
 
 def release(lab, version):
     name = f"app:{version}"
     return create(lab, f"{version}.bundle", "--sequence", version, "--stack", f"shop={lab.stack}",
-                  "--images", lab.image(name), "--images", lab.image(name, OTHER), version=version)
+                  "--images", lab.image(name), "--images", lab.image(name, OTHER_ARCH), version=version)
 
 
 def apply(board, path, *flags):
@@ -57,8 +57,8 @@ def apply(board, path, *flags):
 
 
 def expect_applied(board, path, text="Applied bundle"):
-    done = apply(board, path)
-    assert done.returncode == 0 and text in done.stdout, done.stdout + done.stderr
+    result = apply(board, path)
+    assert result.returncode == 0 and text in result.stdout, result.stdout + result.stderr
 
 
 def state_of(board):
@@ -67,16 +67,16 @@ def state_of(board):
             for path in pathlib.Path(board.data_dir).glob(pattern)}
 
 
-def wait_until_quiet(board):
+def wait_until_no_writes(board):
     states = []
-    wait_for("the end of all writes", lambda: states.append(state_of(board)) or states[-10:] == 10 * states[-1:], pause=0.1)
+    wait_for("the end of all writes", lambda: states.append(state_of(board)) or states[-10:] == 10 * states[-1:], interval=0.1)
     return states[-1]
 
 
 def expect_refused(board, path, reason):
-    before = wait_until_quiet(board)
-    done = apply(board, path)
-    assert done.returncode == 1 and reason in done.stderr, done.stdout + done.stderr
+    before = wait_until_no_writes(board)
+    result = apply(board, path)
+    assert result.returncode == 1 and reason in result.stderr, result.stdout + result.stderr
     assert state_of(board) == before
 
 
@@ -87,16 +87,16 @@ def wait_for_version(lab, version):
     wait_for(f"app:{version} on all boards", lambda: all(map(runs, lab.boards.values())), 40)
 
 
-def test_applied(lab):
+def test_apply(lab):
     """One bundle on one manager: the stack runs everywhere; a second time writes nothing."""
     manager, path = lab["m1"], release(lab, "1")
-    listed = laptop(lab, "inspect", path).stdout
+    listed = run_bundle(lab, "inspect", path).stdout
     for text in ("default, sequence 1", "shop", "linux/arm/v7", pathlib.Path(lab.config).read_text().split()[-1]):
         assert text in listed
     expect_applied(manager, path)
     wait_for_version(lab, "1")
-    assert manager.es("exec", manager.watched_tasks()[0], "cat", "/greeting") == "hello"
-    before = wait_until_quiet(manager)
+    assert manager.es("exec", manager.tasks_with_shims()[0], "cat", "/greeting") == "hello"
+    before = wait_until_no_writes(manager)
     expect_applied(manager, shutil.copy(path, f"{path}.copy"), "is already applied")
     assert state_of(manager) == before
     manager.es("service", "rm", "shop_web")
@@ -104,7 +104,7 @@ def test_applied(lab):
     wait_for_version(lab, "1")
 
 
-def test_older(lab):
+def test_older_sequence_refused(lab):
     """A newer bundle updates the stack; then no manager takes the older one."""
     path = release(lab, "2")
     expect_applied(lab["w1"], path, "To deploy its stacks, apply it on a manager")
@@ -115,17 +115,17 @@ def test_older(lab):
     expect_refused(lab["w1"], create(lab, "twin", "--sequence", "2", "-i", lab.image()), "already has sequence 2")
 
 
-def test_refused(lab):
-    """A bundle that is changed, cut off, of another key or for another processor changes nothing."""
+def test_invalid_bundle_refused(lab):
+    """A bundle that is changed, cut off, of another key or for another architecture changes nothing."""
     board = lab["m1"]
-    whole = pathlib.Path(release(lab, "3")).read_bytes()
-    for content, reason in ((whole[:-1] + b"x", "does not match its digest"), (whole[:-512], "is incomplete"),
-                            (whole.replace(b'"Sequence":3', b'"Sequence":9'), "signature does not match"),
+    intact = pathlib.Path(release(lab, "3")).read_bytes()
+    for content, reason in ((intact[:-1] + b"x", "does not match its digest"), (intact[:-512], "is incomplete"),
+                            (intact.replace(b'"Sequence":3', b'"Sequence":9'), "signature does not match"),
                             (b"PK\3\4", "is not a bundle")):
         expect_refused(board, lab.write("bad.bundle", content), reason)
-    laptop(lab, "key", f"{lab.key}.other")
+    run_bundle(lab, "key", f"{lab.key}.other")
     expect_refused(board, create(lab, "bad.bundle", "-i", lab.image(), key=f"{lab.key}.other"), "does not trust")
-    expect_refused(board, create(lab, "bad.bundle", "-i", lab.image(arch=OTHER)), "only for linux/arm/v7")
+    expect_refused(board, create(lab, "bad.bundle", "-i", lab.image(arch=OTHER_ARCH)), "only for linux/arm/v7")
 
 
 def test_openssl(lab):
@@ -138,17 +138,17 @@ def test_openssl(lab):
                    input=first + b"\n" + manifest + b"\n", check=True, capture_output=True)
 
 
-def test_not_packed(lab):
+def test_invalid_content_not_packed(lab):
     """Secrets and files that are not what they should be stay out of a bundle."""
     stack = lab.write("secret.yaml", "services: {a: {image: a, secrets: [s]}}\nsecrets: {s: {file: ./greeting}}")
     path = os.path.join(lab.directory, "none.bundle")
-    for words, reason in ((("-s", f"a={stack}"), "cannot contain secrets"), (("-i", lab.stack), lab.stack),
-                          (("-p", "/bin/true"), "is not an edgeswarm")):
-        assert reason in laptop(lab, "create", "-k", lab.key, *words, path).stderr
+    for args, reason in ((("-s", f"a={stack}"), "cannot contain secrets"), (("-i", lab.stack), lab.stack),
+                         (("-p", "/bin/true"), "is not an edgeswarm")):
+        assert reason in run_bundle(lab, "create", "-k", lab.key, *args, path).stderr
     assert not os.path.exists(path)
 
 
-def test_program(lab):
+def test_program_upgrade(lab):
     """The program is replaced by a newer one for this processor, and tasks keep running."""
     board = lab["w1"]
     board.binary = os.path.join(board.directory, "edgeswarm")

@@ -8,7 +8,7 @@ from lib.namespaces import Machine
 from lib.waiting import wait_for
 
 # These depend on the machine that runs the tests.
-OF_HOST = {"boot line", "cgroups", "clock", "power", "heat", "card", "time to sync", "disk"}
+HOST_DEPENDENT = {"cmdline", "cgroups", "clock", "power", "heat", "card", "sync latency", "disk"}
 
 
 @pytest.fixture(scope="module")
@@ -17,12 +17,12 @@ def lab(lab):
     return lab
 
 
-def examine(board, *words, verdict="WRONG", ignored=OF_HOST, **options):
-    """The sentences with this verdict, by their topic."""
-    done = board.on_board("doctor", "--config", "/dev/null", *words, **options)
-    rows = [(line[:7].strip(), line[7:21].strip(), line[21:]) for line in done.stdout.splitlines()]
-    assert (done.returncode, done.stderr) == (int(any(row[0] == "WRONG" for row in rows)), "")
-    return {topic: sentence for word, topic, sentence in rows if word == verdict and topic not in ignored}
+def run_doctor(board, *args, verdict="WRONG", ignored=HOST_DEPENDENT, **options):
+    """The messages with this verdict, by their topic."""
+    result = board.on_board("doctor", "--config", "/dev/null", *args, **options)
+    rows = [(line[:7].strip(), line[7:21].strip(), line[21:]) for line in result.stdout.splitlines()]
+    assert (result.returncode, result.stderr) == (int(any(row[0] == "WRONG" for row in rows)), "")
+    return {topic: message for word, topic, message in rows if word == verdict and topic not in ignored}
 
 
 def expect_only(found, topic, text):
@@ -31,28 +31,28 @@ def expect_only(found, topic, text):
 
 def test_healthy(lab):
     """Nothing is wrong with a healthy manager and worker."""
-    assert examine(lab["w1"]) == {}
-    assert (list(examine(lab["m1"], verdict="ok"))
+    assert run_doctor(lab["w1"]) == {}
+    assert (list(run_doctor(lab["m1"], verdict="ok"))
             == ["settings", "daemon", "kernel", "runtime", "ports", "firewall", "addresses", "managers", "nodes"])
 
 
-def test_rival(lab):
+def test_duplicate_address(lab):
     """Another machine has the address of this board."""
     other = Machine("rival")
     try:
         lab.lan.plug_in(other, 99)
         other.run("ip", "addr", "add", f"{lab['w1'].ip}/24", "dev", "eth0")
-        expect_only(examine(lab["w1"]), "addresses", f"02:00:0a:58:00:63 also uses {lab['w1'].ip}")
+        expect_only(run_doctor(lab["w1"]), "addresses", f"02:00:0a:58:00:63 also uses {lab['w1'].ip}")
     finally:
         other.power_off()
 
 
-def test_overlap(lab):
+def test_overlapping_subnet(lab):
     """A network of the cluster overlaps a LAN."""
     manager = lab["m1"]
     manager.es("network", "create", "--subnet", "192.168.7.0/24", "back")
     manager.machine.run("sh", "-ec", "ip link add lan1 up type veth; ip addr add 192.168.7.9/24 dev lan1")
-    expect_only(examine(manager), "addresses", "network back (192.168.7.0/24) overlaps the LAN at lan1")
+    expect_only(run_doctor(manager), "addresses", "network back (192.168.7.0/24) overlaps the LAN at lan1")
     manager.machine.run("ip", "link", "del", "lan1")
 
 
@@ -63,23 +63,23 @@ def test_firewall(lab):
                         "add rule inet wall in ct state established accept; add rule inet wall in iif lo accept;"
                         "add rule inet wall in tcp dport 2377 accept; add rule inet wall in udp dport 7946 accept")
     try:
-        expect_only(examine(lab["w1"]), "managers", f"cannot reach {manager.ip}:7946: no answer")
-        assert "inet wall drops incoming packets; its rules must accept 2377/tcp, 7946/tcp" in examine(manager,
-                                                                                                       verdict="note")["firewall"]
+        expect_only(run_doctor(lab["w1"]), "managers", f"cannot reach {manager.ip}:7946: no answer")
+        assert "inet wall drops incoming packets; its rules must accept 2377/tcp, 7946/tcp" in run_doctor(manager,
+                                                                                                          verdict="note")["firewall"]
     finally:
         manager.machine.run("nft", "delete table inet wall")
 
 
-def test_stopped(lab):
-    """No daemon, a port in use, no runtime, a manager that does not answer; the manager misses the node."""
+def test_stopped_daemon(lab):
+    """No daemon, a port in use, no runtime, a manager that does not respond; the manager misses the node."""
     manager, board = lab["m1"], lab["w1"]
     board.stop_daemon()
-    wait_for("the manager to miss w1", lambda: "w1" in examine(manager).get("nodes", ""), 40)
+    wait_for("the manager to miss w1", lambda: "w1" in run_doctor(manager).get("nodes", ""), 40)
     file = lab.write("w1.conf", f"runtime = /bin/false\njoin-token = {manager.es('join-token', '-q', 'worker')}\n")
     os.chmod(file, 0o600)
     manager.stop_daemon()
     with board.machine.in_network(lambda: socket.create_server(("", 2377))):
-        found = examine(board, "--config", file)
+        found = run_doctor(board, "--config", file)
     assert list(found) == ["daemon", "runtime", "ports", "managers"]
     assert "0.0.0.0:2377: Address already in use" in found["ports"]
     assert f"{manager.ip}:2377: Connection refused" in found["managers"]
@@ -93,19 +93,19 @@ def test_disk(lab):
     os.mkdir(directory)
     for options, text in (("rw", "is in memory"), ("remount,ro", "is read-only")):
         board.machine.run("mount", "-t", "tmpfs", "-o", options, "none", directory)
-        assert text in examine(board, "--config", file, ignored=())["disk"]
+        assert text in run_doctor(board, "--config", file, ignored=())["disk"]
 
 
 def test_settings(lab):
     """Wrong lines are listed; --fix hides a password from other users."""
     board = lab["w1"]
     file = lab.write("w1.conf", "hostnam = a\n")
-    assert 'line 1: unknown key "hostnam"' in examine(board, "--config", file)["settings"]
+    assert 'line 1: unknown key "hostnam"' in run_doctor(board, "--config", file)["settings"]
     lab.write("w1.conf", "wifi-password = hush hush\n")
     os.chmod(file, 0o644)
-    assert "--fix" in examine(board, "--config", file)["settings"]
+    assert "--fix" in run_doctor(board, "--config", file)["settings"]
     assert os.stat(file).st_mode & 0o777 == 0o644
-    # The boot line of this machine must stay as it is.
+    # The kernel command line of this machine must stay as it is.
     board.machine.run("sh", "-c", "! [ -d /boot ] || mount -t tmpfs none /boot")
-    expect_only(examine(board, "--config", file, "--fix", verdict="fixed"), "settings", "only its owner")
+    expect_only(run_doctor(board, "--config", file, "--fix", verdict="fixed"), "settings", "only its owner")
     assert os.stat(file).st_mode & 0o777 == 0o600

@@ -4,12 +4,12 @@ import pathlib
 import shutil
 import socket
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 
 class Systemd:
-    """What the daemon of a board tells systemd."""
+    """Receives the sd_notify(3) messages of a board's daemon."""
 
     def __init__(self, board, watchdog_us):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -35,7 +35,7 @@ def swarm(board):
     return board.get("/info")["Swarm"]
 
 
-def flash(lab, board, text):
+def set_config_file(lab, board, text):
     """Gives the board this file, for its next start."""
     path = pathlib.Path(lab.write(f"{board.name}.conf", text))
     board.daemon_flags = ["--config", str(path)]
@@ -43,10 +43,10 @@ def flash(lab, board, text):
     return path
 
 
-def test_first(lab):
+def test_first_board(lab):
     """The first board waits for an address, and creates the cluster once."""
     board = lab.board("m1")
-    file = flash(lab, board, "first-board = yes\nlabel = room=attic\n")
+    file = set_config_file(lab, board, "first-board = yes\nlabel = room=attic\n")
     board.machine.run("sh", "-ec", "ip addr flush dev eth0; ip link add unplugged up type veth;"
                       "ip addr add 172.17.0.1/16 dev unplugged")
     board.start_daemon()
@@ -56,11 +56,11 @@ def test_first(lab):
     assert (swarm(board)["NodeAddr"], swarm(board)["Error"]) == (board.ip, "")
 
 
-def test_joins(lab):
+def test_join_by_token(lab):
     """A board with a token waits for its manager, joins, and overwrites the token in place."""
     manager, board = lab["m1"], lab.board("m2")
     token = manager.es("join-token", "-q", "manager")
-    file = flash(lab, board, f"\ufeff# from Windows\r\njoin-token = {token}\r\n")
+    file = set_config_file(lab, board, f"\ufeff# from Windows\r\njoin-token = {token}\r\n")
     before = file.stat()
     manager.stop_daemon()
     board.start_daemon()
@@ -74,24 +74,24 @@ def test_joins(lab):
     assert token[20:] not in board.log_tail(100)
 
 
-def test_leftover(lab):
+def test_leftover_token(lab):
     """After a power cut right after the join, the token is removed; that of another cluster stays."""
-    board, stranger = lab["m2"], lab.board("x1")
-    file = flash(lab, board, f"join-token = {lab['m1'].es('join-token', '-q', 'worker')}\n")
+    board, foreign = lab["m2"], lab.board("x1")
+    file = set_config_file(lab, board, f"join-token = {lab['m1'].es('join-token', '-q', 'worker')}\n")
     board.start_daemon()
     wait_for("a used line", lambda: "ESWTKN" not in file.read_text())
-    stranger.es("init")
-    file = flash(lab, board, f"join-token = {stranger.es('join-token', '-q', 'worker')}\n")
+    foreign.es("init")
+    file = set_config_file(lab, board, f"join-token = {foreign.es('join-token', '-q', 'worker')}\n")
     board.start_daemon()
-    wait_for("a word about it", lambda: "is for another cluster" in board.log_tail())
+    wait_for("a log line about it", lambda: "is for another cluster" in board.log_tail())
     assert "ESWTKN" in file.read_text()
     lab.wait_ready(("m1", "m2"), 2)
     assert len(lab["m1"].nodes()) == 2
-    stranger.power_off()
+    foreign.power_off()
 
 
 def test_watchdog(lab):
-    """Systemd hears from a manager without a quorum, but not from a daemon that hangs."""
+    """A manager without a quorum notifies systemd's watchdog, but a daemon that hangs does not."""
     board = lab["m2"]
     systemd = Systemd(board, 600_000)
     systemd.wait_for("READY=1")
@@ -124,11 +124,11 @@ def test_own_crun(lab):
         assert f"running containers with {expected} " in board.log_tail(since=since)
     lab.wait_ready(("m1", "m2"), 2)
     board.es("load", "-i", lab.image())
-    board.es("service", "create", "-d", "--name", "web", "--constraint", "node.hostname==m2", *STAYS)
+    board.es("service", "create", "-d", "--name", "web", "--constraint", "node.hostname==m2", *SLEEPER)
     board.wait_running("web", 1)
 
 
-def test_shown(lab):
+def test_board_info_shown(lab):
     """Info, node inspect and the metrics show the board, also of another node."""
     manager = lab["m1"]
     page_bytes = os.sysconf("SC_PAGESIZE")
@@ -144,8 +144,8 @@ def test_provision(lab):
     """Provision applies the correct lines of a file with a wrong one."""
     board, directory = lab["m1"], pathlib.Path(lab.directory, "provisioned")
     file = lab.write("board.conf", "hostname = pi-attic\nadress = 10.0.0.2/8\nwifi-ssid = a\nwifi-password = hush hush\n")
-    done = board.on_board("provision", "--config", file, "--output", str(directory))
-    assert (done.returncode, done.stderr) == (1, f'edgeswarm: {file}: line 2: unknown key "adress"; did you mean address?\n')
+    result = board.on_board("provision", "--config", file, "--output", str(directory))
+    assert (result.returncode, result.stderr) == (1, f'edgeswarm: {file}: line 2: unknown key "adress"; did you mean address?\n')
     assert board.machine.run("hostname").stdout == "pi-attic\n"
     wifi = directory / "edgeswarm-board/wpa_supplicant.conf"
     assert (wifi.stat().st_mode & 0o777, "hush hush" in wifi.read_text()) == (0o600, True)

@@ -10,11 +10,11 @@ import pytest
 
 from lib import archives
 from lib.lab import ROOT
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
-# Runs on the switch, like a stranger with a cable.
-STRANGER = os.path.join(ROOT, "tests/lib/stranger.py")
+# Runs on the switch, as any machine on the LAN could.
+UNAUTHENTICATED_PEER = os.path.join(ROOT, "tests/lib/unauthenticated_peer.py")
 
 
 @pytest.fixture(scope="module")
@@ -23,7 +23,7 @@ def lab(lab):
     lab.board("free")  # joins no cluster
     other = lab.board("other")  # has its own cluster
     other.es("init")
-    lab["m1"].es("service", "create", "--detach", "--name", "web", "--replicas", "2", *STAYS)
+    lab["m1"].es("service", "create", "--detach", "--name", "web", "--replicas", "2", *SLEEPER)
     lab["m1"].wait_running("web", 2)
     lab.state = state_of(lab)
     return lab
@@ -33,14 +33,14 @@ def state_of(lab):
     """Everything that bad input must not change."""
     manager, boards = lab["m1"], lab.boards.values()
     return {"daemons": {board.name: board.pid for board in boards},
-            "alive": {board.name: board.is_running and board.answers() for board in boards},
+            "alive": {board.name: board.is_running and board.is_responding() for board in boards},
             "nodes": {name: (node["ID"], node["Status"]) for name, node in manager.nodes().items()},
             "images": {board.name: board.es("image", "ls", "-q", "--no-trunc") for board in boards},
             "tasks": sorted(task["ID"] for task in manager.running("web")),
             "services": manager.es("service", "ls", "-q")}
 
 
-def unchanged(lab):
+def expect_unchanged(lab):
     def same():
         now = state_of(lab)
         if now != lab.state:
@@ -49,10 +49,10 @@ def unchanged(lab):
     wait_for("daemons, nodes, images, tasks and services as before", same, 10)
 
 
-def refused(done, what):
-    line = done.stderr.strip()
-    assert done.returncode == 1 and len(line.splitlines()) == 1 and len(line) < 400, \
-        (f"{what}: exit 1 and one clear line", f"exit {done.returncode}: {done.stdout[-200:]} {line[-600:]}")
+def expect_one_line_error(result, what):
+    line = result.stderr.strip()
+    assert result.returncode == 1 and len(line.splitlines()) == 1 and len(line) < 400, \
+        (f"{what}: exit 1 and one clear line", f"exit {result.returncode}: {result.stdout[-200:]} {line[-600:]}")
 
 
 def test_hostile_archives(lab):
@@ -61,20 +61,20 @@ def test_hostile_archives(lab):
     outside = os.path.join(lab.directory, "outside")
     with open(lab.image(), "rb") as file:
         good = file.read()
-    told = []
+    failures = []
     for name, data in archives.bad_archives(good, outside).items():
         path = os.path.join(lab.directory, "bad.tar")
         with open(path, "wb") as file:
             file.write(data)
-        done = board.call("image", "load", "-i", path)
+        result = board.call("image", "load", "-i", path)
         try:
-            refused(done, name)
+            expect_one_line_error(result, name)
         except AssertionError as failure:
-            told.append(str(failure))
+            failures.append(str(failure))
         assert not os.path.exists(outside), f"expected {name}: nothing outside of the image store"
-    if told:
-        raise Failed("\n     ".join(told))
-    unchanged(lab)
+    if failures:
+        raise Failed("\n     ".join(failures))
+    expect_unchanged(lab)
 
 
 def test_device_nodes(lab):
@@ -86,15 +86,15 @@ def test_device_nodes(lab):
                                                        device=(254, 0), mode=0o666),
                                        archives.member("memory", archives.tarfile.CHRTYPE,
                                                        device=(1, 1), mode=0o666)))
-    done = board.call("image", "load", "-i", path)
-    if done.returncode != 0:
-        refused(done, "device nodes")
+    result = board.call("image", "load", "-i", path)
+    if result.returncode != 0:
+        expect_one_line_error(result, "device nodes")
     found = lab["m1"].machine.run("find", board.data_dir, "-type", "b", "-o", "-type",
                                   "c").stdout.split()
     assert not found, "expected no device node in the image store"
-    if done.returncode == 0:
+    if result.returncode == 0:
         board.es("image", "rm", "hostile:latest")
-    unchanged(lab)
+    expect_unchanged(lab)
 
 
 def test_stalled_uploads(lab):
@@ -114,31 +114,31 @@ def test_stalled_uploads(lab):
             client.connect(board.socket_path)
             client.sendall(b"POST /images/load HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
                            b"%x\r\n%b\r\n" % (len(start), start))
-        done = board.call("image", "load", "-i", archive)
-        refused(done, "a fifth upload")
-        assert "already loading 4 archives" in done.stderr
+        result = board.call("image", "load", "-i", archive)
+        expect_one_line_error(result, "a fifth upload")
+        assert "already loading 4 archives" in result.stderr
         stalled.pop().close()
-        wait_for("room for another upload",
+        wait_for("a free slot for another upload",
                  lambda: board.call("image", "load", "-i", archive).returncode == 0, 5)
         board.es("image", "rm", "other:1")
     finally:
         for client in stalled:
             client.close()
-    unchanged(lab)
+    expect_unchanged(lab)
 
 
-def test_bomb(lab):
+def test_decompression_bomb(lab):
     """A layer of 64 GB of zeros in 64 MB is stopped before the disk is full."""
     path = os.path.join(lab.directory, "bomb.tar")
     with open(path, "wb") as file:
         file.write(archives.bomb(64 << 30))
     free_before = os.statvfs(lab.directory).f_bavail
-    done = lab["m1"].call("image", "load", "-i", path, timeout=120)
-    refused(done, "a bomb")
+    result = lab["m1"].call("image", "load", "-i", path, timeout=120)
+    expect_one_line_error(result, "a bomb")
     used = (free_before - os.statvfs(lab.directory).f_bavail) * os.statvfs(lab.directory).f_frsize
     assert used < 1 << 30, f"{used >> 20} MiB more in use"
     os.unlink(path)
-    unchanged(lab)
+    expect_unchanged(lab)
 
 
 def test_bad_requests(lab):
@@ -165,26 +165,26 @@ def test_bad_requests(lab):
              ("GET", "/tasks?filters=%7B%22nonsense%22%3A%7B%22a%22%3Atrue%7D%7D", None, 400)]
     wrong = []
     for method, path, body, wanted in cases:
-        status, answer = board.request(method, path, body)
-        if status != wanted or not isinstance(answer, dict) or not answer.get("message"):
+        status, response = board.request(method, path, body)
+        if status != wanted or not isinstance(response, dict) or not response.get("message"):
             wrong.append(f"{method} {path} {str(body)[:60]}: expected {wanted} and a message, "
-                         f"saw {status}: {str(answer)[:200]}")
+                         f"saw {status}: {str(response)[:200]}")
     if wrong:
         raise Failed("\n     ".join(wrong))
-    unchanged(lab)
+    expect_unchanged(lab)
 
 
 def test_unknown_fields(lab):
     """Unknown JSON fields are reported and ignored."""
     board = lab["m1"]
-    status, answer = board.request("POST", "/services/create", {
+    status, response = board.request("POST", "/services/create", {
         "Name": "odd", "Colour": "blue", "Mode": {"Replicated": {"Replicas": 0, "Speed": 9}},
         "TaskTemplate": {"ContainerSpec": {"Image": "busybox", "Wings": [1, {"deep": None}]}}})
-    assert status == 201, f"{status}: {answer}"
-    warnings = " ".join(answer["Warnings"])
+    assert status == 201, f"{status}: {response}"
+    warnings = " ".join(response["Warnings"])
     assert all(name in warnings for name in ("Colour", "Mode.Replicated.Speed", "Wings")), ("the fields' names", warnings)
     board.es("service", "rm", "odd")
-    unchanged(lab)
+    expect_unchanged(lab)
 
 
 def hostile_bodies():
@@ -194,17 +194,17 @@ def hostile_bodies():
         return {"Name": "x", **more,
                 "TaskTemplate": {"ContainerSpec": {"Image": "busybox", **(container or {})}}}
     many = {f"label-{number}": "v" for number in range(120_000)}
-    words = [f"W{number}=x" for number in range(120_000)]
+    variables = [f"W{number}=x" for number in range(120_000)]
     mounts = [{"Type": "tmpfs", "Target": f"/m{number}"} for number in range(40_000)]
-    rules = [f"node.labels.l{number}==x" for number in range(70_000)]
+    constraints = [f"node.labels.l{number}==x" for number in range(70_000)]
     documents = {
         "labels": service({"Labels": many}), "container labels": service({}, {"Labels": many}),
-        "env": service({}, {"Env": words}), "args": service({}, {"Args": words}),
+        "env": service({}, {"Env": variables}), "args": service({}, {"Args": variables}),
         "mounts": service({}, {"Mounts": mounts}),
         "one long label": service({"Labels": {"a": "x" * 2_000_000}})}
-    ruled = service({})
-    ruled["TaskTemplate"]["Placement"] = {"Constraints": rules}
-    documents["constraints"] = ruled
+    constrained = service({})
+    constrained["TaskTemplate"]["Placement"] = {"Constraints": constraints}
+    documents["constraints"] = constrained
     bodies = {name: json.dumps(value).encode() for name, value in documents.items()}
     bodies["one label, many times"] = (b'{"Name":"x","Labels":{' + b'"a":"b",' * 250_000 +
                                        b'"a":"b"},"TaskTemplate":{"ContainerSpec":{}}}')
@@ -215,26 +215,26 @@ def hostile_bodies():
     return bodies
 
 
-def test_responsive(lab):
+def test_large_bodies_do_not_block(lab):
     """A body of 2 MiB of any kind does not delay other requests."""
     board = lab["m1"]
-    waits, failed, done = [], [], threading.Event()
+    latencies, failed, stopping = [], [], threading.Event()
 
-    def ask():
-        while not done.is_set():
+    def poll():
+        while not stopping.is_set():
             begin = time.monotonic()
             try:
                 status, _ = board.request("GET", "/services")
             except AssertionError as failure:
                 status = str(failure)
-            waits.append(time.monotonic() - begin)
+            latencies.append(time.monotonic() - begin)
             if status != 200:
                 failed.append(status)
-            done.wait(0.02)
+            stopping.wait(0.02)
 
-    asker = threading.Thread(target=ask)
-    asker.start()
-    told = []
+    poller = threading.Thread(target=poll)
+    poller.start()
+    failures = []
     node = board.nodes()["m1"]["ID"]
     many = {f"l{number}": "v" for number in range(120_000)}
     version = board.get(f"/nodes/{node}")["Version"]["Index"]
@@ -244,53 +244,53 @@ def test_responsive(lab):
     try:
         for method, path, name, body in cases:
             begin = time.monotonic()
-            status, answer = board.request(method, path, body)
+            status, response = board.request(method, path, body)
             seconds = time.monotonic() - begin
-            message = answer.get("message", "") if isinstance(answer, dict) else ""
+            message = response.get("message", "") if isinstance(response, dict) else ""
             if not 400 <= status < 500 or not message or len(message) > 400 or seconds > 10:
-                told.append(f"{name}: expected 4xx and one sentence, saw {status} after "
-                            f"{seconds:.1f} s: {str(answer)[:200]}")
+                failures.append(f"{name}: expected 4xx and one sentence, saw {status} after "
+                                f"{seconds:.1f} s: {str(response)[:200]}")
     finally:
-        done.set()
-        asker.join()
-    # One second allows for other programs on a busy machine. The pause was once 22 s.
-    assert not told, ("every body to be refused", "\n     ".join(told))
-    assert not failed and max(waits) < 2, ("every other request to be answered within 2 s", f"{max(waits):.1f} s; {failed}")
-    unchanged(lab)
+        stopping.set()
+        poller.join()
+    # One second allows for other programs on a busy machine. The stall was once 22 s.
+    assert not failures, ("every body to be refused", "\n     ".join(failures))
+    assert not failed and max(latencies) < 2, ("every other request to complete within 2 s", f"{max(latencies):.1f} s; {failed}")
+    expect_unchanged(lab)
 
 
-def test_endless(lab):
+def test_oversized_requests(lab):
     """Endless headers and bodies are cut off."""
     board = lab["m1"]
     begin = b"GET /_ping HTTP/1.1\r\nHost: x\r\n"
-    answer = talk(board, begin + b"X: " + b"y" * 4_000_000)
-    assert answer[:12] != b"HTTP/1.1 200", answer[:60]
+    response = send_raw(board, begin + b"X: " + b"y" * 4_000_000)
+    assert response[:12] != b"HTTP/1.1 200", response[:60]
     many = b"".join(b"X%d: y\r\n" % number for number in range(100_000))
-    answer = talk(board, begin + many + b"\r\n")
-    assert answer[:12] in (b"HTTP/1.1 431", b"HTTP/1.1 400", b""), answer[:60]
-    answer = talk(board, b"GET /" + b"a" * 200_000 + b" HTTP/1.1\r\nHost: x\r\n\r\n")
-    assert not answer.startswith(b"HTTP/1.1 200"), ("no 200 for a huge path", answer[:60])
+    response = send_raw(board, begin + many + b"\r\n")
+    assert response[:12] in (b"HTTP/1.1 431", b"HTTP/1.1 400", b""), response[:60]
+    response = send_raw(board, b"GET /" + b"a" * 200_000 + b" HTTP/1.1\r\nHost: x\r\n\r\n")
+    assert not response.startswith(b"HTTP/1.1 200"), ("no 200 for a huge path", response[:60])
     begin = b"POST /services/create HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999999\r\n\r\n"
-    answer = talk(board, begin + b" " * 20_000_000)
-    assert answer[:10] == b"HTTP/1.1 4" or answer == b"", answer[:60]
+    response = send_raw(board, begin + b" " * 20_000_000)
+    assert response[:10] == b"HTTP/1.1 4" or response == b"", response[:60]
     for garbage in (os.urandom(10_000), b"\x16\x03\x01" + bytes(300), b"GET\r\n\r\n",
                     b"GET / HTTP/9.9\r\n\r\n", b"\r\n" * 10_000):
-        talk(board, garbage)
-    unchanged(lab)
+        send_raw(board, garbage)
+    expect_unchanged(lab)
 
 
-def talk(board, data):
-    """Sends bytes to the API's socket and returns the beginning of the answer."""
-    with socket.socket(socket.AF_UNIX) as channel:
-        channel.settimeout(10)
-        channel.connect(board.socket_path)
+def send_raw(board, data):
+    """Sends bytes to the API's socket and returns the beginning of the response."""
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(10)
+        connection.connect(board.socket_path)
         try:
-            channel.sendall(data)
-            channel.shutdown(socket.SHUT_WR)
+            connection.sendall(data)
+            connection.shutdown(socket.SHUT_WR)
         except OSError:
             pass
         try:
-            return channel.recv(4096)
+            return connection.recv(4096)
         except OSError:
             return b""
 
@@ -298,31 +298,31 @@ def talk(board, data):
 def test_garbage(lab):
     """Garbage on the control port, the gossip port and the discovery port."""
     for board in (lab["m1"], lab["w1"]):
-        done = lab.lan.machine.run(sys.executable, STRANGER, "garbage", board.ip, timeout=90,
-                                   check=False)
-        assert done.returncode == 0, done.stderr[-500:]
-    unchanged(lab)
+        result = lab.lan.machine.run(sys.executable, UNAUTHENTICATED_PEER, "garbage", board.ip, timeout=90,
+                                     check=False)
+        assert result.returncode == 0, result.stderr[-500:]
+    expect_unchanged(lab)
 
 
-def test_silent(lab):
-    """300 silent connections do not keep others out."""
-    done = lab.lan.machine.run(sys.executable, STRANGER, "silent", lab["m1"].ip, "300", timeout=60,
-                               check=False)
-    assert done.returncode == 0, done.stderr[-500:]
-    unchanged(lab)
+def test_idle_connections(lab):
+    """300 idle connections do not block others."""
+    result = lab.lan.machine.run(sys.executable, UNAUTHENTICATED_PEER, "idle", lab["m1"].ip, "300", timeout=60,
+                                 check=False)
+    assert result.returncode == 0, result.stderr[-500:]
+    expect_unchanged(lab)
 
 
 def test_foreign_certificate(lab):
     """A certificate of another cluster opens nothing."""
     for target, identity in ((lab["m1"], lab["other"]), (lab["other"], lab["w1"])):
-        done = lab.lan.machine.run(sys.executable, STRANGER, "certificate", target.ip,
-                                   os.path.join(identity.data_dir, "node.pem"),
-                                   timeout=30, check=False)
-        assert done.returncode == 0, done.stdout + done.stderr[-500:]
-    unchanged(lab)
+        result = lab.lan.machine.run(sys.executable, UNAUTHENTICATED_PEER, "certificate", target.ip,
+                                     os.path.join(identity.data_dir, "node.pem"),
+                                     timeout=30, check=False)
+        assert result.returncode == 0, result.stdout + result.stderr[-500:]
+    expect_unchanged(lab)
 
 
-def test_tokens(lab):
+def test_invalid_tokens(lab):
     """Tokens that are mistyped, cut short, from another cluster or of another kind."""
     token = lab["m1"].es("join-token", "-q", "worker")
     foreign = lab["other"].es("join-token", "-q", "worker")
@@ -334,27 +334,27 @@ def test_tokens(lab):
              "cut short": [token[:-20]], "empty": [""], "Docker's": [docker],
              "of another cluster, asked of this one": [foreign, f"{lab['m1'].ip}:2377"],
              "a word": ["hello"], "very long": [token * 400]}
-    for name, words in cases.items():
-        done = lab["free"].call("join", *words, timeout=60)
-        line = done.stderr.strip()
-        assert done.returncode in (1, 2) and line and len(line.splitlines()[0]) < 400, \
-            (f"{name}: refused with a clear line", f"exit {done.returncode}: {line[-300:]}")
+    for name, args in cases.items():
+        result = lab["free"].call("join", *args, timeout=60)
+        line = result.stderr.strip()
+        assert result.returncode in (1, 2) and line and len(line.splitlines()[0]) < 400, \
+            (f"{name}: refused with a clear line", f"exit {result.returncode}: {line[-300:]}")
         assert lab["free"].get("/info")["Swarm"]["LocalNodeState"] == "inactive", \
             (f"{name}: still free", lab["free"].get("/info")["Swarm"])
     lab["other"].start_daemon()
     lab.state["daemons"]["other"] = lab["other"].pid
-    unchanged(lab)
+    expect_unchanged(lab)
 
 
-def test_rotated(lab):
+def test_rotated_token(lab):
     """After a rotation the old token fails and the new one works."""
     old = lab["m1"].es("join-token", "-q", "worker")
     lab["m1"].es("join-token", "--rotate", "worker")
-    done = lab["free"].call("join", old, timeout=60)
-    refused(done, "the old token")
+    result = lab["free"].call("join", old, timeout=60)
+    expect_one_line_error(result, "the old token")
     new = lab["m1"].es("join-token", "-q", "worker")
     assert new != old
-    unchanged(lab)
+    expect_unchanged(lab)
     lab["free"].es("image", "load", "-q", "-i", lab.image())
     lab["free"].es("join", new)
     wait_for("the board to be in",

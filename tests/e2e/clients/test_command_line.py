@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
 
@@ -16,96 +16,96 @@ from lib.waiting import Failed, wait_for
 def lab(lab):
     lab.form(managers=["m1"], workers=["w1"])
     lab["m1"].es("service", "create", "--detach", "--name", "web", "--label", "tier=front",
-                 "--replicas", "3", *STAYS)
-    lab["m1"].es("service", "create", "--detach", "--name", "agent", "--mode", "global", *STAYS)
+                 "--replicas", "3", *SLEEPER)
+    lab["m1"].es("service", "create", "--detach", "--name", "agent", "--mode", "global", *SLEEPER)
     lab["m1"].wait_running("web", 3)
     lab["m1"].wait_running("agent", 2)
     return lab
 
 
-def one_line(done, code, *words):
-    line = done.stderr.strip()
-    good = done.returncode == code and len(line.splitlines()) == 1 and not done.stdout.strip()
-    assert good and all(word in line for word in words), \
-        (f"exit {code}, nothing on standard output, one line with {words}",
-         f"exit {done.returncode}: {done.stdout[:100]} {line[:400]}")
+def expect_one_line_error(result, code, *args):
+    line = result.stderr.strip()
+    good = result.returncode == code and len(line.splitlines()) == 1 and not result.stdout.strip()
+    assert good and all(word in line for word in args), \
+        (f"exit {code}, nothing on standard output, one line with {args}",
+         f"exit {result.returncode}: {result.stdout[:100]} {line[:400]}")
 
 
-def test_misuse(lab):
+def test_usage_errors(lab):
     """An unknown command, a wrong flag, too many words: exit 2, and what to do."""
-    for words in (["servce", "ls"], ["service", "lss"], ["service", "ls", "--nosuch"],
-                  ["service", "scale"], ["node", "ls", "extra", "words"],
-                  ["service", "create"], ["node", "update", "--availability", "asleep", "w1"],
-                  ["join-token", "king"], ["service", "scale", "web=x"]):
-        done = lab["m1"].call(*words)
-        assert done.returncode == 2 and "help" in done.stderr and not done.stdout, \
-            (f"`{' '.join(words)}`: exit 2 and a hint", f"exit {done.returncode}: {done.stdout[:80]} {done.stderr[:300]}")
-    done = lab["m1"].call("service", "lss")
-    assert "service ls" in done.stderr or '"ls"' in done.stderr
+    for args in (["servce", "ls"], ["service", "lss"], ["service", "ls", "--nosuch"],
+                 ["service", "scale"], ["node", "ls", "extra", "words"],
+                 ["service", "create"], ["node", "update", "--availability", "asleep", "w1"],
+                 ["join-token", "king"], ["service", "scale", "web=x"]):
+        result = lab["m1"].call(*args)
+        assert result.returncode == 2 and "help" in result.stderr and not result.stdout, \
+            (f"`{' '.join(args)}`: exit 2 and a hint", f"exit {result.returncode}: {result.stdout[:80]} {result.stderr[:300]}")
+    result = lab["m1"].call("service", "lss")
+    assert "service ls" in result.stderr or '"ls"' in result.stderr
 
 
 def test_not_found(lab):
     """Missing objects: exit 1, one line with the name."""
-    for words in (["service", "inspect", "nosuch"], ["service", "ps", "nosuch"],
-                  ["service", "rm", "nosuch"], ["service", "logs", "nosuch"],
-                  ["node", "inspect", "nosuch"], ["node", "rm", "nosuch"],
-                  ["service", "scale", "nosuch=2"], ["image", "rm", "nosuch"]):
-        done = lab["m1"].call(*words)
-        line = done.stderr.strip()
-        assert done.returncode == 1 and len(line.splitlines()) == 1 and "nosuch" in line, \
-            (f"`{' '.join(words)}`: exit 1 and one line", f"exit {done.returncode}: {line[:300]}")
+    for args in (["service", "inspect", "nosuch"], ["service", "ps", "nosuch"],
+                 ["service", "rm", "nosuch"], ["service", "logs", "nosuch"],
+                 ["node", "inspect", "nosuch"], ["node", "rm", "nosuch"],
+                 ["service", "scale", "nosuch=2"], ["image", "rm", "nosuch"]):
+        result = lab["m1"].call(*args)
+        line = result.stderr.strip()
+        assert result.returncode == 1 and len(line.splitlines()) == 1 and "nosuch" in line, \
+            (f"`{' '.join(args)}`: exit 1 and one line", f"exit {result.returncode}: {line[:300]}")
 
 
-def test_some(lab):
+def test_partial_failure(lab):
     """Several names: the command handles those that exist, reports the others, and exits with 1."""
-    lab["m1"].es("service", "create", "--detach", "--name", "gone", "--replicas", "0", *STAYS)
-    done = lab["m1"].call("service", "rm", "gone", "nosuch")
-    assert done.returncode == 1 and done.stdout.strip() == "gone" and "nosuch" in done.stderr, \
-        f"exit {done.returncode}: {done.stdout} {done.stderr}"
+    lab["m1"].es("service", "create", "--detach", "--name", "gone", "--replicas", "0", *SLEEPER)
+    result = lab["m1"].call("service", "rm", "gone", "nosuch")
+    assert result.returncode == 1 and result.stdout.strip() == "gone" and "nosuch" in result.stderr, \
+        f"exit {result.returncode}: {result.stdout} {result.stderr}"
 
 
 def test_on_worker(lab):
     """On a worker: one line that says which manager to use."""
-    for words in (["service", "ls"], ["node", "ls"], ["service", "create", "--detach", *STAYS],
-                  ["join-token", "worker"]):
-        one_line(lab["w1"].call(*words), 1, "manager")
+    for args in (["service", "ls"], ["node", "ls"], ["service", "create", "--detach", *SLEEPER],
+                 ["join-token", "worker"]):
+        expect_one_line_error(lab["w1"].call(*args), 1, "manager")
 
 
 def test_no_daemon(lab):
     """Without a daemon: one line that says so and what to do."""
-    done = subprocess.run([lab.binary, "--run-dir", os.path.join(lab.directory, "nowhere"), "service",
-                           "ls"], capture_output=True, text=True)
-    one_line(done, 1, "daemon", os.path.join(lab.directory, "nowhere"))
+    result = subprocess.run([lab.binary, "--run-dir", os.path.join(lab.directory, "nowhere"), "service",
+                             "ls"], capture_output=True, text=True)
+    expect_one_line_error(result, 1, "daemon", os.path.join(lab.directory, "nowhere"))
 
 
 def test_daemon_flags(lab):
     """The daemon's own flags: exit 2 and a hint."""
-    for words in (["--nosuch"], ["--data-dir", "relative"], ["--offer-memory", "lots"],
-                  ["--listen-addr", "nonsense:x:y"], ["--config", "/nosuch"]):
-        done = subprocess.run([lab.binary, "daemon", *words], capture_output=True, text=True,
-                              timeout=20)
-        assert done.returncode == 2 and done.stderr.strip(), \
-            (f"`daemon {' '.join(words)}`: exit 2 and a line", f"{done.returncode}: {done.stderr}")
+    for args in (["--nosuch"], ["--data-dir", "relative"], ["--offer-memory", "lots"],
+                 ["--listen-addr", "nonsense:x:y"], ["--config", "/nosuch"]):
+        result = subprocess.run([lab.binary, "daemon", *args], capture_output=True, text=True,
+                                timeout=20)
+        assert result.returncode == 2 and result.stderr.strip(), \
+            (f"`daemon {' '.join(args)}`: exit 2 and a line", f"{result.returncode}: {result.stderr}")
 
 
 def test_socket_choice(lab):
     """The socket by -H, by EDGESWARM_HOST, by --run-dir."""
     path = f"unix://{lab['m1'].socket_path}"
     nowhere = {**os.environ, "EDGESWARM_HOST": "unix:///nowhere.sock"}
-    told = [subprocess.run([lab.binary, *words], env=environment, capture_output=True,
-                           text=True).stdout
-            for words, environment in ((["-H", path, "node", "ls", "-q"], nowhere),
-                                       (["node", "ls", "-q"],
-                                        {**os.environ, "EDGESWARM_HOST": path}),
-                                       (["--run-dir", lab["m1"].run_dir, "node", "ls", "-q"],
-                                        nowhere))]
-    assert told[0] and told[0] == told[1] == told[2], ("the same two ids", told)
+    outputs = [subprocess.run([lab.binary, *args], env=environment, capture_output=True,
+                              text=True).stdout
+               for args, environment in ((["-H", path, "node", "ls", "-q"], nowhere),
+                                         (["node", "ls", "-q"],
+                                          {**os.environ, "EDGESWARM_HOST": path}),
+                                         (["--run-dir", lab["m1"].run_dir, "node", "ls", "-q"],
+                                          nowhere))]
+    assert outputs[0] and outputs[0] == outputs[1] == outputs[2], ("the same two ids", outputs)
 
 
 def test_formats(lab):
     """--format: json, templates, tables; -q."""
     m = lab["m1"]
-    rows = m.lines("service", "ls")
+    rows = m.json_lines("service", "ls")
     assert sorted(row["Name"] for row in rows) == ["agent", "web"] and all("ID" in row for row in rows), \
         ("one object a line", rows)
     assert m.es("service", "ls", "--format", "{{.Name}}/{{.Replicas}}").split() == ["agent/2/2", "web/3/3"], \
@@ -129,9 +129,9 @@ def test_filters(lab):
     cases = {("service", "ls", "--filter", "name=w"): "web",
              ("service", "ls", "--filter", "label=tier=front"): "web",
              ("service", "ls", "--filter", "mode=global"): "agent"}
-    for words, name in cases.items():
-        told = m.es(*words, "--format", "{{.Name}}")
-        assert told == name, f"expected {name} from {' '.join(words)}"
+    for args, name in cases.items():
+        output = m.es(*args, "--format", "{{.Name}}")
+        assert output == name, f"expected {name} from {' '.join(args)}"
     assert m.es("node", "ls", "--filter", "role=worker", "--format", "{{.Hostname}}") == "w1", m.es("node", "ls")
     running = m.es("service", "ps", "--filter", "desired-state=running", "-q", "web").split()
     assert len(running) == 3
@@ -150,9 +150,9 @@ def test_columns(lab):
               ("service", "ps",
                "web"): "ID NAME IMAGE NODE DESIRED STATE CURRENT STATE ERROR PORTS",
               ("node", "ps"): "ID NAME IMAGE NODE DESIRED STATE CURRENT STATE ERROR PORTS"}
-    for words, heading in wanted.items():
-        told = m.es(*words).splitlines()[0]
-        assert told.split() == heading.split()
+    for args, heading in wanted.items():
+        output = m.es(*args).splitlines()[0]
+        assert output.split() == heading.split()
 
 
 def test_help_texts(lab):
@@ -162,13 +162,13 @@ def test_help_texts(lab):
     assert len(commands) >= 20
     wrong = []
     for command in commands:
-        done = subprocess.run([lab.binary, *command.split(), "--help"], capture_output=True,
-                              text=True)
-        wide = [line for line in done.stdout.splitlines() if len(line) > 80]
-        if done.returncode != 0 or wide or ("xample" not in done.stdout
-                                            and command not in ("version",)):
-            wrong.append(f"{command}: exit {done.returncode}, {len(wide)} wide lines such as "
-                         f"{wide[:1]}, {done.stderr.strip()[-200:]}")
+        result = subprocess.run([lab.binary, *command.split(), "--help"], capture_output=True,
+                                text=True)
+        wide = [line for line in result.stdout.splitlines() if len(line) > 80]
+        if result.returncode != 0 or wide or ("xample" not in result.stdout
+                                              and command not in ("version",)):
+            wrong.append(f"{command}: exit {result.returncode}, {len(wide)} wide lines such as "
+                         f"{wide[:1]}, {result.stderr.strip()[-200:]}")
     if wrong:
         raise Failed("\n     ".join(wrong))
 
@@ -180,19 +180,19 @@ def test_progress(lab):
                                 "web=6"], stdin=child, stdout=child, stderr=child,
                                env={**os.environ, "COLUMNS": "80", "TERM": "xterm"})
     os.close(child)
-    told = b""
+    output = b""
     deadline = time.monotonic() + 60
     while time.monotonic() < deadline:
         try:
-            piece = os.read(parent, 4096)
+            chunk = os.read(parent, 4096)
         except OSError:
             break
-        if not piece:
+        if not chunk:
             break
-        told += piece
+        output += chunk
     os.close(parent)
     assert process.wait(10) == 0, str(process.returncode)
-    text = told.decode()
+    text = output.decode()
     assert "\x1b[" in text and "6/6" in text, text[-300:]
     plain = re.sub(r"\x1b\[[0-9;]*[A-Za-z]", "", text)
     wide = [line for line in re.split(r"[\r\n]+", plain) if len(line) > 80]
@@ -221,9 +221,9 @@ def test_logs(lab):
 
 def test_info(lab):
     """Info and version."""
-    told = lab["m1"].es("info")
-    assert all(word in told.split() for word in ("Cluster:", "active", "manager", "Nodes:", "2", "Managers:", "1")), \
-        ("cluster, role and nodes", told[:400])
-    assert lab["m1"].es("info", "--format", "{{.Swarm.LocalNodeState}}") == "active", told[:200]
+    output = lab["m1"].es("info")
+    assert all(word in output.split() for word in ("Cluster:", "active", "manager", "Nodes:", "2", "Managers:", "1")), \
+        ("cluster, role and nodes", output[:400])
+    assert lab["m1"].es("info", "--format", "{{.Swarm.LocalNodeState}}") == "active", output[:200]
     version = lab["m1"].es("version", "--format", "{{.Server.APIVersion}}")
     assert version == "1.47"

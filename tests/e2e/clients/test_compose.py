@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from lib.documents import leaves
+from lib.documents import flatten
 from lib.lab import ROOT
 from lib.waiting import wait_for
 
@@ -22,26 +22,26 @@ def lab(lab):
 
 
 def specifications(board):
-    return leaves({one["Spec"]["Name"]: one["Spec"] for kind in ("services", "secrets", "configs") for one in board.get("/" + kind)})
+    return flatten({one["Spec"]["Name"]: one["Spec"] for kind in ("services", "secrets", "configs") for one in board.get("/" + kind)})
 
 
-def test_same(lab):
+def test_same_specs_as_docker(lab):
     """Both clients make the same of every key, and so does the output of `stack config`."""
     board = lab["m1"]
     board.docker("stack", "deploy", "-d", "-c", lab.file, "s")
     wanted, tasks = specifications(board), board.wait_running("s_small", 1)
     for path in (lab.file, lab.write("ours.yaml", board.es("stack", "config", "-c", lab.file)),
                  lab.write("theirs.yaml", board.docker("stack", "config", "--skip-interpolation", "-c", lab.file))):
-        done = board.call("stack", "deploy", "-c", path, "s")
-        assert done.returncode == 0 and "depends_on: stacks ignore this key" in done.stderr, done.stderr
+        result = board.call("stack", "deploy", "-c", path, "s")
+        assert result.returncode == 0 and "depends_on: stacks ignore this key" in result.stderr, result.stderr
         seen = specifications(board)
         assert seen == wanted, (f"{sorted(wanted - seen)} from {path}", sorted(seen - wanted))
     assert board.running("s_small") == tasks
-    for words in (("ls",), ("services", "-q", "s"), ("ps", "-q", "s")):
-        assert sorted(board.es("stack", *words).split()) == sorted(board.docker("stack", *words).split())
+    for args in (("ls",), ("services", "-q", "s"), ("ps", "-q", "s")):
+        assert sorted(board.es("stack", *args).split()) == sorted(board.docker("stack", *args).split())
 
 
-def test_refused(lab):
+def test_incomplete_stack_refused(lab):
     """A stack that lacks something changes nothing."""
     board = lab["m1"]
     before = specifications(board), board.es("network", "ls")
@@ -54,12 +54,12 @@ def test_refused(lab):
 
 def test_replace(lab):
     """--prune waits for the new services, unless they need a port; a service may run only once."""
-    board, words = lab["m1"], ("stack", "deploy", "--prune", "--detach=false", "-c", "-", "once")
+    board, args = lab["m1"], ("stack", "deploy", "--prune", "--detach=false", "-c", "-", "once")
     text = "services: {NAME: {image: busybox, command: 'true', restart: on-failure, ports: [81:80/TCP]}}\n---\n"
     for name in "ab":
-        board.es(*words, input=text.replace("NAME", name))
-    board.expect_refusal("journald", *words, input="services: {c: {image: busybox, logging: {driver: journald}}}")
-    assert [one["Name"] for one in board.lines("stack", "services", "once")] == ["once_b"]
+        board.es(*args, input=text.replace("NAME", name))
+    board.expect_refusal("journald", *args, input="services: {c: {image: busybox, logging: {driver: journald}}}")
+    assert [one["Name"] for one in board.json_lines("stack", "services", "once")] == ["once_b"]
     board.es("stack", "rm", "once")
 
 
@@ -70,7 +70,7 @@ def test_prune(lab):
     first = lab.write("two/a.yaml", "services: {new: {image: busybox, init: true, command: sleep 1d}}")
     second = lab.write("two/b.yaml", "services: {new: {deploy: {replicas: $COUNT}}}")
     board.es("stack", "deploy", "--prune", "--detach=false", "--resolve-image", "never", "-c", first, "-c", second, "s")
-    assert [(one["Name"], one["Replicas"]) for one in board.lines("stack", "services", "s")] == [("s_new", "2/2")]
+    assert [(one["Name"], one["Replicas"]) for one in board.json_lines("stack", "services", "s")] == [("s_new", "2/2")]
     board.es("stack", "rm", "s")
     assert specifications(board) == set()
     assert board.es("network", "ls", "-q", "-f", "label=com.docker.stack.namespace") == ""
@@ -99,8 +99,8 @@ def test_completion(lab):
 def test_manual(lab):
     """Groff reads every manual page without a warning."""
     subprocess.run([lab.binary, "manual", f"{lab.directory}/man"], check=True)
-    done = subprocess.run(["groff", "-k", "-man", "-ww", "-Tutf8", "-P-cbou", *glob.glob(f"{lab.directory}/man/*")],
-                          capture_output=True, text=True, check=True)
-    assert done.stderr == ""
+    result = subprocess.run(["groff", "-k", "-man", "-ww", "-Tutf8", "-P-cbou", *glob.glob(f"{lab.directory}/man/*")],
+                            capture_output=True, text=True, check=True)
+    assert result.stderr == ""
     for text in ("--compose-file", "--registry-mirror"):
-        assert text in done.stdout
+        assert text in result.stdout

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.docker(20)
@@ -19,13 +19,13 @@ def lab(lab):
     return lab
 
 
-class Following:
+class StreamingClient:
     """A docker client that keeps printing."""
-    def __init__(self, board, *words):
+    def __init__(self, board, *args):
         self._path = os.path.join(board.directory, "followed")
         environment = {**os.environ, "DOCKER_HOST": f"unix://{board.socket_path}", "DOCKER_CONFIG": board.directory}
         with open(self._path, "w") as out:
-            self._process = subprocess.Popen(["docker", *words], stdout=out, stderr=out, env=environment)
+            self._process = subprocess.Popen(["docker", *args], stdout=out, stderr=out, env=environment)
 
     def __enter__(self):
         return self
@@ -42,23 +42,23 @@ class Following:
         return self._process.poll() == 0
 
 
-def tokens(text):
+def token_in(text):
     return next(word for word in text.split() if word.startswith("ESWTKN-"))
 
 
-def test_before(lab):
+def test_info_without_swarm(lab):
     """docker version, docker info before a swarm."""
-    told = lab["m1"].docker("version", "--format", "{{.Server.APIVersion}}")
-    assert told == "1.47"
-    told = lab["m1"].docker("info", "--format", "{{.Swarm.LocalNodeState}} {{.Name}}")
-    assert told == "inactive m1"
+    output = lab["m1"].docker("version", "--format", "{{.Server.APIVersion}}")
+    assert output == "1.47"
+    output = lab["m1"].docker("info", "--format", "{{.Swarm.LocalNodeState}} {{.Name}}")
+    assert output == "inactive m1"
 
 
 def test_swarm(lab):
     """docker swarm init, join-token, join."""
-    told = lab["m1"].docker("swarm", "init", "--advertise-addr", lab["m1"].ip)
-    assert "is now a manager" in told
-    worker = tokens(lab["m1"].docker("swarm", "join-token", "worker"))
+    output = lab["m1"].docker("swarm", "init", "--advertise-addr", lab["m1"].ip)
+    assert "is now a manager" in output
+    worker = token_in(lab["m1"].docker("swarm", "join-token", "worker"))
     manager = lab["m1"].docker("swarm", "join-token", "-q", "manager")
     lab["w1"].docker("swarm", "join", "--token", worker, f"{lab['m1'].ip}:2377")
     lab["m2"].docker("swarm", "join", "--token", manager, f"{lab['m1'].ip}:2377")
@@ -73,9 +73,9 @@ def test_swarm(lab):
 def test_node(lab):
     """docker node ls, inspect, update, promote, demote, ps."""
     d = lab["m1"].docker
-    told = d("node", "ls").splitlines()
+    output = d("node", "ls").splitlines()
     heading = "ID HOSTNAME STATUS AVAILABILITY MANAGER STATUS ENGINE VERSION"
-    assert told[0].split() == heading.split()
+    assert output[0].split() == heading.split()
     assert d("node", "ls", "--filter", "role=worker", "--format", "{{.Hostname}}") == "w1", d("node", "ls")
     d("node", "update", "--label-add", "rack=1", "--availability", "pause", "w1")
     inspected = json.loads(d("node", "inspect", "w1"))[0]
@@ -97,16 +97,16 @@ def test_node(lab):
 def test_images(lab):
     """docker load, images."""
     for board in lab.boards.values():
-        told = board.docker("load", "-i", lab.image())
-        assert "Loaded image" in told
+        output = board.docker("load", "-i", lab.image())
+        assert "Loaded image" in output
     with open(lab.image("other:1", format="docker"), "rb") as archive:
-        told = lab["m1"].docker("load", stdin=archive)
-    assert "other:1" in told
-    told = lab["m1"].docker("image", "ls", "--format", "{{.Repository}}:{{.Tag}}").split()
-    assert sorted(told) == ["busybox:latest", "other:1"]
+        output = lab["m1"].docker("load", stdin=archive)
+    assert "other:1" in output
+    output = lab["m1"].docker("image", "ls", "--format", "{{.Repository}}:{{.Tag}}").split()
+    assert sorted(output) == ["busybox:latest", "other:1"]
     lab["m1"].docker("tag", "other:1", "more:2")
-    told = lab["m1"].docker("image", "inspect", "more:2", "--format", "{{.RepoTags}}")
-    assert "other:1" in told and "more:2" in told
+    output = lab["m1"].docker("image", "inspect", "more:2", "--format", "{{.RepoTags}}")
+    assert "other:1" in output and "more:2" in output
     lab["m1"].docker("image", "rm", "more:2")
     lab["m1"].docker("image", "rm", "other:1")
     assert lab["m1"].docker("images", "-q", "other") == "", lab["m1"].docker("images")
@@ -115,12 +115,12 @@ def test_images(lab):
 def test_service(lab):
     """docker service create waits; ls, ps, inspect."""
     d = lab["m1"].docker
-    told = d("service", "create", "--name", "web", "--replicas", "3", "--env", "A=1", "--label",
-             "l=1", "--reserve-memory", "8m",
-             "--limit-memory", "64m", "--restart-delay", "100ms", "--constraint",
-             "node.platform.os==linux", "--no-resolve-image",
-             "--update-monitor", "100ms", *STAYS, timeout=60)
-    assert "converged" in told
+    output = d("service", "create", "--name", "web", "--replicas", "3", "--env", "A=1", "--label",
+               "l=1", "--reserve-memory", "8m",
+               "--limit-memory", "64m", "--restart-delay", "100ms", "--constraint",
+               "node.platform.os==linux", "--no-resolve-image",
+               "--update-monitor", "100ms", *SLEEPER, timeout=60)
+    assert "converged" in output
     row = d("service", "ls", "--format", "{{.Name}} {{.Mode}} {{.Replicas}} {{.Image}}")
     assert row == "web replicated 3/3 busybox:latest"
     states = d("service", "ps", "web", "--format", "{{.Name}} {{.DesiredState}}").splitlines()
@@ -134,11 +134,11 @@ def test_service(lab):
     assert taken.returncode == 1, taken.stdout
 
 
-def test_by_id(lab):
+def test_image_by_id(lab):
     """docker service create with the prefix of an image id."""
     d = lab["m1"].docker
     image = d("images", "-q", "--no-trunc", "busybox")
-    d("service", "create", "--name", "by-id", "--mode", "global", image.removeprefix("sha256:")[:12], *STAYS[1:],
+    d("service", "create", "--name", "by-id", "--mode", "global", image.removeprefix("sha256:")[:12], *SLEEPER[1:],
       timeout=60)
     spec = json.loads(d("service", "inspect", "by-id"))[0]["Spec"]["TaskTemplate"]
     assert spec["ContainerSpec"]["Image"] == image, spec
@@ -146,11 +146,11 @@ def test_by_id(lab):
     d("service", "rm", "by-id")
 
 
-def test_change(lab):
+def test_service_changes(lab):
     """docker service scale, update, rollback, logs, rm."""
     d = lab["m1"].docker
-    told = d("service", "scale", "web=4", timeout=60)
-    assert "converged" in told
+    output = d("service", "scale", "web=4", timeout=60)
+    assert "converged" in output
     d("service", "update", "--env-add", "B=2", "--no-resolve-image", "web", timeout=60)
     environment = json.loads(d("service", "inspect",
                                "web"))[0]["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"]
@@ -163,8 +163,8 @@ def test_change(lab):
     d("service", "update", "--force", "--no-resolve-image", "web", timeout=60)
     lab["m1"].wait_running("web", 4)
     task = lab["m1"].running("web")[0]["ID"]
-    told = wait_for("a line of the task", lambda: d("service", "logs", task))
-    assert "begun" in told and "web." in told
+    output = wait_for("a line of the task", lambda: d("service", "logs", task))
+    assert "begun" in output and "web." in output
     assert d("service", "logs", "--raw", "--tail", "1", task) == "begun", d("service", "logs", "--raw", task)
     assert d("service", "rm", "web") == "web", "expected web"
     assert d("service", "ls", "-q") == "", d("service", "ls")
@@ -173,9 +173,9 @@ def test_change(lab):
 def test_follow_logs(lab):
     """docker service logs -f shows tasks that start later, and ends with the service."""
     d = lab["m1"].docker
-    d("service", "create", "--detach", "--no-resolve-image", "--name", "grows", *STAYS)
+    d("service", "create", "--detach", "--no-resolve-image", "--name", "grows", *SLEEPER)
     lab["m1"].wait_running("grows", 1)
-    with Following(lab["m1"], "service", "logs", "-f", "--raw", "grows") as client:
+    with StreamingClient(lab["m1"], "service", "logs", "-f", "--raw", "grows") as client:
         wait_for("its line", lambda: client.lines() == ["begun"])
         d("service", "scale", "--detach", "grows=3")
         wait_for("a line of each task", lambda: client.lines() == ["begun"] * 3)
@@ -192,41 +192,41 @@ def test_events(lab):
     worker = lab["w1"]
     # Other managers get the state of the nodes from the leader.
     begin = str(int(time.time()))  # the client may connect after the first event
-    with Following(lab["m2"], "events", "--since", begin, "--format", form) as client:
-        def seen(line):
+    with StreamingClient(lab["m2"], "events", "--since", begin, "--format", form) as client:
+        def wait_for_event(line):
             wait_for(line, lambda: any(one.strip().startswith(line) for one in client.lines()))
         lab["m1"].docker("service", "create", "--detach", "--no-resolve-image", "--name", "told", "--constraint",
-                         "node.hostname==m2", *STAYS)
+                         "node.hostname==m2", *SLEEPER)
         for line in ("service create told", "container create told.1.", "container start told.1."):
-            seen(line)
+            wait_for_event(line)
         lab["m1"].docker("service", "rm", "told")
         for line in ("service remove told", "container die told.1.", "container destroy told.1."):
-            seen(line)
+            wait_for_event(line)
         lab["m2"].docker("tag", "busybox", "other:1")
-        seen("image tag other:1")
+        wait_for_event("image tag other:1")
         worker.kill_daemon()
-        seen("node update w1 down")
+        wait_for_event("node update w1 down")
         worker.start_daemon()
-        seen("node update w1 ready")
-    begun = lab["m2"].docker("events", "--since", "1", "--until", "0s", "--filter", "image=busybox", "--filter", "event=start",
-                             "--format", "{{.Actor.Attributes.image}}").split()
-    assert begun and set(begun) == {"busybox:latest"}, "expected starts of busybox"
+        wait_for_event("node update w1 ready")
+    images = lab["m2"].docker("events", "--since", "1", "--until", "0s", "--filter", "image=busybox", "--filter", "event=start",
+                              "--format", "{{.Actor.Attributes.image}}").split()
+    assert images and set(images) == {"busybox:latest"}, "expected starts of busybox"
 
 
-def test_reasons(lab):
+def test_global_and_pending(lab):
     """docker service create --mode global, stays pending with the reason, ps --no-trunc."""
     d = lab["m1"].docker
     d("service", "create", "--detach", "--no-resolve-image", "--name", "all", "--mode", "global",
-      *STAYS)
+      *SLEEPER)
     lab["m1"].wait_running("all", 3)
     assert d("service", "ls", "--filter", "mode=global", "--format", "{{.Replicas}}") == "3/3", d("service", "ls")
     d("service", "create", "--detach", "--no-resolve-image", "--name", "never", "--constraint",
-      "node.hostname==nobody", *STAYS)
+      "node.hostname==nobody", *SLEEPER)
     reason = wait_for("a reason",
                       lambda: d("service", "ps", "--no-trunc", "--format", "{{.Error}}", "never"))
     assert "no suitable node (scheduling constraints not satisfied on 3 nodes)" in reason
-    told = d("node", "ps", "w1", "--format", "{{.Name}}")
-    assert told.startswith("all."), "expected the task of w1"
+    output = d("node", "ps", "w1", "--format", "{{.Name}}")
+    assert output.startswith("all."), "expected the task of w1"
     d("service", "rm", "all", "never")
 
 

@@ -8,7 +8,7 @@ from lib.waiting import wait_for
 
 docker = pytest.importorskip("docker", reason="no Python module `docker` here (apt-get install python3-docker)")
 
-STAYS = "trap exit TERM; sleep 1d & wait"
+SLEEP_SCRIPT = "trap exit TERM; sleep 1d & wait"
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def wait_running(service, count):
     wait_for(f"{count} running tasks of {service.name}", lambda: states(service) == ["running"] * count, 30)
 
 
-def refusal(call, status):
+def expect_api_error(call, status):
     """The daemon's message when it refuses the call with this status."""
     try:
         call()
@@ -51,8 +51,8 @@ def test_swarm(lab):
     node = client.swarm.init(advertise_addr=lab["m1"].ip)
     first = client.nodes.get(node)
     client.networks.get("ingress")
-    refusal(lambda: client.networks.get("ingress", scope="local"), 404)
-    client.api.update_node(node, first.version, first.attrs["Spec"])  # nothing has changed it since the answer
+    expect_api_error(lambda: client.networks.get("ingress", scope="local"), 404)
+    client.api.update_node(node, first.version, first.attrs["Spec"])  # nothing has changed it since the response
     assert node == client.info()["Swarm"]["NodeID"]
     token = client.swarm.attrs["JoinTokens"]["Worker"]
     client_of(lab["w1"]).swarm.join(remote_addrs=[f"{lab['m1'].ip}:2377"], join_token=token)
@@ -77,14 +77,14 @@ def test_images(lab):
     assert client.images.get("busybox").tag("other", "1"), "expected another name"
     assert [image.id for image in client.images.list("other")] == [loaded.id], client.images.list()
     client.images.remove("other:1")
-    refusal(lambda: client.images.get("other:1"), 404)
+    expect_api_error(lambda: client.images.get("other:1"), 404)
 
 
 def test_create(lab):
     """Services.create with placeholders; tasks, logs, and the specification as it was sent."""
     client = client_of(lab["m1"])
     service = client.services.create(
-        **script(f"echo $(hostname) on $WHERE; {STAYS}"), name="web", networks=["host"],
+        **script(f"echo $(hostname) on $WHERE; {SLEEP_SCRIPT}"), name="web", networks=["host"],
         hostname="{{.Service.Name}}-{{.Task.Slot}}", env=["WHERE={{.Node.Hostname}}"],
         mode=docker.types.ServiceMode("replicated", 2), endpoint_spec=docker.types.EndpointSpec(mode="vip"),
         healthcheck={"Test": ["NONE"]}, isolation="default",
@@ -128,8 +128,8 @@ def test_events(lab):
     client = client_of(lab["m1"])
     begun = int(time.time())
     client.services.get("web").remove()
-    told = client.events(since=begun - 60, until=int(time.time()) + 1, filters={"type": "service"}, decode=True)
-    actions = [event["Action"] for event in told if event["Actor"]["Attributes"]["name"] == "web"]
+    events = client.events(since=begun - 60, until=int(time.time()) + 1, filters={"type": "service"}, decode=True)
+    actions = [event["Action"] for event in events if event["Actor"]["Attributes"]["name"] == "web"]
     assert actions[-1] == "remove" and "update" in actions, actions
 
 
@@ -137,7 +137,7 @@ def test_generic_resource(lab):
     """A resource of a node is reserved once."""
     client = client_of(lab["m1"])
     service = client.services.create(
-        **script(f"echo $DOCKER_RESOURCE_RADIO; {STAYS}"), name="listener", mode=docker.types.ServiceMode("replicated", 2),
+        **script(f"echo $DOCKER_RESOURCE_RADIO; {SLEEP_SCRIPT}"), name="listener", mode=docker.types.ServiceMode("replicated", 2),
         resources=docker.types.Resources(generic_resources={"radio": 1}))
     wait_for("one task that runs and one that waits", lambda: sorted(states(service)) == ["pending", "running"])
     waiting, = [task for task in service.tasks() if task["Status"]["State"] == "pending"]
@@ -152,11 +152,11 @@ def test_container(lab):
     secret, config = client.secrets.create(name="key", data=b"hush"), client.configs.create(name="site", data=b"shop")
     network, volume = client.networks.create("net", driver="overlay"), client.volumes.create("data")
     service = client.services.create(
-        **script(f"echo begun; {STAYS}"), name="box", constraints=["node.role==manager"], networks=["net"], mounts=["data:/data"],
+        **script(f"echo begun; {SLEEP_SCRIPT}"), name="box", constraints=["node.role==manager"], networks=["net"], mounts=["data:/data"],
         secrets=[docker.types.SecretReference(secret.id, "key")], configs=[docker.types.ConfigReference(config.id, "site")])
     wait_running(service, 1)
     (box,) = client.containers.list(filters={"label": "com.docker.swarm.service.name=box"})
-    task = docker.types.TaskTemplate(docker.types.ContainerSpec(**script(STAYS)))
+    task = docker.types.TaskTemplate(docker.types.ContainerSpec(**script(SLEEP_SCRIPT)))
     other = client.services.get(client.api.create_service(task, networks=["net"], mode={"replicated": {"Replicas": 0}})["ID"])
     assert other.attrs["Spec"]["TaskTemplate"]["Networks"] == [{"Target": network.id}]
     other.remove()
@@ -167,7 +167,7 @@ def test_container(lab):
     assert [len(box.top()["Processes"]), box.stats(stream=False)["pids_stats"]["current"]] == [2, 2]
     assert box.logs() == b"begun\n"
     for one, status in ((secret, 400), (config, 400), (network, 400), (volume, 409)):
-        refusal(one.remove, status)
+        expect_api_error(one.remove, status)
     box.kill()
     assert box.wait()["StatusCode"] == 137
     for one in (service, secret, config, network):
@@ -180,14 +180,14 @@ def test_registry(lab):
     client = client_of(lab["m1"])
     server = Registry(lab)
     name = server.push(lab.image(config='{"User": "nobody"}'), "app:1")
-    refusal(lambda: client.images.pull(name), 404)
+    expect_api_error(lambda: client.images.pull(name), 404)
     client.login(USER, PASSWORD, registry=server.address)
     image = client.images.pull(name)
     assert client.images.get_registry_data(name).has_platform("linux/amd64"), "expected its platform"
     assert [len(image.history()), len(client.df()["Images"])] == [1, 2]
     archive = b"".join(image.save(named=True))
     client.images.prune({"dangling": False})
-    refusal(lambda: client.images.get(name), 404)
+    expect_api_error(lambda: client.images.get(name), 404)
     assert client.images.load(archive) == [image]
 
 
@@ -196,7 +196,7 @@ def test_autolock(lab):
     client = client_of(lab["m1"])
     client.swarm.update(autolock_managers=True)
     key = client.swarm.get_unlock_key()
-    wait_for("the lock", lambda: "needs the present unlock key" in lab["m1"].log_tail())
+    wait_for("the lock", lambda: "needs the current unlock key" in lab["m1"].log_tail())
     lab["m1"].stop_daemon()
     lab["m1"].start_daemon()
     client.api.unlock_swarm(key)
@@ -206,12 +206,12 @@ def test_autolock(lab):
 def test_refused(lab):
     """Refusals say why."""
     client = client_of(lab["m1"])
-    assert "{{.Bogus}}" in refusal(lambda: client.services.create("busybox", hostname="{{.Bogus}}"), 400), \
+    assert "{{.Bogus}}" in expect_api_error(lambda: client.services.create("busybox", hostname="{{.Bogus}}"), 400), \
         "expected the placeholder"
-    assert "syslog" in refusal(lambda: client.services.create("busybox", log_driver="syslog"), 400), "expected the driver"
-    quiet = client.services.create(**script(STAYS), name="quiet", log_driver="none")
-    assert "log driver" in refusal(lambda: list(quiet.logs(stdout=True)), 501), "expected why there are no logs"
-    refusal(lambda: client.services.get("nobody"), 404)
+    assert "syslog" in expect_api_error(lambda: client.services.create("busybox", log_driver="syslog"), 400), "expected the driver"
+    quiet = client.services.create(**script(SLEEP_SCRIPT), name="quiet", log_driver="none")
+    assert "log driver" in expect_api_error(lambda: list(quiet.logs(stdout=True)), 501), "expected why there are no logs"
+    expect_api_error(lambda: client.services.get("nobody"), 404)
     quiet.remove()
 
 

@@ -33,14 +33,14 @@ def deploy(client, name, wait="--detach=false"):
     client("stack", "deploy", wait, "-c", f"{ROOT}/config/examples/{name}/compose.yaml", name, timeout=180)
 
 
-def page(lab, board, rest):
-    return lab.outside.run("busybox", "wget", "-q", "-O", "-", f"http://{lab[board].ip}{rest}")
+def fetch_page(lab, board, url_tail):
+    return lab.outside.run("busybox", "wget", "-q", "-O", "-", f"http://{lab[board].ip}{url_tail}")
 
 
 def test_shop(lab):
-    """Shop: nginx answers through every node, and Redis by its name."""
+    """Shop: nginx responds through every node, and Redis by its name."""
     deploy(lab["m1"].es, "shop")
-    wait_for("the page", lambda: all(page(lab, name, ":8080").startswith("shop on") for name in lab.boards))
+    wait_for("the page", lambda: all(fetch_page(lab, name, ":8080").startswith("shop on") for name in lab.boards))
     assert output_of(lab["m1"].es, "--network", "shop_back", "busybox", "sh", "-c", "echo PING | nc cache 6379") == ["+PONG"]
 
 
@@ -56,17 +56,17 @@ def test_proxy(lab):
     """Proxy: HAProxy on every node finds both tasks."""
     deploy(lab["m1"].es, "proxy")
     for name in lab.boards:
-        wait_for("both tasks", lambda: {page(lab, name, "") for _ in range(4)} == {"app-1", "app-2"}, 40)
+        wait_for("both tasks", lambda: {fetch_page(lab, name, "") for _ in range(4)} == {"app-1", "app-2"}, 40)
 
 
 def test_metrics(lab):
     """Metrics: Prometheus has data of every node."""
     deploy(lab["m1"].es, "metrics")
 
-    def known():
-        answer = page(lab, "w2", ":9090/api/v1/query?query=node_uname_info")
-        return answer and {one["metric"]["nodename"] for one in json.loads(answer)["data"]["result"]}
-    wait_for("all nodes", lambda: known() == set(lab.boards), 90, 0.5)
+    def scraped_nodes():
+        response = fetch_page(lab, "w2", ":9090/api/v1/query?query=node_uname_info")
+        return response and {one["metric"]["nodename"] for one in json.loads(response)["data"]["result"]}
+    wait_for("all nodes", lambda: scraped_nodes() == set(lab.boards), 90, 0.5)
 
 
 def test_sensors(lab):

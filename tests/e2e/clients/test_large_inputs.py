@@ -1,4 +1,4 @@
-"""Inputs with hundreds of thousands of small parts: the daemon still answers others, and its memory
+"""Inputs with hundreds of thousands of small parts: the daemon still responds to others, and its memory
 stays small."""
 import threading
 import time
@@ -7,10 +7,10 @@ import pytest
 
 from lib import archives
 
-# The daemon's loop also sends heartbeats. If a leader stops for the half second of an election
-# timeout, it is replaced.
-LONGEST_PAUSE_S = 1.0
-MOST_MEMORY_MB = 120
+# The daemon's loop also sends heartbeats, and a leader that stalls for an election timeout (0.75 to
+# 1.5 s) is replaced.
+MAX_PING_LATENCY_S = 1.0
+MAX_MEMORY_MB = 120
 
 
 @pytest.fixture(scope="module")
@@ -23,10 +23,10 @@ def labels(count):
     return {f"l{number:06}": "" for number in range(count)}
 
 
-class Pings:
+class PingMonitor:
     """Measures the longest ping and the highest memory use while the block runs."""
     def __init__(self, board):
-        self._board, self.longest_s, self.most_mb, self._over = board, 0.0, 0.0, threading.Event()
+        self._board, self.max_latency_s, self.peak_mb, self._stopping = board, 0.0, 0.0, threading.Event()
 
     def __enter__(self):
         self._thread = threading.Thread(target=self._run)
@@ -34,7 +34,7 @@ class Pings:
         return self
 
     def __exit__(self, *_):
-        self._over.set()
+        self._stopping.set()
         self._thread.join()
 
     def _clock_s(self):
@@ -43,47 +43,47 @@ class Pings:
             return time.monotonic() - int(file.read().split()[1]) / 1e9
 
     def _run(self):
-        while not self._over.is_set():
+        while not self._stopping.is_set():
             began = self._clock_s()
-            if not self._board.answers():
-                self.longest_s = 99.0
-            self.longest_s = max(self.longest_s, self._clock_s() - began)
+            if not self._board.is_responding():
+                self.max_latency_s = 99.0
+            self.max_latency_s = max(self.max_latency_s, self._clock_s() - began)
             with open(f"/proc/{self._board.pid}/status") as file:
                 rss = next(line for line in file if line.startswith("VmRSS"))
-            self.most_mb = max(self.most_mb, int(rss.split()[1]) / 1024)
-            self._over.wait(0.02)
+            self.peak_mb = max(self.peak_mb, int(rss.split()[1]) / 1024)
+            self._stopping.wait(0.02)
 
 
-def unhurt(pings, what):
-    print(f"     {what}: the longest ping took {pings.longest_s:.2f} s, at most {pings.most_mb:.0f} MB")
-    assert pings.longest_s < LONGEST_PAUSE_S, (f"{what}: pings under {LONGEST_PAUSE_S} s", f"{pings.longest_s:.2f} s")
-    assert pings.most_mb < MOST_MEMORY_MB, (f"{what}: under {MOST_MEMORY_MB} MB", f"{pings.most_mb:.0f} MB")
+def expect_within_limits(pings, what):
+    print(f"     {what}: the longest ping took {pings.max_latency_s:.2f} s, at most {pings.peak_mb:.0f} MB")
+    assert pings.max_latency_s < MAX_PING_LATENCY_S, (f"{what}: pings under {MAX_PING_LATENCY_S} s", f"{pings.max_latency_s:.2f} s")
+    assert pings.peak_mb < MAX_MEMORY_MB, (f"{what}: under {MAX_MEMORY_MB} MB", f"{pings.peak_mb:.0f} MB")
 
 
-def many(lab, count, place):
+def expect_large_spec_refused(lab, count, fill):
     board = lab["m1"]
     spec = {"Name": f"many{count}", "TaskTemplate": {"ContainerSpec": {"Image": "busybox"}},
             "Mode": {"Replicated": {"Replicas": 0}}}
-    place(spec, count)
-    with Pings(board) as pings:
-        status, answer = board.request("POST", "/services/create", spec, timeout=60)
-    unhurt(pings, f"{count} of them ({status})")
-    assert status in (400, 413) and "message" in answer, f"{status} {str(answer)[:200]}"
+    fill(spec, count)
+    with PingMonitor(board) as pings:
+        status, response = board.request("POST", "/services/create", spec, timeout=60)
+    expect_within_limits(pings, f"{count} of them ({status})")
+    assert status in (400, 413) and "message" in response, f"{status} {str(response)[:200]}"
 
 
 def test_service_labels(lab):
     """A service of 160,000 and of 300,000 labels."""
     for count in (160_000, 300_000):
-        many(lab, count, lambda spec, n: spec.update(Labels=labels(n)))
+        expect_large_spec_refused(lab, count, lambda spec, n: spec.update(Labels=labels(n)))
 
 
 def test_service_lists(lab):
     """A service of 160,000 variables, mounts and constraints."""
     def container(name, make):
         return lambda spec, n: spec["TaskTemplate"]["ContainerSpec"].update({name: [make(i) for i in range(n)]})
-    many(lab, 160_000, container("Env", lambda i: f"V{i}=1"))
-    many(lab, 40_000, container("Mounts", lambda i: {"Type": "tmpfs", "Target": f"/m{i}"}))
-    many(lab, 80_000, lambda spec, n: spec["TaskTemplate"].update(
+    expect_large_spec_refused(lab, 160_000, container("Env", lambda i: f"V{i}=1"))
+    expect_large_spec_refused(lab, 40_000, container("Mounts", lambda i: {"Type": "tmpfs", "Target": f"/m{i}"}))
+    expect_large_spec_refused(lab, 80_000, lambda spec, n: spec["TaskTemplate"].update(
         Placement={"Constraints": [f"node.labels.l{i}==x" for i in range(n)]}))
 
 
@@ -91,20 +91,20 @@ def load(lab, count):
     path = f"{lab.directory}/labels.tar"
     with open(path, "wb") as file:
         file.write(archives.archive_of(archives.tar_of([]), labels=labels(count)))
-    with Pings(lab["m1"]) as pings:
-        done = lab["m1"].call("image", "load", "-i", path)
-    unhurt(pings, f"an image of {count} labels (exit {done.returncode})")
-    return done
+    with PingMonitor(lab["m1"]) as pings:
+        result = lab["m1"].call("image", "load", "-i", path)
+    expect_within_limits(pings, f"an image of {count} labels (exit {result.returncode})")
+    return result
 
 
 def test_image_labels(lab):
     """An image with too many labels, one with 4,000, and a restart after it."""
     for count in (60_000, 280_000):
-        done = load(lab, count)
-        assert done.returncode == 1 and len(done.stderr.splitlines()) == 1, \
-            (f"{count} to be refused in a line", done.stderr[-200:])
-    done = load(lab, 4_000)
-    assert done.returncode == 0, done.stderr[-200:]
+        result = load(lab, count)
+        assert result.returncode == 1 and len(result.stderr.splitlines()) == 1, \
+            (f"{count} to be refused in a line", result.stderr[-200:])
+    result = load(lab, 4_000)
+    assert result.returncode == 0, result.stderr[-200:]
     board = lab["m1"]
     board.stop_daemon()
     began = time.monotonic()

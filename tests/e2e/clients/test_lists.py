@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.tasks import start_everywhere
 
 pytestmark = pytest.mark.docker(26)
@@ -62,7 +62,7 @@ def lab(lab):
     manager.docker("secret", "create", "--label", LABEL, "key", "-", input="hush")
     manager.docker("config", "create", "--label", LABEL, "site", "-", input="shop")
     start_everywhere(lab, "shop_web", "--label", LABEL, "--network", "front", "--secret", "key", "--config", "site",
-                     "--mount", "source=data,target=/data", "--publish", "8080:80", *STAYS)
+                     "--mount", "source=data,target=/data", "--publish", "8080:80", *SLEEPER)
     lab.clients = manager.docker, manager.es
     return lab
 
@@ -80,10 +80,10 @@ def test_lists(lab):
 
 def test_filters(lab):
     """Both clients find the same IDs with a filter."""
-    def ids_of(client, line, wish):  # the clients shorten different ones
-        return [one[:12] for one in client(*line.split(), "-q", "--filter", wish).split()]
+    def ids_of(client, line, filter_):  # the clients shorten different ones
+        return [one[:12] for one in client(*line.split(), "-q", "--filter", filter_).split()]
     for line, one, none in FILTERS:
-        found = [[ids_of(client, line, wish) for wish in (one, none)] for client in lab.clients]
+        found = [[ids_of(client, line, filter_) for filter_ in (one, none)] for client in lab.clients]
         assert [len(ids) for ids in found[0]] == [1, 0] and found[0] == found[1], (f"one row in `{line}`, then none", found)
 
 

@@ -13,7 +13,7 @@ from lib.waiting import wait_for
 
 pytestmark = pytest.mark.docker(26)
 
-# A web server needs a second to start. It answers with its version, its config and the answer of the database.
+# A web server needs a second to start. It responds with its version, its config and the response of the database.
 STACK = """
 services:
   web:
@@ -66,15 +66,15 @@ def deploy(lab, version, port="80", password="hush-hush"):
     lab["m1"].docker("stack", "deploy", "-d", "--with-registry-auth", "-c", lab.write("compose.yaml", stack), "shop")
 
 
-def answers_until(lab, state, *version):
-    """Deploys a version. Returns what a busy client of each node hears until the update has this state, and a count."""
-    answers = collections.Counter()
+def responses_during_update(lab, state, *version):
+    """Deploys a version. Returns what a busy client of each node receives until the update has this state, and a count."""
+    responses = collections.Counter()
     ended = threading.Event()
 
-    def ask(board):
+    def poll(board):
         while not ended.is_set():
-            answers[board.name, lab.outside.ask(board.ip, 8080)] += 1
-    clients = [threading.Thread(target=ask, args=(board,)) for board in lab.boards.values()]
+            responses[board.name, lab.outside.fetch(board.ip, 8080)] += 1
+    clients = [threading.Thread(target=poll, args=(board,)) for board in lab.boards.values()]
     for client in clients:
         client.start()
     try:
@@ -84,17 +84,17 @@ def answers_until(lab, state, *version):
         ended.set()
         for client in clients:
             client.join()
-    return {answer for _, answer in answers}, f"{sum(answers.values()):,} requests"
+    return {response for _, response in responses}, f"{sum(responses.values()):,} requests"
 
 
 def wait_for_page(lab, page):
     lab["m1"].wait_running("shop_web", 2)
-    wait_for(page, lambda: all(lab.outside.ask(board.ip, 8080) == page
+    wait_for(page, lambda: all(lab.outside.fetch(board.ip, 8080) == page
                                for board in lab.boards.values() if board.is_running for _ in range(2)))
 
 
-def test_first(lab):
-    """It answers through every node, and the same file again restarts nothing."""
+def test_deploy(lab):
+    """It responds through every node, and the same file again restarts nothing."""
     deploy(lab, "v1")
     wait_for_page(lab, "v1 shop hush-hush")
     before = lab["m1"].docker("stack", "ps", "-q", "shop")
@@ -102,7 +102,7 @@ def test_first(lab):
     assert lab["m1"].docker("stack", "ps", "-q", "shop") == before, "expected the same tasks"
 
 
-def test_one_copy(lab):
+def test_layer_pulled_once(lab):
     """The digest is pinned, and the registry sends the layer once for five nodes."""
     tasks = lab["m1"].wait_running("shop_agent", 5)
     assert lab.private_image + "@sha256:" in tasks[0]["Spec"]["ContainerSpec"]["Image"]
@@ -111,7 +111,7 @@ def test_one_copy(lab):
     print(f"{sum(sizes)} bytes for a layer of {max(sizes)}")
 
 
-def test_nothing_in_clear(lab):
+def test_no_plaintext_on_disk(lab):
     """No disk has the login, or the secret except where the task has copied it."""
     for board in lab.boards.values():
         assert board.files_with(PASSWORD) == []
@@ -122,16 +122,16 @@ def test_nothing_in_clear(lab):
 
 def test_update(lab):
     """No request fails during a rolling update."""
-    answers, count = answers_until(lab, "completed", "v2")
-    assert answers <= {"v1 shop hush-hush", "v2 shop hush-hush"}
+    responses, count = responses_during_update(lab, "completed", "v2")
+    assert responses <= {"v1 shop hush-hush", "v2 shop hush-hush"}
     wait_for_page(lab, "v2 shop hush-hush")
     print(count)
 
 
 def test_rollback(lab):
     """A version that never gets healthy gets no request, and is rolled back."""
-    answers, count = answers_until(lab, "rollback_completed", "v3", "81")
-    assert answers == {"v2 shop hush-hush"}
+    responses, count = responses_during_update(lab, "rollback_completed", "v3", "81")
+    assert responses == {"v2 shop hush-hush"}
     print(count)
 
 
@@ -154,7 +154,7 @@ def test_remove(lab):
     wait_for("the end of all tasks", lambda: not any(board.task_ids() for board in lab.boards.values()))
     for board in lab.boards.values():
         if board.is_running:
-            wait_for(f"nothing of it on {board.name}", board.has_no_remains_of_tasks)
+            wait_for(f"nothing of it on {board.name}", board.has_no_task_leftovers)
     for kind in ("service", "network", "secret", "config"):
         assert "shop" not in manager.docker(kind, "ls")
     deploy(lab, "v4", password="other")

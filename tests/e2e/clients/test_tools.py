@@ -18,25 +18,25 @@ def lab(lab):
     return lab
 
 
-def with_program(name):
+def require_program(name):
     if shutil.which(name) is None:
         pytest.skip(f"no `{name}` here; `./dev tools e2e` fetches it")
 
 
-def play(lab, tasks):
+def run_playbook(lab, tasks):
     """Runs a playbook on this machine, which needs no SSH."""
     path = os.path.join(lab.directory, "playbook.json")
     with open(path, "w") as file:
         json.dump([{"hosts": "localhost", "connection": "local", "gather_facts": False, "tasks": tasks}], file)
-    done = subprocess.run(["ansible-playbook", "-i", "localhost,", path], capture_output=True, text=True, timeout=120,
-                          env={**os.environ, "HOME": lab.directory, "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
-                               "ANSIBLE_LOCALHOST_WARNING": "false"})
-    assert done.returncode == 0, (done.stdout + done.stderr)[-2000:]
+    result = subprocess.run(["ansible-playbook", "-i", "localhost,", path], capture_output=True, text=True, timeout=120,
+                            env={**os.environ, "HOME": lab.directory, "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
+                                 "ANSIBLE_LOCALHOST_WARNING": "false"})
+    assert result.returncode == 0, (result.stdout + result.stderr)[-2000:]
 
 
 def test_ansible(lab):
     """Ansible creates, updates and removes a service, and changes nothing twice."""
-    with_program("ansible-playbook")
+    require_program("ansible-playbook")
     docker_host = f"unix://{lab['m1'].socket_path}"
 
     def service(is_changed, **options):
@@ -46,21 +46,21 @@ def test_ansible(lab):
 
     first = {"image": "busybox:latest", "args": ["sleep", "1d"], "replicas": 2, "env": {"COLOUR": "blue"},
              "networks": ["host"], "limits": {"memory": "32M"}, "stop_grace_period": "1s"}
-    play(lab, [service(True, **first), service(False, **first)])
+    run_playbook(lab, [service(True, **first), service(False, **first)])
     lab["m1"].wait_running("web", 2)
-    play(lab, [service(True, **{**first, "replicas": 3}), service(False, **{**first, "replicas": 3}),
-               {"name": "the nodes", "register": "swarm",
-                "community.docker.docker_swarm_info": {"docker_host": docker_host, "nodes": True},
-                "failed_when": "swarm.nodes | length != 2"}])
+    run_playbook(lab, [service(True, **{**first, "replicas": 3}), service(False, **{**first, "replicas": 3}),
+                       {"name": "the nodes", "register": "swarm",
+                        "community.docker.docker_swarm_info": {"docker_host": docker_host, "nodes": True},
+                        "failed_when": "swarm.nodes | length != 2"}])
     lab["m1"].wait_running("web", 3)
-    play(lab, [service(True, state="absent"), service(False, state="absent")])
+    run_playbook(lab, [service(True, state="absent"), service(False, state="absent")])
 
 
 def nodes_found():
     """The host names that Prometheus discovered."""
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{PROMETHEUS_PORT}/api/v1/targets", timeout=5) as answer:
-            targets = json.load(answer)["data"]["activeTargets"]
+        with urllib.request.urlopen(f"http://127.0.0.1:{PROMETHEUS_PORT}/api/v1/targets", timeout=5) as response:
+            targets = json.load(response)["data"]["activeTargets"]
     except OSError:
         return set()
     return {target["discoveredLabels"].get("__meta_dockerswarm_node_hostname") for target in targets}
@@ -69,7 +69,7 @@ def nodes_found():
 def test_prometheus(lab):
     """Prometheus finds the nodes, and reads services and tasks without an error. A service or task becomes a target
     through its virtual IPs, networks or published ports. There are none yet."""
-    with_program("prometheus")
+    require_program("prometheus")
     lab["m1"].es("service", "create", "-d", "--name", "metrics", "--mode", "global", "--network", "host", "busybox",
                  "sleep", "1d")
     lab["m1"].wait_running("metrics", 2)

@@ -4,11 +4,11 @@ import time
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
 NAMES = ("m1", "m2", "m3", "w1", "w2")
-HEALING_S = 60
+RECOVERY_TIMEOUT_S = 60
 next_number = iter(range(100, 250))
 
 
@@ -35,11 +35,11 @@ def wait_status(lab, wanted, timeout):
     return time.monotonic() - started
 
 
-def wait_whole(lab, timeout=HEALING_S):
+def wait_all_ready(lab, timeout=RECOVERY_TIMEOUT_S):
     return wait_status(lab, {name: "Ready" for name in NAMES}, timeout)
 
 
-def move(board):
+def change_address(board):
     board.power_off()
     board.move_to(next(next_number))
     board.power_on()
@@ -49,40 +49,40 @@ def test_one_at_a_time(lab):
     """Three managers move one at a time, and are found after a power cut of all boards."""
     times = []
     for name in ("m1", "m2", "m3"):
-        move(lab[name])
-        times.append(wait_whole(lab))
+        change_address(lab[name])
+        times.append(wait_all_ready(lab))
     for name in NAMES:
         lab[name].power_off()
     for name in NAMES:
         lab[name].power_on()
-    again = wait_whole(lab)
-    print(f"whole again after {', '.join(f'{one:.1f}' for one in times)} s, "
+    again = wait_all_ready(lab)
+    print(f"all ready after {', '.join(f'{one:.1f}' for one in times)} s, "
           f"after the power cut {again:.1f} s")
 
 
 def test_all_at_once(lab):
     """All boards move while all are off."""
     leader = lab.leader()
-    leader.es("service", "create", "--detach", "--name", "web", "--replicas", "4", *STAYS)
+    leader.es("service", "create", "--detach", "--name", "web", "--replicas", "4", *SLEEPER)
     leader.wait_running("web", 4)
     for name in NAMES:
         lab[name].power_off()
     for name in NAMES:
         lab[name].move_to(next(next_number))
         lab[name].power_on()
-    took = wait_whole(lab)
+    took = wait_all_ready(lab)
     lab.manager().wait_running("web", 4)
     lab.manager().es("service", "rm", "web")
-    print(f"whole again after {took:.1f} s")
+    print(f"all ready after {took:.1f} s")
 
 
 def test_worker_off(lab):
     """The leader moves while a worker is off: the worker is Down, and found when it is back."""
     lab["w1"].power_off()
-    move(lab.leader())
+    change_address(lab.leader())
     down = wait_status(lab, {"w1": "Down", "w2": "Ready", "m1": "Ready", "m2": "Ready", "m3": "Ready"}, 30)
     lab["w1"].power_on()
-    back = wait_whole(lab)
+    back = wait_all_ready(lab)
     print(f"Down after {down:.1f} s, Ready {back:.1f} s after the power came back")
 
 
@@ -91,11 +91,11 @@ def test_gossip_blocked(lab):
     worker = lab["w2"]
     for protocol in ("udp", "tcp"):  # blocks gossip without a firewall in the kernel
         worker.machine.run("ip", "rule", "add", "pref", "10", "ipproto", protocol, "dport", "7946", "blackhole")
-    wait_for("the doubt", lambda: "UDP port 7946" in lab.leader().es("node", "inspect", "--pretty", "w2"), 40)
+    wait_for("the reason in its status", lambda: "UDP port 7946" in lab.leader().es("node", "inspect", "--pretty", "w2"), 40)
     wait_status(lab, {"w2": "Ready"}, 5)
     worker.power_off()
     took = wait_status(lab, {"w2": "Down"}, 15)
     worker.power_on()
-    wait_whole(lab)
+    wait_all_ready(lab)
     assert took <= 13
     print(f"Down after {took:.1f} s")

@@ -1,5 +1,5 @@
-"""Certificates stay valid too long: a removed or demoted manager must not give orders. And
-strangers must not keep boards out."""
+"""Certificates stay valid too long: a removed or demoted manager must not be obeyed. And
+unauthenticated peers must not prevent joins."""
 import os
 import shutil
 import subprocess
@@ -9,7 +9,7 @@ import time
 import pytest
 
 from lib.lab import ROOT
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 IMPOSTOR = os.path.join(ROOT, "tests/lib/impostor.py")
@@ -21,22 +21,22 @@ def lab(lab):
     return lab
 
 
-def say_all(lab, identity, board, node_id):
+def send_manager_messages(lab, identity, board, node_id):
     """Sends all messages that a manager may send to a board's control port, with this
     certificate."""
     number = int(node_id, 36).to_bytes(16, "big").hex()
-    done = lab.lan.machine.run(sys.executable, IMPOSTOR, board.ip, identity, number, lab["m3"].ip,
-                               timeout=60, check=False)
-    assert done.returncode == 0, done.stderr[-500:]
+    result = lab.lan.machine.run(sys.executable, IMPOSTOR, board.ip, identity, number, lab["m3"].ip,
+                                 timeout=60, check=False)
+    assert result.returncode == 0, result.stderr[-500:]
 
 
-def unmoved(lab, identity, node_id, targets):
+def expect_messages_ignored(lab, identity, node_id, targets):
     before = {board.name: (board.pid, board.task_ids()) for board in targets}
     for board in targets:
-        say_all(lab, identity, board, node_id)
+        send_manager_messages(lab, identity, board, node_id)
     time.sleep(1)  # long enough for a task to start; there is no event to wait for
     for board in targets:
-        assert board.is_running and board.answers(), (f"{board.name} to be up", board.log_tail(5))
+        assert board.is_running and board.is_responding(), (f"{board.name} to be up", board.log_tail(5))
         assert "LocalNodeState\": \"active" in board.es("info", "--format", "json").replace("\":\"", "\": \""), \
             board.log_tail(5)
         assert (board.pid, board.task_ids()) == before[board.name], board.task_ids()
@@ -51,15 +51,15 @@ def test_removed_manager(lab):
     targets = [lab["w1"], lab["w2"], lab["m1"], lab["m2"]]
     manager.es("node", "demote", "m3")
     wait_for("m3 to be a worker", lambda: not manager.nodes()["m3"]["ManagerStatus"], 20)
-    unmoved(lab, identity, node_id, targets)
+    expect_messages_ignored(lab, identity, node_id, targets)
     gone.power_off()
     wait_for("m3 to be down", lambda: manager.nodes()["m3"]["Status"] == "Down", 20)
     manager.es("node", "rm", "--force", "m3")
-    unmoved(lab, identity, node_id, targets)
+    expect_messages_ignored(lab, identity, node_id, targets)
     lab["w1"].kill_daemon()
     lab["w1"].start_daemon()
-    unmoved(lab, identity, node_id, [lab["w1"]])
-    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *STAYS)
+    expect_messages_ignored(lab, identity, node_id, [lab["w1"]])
+    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *SLEEPER)
     manager.wait_running("web", 5)
     manager.es("service", "rm", "web")
     wait_for("no task on w1", lambda: not lab["w1"].task_ids(), 20)
@@ -70,32 +70,33 @@ def peak_growth(board, action):
     def resident(name):
         with open(f"/proc/{board.pid}/status") as status:
             return next(int(line.split()[1]) for line in status if line.startswith(name)) / 1024
-    with open(f"/proc/{board.pid}/clear_refs", "w") as forget:
-        forget.write("5")  # resets the peak
+    with open(f"/proc/{board.pid}/clear_refs", "w") as clear_refs:
+        clear_refs.write("5")  # resets the peak
     before = resident("VmRSS")
     action()
     return resident("VmHWM") - before
 
 
-def test_heaps(lab):
-    """Messages with a million small parts cost little memory, from any sender."""
+def test_many_small_fields(lab):
+    """Messages with a million small fields cost little memory, from any sender."""
     manager = lab["m1"]
     machine = lab.lan.machine
-    stranger = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "heaps", manager.ip, "64000", timeout=300))
+    unauthenticated = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "many-fields", manager.ip, "64000", timeout=300))
     identity = os.path.join(lab.directory, "w2.pem")
     shutil.copy2(os.path.join(lab["w2"].data_dir, "node.pem"), identity)
-    member = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "heaps", manager.ip, "3500000", identity, timeout=300))
-    assert manager.answers(), ("m1 to answer", manager.log_tail(5))
+    member = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "many-fields", manager.ip, "3500000", identity,
+                                                      timeout=300))
+    assert manager.is_responding(), ("m1 to respond", manager.log_tail(5))
     lab.wait_ready([name for name in lab.boards if name != "m3"], 2)
-    assert stranger < 4 and member < 32, (stranger, member)
-    print(f"a stranger {stranger:.1f} MB, a worker {member:.1f} MB")
+    assert unauthenticated < 4 and member < 32, (unauthenticated, member)
+    print(f"an unauthenticated peer {unauthenticated:.1f} MB, a worker {member:.1f} MB")
 
 
-def test_crowd(lab):
-    """A stranger that holds as many connections as possible keeps no board from joining."""
+def test_connection_flood(lab):
+    """An unauthenticated peer that holds as many connections as possible keeps no board from joining."""
     manager = lab["m1"]
     token = manager.es("join-token", "-q", "worker")
-    process = lab.lan.machine.start(sys.executable, IMPOSTOR, "crowd", manager.ip, "100", "40",
+    process = lab.lan.machine.start(sys.executable, IMPOSTOR, "flood", manager.ip, "100", "40",
                                     output=subprocess.DEVNULL)
     try:
         time.sleep(2)  # until the connections are open

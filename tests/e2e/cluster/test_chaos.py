@@ -1,6 +1,6 @@
 """Daemons are killed and frozen and links are cut at random, while clients send all kinds of writes
-through all managers, and nodes change their roles, leave, are removed and join again. Then a
-checker (tests/judge) judges the history of the clients, and the cluster must come to rest.
+through all managers, and nodes change their roles, leave, are removed and join again. Then the
+history of the clients is checked for linearizability, and the cluster must converge.
 
 ES_CHAOS_SECONDS sets the duration (60) and ES_CHAOS_SEED the seed (random by default, and printed).
 """
@@ -11,11 +11,11 @@ import time
 
 import pytest
 
-from lib.asking import Managers
+from lib.api_requests import ManagerPool
 from lib.chaos import Chaos
 from lib.clients import Clients
-from lib.doorman import Doorman
-from lib.history import Ledger
+from lib.membership import MembershipTracker
+from lib.history import HistoryRecorder
 from lib.lab import PRESET, ROOT
 from lib.waiting import Failed, wait_for
 
@@ -31,7 +31,7 @@ def lab(lab):
     return lab
 
 
-def has_and_wants(service, tasks, nodes):
+def actual_and_desired(service, tasks, nodes):
     """How many tasks are in the right state, and how many should be."""
     mode = service["Spec"]["Mode"]
     running = [task for task in tasks if task["DesiredState"] == "running" and
@@ -48,8 +48,8 @@ def has_and_wants(service, tasks, nodes):
         return len(slots), mode["ReplicatedJob"]["TotalCompletions"]
     # Nodes that joined after the run began may have no part in it. All nodes use the same clock
     # here.
-    begun = min((time_of(task) for task in of_this_run), default="never")
-    wanted = {node["ID"] for node in nodes if time_of(node) < begun}
+    begun = min((created_at(task) for task in of_this_run), default="never")
+    wanted = {node["ID"] for node in nodes if created_at(node) < begun}
     return len(wanted & {task["NodeID"] for task in complete}), len(wanted)
 
 
@@ -57,8 +57,8 @@ def iteration_of(holder):
     return holder.get("JobIteration", {}).get("Index", 0)
 
 
-def time_of(made):
-    return made["CreatedAt"].rstrip("Z")
+def created_at(item):
+    return item["CreatedAt"].rstrip("Z")
 
 
 def converged(board):
@@ -66,9 +66,9 @@ def converged(board):
     tasks, nodes = board.get("/tasks"), board.get("/nodes")
     for service in board.get("/services"):
         mine = [task for task in tasks if task["ServiceID"] == service["ID"]]
-        has, wanted = has_and_wants(service, mine, nodes)
-        if has != wanted:
-            raise Failed(f"{service['Spec']['Name']} has {has} of {wanted}")
+        actual, wanted = actual_and_desired(service, mine, nodes)
+        if actual != wanted:
+            raise Failed(f"{service['Spec']['Name']} has {actual} of {wanted}")
     return True
 
 
@@ -78,7 +78,7 @@ def containers_have_tasks(board, boards):
     names = board.node_names()
     known = {task["ID"] for task in tasks}
     for one in boards:
-        runs = set(one.watched_tasks())
+        runs = set(one.tasks_with_shims())
         # A task without a node has no NodeID.
         wanted = {task["ID"] for task in tasks if names.get(task.get("NodeID")) == one.name and
                   task["DesiredState"] == "running" and task["Status"]["State"] == "running"}
@@ -90,43 +90,43 @@ def containers_have_tasks(board, boards):
     return True
 
 
-def judge(history):
+def check_linearizability(history):
     directory = os.path.join(ROOT, "build/test-logs")
     os.makedirs(directory, exist_ok=True)
     path = os.path.join(directory, f"chaos-{SEED}.history")
     history.write(path)
-    judged = subprocess.run([f"{ROOT}/build/{PRESET}/tests/judge", path], capture_output=True, text=True, timeout=300,
-                            check=False)
-    assert judged.returncode == 0, (f"a history that can be explained ({path})", judged.stdout + judged.stderr)
-    return judged.stdout.strip()
+    result = subprocess.run([f"{ROOT}/build/{PRESET}/tests/linearizability", path], capture_output=True, text=True,
+                            timeout=300, check=False)
+    assert result.returncode == 0, (f"a linearizable history ({path})", result.stdout + result.stderr)
+    return result.stdout.strip()
 
 
 def test_chaos(lab):
     """Kills, freezes and cut links under all kinds of writes: the history is linearizable."""
     print(f"    seed {SEED}, {SECONDS:g} s")
     boards = [lab[name] for name in BOARDS]
-    managers = Managers(boards, lab[MANAGERS[0]])
-    ledger = Ledger(managers)
-    doorman = Doorman(ledger, managers, boards, SEED)
-    clients = Clients(ledger, managers, doorman, SEED)
+    managers = ManagerPool(boards, lab[MANAGERS[0]])
+    recorder = HistoryRecorder(managers)
+    membership = MembershipTracker(recorder, managers, boards, SEED)
+    clients = Clients(recorder, managers, membership, SEED)
     faults = Chaos(lab, BOARDS, random.Random(SEED))
-    doorman.start()
+    membership.start()
     clients.start()
     try:
         faults.run(time.monotonic() + SECONDS)
     finally:
         clients.stop()
         faults.heal()
-        doorman.stop()
+        membership.stop()
     try:
-        doorman.put_in_order(MANAGERS)
+        membership.restore(MANAGERS)
         lab.wait_ready(BOARDS, len(MANAGERS))
         for name in MANAGERS:
             wait_for(f"the last reads through {name}",
                      lambda name=name: clients.read_all(lab[name]), 60)
     finally:
-        told = judge(ledger.history)
+        verdict = check_linearizability(recorder.history)
     wait_for("every service to run what it should", lambda: converged(lab.leader()), 90)
     wait_for("containers of tasks only", lambda: containers_have_tasks(lab.leader(), boards), 60)
-    print("; ".join((faults.summary(), clients.summary(), doorman.summary(),
-                     ledger.history.summary(), told)))
+    print("; ".join((faults.summary(), clients.summary(), membership.summary(),
+                     recorder.history.summary(), verdict)))

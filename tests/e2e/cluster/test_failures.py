@@ -4,14 +4,14 @@ import time
 
 import pytest
 
-from lib.programs import STAYS, shell
-from lib.waiting import PATIENCE, wait_for
+from lib.programs import SLEEPER, shell
+from lib.waiting import TIMEOUT_SCALE, wait_for
 from lib.writer import Writer
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
 
 MANAGERS = ("m1", "m2", "m3")
-COUNTS = shell("i=0; while :; do i=$((i + 1)); echo line $i; sleep 0.05; done")
+COUNTER_PROGRAM = shell("i=0; while :; do i=$((i + 1)); echo line $i; sleep 0.05; done")
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +36,7 @@ def test_leader_killed(lab):
             wait_for("some writes", lambda before=before: len(writer.accepted_at) > before + 3)
             leader.kill_daemon()
             killed = time.monotonic()
-            times.append(writer.next_accepted_after(killed))
+            times.append(writer.seconds_until_write_after(killed))
             leader.start_daemon()
             lab.wait_ready(MANAGERS, 3)
     finally:
@@ -61,7 +61,7 @@ def wait_for_nothing_lost(writer, board):
 def test_node_lost(lab):
     """A worker loses power: its tasks run elsewhere, and do not run twice when it is back."""
     manager = lab["m1"]
-    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "6", *STAYS)
+    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "6", *SLEEPER)
     manager.wait_running("web", 6)
     assert manager.placement("web").get("w1"), "expected a task on w1"
     started = time.monotonic()
@@ -81,7 +81,7 @@ def test_leader_board_lost(lab):
     """The leader's board loses power: another leads and the tasks run elsewhere."""
     leader = lab.leader()
     other = next(lab[name] for name in MANAGERS if lab[name] is not leader)
-    other.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *STAYS)
+    other.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *SLEEPER)
     other.wait_running("web", 5)
     started = time.monotonic()
     leader.power_off()
@@ -94,10 +94,10 @@ def test_leader_board_lost(lab):
     print(f"elsewhere after {took:.1f} s")
 
 
-def test_cable(lab):
+def test_link_down(lab):
     """A cable is pulled: the tasks keep running, are replaced, and do not run twice afterwards."""
     manager = lab["m1"]
-    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *STAYS)
+    manager.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *SLEEPER)
     manager.wait_running("web", 5)
     lab.lan.unplug(lab["w2"].port)
     wait_for("five tasks without w2",
@@ -110,19 +110,19 @@ def test_cable(lab):
 
 
 @pytest.fixture
-def heartbeat_for_this_machine(lab):
+def scaled_heartbeat(lab):
     """With a sanitizer, a daemon takes so long to start that its node would be down. 5 s is the default."""
-    lab.manager().es("swarm", "update", "--dispatcher-heartbeat", f"{5 * PATIENCE:g}s")
+    lab.manager().es("swarm", "update", "--dispatcher-heartbeat", f"{5 * TIMEOUT_SCALE:g}s")
     yield
     lab.manager().es("swarm", "update", "--dispatcher-heartbeat", "5s")
 
 
-@pytest.mark.usefixtures("heartbeat_for_this_machine")
+@pytest.mark.usefixtures("scaled_heartbeat")
 def test_daemon_killed(lab):
     """A daemon is killed and started again: tasks keep running, logs are complete."""
     manager = lab["m1"]
     manager.es("service", "create", "--detach", "--name", "counts", "--mode", "global",
-               "--stop-grace-period", "1s", *COUNTS)
+               "--stop-grace-period", "1s", *COUNTER_PROGRAM)
     before = {task["ID"]: task["Status"]["ContainerStatus"]["PID"]
               for task in manager.wait_running("counts", 5)}
     for name in ("w1", "m3"):
@@ -141,11 +141,11 @@ def test_daemon_killed(lab):
 
 
 def log_numbers(board, task):
-    told = board.es("service", "logs", "--raw", task).splitlines()
-    return [int(line.split()[1]) for line in told if line.startswith("line ")]
+    output = board.es("service", "logs", "--raw", task).splitlines()
+    return [int(line.split()[1]) for line in output if line.startswith("line ")]
 
 
-def test_ended_meanwhile(lab):
+def test_task_fails_while_daemon_down(lab):
     """A task ends while its daemon is down: service ps shows the right exit code."""
     manager = lab["m1"]
     waits = shell("trap 'exit 7' USR1; while :; do sleep 0.05; done")
@@ -161,11 +161,11 @@ def test_ended_meanwhile(lab):
                      lambda: (by_id(manager, "ends", task["ID"])["Status"]["State"] == "failed" and
                               by_id(manager, "ends", task["ID"])))
     assert ended["Status"]["ContainerStatus"]["ExitCode"] == 7, ended["Status"]
-    told = manager.es("service", "ps", "--no-trunc", "ends")
-    assert "non-zero exit (7)" in told
+    output = manager.es("service", "ps", "--no-trunc", "ends")
+    assert "non-zero exit (7)" in output
 
 
-def test_completed_meanwhile(lab):
+def test_task_completes_while_daemon_down(lab):
     """A task that exits with 0 while its daemon is down is complete."""
     manager = lab["m1"]
     waits = shell("trap 'exit 0' USR1; while :; do sleep 0.05; done")
@@ -187,16 +187,16 @@ def test_completed_meanwhile(lab):
     lab.wait_ready(MANAGERS, 3)
 
 
-def test_quorum(lab):
+def test_quorum_lost(lab):
     """Without a quorum there is one clear error and tasks keep running; afterwards everything works as before."""
     manager = lab["m1"]
-    manager.es("service", "create", "--detach", "--name", "web", "--mode", "global", *STAYS)
+    manager.es("service", "create", "--detach", "--name", "web", "--mode", "global", *SLEEPER)
     before = {task["ID"] for task in manager.wait_running("web", 5)}
     for name in ("m2", "m3"):
         lab[name].kill_daemon()
 
     def no_leader():
-        refused = manager.call("service", "create", "--detach", "--name", "no", *STAYS, timeout=30)
+        refused = manager.call("service", "create", "--detach", "--name", "no", *SLEEPER, timeout=30)
         return refused if refused.returncode != 0 else None
     refused = wait_for("a refusal", no_leader, 30)
     assert refused.returncode == 1 and len(refused.stderr.strip().splitlines()) == 1 and "leader" in refused.stderr, \

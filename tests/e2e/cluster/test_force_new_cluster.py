@@ -2,7 +2,7 @@
 data."""
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 
@@ -12,10 +12,10 @@ def lab(lab):
     return lab
 
 
-def test_forced(lab):
+def test_force_new_cluster(lab):
     """init --force-new-cluster: the same cluster with one manager; services, tasks and workers continue."""
     first = lab["m1"]
-    first.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *STAYS)
+    first.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *SLEEPER)
     first.wait_running("web", 5)
     swarm = first.get("/swarm")["ID"]
     token = first.es("join-token", "-q", "worker")
@@ -27,8 +27,8 @@ def test_forced(lab):
                        lambda: first.call("node", "ls").returncode != 0)
     assert refused, "expected a refusal"
 
-    told = first.es("init", "--force-new-cluster")
-    assert ids["m1"] in told
+    output = first.es("init", "--force-new-cluster")
+    assert ids["m1"] in output
     wait_for("m1 to lead alone",
              lambda: first.nodes()["m1"]["ManagerStatus"] == "Leader", 20)
     assert first.get("/swarm")["ID"] == swarm
@@ -38,14 +38,14 @@ def test_forced(lab):
     first.wait_running("web", 5, timeout=30)
     for name, before in shims.items():
         assert set(before) <= set(lab[name].shims())
-    first.es("service", "create", "--detach", "--name", "after", *STAYS)
+    first.es("service", "create", "--detach", "--name", "after", *SLEEPER)
     first.wait_running("after", 1)
-    # Authority and secrets stay the same: an old token still lets a board in.
+    # The CA and the join secrets stay the same: an old token still admits a board.
     lab.board("w3").es("join", token)
     wait_for("w3 to be ready", lambda: first.nodes().get("w3", {}).get("Status") == "Ready")
 
 
-def test_comes_back(lab):
+def test_former_manager_returns(lab):
     """A former manager comes back as a worker, and can be promoted."""
     first = lab["m1"]
     lab["m2"].power_on()
@@ -57,10 +57,10 @@ def test_comes_back(lab):
              lambda: first.nodes()["m2"]["ManagerStatus"] == "Reachable", 30)
 
 
-def test_refused(lab):
+def test_refused_on_worker(lab):
     """A worker cannot force a new cluster, and the state survives a restart of the manager."""
-    told = lab["w1"].call("init", "--force-new-cluster")
-    assert told.returncode == 1 and "only a manager" in told.stderr, told.stderr
+    result = lab["w1"].call("init", "--force-new-cluster")
+    assert result.returncode == 1 and "only a manager" in result.stderr, result.stderr
     lab["m1"].kill_daemon()
     lab["m1"].start_daemon()
     wait_for("a leader", lambda: lab["m1"].call("node", "ls").returncode == 0, 20)

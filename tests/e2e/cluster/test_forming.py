@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from lib.namespaces import Machine
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
 
@@ -14,8 +14,8 @@ def power_off_all(lab):
     lab.boards.clear()
 
 
-def test_alone(lab):
-    """A board alone answers before it belongs to a cluster."""
+def test_inactive_node(lab):
+    """A board alone responds before it belongs to a cluster."""
     board = lab.board("m1")
     info = board.get("/info")
     assert info["Swarm"]["LocalNodeState"] == "inactive", info["Swarm"]
@@ -37,32 +37,32 @@ def test_by_token(lab):
     assert addresses == {board.name: board.ip for board in lab.boards.values()}
 
 
-def test_same_story(lab):
+def test_managers_agree(lab):
     """All managers show the same state, a worker says that it is not a manager."""
-    stories = {name: sorted(lab[name].nodes()) for name in ("m1", "m2", "m3")}
-    assert len({tuple(story) for story in stories.values()}) == 1, stories
+    node_lists = {name: sorted(lab[name].nodes()) for name in ("m1", "m2", "m3")}
+    assert len({tuple(names) for names in node_lists.values()}) == 1, node_lists
     refused = lab["w1"].call("node", "ls")
     assert refused.returncode == 1, str(refused.returncode)
     assert len(refused.stderr.strip().splitlines()) == 1 and "manager" in refused.stderr
 
 
-def test_twice(lab):
+def test_member_cannot_init_or_join(lab):
     """A board that belongs to a cluster does not join or found another."""
     token = lab["m1"].es("join-token", "-q", "worker")
-    for words in (["init"], ["join", token]):
-        refused = lab["w1"].call(*words)
-        assert refused.returncode == 1 and "leave" in refused.stderr, (f"`{words[0]}` refused with the way out", refused.stderr)
+    for args in (["init"], ["join", token]):
+        refused = lab["w1"].call(*args)
+        assert refused.returncode == 1 and "leave" in refused.stderr, (f"`{args[0]}` refused with a hint to leave", refused.stderr)
     assert len(lab["m1"].nodes()) == 5, sorted(lab["m1"].nodes())
 
 
-def test_by_way_of_a_worker(lab):
-    """A board that asks a worker to let it in then asks the managers in its token."""
-    newcomer = lab.board("late")
-    newcomer.es("join", lab.manager().es("join-token", "-q", "worker"), f"{lab['w1'].ip}:2377")
+def test_join_through_worker(lab):
+    """A joiner that is given the address of a worker falls back to the managers in its token."""
+    joiner = lab.board("late")
+    joiner.es("join", lab.manager().es("join-token", "-q", "worker"), f"{lab['w1'].ip}:2377")
     wait_for("it is ready", lambda: lab.manager().nodes()["late"]["Status"] == "Ready", 20)
-    newcomer.es("leave")
+    joiner.es("leave")
     lab.manager().es("node", "rm", "--force", "late")
-    newcomer.power_off()
+    joiner.power_off()
     del lab.boards["late"]
 
 
@@ -79,11 +79,11 @@ def test_leave_and_join(lab):
              and manager.nodes()["w2"]["ID"] != old, 15)
 
 
-def words_of_join(lab, board, words, stdin):
+def visible_join_command(lab, board, args, stdin):
     """Joins while the daemon is stopped. Returns the command line that other users can see
     meanwhile."""
     board.freeze_daemon()
-    process = subprocess.Popen([lab.binary, "--run-dir", board.run_dir, "join", *words],
+    process = subprocess.Popen([lab.binary, "--run-dir", board.run_dir, "join", *args],
                                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True)
     try:
@@ -94,9 +94,9 @@ def words_of_join(lab, board, words, stdin):
             seen = file.read().split("\0")
     finally:
         board.thaw_daemon()
-        told = process.stdout.read()
+        output = process.stdout.read()
         process.wait(60)
-    assert process.returncode == 0, told
+    assert process.returncode == 0, output
     return seen
 
 
@@ -112,19 +112,19 @@ def has_socket(pid):
     return any(is_socket(os.path.join(directory, name)) for name in os.listdir(directory))
 
 
-def test_token_unseen(lab):
+def test_token_not_in_process_list(lab):
     """A join token never shows in the process list."""
     manager, board = lab["m1"], lab["w2"]
     token = manager.es("join-token", "-q", "worker")
     path = os.path.join(lab.directory, "token")
     with open(path, "w") as file:
         file.write(token + "\n")
-    for words, stdin in (([token], ""), (["--token", token], ""), ([f"--token={token}"], ""),
-                         (["--token-file", path], ""), (["-"], token + "\n")):
+    for args, stdin in (([token], ""), (["--token", token], ""), ([f"--token={token}"], ""),
+                        (["--token-file", path], ""), (["-"], token + "\n")):
         old = manager.nodes()["w2"]["ID"]
         board.es("leave")
         manager.es("node", "rm", "--force", old)
-        seen = words_of_join(lab, board, words, stdin)
+        seen = visible_join_command(lab, board, args, stdin)
         secrets = [part for part in token.split("-")[2:] if any(part in word for word in seen)]
         assert "join" in seen and not secrets, "expected `join`, and nothing of the token"
         wait_for("a new w2",
@@ -133,7 +133,7 @@ def test_token_unseen(lab):
 
 def test_blackout(lab):
     """The whole cluster loses power and comes back."""
-    lab["m1"].es("service", "create", "--detach", "--name", "before", "--replicas", "3", *STAYS)
+    lab["m1"].es("service", "create", "--detach", "--name", "before", "--replicas", "3", *SLEEPER)
     lab["m1"].wait_running("before", 3)
     ids = {name: node["ID"] for name, node in lab["m1"].nodes().items()}
     for board in lab.boards.values():
@@ -156,8 +156,8 @@ def test_stale_token(lab):
     manager.move_to(77)
     manager.power_on()
     wait_for("the manager that moved", lambda: manager.nodes()["old"]["Status"] == "Ready", 20)
-    newcomer = lab.board("new")
-    newcomer.es("join", token)
+    joiner = lab.board("new")
+    joiner.es("join", token)
     wait_for("two ready nodes",
              lambda: [n["Status"] for n in manager.nodes().values()] == ["Ready", "Ready"], 20)
     fresh = manager.es("join-token", "-q", "worker")
@@ -185,7 +185,7 @@ def test_one_host(lab):
             lab.board(name, host=host)
         lab.form(managers=names, workers=[])
         lab["a"].es("service", "create", "--detach", "--name", "all", "--mode", "global",
-                    "--network", "none", *STAYS)
+                    "--network", "none", *SLEEPER)
         lab["a"].wait_running("all", 3)
         assert lab["a"].placement("all") == {"a": 1, "b": 1, "c": 1}
         lab["b"].kill_daemon()
@@ -203,7 +203,7 @@ def test_one_host(lab):
         power_off_all(lab)
 
 
-def test_one_directory(lab):
+def test_data_dir_locked(lab):
     """A second daemon on the same data directory reports this and exits."""
     board = lab.board("solo")
     second = board.machine.run(lab.binary, "daemon", "--data-dir", board.data_dir, "--run-dir",
@@ -213,4 +213,4 @@ def test_one_directory(lab):
     last = second.stderr.strip().splitlines()[-1]
     if board.data_dir not in last or "--data-dir" not in last:
         raise Failed(f"expected a line that names the directory and the flag, saw: {last}")
-    assert board.answers(), "expected the first daemon to go on"
+    assert board.is_responding(), "expected the first daemon to go on"

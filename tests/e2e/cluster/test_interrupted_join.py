@@ -8,9 +8,9 @@ import pytest
 
 from lib.waiting import Failed, wait_for
 
-PATIENCE_S = 10
+EVENT_TIMEOUT_S = 10
 # The files that leaving removes, in this order.
-MARKS = ("node.pem", "store/edge.log", "store/edge.pages", "store/edge.made", "store")
+MEMBERSHIP_FILES = ("node.pem", "store/edge.log", "store/edge.pages", "store/edge.made", "store")
 
 
 @pytest.fixture(scope="module")
@@ -19,14 +19,14 @@ def lab(lab):
     return lab
 
 
-def kill_when(board, what, has_happened, later_s=0):
-    """Kills the daemon `later_s` after something has happened. It polls without a pause, because the
+def kill_when(board, what, has_happened, delay_s=0):
+    """Kills the daemon `later_s` after something has happened. It polls without sleeping, because the
     work takes only a few milliseconds."""
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + EVENT_TIMEOUT_S
     while not has_happened():
         if time.monotonic() > deadline:
             raise Failed(f"expected {what}")
-    time.sleep(later_s)
+    time.sleep(delay_s)
     board.kill_daemon()
 
 
@@ -35,21 +35,21 @@ def is_ready(manager, board):
     return any(row["ID"] == node and row["Status"]["State"] == "ready" for row in manager.get("/nodes"))
 
 
-def leave_and_be_killed(board, name):
+def kill_during_leave(board, name):
     # The daemon soon makes another file with this name, so watch the old one.
     old = os.open(os.path.join(board.data_dir, name), os.O_PATH)
-    asking = threading.Thread(target=lambda: board.call("leave", "--force"))
-    asking.start()
+    request_thread = threading.Thread(target=lambda: board.call("leave", "--force"))
+    request_thread.start()
     kill_when(board, f"the removal of {name}", lambda: os.fstat(old).st_nlink == 0)
     os.close(old)
-    asking.join()
+    request_thread.join()
 
 
-def test_killed(lab):
+def test_killed_while_leaving(lab):
     """A daemon killed while it leaves starts again without a cluster, and can join."""
     worker, manager = lab["w1"], lab.leader()
-    for name in MARKS:
-        leave_and_be_killed(worker, name)
+    for name in MEMBERSHIP_FILES:
+        kill_during_leave(worker, name)
         worker.start_daemon()
         info = worker.get("/info")["Swarm"]
         assert info["LocalNodeState"] == "inactive", (f"no swarm after a kill without {name}", info)
@@ -62,13 +62,13 @@ def test_killed(lab):
 def test_killed_while_joining(lab):
     """A daemon killed while it joins starts again, as a member or without a cluster."""
     worker, manager = lab["w1"], lab.leader()
-    for later_s in (0, 0.001, 0.003, 0.01):
+    for delay_s in (0, 0.001, 0.003, 0.01):
         worker.es("leave", "--force")
         token = manager.es("join-token", "-q", "worker")
-        asking = threading.Thread(target=lambda: worker.call("join", token))
-        asking.start()
-        kill_when(worker, "an identity", lambda: os.path.exists(f"{worker.data_dir}/node.pem"), later_s)
-        asking.join()
+        request_thread = threading.Thread(target=lambda: worker.call("join", token))
+        request_thread.start()
+        kill_when(worker, "an identity", lambda: os.path.exists(f"{worker.data_dir}/node.pem"), delay_s)
+        request_thread.join()
         worker.start_daemon()
         state = worker.get("/info")["Swarm"]["LocalNodeState"]
         assert state in ("inactive", "active")
@@ -81,11 +81,11 @@ def test_killed_while_locking(lab):
     """A daemon killed during init --autolock does not ask for a key before it has a cluster."""
     board = lab.board("locked")
     key = os.path.join(board.data_dir, "data.key")
-    clear_size = os.path.getsize(key)
-    asking = threading.Thread(target=lambda: board.call("init", "--autolock"))
-    asking.start()
-    kill_when(board, "a sealed key", lambda: os.path.getsize(key) != clear_size)
-    asking.join()
+    plaintext_size = os.path.getsize(key)
+    request_thread = threading.Thread(target=lambda: board.call("init", "--autolock"))
+    request_thread.start()
+    kill_when(board, "a sealed key", lambda: os.path.getsize(key) != plaintext_size)
+    request_thread.join()
     is_complete = not os.path.exists(os.path.join(board.data_dir, "left"))
     assert not is_complete or os.path.exists(os.path.join(board.data_dir, "node.pem")), "expected an identity"
     board.start_daemon()

@@ -7,14 +7,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.faulty_disk import order, use_faulty_disks
-from lib.programs import STAYS, shell
+from lib.faulty_disk import set_disk_fault, use_faulty_disks
+from lib.programs import SLEEPER, shell
 from lib.waiting import wait_for
 
-# Docker's default grace period, and some time for the rest.
-LEAVE_S = 15
-STUBBORN = shell("trap '' TERM; while :; do sleep 1; done")
-SLOW_TO_END = shell("trap 'sleep 2; exit' TERM; while :; do sleep 0.1; done")
+# Docker's default grace period of 10 s, and some time for the cleanup.
+MAX_LEAVE_S = 15
+IGNORES_SIGTERM = shell("trap '' TERM; while :; do sleep 1; done")
+SLOW_TO_EXIT = shell("trap 'sleep 2; exit' TERM; while :; do sleep 0.1; done")
 
 
 @pytest.fixture(scope="module")
@@ -45,100 +45,100 @@ def expect_clean(board):
     """Checks that the board has nothing left of the cluster, and loads its image again for the next
     test."""
     assert board.get("/info")["Swarm"]["LocalNodeState"] == "inactive", board.get("/info")["Swarm"]
-    assert not board.shims(), ("no container", board.watched_tasks())
+    assert not board.shims(), ("no container", board.tasks_with_shims())
     wait_for("no mount and no directory of a task", lambda: not board.mounts() and not board.task_ids(), 5)
     wait_for("the image to be free", lambda: board.call("image", "rm", "busybox").returncode == 0, 5)
     board.es("image", "load", "-q", "-i", board.lab.image())
 
 
-def test_stubborn(lab):
-    """`leave` answers when no container is left, and does not wait for minutes."""
-    worker = join(lab, "--stop-grace-period", "10m", *STUBBORN)
+def test_leave_kills_containers(lab):
+    """`leave` responds when no container is left, and does not wait for minutes."""
+    worker = join(lab, "--stop-grace-period", "10m", *IGNORES_SIGTERM)
     began = time.monotonic()
     worker.es("leave")
     took = time.monotonic() - began
-    assert took < LEAVE_S
+    assert took < MAX_LEAVE_S
     expect_clean(worker)
     print(f"{took:.1f} s")
 
 
-def leave_and_end(worker, sig):
+def signal_during_leave(worker, sig):
     """Ends the daemon while it waits for the container."""
-    asking = threading.Thread(target=lambda: worker.call("leave"))
-    asking.start()
-    wait_for("w1 to be in no swarm", lambda: worker.get("/info")["Swarm"]["LocalNodeState"] == "inactive", pause=0.01)
+    request_thread = threading.Thread(target=lambda: worker.call("leave"))
+    request_thread.start()
+    wait_for("w1 to be in no swarm", lambda: worker.get("/info")["Swarm"]["LocalNodeState"] == "inactive", interval=0.01)
     assert worker.shims(), "expected a container that ends still"
     worker.kill_daemon(sig)
-    asking.join()
+    request_thread.join()
 
 
-def test_stopped(lab):
+def test_stopped_while_leaving(lab):
     """A daemon that is stopped while it leaves ends its containers."""
-    worker = join(lab, "--stop-grace-period", "10m", *STUBBORN)
-    leave_and_end(worker, signal.SIGTERM)
+    worker = join(lab, "--stop-grace-period", "10m", *IGNORES_SIGTERM)
+    signal_during_leave(worker, signal.SIGTERM)
     wait_for("the container to be gone", lambda: not worker.shims(), 2)
     worker.start_daemon()
     expect_clean(worker)
 
 
-def test_ended_alone(lab):
+def test_cleanup_after_killed_leave(lab):
     """The next daemon cleans up after containers that ended without one."""
-    worker = join(lab, *SLOW_TO_END)
-    leave_and_end(worker, signal.SIGKILL)
+    worker = join(lab, *SLOW_TO_EXIT)
+    signal_during_leave(worker, signal.SIGKILL)
     wait_for("the container to end", lambda: not worker.shims(), 5)
     worker.start_daemon()
     expect_clean(worker)
 
 
-def test_deploying(lab):
+def test_leave_during_deployment(lab):
     """A board that leaves during a deployment keeps nothing of it."""
     worker = join(lab)
-    lab["m1"].es("service", "create", "--detach", "--name", "many", "--replicas", "60", "--constraint", "node.hostname==w1", *STAYS)
-    wait_for("the first root file systems", worker.mounts, pause=0.001)
+    lab["m1"].es("service", "create", "--detach", "--name", "many", "--replicas", "60", "--constraint", "node.hostname==w1", *SLEEPER)
+    wait_for("the first root file systems", worker.mounts, interval=0.001)
     worker.es("leave")
     expect_clean(worker)
 
 
-def ask_both(lab, board, first, second):
+def send_overlapping(lab, board, first, second):
     """Sends the second request while the disk still writes the results of the first. Returns both
-    answers."""
-    order(board, "slow 300")
+    responses."""
+    set_disk_fault(board, "slow 300")
     try:
         with ThreadPoolExecutor(2) as pool:
-            asked = pool.submit(board.request, "POST", *first)
-            wait_for("an identity", lambda: os.path.exists(os.path.join(board.data_dir, "node.pem")), 10, pause=0.001)
-            return [pool.submit(board.request, "POST", *second).result(), asked.result()]
+            pending = pool.submit(board.request, "POST", *first)
+            wait_for("an identity", lambda: os.path.exists(os.path.join(board.data_dir, "node.pem")), 10, interval=0.001)
+            return [pool.submit(board.request, "POST", *second).result(), pending.result()]
     finally:
-        order(board, "")
+        set_disk_fault(board, "")
 
 
-def test_twice(lab):
+def test_concurrent_init_and_join(lab):
     """A second `init` or `join` during the first is refused, and the first one succeeds."""
     board = lab["w1"]
     token = lab["m1"].es("join-token", "-q", "worker")
     init = ("/swarm/init", {"ListenAddr": "0.0.0.0:2377"})
     joins = ("/edgeswarm/v1/join", {"token": token})
     for first, second in ((init, init), (init, joins), (joins, init), (init, ("/swarm/init", {"ForceNewCluster": True}))):
-        refused, done = ask_both(lab, board, first, second)
-        assert refused[0] == 503 and done[0] == 200, (first, second, refused, done)
+        refused, accepted = send_overlapping(lab, board, first, second)
+        assert refused[0] == 503 and accepted[0] == 200, (first, second, refused, accepted)
         state = board.get("/info")["Swarm"]
         assert state["LocalNodeState"] == "active" and not state["Error"], ("a member", state)
         board.es("leave", "--force")
 
 
-def test_failed_before(lab):
+def test_init_after_failed_init(lab):
     """An `init` that failed or used another port does not affect the next one."""
     board = lab["w1"]
     refused = board.call("init", "--listen-addr", "10.99.99.99:2377")
     assert refused.returncode == 1 and "cannot listen" in refused.stderr
-    for words, port in ((["--listen-addr", f"{board.ip}:2399"], 2399), ([], 2377)):
-        board.es("init", *words)
+    for args, port in ((["--listen-addr", f"{board.ip}:2399"], 2399), ([], 2377)):
+        board.es("init", *args)
         address = board.get("/info")["Swarm"]["RemoteManagers"][0]["Addr"]
         assert address == f"{board.ip}:{port}"
         board.es("leave", "--force")
 
 
-def test_left_before(lab):
+def test_force_new_cluster_after_leave(lab):
     """A board that left one cluster can force a new cluster after it joined another."""
     board = lab["w1"]
     for _ in range(2):
@@ -150,7 +150,7 @@ def test_left_before(lab):
         board.es("leave", "--force")
 
 
-def test_job(lab):
+def test_job_ends_during_force_new_cluster(lab):
     """A job that ends while a new cluster is forced does not run again."""
     board = lab["w1"]
     board.es("init")
@@ -158,14 +158,14 @@ def test_job(lab):
              "--mount", f"type=bind,source={board.directory},target=/out",
              *shell("echo run >> /out/runs; while [ ! -e /out/end ]; do sleep 0.05; done"))
     wait_for("the job to run", lambda: [task["Status"]["State"] for task in board.tasks("job")] == ["running"])
-    order(board, "slow 500")
+    set_disk_fault(board, "slow 500")
     with ThreadPoolExecutor(1) as pool:
         forced = pool.submit(board.es, "init", "--force-new-cluster")
-        wait_for("the old member to be gone", lambda: board.get("/info")["Swarm"]["LocalNodeState"] != "active", pause=0.01)
+        wait_for("the old member to be gone", lambda: board.get("/info")["Swarm"]["LocalNodeState"] != "active", interval=0.01)
         open(f"{board.directory}/end", "w").close()
-        wait_for("the job to end", lambda: not board.shims(), 5, pause=0.01)
+        wait_for("the job to end", lambda: not board.shims(), 5, interval=0.01)
         assert not forced.done(), "expected the new cluster not to be there yet"
-        order(board, "")
+        set_disk_fault(board, "")
         forced.result()
     wait_for("the job to be complete",
              lambda: [task["Status"]["State"] for task in board.tasks("job")] == ["complete"], 20)
@@ -175,9 +175,9 @@ def test_job(lab):
     expect_clean(board)
 
 
-def test_removal(lab):
+def test_killed_during_service_removal(lab):
     """A daemon that is killed while the containers of a removed service stop ends them at its next start."""
-    worker = join(lab, "--stop-grace-period", "3s", *STUBBORN)
+    worker = join(lab, "--stop-grace-period", "3s", *IGNORES_SIGTERM)
     lab["m1"].es("service", "rm", "there")
     wait_for("the stop to begin", lambda: not lab["m1"].get("/services"), 5)
     worker.kill_daemon()
@@ -187,8 +187,8 @@ def test_removal(lab):
     worker.es("leave")
 
 
-def test_no_ghost(lab):
-    """A board that was let in and cannot start leaves no node behind."""
+def test_failed_join_is_rolled_back(lab):
+    """A board that was admitted and cannot start leaves no node behind."""
     manager, board = lab["m1"], lab["w1"]
     nodes = sorted(manager.es("node", "ls", "-q").split())
     in_the_way = os.path.join(board.data_dir, "node.pem")
@@ -204,7 +204,7 @@ def test_no_ghost(lab):
     board.es("leave")
 
 
-def test_listening(lab):
+def test_listen_address(lab):
     """A listen address survives a restart, and a board that cannot listen cannot join."""
     manager, board = lab["m1"], lab["w1"]
     nodes = set(manager.nodes())

@@ -41,19 +41,19 @@ def missing_on(board, names):
     return [name for name in names if board.request("GET", "/services/" + name)[0] != 200]
 
 
-def test_together(lab):
+def test_concurrent_large_writes(lab):
     """Forty clients create large services beside a label that can never fit."""
     names = [f"large{i}" for i in range(CLIENTS)]
     with ThreadPoolExecutor(CLIENTS + 4) as pool:
         made = {name: pool.submit(create, lab[MANAGERS[i % 3]], name, SERVICE_BYTES)
                 for i, name in enumerate(names)}
         labels = [pool.submit(label, lab[name], name, LABEL_BYTES) for name in MANAGERS]
-        answers = {name: future.result() for name, future in made.items()}
+        responses = {name: future.result() for name, future in made.items()}
         refusals = [future.result() for future in labels]
-    for status, answer in refusals:
-        assert status == 400 and "bytes; the limit is" in answer["message"], f"{status}: {answer}"
-    acknowledged = [name for name, (status, _) in answers.items() if status == 201]
-    refused = {name: answer for name, answer in answers.items() if answer[0] != 201}
+    for status, response in refusals:
+        assert status == 400 and "bytes; the limit is" in response["message"], f"{status}: {response}"
+    acknowledged = [name for name, (status, _) in responses.items() if status == 201]
+    refused = {name: response for name, response in responses.items() if response[0] != 201}
     # A busy machine may lose its leader. Then it says so and acknowledges nothing.
     assert all(status == 503 for status, _ in refused.values()), ("201 or 503", str(refused)[:500])
     assert len(acknowledged) > 0, str(refused)[:500]
@@ -73,35 +73,35 @@ def test_together(lab):
 
 def test_too_large(lab):
     """A specification that is too large is refused with its name, its size and the limit."""
-    status, answer = create(lab["m2"], "monster", 1_000_000)
-    assert (status == 400 and answer["message"].startswith("service monster would have")
-            and "the limit is 524288" in answer["message"]), ("the sentence", answer)
+    status, response = create(lab["m2"], "monster", 1_000_000)
+    assert (status == 400 and response["message"].startswith("service monster would have")
+            and "the limit is 524288" in response["message"]), ("the sentence", response)
 
 
-def create_surely(board, name):
+def create_with_retries(board, name):
     """Tries again while a busy machine has no leader. 409: an earlier attempt created the
     service."""
-    def answer():
+    def attempt():
         status, body = create(board, name, SERVICE_BYTES)
         return None if status == 503 else (status, body)
-    return wait_for(f"an answer about {name}", answer, 60)
+    return wait_for(f"a response about {name}", attempt, 60)
 
 
-def test_full(lab):
+def test_state_size_limit(lab):
     """A full cluster refuses more data, and a new manager gets all of it."""
     names = [f"full{i}" for i in range(FULL_SERVICES)]
     with ThreadPoolExecutor(4) as pool:
-        answers = dict(zip(names, pool.map(lambda name: create_surely(lab["m1"], name), names)))
-    made = [name for name, (status, _) in answers.items() if status in (201, 409)]
-    refused = [answer for name, answer in answers.items() if name not in made]
+        responses = dict(zip(names, pool.map(lambda name: create_with_retries(lab["m1"], name), names)))
+    made = [name for name, (status, _) in responses.items() if status in (201, 409)]
+    refused = [response for name, response in responses.items() if name not in made]
     assert refused and all(status == 429
-                           and "remove services that you do not need" in answer["message"] for status, answer in refused), \
+                           and "remove services that you do not need" in response["message"] for status, response in refused), \
         ("429 and what to do", str(refused)[:500])
-    newcomer = lab.board("m4")
-    newcomer.es("join", lab["m1"].es("join-token", "-q", "manager"))
-    wait_for("every service on the new manager", lambda: not missing_on(newcomer, made), 60)
+    joiner = lab.board("m4")
+    joiner.es("join", lab["m1"].es("join-token", "-q", "manager"))
+    wait_for("every service on the new manager", lambda: not missing_on(joiner, made), 60)
     for name in made[:2]:
-        status, answer = lab["m2"].request("DELETE", "/services/" + name)
-        assert status == 200, f"{status}: {answer}"
-    wait_for("room for one more", lambda: create_surely(newcomer, "one-more")[0] in (201, 409))
+        status, response = lab["m2"].request("DELETE", "/services/" + name)
+        assert status == 200, f"{status}: {response}"
+    wait_for("space for one more", lambda: create_with_retries(joiner, "one-more")[0] in (201, 409))
     print(f"{len(made)} services of {SERVICE_BYTES} bytes")

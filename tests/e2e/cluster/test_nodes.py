@@ -1,7 +1,7 @@
 """Nodes change their role, leave and are removed while services run."""
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -18,18 +18,18 @@ def manager_states(board):
 
 
 def test_promote(lab):
-    """A worker is promoted and answers as a manager."""
+    """A worker is promoted and responds as a manager."""
     lab["m1"].es("node", "promote", "w1")
     wait_for("w1 to be a manager", lambda: lab["m1"].nodes()["w1"]["ManagerStatus"] == "Reachable",
              20)
-    wait_for("w1 to answer as one", lambda: lab["w1"].call("node", "ls").returncode == 0, 20)
-    lab["w1"].es("service", "create", "--detach", "--name", "byw1", *STAYS)
+    wait_for("w1 to respond as one", lambda: lab["w1"].call("node", "ls").returncode == 0, 20)
+    lab["w1"].es("service", "create", "--detach", "--name", "byw1", *SLEEPER)
     lab["w1"].wait_running("byw1", 1)
 
 
 def test_demote(lab):
     """A manager is demoted, keeps its tasks and refuses as a worker."""
-    lab["m1"].es("service", "create", "--detach", "--name", "all", "--mode", "global", *STAYS)
+    lab["m1"].es("service", "create", "--detach", "--name", "all", "--mode", "global", *SLEEPER)
     before = {task["ID"] for task in lab["m1"].wait_running("all", 5)}
     lab["m1"].es("node", "demote", "w1")
     wait_for("w1 to be a worker", lambda: lab["m1"].nodes()["w1"]["ManagerStatus"] == "", 20)
@@ -64,7 +64,7 @@ def test_rm_refused(lab):
 def test_rm_force(lab):
     """A node removed with --force leaves at once, and its tasks run elsewhere."""
     manager = lab["m1"]
-    manager.es("service", "create", "--detach", "--name", "five", "--replicas", "5", *STAYS)
+    manager.es("service", "create", "--detach", "--name", "five", "--replicas", "5", *SLEEPER)
     manager.wait_running("five", 5)
     manager.es("node", "rm", "--force", "w2")
     assert "w2" not in manager.nodes(), sorted(manager.nodes())
@@ -102,9 +102,9 @@ def test_last_manager(lab):
         manager.es("node", "demote", name)
         wait_for(f"{name} to be a worker",
                  lambda name=name: manager.nodes()[name]["ManagerStatus"] == "", 30)
-    for words in (["node", "demote", "m1"], ["leave"]):
-        refused = manager.call(*words)
-        assert refused.returncode == 1, (f"`{' '.join(words)}` refused", f"exit {refused.returncode}: {refused.stdout}")
+    for args in (["node", "demote", "m1"], ["leave"]):
+        refused = manager.call(*args)
+        assert refused.returncode == 1, (f"`{' '.join(args)}` refused", f"exit {refused.returncode}: {refused.stdout}")
     assert manager_states(manager) == ["Leader"]
     manager.es("leave", "--force")
     assert manager.get("/info")["Swarm"]["LocalNodeState"] == "inactive", manager.get("/info")["Swarm"]

@@ -1,10 +1,10 @@
-"""Autolock, a new certificate authority, and the other settings of `swarm init` and `swarm update`."""
+"""Autolock, CA rotation, and the other settings of `swarm init` and `swarm update`."""
 import re
 
 import pytest
 
-from lib.programs import LISTENS
-from lib.tasks import address_of, ask_from, start_everywhere
+from lib.programs import HOSTNAME_SERVER
+from lib.tasks import address_of, fetch_from, start_everywhere
 from lib.waiting import wait_for
 
 MANAGERS = ("m1", "m2", "m3")
@@ -15,7 +15,7 @@ def lab(lab):
     for name in (*MANAGERS, "w1"):
         board = lab.board(name)
         board.machine.run("ip", "addr", "add", f"10.99.0.{board.number}/24", "dev", "eth0")
-    lab.clear_keys = {name: key_file(lab[name]) for name in MANAGERS}
+    lab.plaintext_keys = {name: key_file(lab[name]) for name in MANAGERS}
     first = lab["m1"]
     for flag, value in (("--data-path-port", "80"), ("--default-addr-pool", "10.0.0.0/30")):
         assert first.docker("swarm", "init", "--advertise-addr", first.ip, flag, value, check=False).returncode, \
@@ -29,7 +29,7 @@ def lab(lab):
     lab.wait_ready(lab.boards, 3)
     first.es("load", "-i", lab.image())
     first.es("network", "create", "net")
-    lab.tasks = start_everywhere(lab, "web", "--network", "net", *LISTENS)
+    lab.tasks = start_everywhere(lab, "web", "--network", "net", *HOSTNAME_SERVER)
     return lab
 
 
@@ -62,14 +62,14 @@ def test_data_path(lab):
     assert re.fullmatch(r"10\.200\..*/26", subnet), "expected a subnet of the pool"
     lab["w1"].machine.run("nft", "add table ip spy; add chain ip spy in { type filter hook input priority 0; }; "
                           "add rule ip spy in ip saddr 10.99.0.1 ip daddr 10.99.0.4 udp dport 7789 counter")
-    wait_for("an answer", lambda: ask_from(lab["m1"], lab.tasks["m1"], address_of(lab.tasks["w1"])))
+    wait_for("a response", lambda: fetch_from(lab["m1"], lab.tasks["m1"], address_of(lab.tasks["w1"])))
     counter = lab["w1"].machine.run("nft", "list table ip spy").stdout
     assert "packets 0" not in counter
     assert "Data Path Port: 7789" in lab["m1"].docker("info")
     lab["m1"].expect_refusal("the nodes of the cluster use it", "service", "update", "--publish-add", "7789:53/udp", "web")
 
 
-def test_rotation(lab):
+def test_ca_rotation(lab):
     """A rotation of the CA gives all nodes new certificates and tokens, and restarts no task."""
     manager = lab["m1"]
     token = manager.es("join-token", "-q", "worker")
@@ -86,7 +86,7 @@ def test_rotation(lab):
     assert manager.nodes()["late"]["Availability"] == "Drain"
 
 
-def test_rotation_waits(lab):
+def test_ca_rotation_waits(lab):
     """A rotation waits for a node that is off."""
     lab["late"].power_off()
     lab["m1"].docker("swarm", "ca", "--rotate", "-d")
@@ -107,14 +107,14 @@ def test_locked(lab):
     assert lab["m1"].files_with("PRIVATE KEY") == []
     assert "needs to be unlocked" in lab["m1"].docker("service", "ls", check=False).stderr
     lab["m1"].expect_refusal("invalid key", "swarm", "unlock", input="SWMKEY-1-" + "A" * 43)
-    assert ask_from(lab["w1"], lab.tasks["w1"], address_of(lab.tasks["m1"])), "expected an answer"
+    assert fetch_from(lab["w1"], lab.tasks["w1"], address_of(lab.tasks["m1"])), "expected a response"
     for client in (lab["m1"].docker, lab["m2"].es, lab["m3"].es):
         client("swarm", "unlock", input=lab.key + "\n")
     lab.wait_ready(lab.boards, 3)
     expect_same_tasks(lab)
 
 
-def test_new_key(lab):
+def test_unlock_key_rotation(lab):
     """Only the new key unlocks after a rotation."""
     key = change_lock(lab["m2"], lambda: lab["m1"].docker("swarm", "unlock-key", "--rotate", "-q"))
     assert lab["m3"].es("swarm", "unlock-key", "-q") == key
@@ -124,7 +124,7 @@ def test_new_key(lab):
     lab.wait_ready(lab.boards, 3)
 
 
-def test_roles(lab):
+def test_autolock_follows_role(lab):
     """The lock follows the role and the setting; a manager without its key can leave."""
     change_lock(lab["w1"], lambda: lab["m1"].es("node", "promote", "w1"))
     lab.wait_ready(lab.boards, 4)
@@ -135,11 +135,11 @@ def test_roles(lab):
     lab.leader()
     change_lock(lab["m2"], lambda: lab["m1"].es("swarm", "update", "--autolock=false"))
     assert restart(lab["m2"]) == "active"
-    assert key_file(lab["m2"]) != lab.clear_keys["m2"], "expected a key that was not on the disk before the lock"
+    assert key_file(lab["m2"]) != lab.plaintext_keys["m2"], "expected a key that was not on the disk before the lock"
 
 
 def test_update(lab):
-    """swarm update changes the history, the heartbeat and the life of certificates."""
+    """swarm update changes the task history, the heartbeat and the life of certificates."""
     board = lab["w1"]
     for number, client in ((7, board.docker), (8, board.es)):
         client("swarm", "update", "--task-history-limit", f"{number}", "--dispatcher-heartbeat", f"{number}s",
@@ -148,7 +148,7 @@ def test_update(lab):
             assert line in board.docker("info")
 
 
-def test_forced(lab):
+def test_force_new_cluster_keeps_settings(lab):
     """A forced new cluster keeps the settings, and refuses flags that would change them."""
     for flags in (["--autolock"], ["--availability", "drain"], ["--data-path-port", "7000"], ["--data-path-addr", "eth0"]):
         lab["w1"].expect_refusal("keeps the settings", "init", "--force-new-cluster", *flags)

@@ -6,13 +6,13 @@ import time
 
 import pytest
 
-from lib.archives import archive_of_layers, busybox_layer, member, random_layer, tar_of, zipped_layer
-from lib.programs import STAYS
+from lib.archives import archive_of_layers, busybox_layer, member, random_layer, tar_of, gzip_layer
+from lib.programs import SLEEPER
 from lib.scripted_registry import ScriptedRegistry
 from lib.tasks import output_of, start_everywhere
 from lib.waiting import wait_for
 
-RATE = 2 << 20
+RATE_BYTES_PER_S = 2 << 20
 SENT = "edgeswarm_image_sent_bytes_total"
 
 
@@ -21,67 +21,67 @@ def lab(lab):
     lab.registry = ScriptedRegistry(lab, 6000)
     lab.base = busybox_layer(lab)
     lab.form(("m1",), [f"w{number}" for number in range(1, 10)], with_image=False,
-             flags=("--insecure-registry", lab.registry.address, "--image-share-rate", str(RATE)))
+             flags=("--insecure-registry", lab.registry.address, "--image-share-rate", str(RATE_BYTES_PER_S)))
     return lab
 
 
-def note(text):
-    return zipped_layer(tar_of([member("note", data=text.encode()), member("etc/.wh.group")]))
+def note_layer(text):
+    return gzip_layer(tar_of([member("note", data=text.encode()), member("etc/.wh.group")]))
 
 
 def load(lab, boards, name, layer):
     lab.load_everywhere(lab.write("load.tar", archive_of_layers([lab.base, layer], name)), boards)
 
 
-def note_on(lab, board, image):
+def read_note_on(lab, board, image):
     return output_of(lab["m1"].docker, "--constraint", f"node.hostname=={board}", image, "cat", "/note")[0]
 
 
-def test_one_copy(lab):
+def test_registry_pulled_once(lab):
     """Ten nodes cost the registry one copy."""
-    start_everywhere(lab, "all", lab.registry.add("1", lab.base), *STAYS[1:])
+    start_everywhere(lab, "all", lab.registry.add("1", lab.base), *SLEEPER[1:])
     assert len(lab.registry.requests_for(lab.base[0])) == 1
 
 
 def test_from_worker(lab):
     """`image load` on one worker is enough."""
-    load(lab, ["w1"], "notes:1", note("first"))
-    assert [note_on(lab, name, "notes:1") for name in ("w2", "m1")] == ["first", "first"]
+    load(lab, ["w1"], "notes:1", note_layer("first"))
+    assert [read_note_on(lab, name, "notes:1") for name in ("w2", "m1")] == ["first", "first"]
 
 
-def test_names(lab):
+def test_tag_precedence(lab):
     """A manager's image replaces the copies of a name; a worker's image does not."""
-    load(lab, ["w1"], "notes:1", note("forged"))
-    assert [note_on(lab, name, "notes:1") for name in ("w2", "w3")] == ["first", "first"]
-    load(lab, ["m1"], "notes:1", note("second"))
-    assert note_on(lab, "w2", "notes:1") == "second"
-    load(lab, ["w1"], "notes:2", note("one"))
-    load(lab, ["w2"], "notes:2", note("another"))
-    assert "load the right one on a manager" in note_on(lab, "w3", "notes:2")
+    load(lab, ["w1"], "notes:1", note_layer("forged"))
+    assert [read_note_on(lab, name, "notes:1") for name in ("w2", "w3")] == ["first", "first"]
+    load(lab, ["m1"], "notes:1", note_layer("second"))
+    assert read_note_on(lab, "w2", "notes:1") == "second"
+    load(lab, ["w1"], "notes:2", note_layer("one"))
+    load(lab, ["w2"], "notes:2", note_layer("another"))
+    assert "load the right one on a manager" in read_note_on(lab, "w3", "notes:2")
 
 
-def test_damaged(lab):
+def test_corrupt_copy(lab):
     """A damaged copy is refused, and another node sends the image."""
-    load(lab, ["w1"], "notes:3", note("precious"))
+    load(lab, ["w1"], "notes:3", note_layer("precious"))
     (path,) = lab["w1"].files_with("precious")
     lab.write(path, "tampered")
-    assert "does not match its digest" in note_on(lab, "w3", "notes:3")
-    load(lab, ["w2"], "notes:3", note("precious"))
-    assert {note_on(lab, name, "notes:3") for name in ("w3", "w4", "w5")} == {"precious"}
+    assert "does not match its digest" in read_note_on(lab, "w3", "notes:3")
+    load(lab, ["w2"], "notes:3", note_layer("precious"))
+    assert {read_note_on(lab, name, "notes:3") for name in ("w3", "w4", "w5")} == {"precious"}
 
 
 def test_resume(lab):
     """A sender keeps to its rate; if it dies, the next one continues."""
-    load(lab, ["w8", "w9"], "large:1", random_layer(5 * RATE))
+    load(lab, ["w8", "w9"], "large:1", random_layer(5 * RATE_BYTES_PER_S))
     before = {name: lab[name].metric(SENT) for name in ("w8", "w9")}
     begun = time.monotonic()
-    lab["m1"].es("service", "create", "-d", "--name", "large", "--constraint", "node.hostname==w1", "large:1", *STAYS[1:])
-    (first,) = wait_for("two fifths", lambda: [name for name in before if lab[name].metric(SENT) - before[name] > 2 * RATE])
+    lab["m1"].es("service", "create", "-d", "--name", "large", "--constraint", "node.hostname==w1", "large:1", *SLEEPER[1:])
+    (first,) = wait_for("two fifths", lambda: [name for name in before if lab[name].metric(SENT) - before[name] > 2 * RATE_BYTES_PER_S])
     lab[first].kill_daemon()
     lab["m1"].wait_running("large", 1, 60)
     (second,) = set(before) - {first}
-    rest = lab[second].metric(SENT) - before[second]
-    assert rest < 3.1 * RATE
+    remaining = lab[second].metric(SENT) - before[second]
+    assert remaining < 3.1 * RATE_BYTES_PER_S
     assert time.monotonic() - begun > 4.5
 
 

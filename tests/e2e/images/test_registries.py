@@ -9,10 +9,10 @@ import unittest.mock
 
 import pytest
 
-from lib.archives import archive_of_layers, digest, documents_of, random_layer, to_json
+from lib.archives import archive_of_layers, digest, config_and_manifest, random_layer, to_json
 from lib.lan import SWITCH_ADDRESS
-from lib.name_server import NAME_SERVER, name_servers_of
-from lib.programs import STAYS
+from lib.name_server import NAME_SERVER, replaced_resolv_conf
+from lib.programs import SLEEPER
 from lib.registry import PASSWORD, USER, Registry
 from lib.scripted_registry import ScriptedRegistry
 from lib.tasks import output_of
@@ -61,14 +61,14 @@ def test_login(lab):
     lab.real.log_in(board.docker)
 
 
-def test_login_stays(lab):
+def test_credentials_only_on_assigned_nodes(lab):
     """A login goes only to the nodes of its tasks."""
     manager = lab["m1"]
     near, far = (lab.board(name, *lab.real.daemon_flags) for name in ("near", "far"))
     for board in (near, far):
         board.es("join", manager.es("join-token", "-q", "worker"))
     image = lab.real.push(lab.image(), "busybox:2")
-    service = manager.es("service", "create", "-d", "--with-registry-auth", "--constraint", "node.hostname==near", image, *STAYS[1:])
+    service = manager.es("service", "create", "-d", "--with-registry-auth", "--constraint", "node.hostname==near", image, *SLEEPER[1:])
     manager.wait_running(service, 1)
     assert [board.has_in_memory(PASSWORD) for board in (near, far)] == [True, False]
     manager.es("service", "rm", service)
@@ -88,8 +88,8 @@ def test_formats(lab):
         assert "Downloaded newer image for " + pinned in board.es("pull", pinned)
 
 
-def test_trust(lab):
-    """TLS: the certificate must have a known authority and the server's name; plain HTTP must be allowed."""
+def test_tls_verification(lab):
+    """TLS: the certificate must have a trusted CA and the server's name; plain HTTP must be allowed."""
     other = Registry(lab, False, 5001, key=("ec", "-pkeyopt", "ec_paramgen_curve:P-384"))
     image = other.push(fresh_archive(lab), "open:1")
     lab["m1"].es("pull", image)
@@ -109,8 +109,8 @@ cat /etc/ssl/certs/ca-certificates.crt root.crt >bundle.pem
 """
 
 
-def test_web(lab):
-    """As on the web: a name from DNS, a chain to the system's authorities, TLS 1.3 and 1.2."""
+def test_public_ca_chain(lab):
+    """As on the web: a name from DNS, a chain to the system's CA certificates, TLS 1.3 and 1.2."""
     board, switch = lab.board("online"), lab.lan.machine
     subprocess.run(["sh", "-ec", CHAIN], cwd=lab.directory, check=True, capture_output=True)
     board.machine.run("mount", "--bind", f"{lab.directory}/bundle.pem", "/etc/ssl/certs/ca-certificates.crt")
@@ -120,7 +120,7 @@ def test_web(lab):
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(f"{lab.directory}/server.pem")
     hub = ScriptedRegistry(lab, 443, tls)
-    with name_servers_of(board, f"nameserver {SWITCH_ADDRESS}\n"):
+    with replaced_resolv_conf(board, f"nameserver {SWITCH_ADDRESS}\n"):
         for tls.maximum_version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2):
             hub.add("latest", random_layer(500_000))
             assert "Pull complete" in board.docker("pull", "alpine")
@@ -150,29 +150,29 @@ def test_token(lab):
     def as_docker_hub(request):
         if request.path.startswith("/token?"):
             valid.append("Bearer " + os.urandom(8).hex())
-            return request.answer(200, to_json({"token": valid[-1][7:]}))
+            return request.respond(200, to_json({"token": valid[-1][7:]}))
         if request.headers["Authorization"] not in valid:
-            return request.answer(401, headers={
+            return request.respond(401, headers={
                 "WWW-Authenticate": f'Bearer realm="http://{lab.fake.address}/token",service="lab"'})
         valid.clear()
-        return "/blobs/" in request.path and request.answer(307, headers={
+        return "/blobs/" in request.path and request.respond(307, headers={
             "Location": f"http://{lab.storage.address}{request.path}"})
     lab.fake.script, lab.storage.contents = as_docker_hub, lab.fake.contents
     login = base64.urlsafe_b64encode(to_json({"username": "a", "password": "b"})).decode()
-    _, answer = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("token", random_layer(10)),
-                                  headers={"X-Registry-Auth": login})
-    assert "Downloaded newer image" in answer
-    assert [headers["Authorization"] for path, headers in lab.fake.seen if "/token?" in path] == ["Basic YTpi"] * 3
-    assert [headers["Authorization"] for _, headers in lab.storage.seen] == [None, None]
+    _, response = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("token", random_layer(10)),
+                                    headers={"X-Registry-Auth": login})
+    assert "Downloaded newer image" in response
+    assert [headers["Authorization"] for path, headers in lab.fake.requests if "/token?" in path] == ["Basic YTpi"] * 3
+    assert [headers["Authorization"] for _, headers in lab.storage.requests] == [None, None]
 
 
 def test_resume(lab):
     """A download continues after a broken link and a busy server."""
     stored, _ = layer = random_layer(500_000)
-    troubles = [lambda request: request.answer(200, stored[:200_000], length=len(stored)),
-                lambda request: request.answer(503),
-                lambda request: request.answer(200, stored[:300_000], length=len(stored))]  # ignores Range
-    lab.fake.script = lambda request: request.content == stored and troubles and troubles.pop(0)(request)
+    faults = [lambda request: request.respond(200, stored[:200_000], length=len(stored)),
+              lambda request: request.respond(503),
+              lambda request: request.respond(200, stored[:300_000], length=len(stored))]  # ignores Range
+    lab.fake.script = lambda request: request.content == stored and faults and faults.pop(0)(request)
     _, progress = lab["m1"].request("POST", "/images/create?fromImage=" + lab.fake.add("resume", layer))
     for step in ("Downloading", f'"total":{len(stored)}', "Pull complete"):
         assert step in progress
@@ -183,11 +183,11 @@ def test_mirror(lab):
     """A mirror stands for Docker Hub."""
     lab.fake.add("mirrored", random_layer(10))
     lab["m1"].docker("pull", "alpine:mirrored")
-    assert lab.fake.seen[0][0] == "/v2/library/alpine/manifests/mirrored"
+    assert lab.fake.requests[0][0] == "/v2/library/alpine/manifests/mirrored"
 
 
 def flood(request):
-    request.answer(200, request.content, length=10 << 30)
+    request.respond(200, request.content, length=10 << 30)
     while True:
         request.wfile.write(bytes(1 << 16))
 
@@ -195,14 +195,14 @@ def flood(request):
 def test_hostile(lab):
     """A registry that lies, loops or sends 10 GB changes nothing."""
     stored, _ = layer = random_layer(1000)
-    config, manifest = documents_of([layer])
+    config, manifest = config_and_manifest([layer])
     image = lab.fake.add("hostile", layer)
     for reason, target, script in (
-            ("does not match", stored, lambda request: request.answer(200, random_layer(900)[0])),
-            ("does not match", config, lambda request: request.answer(200, config + b" ")),
+            ("does not match", stored, lambda request: request.respond(200, random_layer(900)[0])),
+            ("does not match", config, lambda request: request.respond(200, config + b" ")),
             ("more than", stored, flood), ("more than", config, flood), ("manifest", manifest, flood),
-            ("redirects more than", manifest, lambda request: request.answer(302, headers={"Location": request.path})),
-            ("not valid HTTP", manifest, lambda request: request.answer(200, headers={"X": "x" * 1_000_000}))):
+            ("redirects more than", manifest, lambda request: request.respond(302, headers={"Location": request.path})),
+            ("not valid HTTP", manifest, lambda request: request.respond(200, headers={"X": "x" * 1_000_000}))):
         lab.fake.script = lambda request: request.content == target and script(request)
         expect_no_pull(lab, reason, image)
     lab.fake.reset()
@@ -221,7 +221,7 @@ def test_hang(lab):
     stored, _ = layer = random_layer(900_000)
     image = lab.fake.add("hang", random_layer(10), layer)
     lab.fake.script = lambda request: (request.content == stored
-                                       and request.answer(200, stored[:600_000], length=len(stored)) and release.wait())
+                                       and request.respond(200, stored[:600_000], length=len(stored)) and release.wait())
     service = board.es("service", "create", "-d", image)
     wait_for("the download", lambda: lab.fake.requests_for(stored))
     board.es("service", "rm", service)
@@ -244,7 +244,7 @@ def test_proxy(lab):
     board.es("pull", lab.real.push(fresh_archive(lab), "proxied:1"))
     lab.fake.add("proxied", random_layer(10))
     board.es("pull", "alpine:proxied")
-    assert ({(path.split("/v2")[0], headers["Proxy-Authorization"]) for path, headers in lab.fake.seen}
+    assert ({(path.split("/v2")[0], headers["Proxy-Authorization"]) for path, headers in lab.fake.requests}
             == {(lab.real.address, "Basic YTpi"), ("http://far.example", "Basic YTpi")})
 
 

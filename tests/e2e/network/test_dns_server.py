@@ -5,27 +5,27 @@ import time
 
 import pytest
 
-from lib.name_server import NAME_SERVER, name_servers_of
-from lib.programs import STAYS
-from lib.tasks import inside, start_everywhere, stop
+from lib.name_server import NAME_SERVER, replaced_resolv_conf
+from lib.programs import SLEEPER
+from lib.tasks import run_in_netns, start_everywhere, stop
 from lib.waiting import wait_for
 
-MANY = 40  # more addresses than fit into 512 bytes
+ALIAS_ADDRESSES = 40  # more addresses than fit into 512 bytes
 
 
 @pytest.fixture(scope="module")
 def lab(lab):
     board = lab.form(managers=("m1",), workers=())
     board.es("network", "create", "front")
-    for number in range(MANY):
+    for number in range(ALIAS_ADDRESSES):
         board.es("service", "create", "-d", "--name", f"web{number}", "--replicas", "0", "--network",
-                 "name=front,alias=many", *STAYS)
-    lab.client = start_everywhere(lab, "client", "--network", "front", *STAYS)["m1"]
+                 "name=front,alias=many", *SLEEPER)
+    lab.client = start_everywhere(lab, "client", "--network", "front", *SLEEPER)["m1"]
     return lab
 
 
 def run(lab, *command):
-    return inside(lab["m1"], lab.client, *command)
+    return run_in_netns(lab["m1"], lab.client, *command)
 
 
 def dig(lab, query):
@@ -46,33 +46,33 @@ def test_conformance(lab):
             ("+edns=1 +noednsneg web1", "BADVERS", "EDNS: version: 0"),
             ("+ednsopt=4711 web1", "NOERROR", "ANSWER: 1,"),
             ("+noedns +ignore many", "flags: qr aa tc"),
-            ("+noedns many", "Truncated, retrying in TCP mode", f"ANSWER: {MANY},"),
-            ("+ignore many", "flags: qr aa rd", f"ANSWER: {MANY},")):
-        said = dig(lab, query)
+            ("+noedns many", "Truncated, retrying in TCP mode", f"ANSWER: {ALIAS_ADDRESSES},"),
+            ("+ignore many", "flags: qr aa rd", f"ANSWER: {ALIAS_ADDRESSES},")):
+        output = dig(lab, query)
         for pattern in patterns:
-            assert re.search(pattern, said), f"expected {pattern!r} for {query}"
+            assert re.search(pattern, output), f"expected {pattern!r} for {query}"
 
 
 def test_offline(lab):
     """Without a way to other name servers, glibc and Go know it at once."""
     # This is the task's server for the clients, and one that does not exist for the daemon.
-    with name_servers_of(lab["m1"], "nameserver 127.0.0.11\noptions timeout:30 attempts:1\n"):
+    with replaced_resolv_conf(lab["m1"], "nameserver 127.0.0.11\noptions timeout:30 attempts:1\n"):
         assert run(lab, "getent", "hosts", "web1").endswith("web1"), "expected a service"
         asked = time.monotonic()
         assert run(lab, "getent", "ahostsv4", "example.org.") == "", "expected no address"
-        said = run(lab, "sh", "-c", "GODEBUG=netdns=go NO_PROXY=* docker -H tcp://example.org.:1 ps 2>&1")
-        assert "server misbehaving" in said
-        assert time.monotonic() - asked < 20, "expected an answer"
+        output = run(lab, "sh", "-c", "GODEBUG=netdns=go NO_PROXY=* docker -H tcp://example.org.:1 ps 2>&1")
+        assert "server misbehaving" in output
+        assert time.monotonic() - asked < 20, "expected a response"
 
 
 def test_local_server(lab):
-    """A name server at localhost of the node answers, and its response is used again."""
+    """A name server at localhost of the node responds, and its response is used again."""
     board = lab["m1"]
     server = board.machine.start("python3", "-c", NAME_SERVER, "127.0.0.53",
                                  output=subprocess.DEVNULL)
     query = "+short +nocookie example.org"
-    with name_servers_of(board, "nameserver 127.0.0.53\n"):
-        wait_for("its answer", lambda: dig(lab, query) == "192.0.2.1")
+    with replaced_resolv_conf(board, "nameserver 127.0.0.53\n"):
+        wait_for("its response", lambda: dig(lab, query) == "192.0.2.1")
         stop(server)
         assert dig(lab, query) == "192.0.2.1"
     assert board.metric("edgeswarm_dns_cached") == 1, "expected one cached response"
@@ -106,11 +106,11 @@ def test_abuse(lab):
     board = lab["m1"]
     server = board.machine.start("python3", "-c", NAME_SERVER, "127.0.0.53",
                                  output=subprocess.DEVNULL)
-    with name_servers_of(board, "nameserver 127.0.0.53\n"):
-        wait_for("its answer", lambda: dig(lab, "+short example.net") == "192.0.2.1")
-        said = run(lab, "python3", "-c", ABUSE).splitlines()
+    with replaced_resolv_conf(board, "nameserver 127.0.0.53\n"):
+        wait_for("its response", lambda: dig(lab, "+short example.net") == "192.0.2.1")
+        output = run(lab, "python3", "-c", ABUSE).splitlines()
     stop(server)
-    assert said == ["1 1", "1 1", "1 1", "2 2", "2", "b''"]
+    assert output == ["1 1", "1 1", "1 1", "2 2", "2", "b''"]
     refused = board.metric("edgeswarm_dns_refused_total")
     assert refused >= 4
     wait_for("no waiting queries", lambda: board.metric("edgeswarm_dns_relayed") == 0)

@@ -1,12 +1,12 @@
-"""Tasks of a network with IPv6 have addresses of both families, and published ports answer to both."""
+"""Tasks of a network with IPv6 have addresses of both families, and published ports accept both."""
 import json
 import subprocess
 
 import pytest
 
 from lib.outside import Outside
-from lib.programs import LISTENS, SHOWS_CLIENTS, clients_in
-from lib.tasks import addresses_of, ask_from, inside, start_everywhere
+from lib.programs import HOSTNAME_SERVER, NETSTAT_SERVER, clients_in
+from lib.tasks import addresses_of, fetch_from, run_in_netns, start_everywhere
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -15,7 +15,7 @@ NODES = ("m1", "w1", "w2", "w3")
 LAN = "fd88:"
 OUTSIDE = f"{LAN}:fe"
 
-# A router says that it has a way to everywhere (RFC 4861 §4.2).
+# A router advertisement with a default route (RFC 4861 §4.2).
 ADVERTISEMENT = """
 import socket
 router = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
@@ -23,8 +23,8 @@ router.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
 router.sendto(b"\\x86\\0\\0\\0\\x40\\0\\x07\\x08" + bytes(8),
               ("ff02::1", 0, 0, socket.if_nametoindex("br0")))
 """
-# Tells each client its address.
-GREETER = """
+# Sends each client its source address.
+ADDRESS_SERVER = """
 import socket
 server = socket.create_server(("::", 4006), family=socket.AF_INET6)
 while True:
@@ -55,42 +55,42 @@ def lab(lab):
 
 def test_overlay(lab):
     """Tasks reach each other on all nodes, by address and by name, and nobody else does."""
-    tasks = start_everywhere(lab, "web", "--network", "both", *LISTENS)
-    strangers = start_everywhere(lab, "other", "--network", "other", *LISTENS)
+    tasks = start_everywhere(lab, "web", "--network", "both", *HOSTNAME_SERVER)
+    outsiders = start_everywhere(lab, "other", "--network", "other", *HOSTNAME_SERVER)
     ids = {task["ID"][:12] for task in tasks.values()}
     service = lab["m1"].get("/services/web")["Endpoint"]["VirtualIPs"]
-    virtual = [one["Addr"].split("/")[0] for one in service if ":" in one["Addr"]]
-    assert len(virtual) == 1 and virtual[0].startswith("fd00:5::a09:5"), ("a virtual address", service)
+    vips = [one["Addr"].split("/")[0] for one in service if ":" in one["Addr"]]
+    assert len(vips) == 1 and vips[0].startswith("fd00:5::a09:5"), ("a VIP", service)
     for name in NODES:
         board = lab[name]
         for other in NODES:
             address = addresses_of(tasks[other])[1]
-            wait_for(f"an answer from {other} to {name}",
-                     lambda: ask_from(board, tasks[name], address) == tasks[other]["ID"][:12])
-        assert ask_from(board, strangers[name], addresses_of(tasks["w1"])[1]) == "", "expected no way"
-        found = inside(board, tasks[name], "dig", "+short", "@127.0.0.11", "web", "AAAA")
-        assert found == virtual[0]
+            wait_for(f"a response from {other} to {name}",
+                     lambda: fetch_from(board, tasks[name], address) == tasks[other]["ID"][:12])
+        assert fetch_from(board, outsiders[name], addresses_of(tasks["w1"])[1]) == "", "expected no connection"
+        found = run_in_netns(board, tasks[name], "dig", "+short", "@127.0.0.11", "web", "AAAA")
+        assert found == vips[0]
         wait_for("each task behind it",
-                 lambda: {ask_from(board, tasks[name], virtual[0]) for _ in NODES} == ids)
+                 lambda: {fetch_from(board, tasks[name], vips[0]) for _ in NODES} == ids)
     victim = addresses_of(tasks["w1"])[1]
     lab.outside.run("ip", "route", "replace", victim, "via", lan_address(lab, "w1"))
-    assert lab.outside.ask(victim, 80) == ""
+    assert lab.outside.fetch(victim, 80) == ""
     lab.outside.run("ip", "route", "del", victim)
 
 
 def test_published(lab):
-    """Every node answers at published ports, also for services without such a network."""
+    """Every node responds at published ports, also for services without such a network."""
     for network in ("both", "old"):
-        tasks = start_everywhere(lab, f"in-{network}", "--network", network, "--publish", "8080:80", *LISTENS)
+        tasks = start_everywhere(lab, f"in-{network}", "--network", network, "--publish", "8080:80", *HOSTNAME_SERVER)
         ids = {task["ID"][:12] for task in tasks.values()}
         for name in NODES:
             address = lan_address(lab, name)
             wait_for(f"each task through {name}",
-                     lambda address=address: {lab.outside.ask(address, 8080) for _ in NODES} == ids)
+                     lambda address=address: {lab.outside.fetch(address, 8080) for _ in NODES} == ids)
             for own in (address, "::1"):
-                answers = {lab[name].machine.run("busybox", "nc", "-w", "2", own, "8080",
-                                                 check=False).stdout.strip() for _ in NODES}
-                assert answers == ids, f"expected each task at {own}"
+                responses = {lab[name].machine.run("busybox", "nc", "-w", "2", own, "8080",
+                                                   check=False).stdout.strip() for _ in NODES}
+                assert responses == ids, f"expected each task at {own}"
         lab["m1"].es("service", "rm", f"in-{network}")
 
 
@@ -99,38 +99,38 @@ def test_lan_range(lab):
     lab["w2"].kill_daemon()
     lab["w2"].start_daemon()
     wait_for("its return", lambda: "w2" in lab["m1"].node_names().values())
-    answer = lab["m1"].call("network", "create", "--ipv6", "--subnet", f"{LAN}:/64", "clash").stderr
-    assert any(f"of node {name}" in answer for name in NODES), ("a node with this range", answer)
+    error = lab["m1"].call("network", "create", "--ipv6", "--subnet", f"{LAN}:/64", "clash").stderr
+    assert any(f"of node {name}" in error for name in NODES), ("a node with this range", error)
 
 
 def test_keep_source(lab):
     """With source=keep, and in host mode, tasks see the IPv6 address of a client."""
     tasks = start_everywhere(lab, "web", "--publish", "published=8080,target=80,source=keep", "--publish",
-                             "published=8081,target=80,mode=host", *SHOWS_CLIENTS)
+                             "published=8081,target=80,mode=host", *NETSTAT_SERVER)
     for name in NODES:
         address = lan_address(lab, name)
         for port in (8080, 8081):
             wait_for(f"the client's address at port {port} of {name}", lambda: all(
-                clients_in(lab.outside.ask(address, port)) == {OUTSIDE} for _ in tasks))
+                clients_in(lab.outside.fetch(address, port)) == {OUTSIDE} for _ in tasks))
         # A node learns the new addresses of others within ten seconds.
         for other in NODES:
             wait_for(f"each task for {other} and its task", lambda: all(
-                ask_from(lab[other], tasks[other], address, 8080) for _ in tasks) and all(
+                fetch_from(lab[other], tasks[other], address, 8080) for _ in tasks) and all(
                 lab[other].machine.run("busybox", "nc", "-w", "2", address, "8080", check=False).stdout
                 for _ in tasks), 30)
 
 
 def test_outbound(lab):
-    """A task reaches the outside world, and its node keeps its way there."""
+    """A task reaches the outside world, and its node keeps its default route."""
     board = lab["w1"]
 
     def default_route():
         return json.loads(board.machine.run("ip", "-6", "-j", "route", "show", "default").stdout)
     lab.outside.run("python3", "-c", ADVERTISEMENT)
     wait_for("the default route", default_route)
-    lab.outside.machine.start("python3", "-c", GREETER, output=subprocess.DEVNULL)
-    tasks = start_everywhere(lab, "curious", "--network", "both", *LISTENS)
-    wait_for("a greeting", lambda: ask_from(board, tasks["w1"], OUTSIDE, 4006))
-    greeting = ask_from(board, tasks["w1"], OUTSIDE, 4006)
-    assert greeting == lan_address(lab, "w1")
+    lab.outside.machine.start("python3", "-c", ADDRESS_SERVER, output=subprocess.DEVNULL)
+    tasks = start_everywhere(lab, "curious", "--network", "both", *HOSTNAME_SERVER)
+    wait_for("a response", lambda: fetch_from(board, tasks["w1"], OUTSIDE, 4006))
+    source = fetch_from(board, tasks["w1"], OUTSIDE, 4006)
+    assert source == lan_address(lab, "w1")
     assert default_route(), "expected the default route"

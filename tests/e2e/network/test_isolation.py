@@ -1,7 +1,7 @@
 """Who reaches a task, from each of four nodes and from outside, and who does not.
 
-Everybody sends datagrams that name their way, and the tasks print what arrives. Unlike a connection
-that fails, this also finds ways that are open in only one direction.
+Every sender's datagrams name their path, and the tasks print what arrives. Unlike a connection
+that fails, this also finds paths that are open in only one direction.
 """
 import json
 import os
@@ -11,8 +11,8 @@ import struct
 import pytest
 
 from lib.lan import SWITCH_ADDRESS
-from lib.programs import STAYS
-from lib.tasks import address_of, addresses_of, enter, start_everywhere, tunnel_end, virtual_addresses
+from lib.programs import SLEEPER
+from lib.tasks import address_of, addresses_of, enter_netns, start_everywhere, vtep_of, vips_of
 from lib.waiting import wait_for
 
 NODES = ("m1", "w1", "w2", "w3")
@@ -37,8 +37,8 @@ for source, destination, port, data in json.load(sys.stdin):
 """
 
 
-def addresses_on(machine, device, *place):
-    (found,) = json.loads(machine.run(*place, "ip", "-j", "addr", "show", device).stdout)
+def addresses_on(machine, device, *netns):
+    (found,) = json.loads(machine.run(*netns, "ip", "-j", "addr", "show", device).stdout)
     return [one["local"] for one in found["addr_info"] if one["scope"] == "global"]
 
 
@@ -48,19 +48,19 @@ def lab(lab):
     lab["m1"].es("network", "create", "--ipv6", "back")
     lab["m1"].es("network", "create", "--ipv6", "front")
     # With a published port, all nodes also have routes to the addresses in the ingress network. These
-    # two are no way for datagrams of strangers: one is for TCP, the other for localhost.
+    # two pass no datagrams of outsiders: one is for TCP, the other for localhost.
     lab.victims = start_everywhere(lab, "db", "--network", "back", "--publish",
                                    f"published={PORT},target={PORT},source=keep", "--publish",
-                                   f"127.0.0.1:{PORT}:{PORT}/udp", *STAYS)
-    lab.strangers = [start_everywhere(lab, "web", "--network", "front", *STAYS),
-                     start_everywhere(lab, "alone", *STAYS)]
+                                   f"127.0.0.1:{PORT}:{PORT}/udp", *SLEEPER)
+    lab.outsiders = [start_everywhere(lab, "web", "--network", "front", *SLEEPER),
+                     start_everywhere(lab, "alone", *SLEEPER)]
     lab.log = open(os.path.join(lab.directory, "arrived"), "a")
-    lab.targets = virtual_addresses(lab["m1"], "db")
+    lab.targets = vips_of(lab["m1"], "db")
     lab.node_addresses = []
     for name, task in lab.victims.items():
         board = lab[name]
-        board.machine.start(*enter(board, task), "python3", "-c", RECEIVER, output=lab.log)
-        lab.targets += addresses_on(board.machine, "eth0", *enter(board, task))
+        board.machine.start(*enter_netns(board, task), "python3", "-c", RECEIVER, output=lab.log)
+        lab.targets += addresses_on(board.machine, "eth0", *enter_netns(board, task))
         lab.node_addresses += [board.ip, *addresses_on(board.machine, "edgeswarm")]
     return lab
 
@@ -70,21 +70,21 @@ def empty_log(lab):
     lab.log.truncate(0)
 
 
-def send(machine, place, datagrams):
-    machine.run(*place, "python3", "-c", SENDER, input=json.dumps(datagrams))
+def send(machine, netns, datagrams):
+    machine.run(*netns, "python3", "-c", SENDER, input=json.dumps(datagrams))
     return len(datagrams)
 
 
-def plain(who, sources, destinations):
+def datagrams_between(who, sources, destinations):
     """A datagram for each pair of the same family. An empty source is the sender's own."""
     return [(source, to, PORT, f"{who} as '{source}' to {to}".encode().hex())
             for source in sources for to in destinations
             if not source or (":" in source) == (":" in to)]
 
 
-def send_as_strangers(lab, datagrams):
-    return sum(send(lab[name].machine, enter(lab[name], task), datagrams)
-               for tasks in lab.strangers for name, task in tasks.items())
+def send_as_outsiders(lab, datagrams):
+    return sum(send(lab[name].machine, enter_netns(lab[name], task), datagrams)
+               for tasks in lab.outsiders for name, task in tasks.items())
 
 
 def arrived(lab):
@@ -94,37 +94,37 @@ def arrived(lab):
 
 def expect_only_members(lab):
     """Each task of the network sends to all. When that has arrived, so has everything earlier."""
-    targets = virtual_addresses(lab["m1"], "db") + [
+    targets = vips_of(lab["m1"], "db") + [
         address for task in lab.victims.values() for address in addresses_of(task)[:2]]
     expected = set()
 
     def all_arrive():
         for name, task in lab.victims.items():
-            datagrams = plain(f"member on {name}", [""], targets)
+            datagrams = datagrams_between(f"member on {name}", [""], targets)
             expected.update(bytes.fromhex(one[3]).decode() for one in datagrams)
-            send(lab[name].machine, enter(lab[name], task), datagrams)
+            send(lab[name].machine, enter_netns(lab[name], task), datagrams)
         return expected <= arrived(lab)
     wait_for("the datagrams of all members", all_arrive)
     assert arrived(lab) == expected, sorted(arrived(lab) - expected)
 
 
 def test_members(lab):
-    """Each task of a network reaches all others and the virtual address, in both families."""
+    """Each task of a network reaches all others and the VIP, in both families."""
     expect_only_members(lab)
 
 
-def test_strangers(lab):
+def test_other_networks(lab):
     """Other tasks reach none of its addresses, and no port of a node leads them there."""
-    count = send_as_strangers(lab, plain("stranger", [""], lab.targets + lab.node_addresses))
+    count = send_as_outsiders(lab, datagrams_between("outsider", [""], lab.targets + lab.node_addresses))
     expect_only_members(lab)
-    print(f"{count} ways")
+    print(f"{count} paths")
 
 
 def test_spoofed(lab):
-    """They also fail with the address of a member, of a node, or of its end of the tunnel."""
-    count = send_as_strangers(lab, plain("stranger", lab.targets + lab.node_addresses, lab.targets))
+    """Other tasks also fail with the source address of a member, of a node, or of its VTEP."""
+    count = send_as_outsiders(lab, datagrams_between("outsider", lab.targets + lab.node_addresses, lab.targets))
     expect_only_members(lab)
-    print(f"{count:,} ways")
+    print(f"{count:,} paths")
 
 
 def ipv4_only(addresses):
@@ -135,9 +135,9 @@ def test_outside(lab):
     """A machine on the LAN that uses a node as its router fails with any source address."""
     for name in NODES:
         lab.lan.machine.run("ip", "route", "replace", "default", "via", lab[name].ip)
-        send(lab.lan.machine, [], plain(f"outside through {name}",
-                                        ["", *lab.targets, *lab.node_addresses],
-                                        ipv4_only(lab.targets)))
+        send(lab.lan.machine, [], datagrams_between(f"outside through {name}",
+                                                    ["", *lab.targets, *lab.node_addresses],
+                                                    ipv4_only(lab.targets)))
     expect_only_members(lab)
 
 
@@ -174,14 +174,14 @@ def tunnel_packet(lab, number, mac):
     """What w1 would send to w2 for a datagram between their tasks (RFC 7348 §5)."""
     inner = ip_packet(address_of(lab.victims["w1"]), address_of(lab.victims["w2"]), "forged")
     return (struct.pack("!II", 8 << 24, number << 8) + mac_bytes(mac) +
-            mac_bytes(tunnel_end(lab["w1"])[1]) + b"\x08\x00" + inner).hex()
+            mac_bytes(vtep_of(lab["w1"])[1]) + b"\x08\x00" + inner).hex()
 
 
 def test_tunnel(lab):
     """Only nodes can send packets into the tunnel."""
-    packet = tunnel_packet(lab, *tunnel_end(lab["w2"]))
+    packet = tunnel_packet(lab, *vtep_of(lab["w2"]))
     ends = ipv4_only(lab.node_addresses)
-    send_as_strangers(lab, [(source, to, TUNNEL_PORT, packet)
+    send_as_outsiders(lab, [(source, to, TUNNEL_PORT, packet)
                             for source in ("", *ends) for to in ends])
     send(lab.lan.machine, [], [("", lab["w2"].ip, TUNNEL_PORT, packet)])
     expect_only_members(lab)
@@ -193,7 +193,7 @@ def test_forged_node(lab):
     """A machine on the LAN that forges the address of a node must also know the cluster's secret."""
     def forge(*end):
         send(lab.lan.machine, [], [(lab["w1"].ip, lab["w2"].ip, TUNNEL_PORT, tunnel_packet(lab, *end))])
-    number, mac = tunnel_end(lab["w2"])
+    number, mac = vtep_of(lab["w2"])
     # What they would be without a secret
     usual_mac = "02:42:" + socket.inet_aton(addresses_on(lab["w2"].machine, "edgeswarm")[0]).hex(":")
     for end in ((0x6573, usual_mac), (0x6573, mac), (number, usual_mac), (number, "ff" * 6)):

@@ -4,14 +4,14 @@ import json
 
 import pytest
 
-from lib.programs import STAYS
-from lib.tasks import inside, start_everywhere
+from lib.programs import SLEEPER
+from lib.tasks import run_in_netns, start_everywhere
 from lib.waiting import wait_for
 
 NODES = ("m1", "w1", "w2", "w3")
 SERVICES, REPLICAS = 200, 5
 
-# Prints who answers at each virtual address, with one connection for each task.
+# Prints who responds at each VIP, with one connection for each task.
 CLIENT = f"""
 import json, socket, sys
 
@@ -33,7 +33,7 @@ def test_many(lab):
     """On every node, each name leads to exactly the five tasks of its service."""
     manager = lab["m1"]
     manager.es("network", "create", "--subnet", "10.64.0.0/16", "large")
-    clients = start_everywhere(lab, "client", "--network", "large", *STAYS)
+    clients = start_everywhere(lab, "client", "--network", "large", *SLEEPER)
     names = [f"web{number}" for number in range(SERVICES)]
     services = []
     for name in names:
@@ -47,9 +47,9 @@ def test_many(lab):
     expected = json.dumps([sorted(tasks[service]) for service in services])
     for node, client in clients.items():
         board = lab[node]
-        addresses = inside(board, client, "dig", "+short", "@127.0.0.11", *names).split()
+        addresses = run_in_netns(board, client, "dig", "+short", "@127.0.0.11", *names).split()
         assert len(set(addresses)) == SERVICES
-        wait_for(f"all tasks to answer on {node}",
-                 lambda: inside(board, client, "python3", "-c", CLIENT, *addresses) == expected)
+        wait_for(f"all tasks to respond on {node}",
+                 lambda: run_in_netns(board, client, "python3", "-c", CLIENT, *addresses) == expected)
         known = board.metric("edgeswarm_network_endpoints")
         assert known == SERVICES * REPLICAS + len(NODES)

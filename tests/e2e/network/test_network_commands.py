@@ -4,8 +4,8 @@ import json
 import pytest
 
 from lib.outside import Outside
-from lib.programs import LISTENS
-from lib.tasks import address_of, addresses_of, inside, virtual_addresses
+from lib.programs import HOSTNAME_SERVER
+from lib.tasks import address_of, addresses_of, run_in_netns, vips_of
 from lib.waiting import wait_for
 
 
@@ -29,8 +29,8 @@ def expect_parts(found, **parts):
 
 
 def expect_refusal(lab, line, reason):
-    said = lab["m1"].docker(*line.split(), check=False).stderr
-    assert reason in said
+    output = lab["m1"].docker(*line.split(), check=False).stderr
+    assert reason in output
 
 
 def test_create(lab):
@@ -53,7 +53,7 @@ def test_create(lab):
 def test_show(lab):
     """The service, its task, its container and the network show the same addresses."""
     docker(lab, "service create -d --name web --network name=front,alias=www -p 8080-8081:80-81 -p 82",
-           *LISTENS)
+           *HOSTNAME_SERVER)
     (task,) = lab["m1"].wait_running("web", 1)
     network = inspect(lab, "network inspect --verbose front")
     expect_parts(inspect(lab, "service inspect web")["Endpoint"]["VirtualIPs"][0],
@@ -66,9 +66,9 @@ def test_show(lab):
     container = inspect(lab, f"container inspect {docker(lab, 'ps -q')}")
     expect_parts(container["NetworkSettings"]["Networks"]["front"], IPAddress="10.9.0.130",
                  IPPrefixLen=24, NetworkID=network["Id"])
-    found = inside(lab["m1"], task, "dig", "+short", "@127.0.0.11", container["Name"][1:])
+    found = run_in_netns(lab["m1"], task, "dig", "+short", "@127.0.0.11", container["Name"][1:])
     assert found == address_of(task)
-    route = inside(lab["m1"], task, "ip", "route", "get", "10.9.0.129")
+    route = run_in_netns(lab["m1"], task, "ip", "route", "get", "10.9.0.129")
     assert "mtu 1300" in route
     ports = docker(lab, "service ls --format {{.Ports}}")
     assert ports == "*:8080-8081->80-81/tcp, *:30000->82/tcp"
@@ -82,16 +82,16 @@ def test_update(lab):
                 "--publish-rm 81 --publish-rm 82 --publish-add 9090:80 web")
     (task,) = wait_for("a task in the other network", lambda: [
         task for task in board.running("web") if "10.0.1.3" in addresses_of(task)])
-    wait_for("the new port", lambda: outside.ask(board.ip, 9090) == task["ID"][:12])
-    assert outside.ask(board.ip, 8080) == "", "expected the old port to be closed"
-    assert virtual_addresses(board, "web") == ["10.0.1.2"], "expected one virtual address"
+    wait_for("the new port", lambda: outside.fetch(board.ip, 9090) == task["ID"][:12])
+    assert outside.fetch(board.ip, 8080) == "", "expected the old port to be closed"
+    assert vips_of(board, "web") == ["10.0.1.2"], "expected one VIP"
     expect_refusal(lab, "service update -d --endpoint-mode dnsrr web", "dnsrr")
     docker(lab, "service update -d --endpoint-mode dnsrr --publish-rm 80 web")
     wait_for("the address of the task",
-             lambda: inside(board, task, "dig", "+short", "@127.0.0.11", "web") == "10.0.1.3")
+             lambda: run_in_netns(board, task, "dig", "+short", "@127.0.0.11", "web") == "10.0.1.3")
     docker(lab, "network rm front")
-    said = board.call("service", "update", "-d", "--network-rm", "bakc", "web").stderr
-    assert "network bakc not found" in said
+    output = board.call("service", "update", "-d", "--network-rm", "bakc", "web").stderr
+    assert "network bakc not found" in output
 
 
 def test_prune(lab):
@@ -100,8 +100,8 @@ def test_prune(lab):
     docker(lab, "network create -d overlay spare")
     expect_refusal(lab, "network prune -f --filter until=noon", "must be a duration")
     for wanted, removed in (("until=1h", []), ("label!=keep", ["spare"]), ("until=0s", ["kept"])):
-        said = docker(lab, f"network prune -f --filter {wanted}")
-        assert said.splitlines()[1:] == removed, said
+        output = docker(lab, f"network prune -f --filter {wanted}")
+        assert output.splitlines()[1:] == removed, output
 
 
 def test_limits(lab):

@@ -3,25 +3,25 @@ import pytest
 
 from lib.lan import SWITCH_ADDRESS
 from lib.outside import Outside
-from lib.programs import LISTENS
-from lib.tasks import address_of, addresses_of, ask_from, start_everywhere
+from lib.programs import HOSTNAME_SERVER
+from lib.tasks import address_of, addresses_of, fetch_from, start_everywhere
 from lib.waiting import wait_for
 
 
-def shown(board, line):
+def shell_output(board, line):
     return board.machine.run("sh", "-c", line).stdout
 
 
 def settings(board):
-    return shown(board, "nft list ruleset; ip route show table all | grep -v fe80; ip rule; "
-                        "ip -br link; cat /proc/sys/net/ipv?/conf/*/forwarding")
+    return shell_output(board, "nft list ruleset; ip route show table all | grep -v fe80; ip rule; "
+                               "ip -br link; cat /proc/sys/net/ipv?/conf/*/forwarding")
 
 
 @pytest.fixture(scope="module")
 def lab(lab):
     board = lab.board("w1")
-    shown(board, f"ip route add 10.0.0.0/22 via {SWITCH_ADDRESS}; nft 'add table inet mine; "
-                 "add chain inet mine forward { type filter hook forward priority 0; }'")
+    shell_output(board, f"ip route add 10.0.0.0/22 via {SWITCH_ADDRESS}; nft 'add table inet mine; "
+                        "add chain inet mine forward { type filter hook forward priority 0; }'")
     board.kill_daemon()  # it would take ten seconds to notice the route
     board.start_daemon()
     lab.form(managers=("m1",), workers=("w1",))
@@ -29,83 +29,83 @@ def lab(lab):
     lab.before = settings(board)
     lab["m1"].es("network", "create", "--ipv6", "front")
     lab.tasks = start_everywhere(lab, "web", "--network", "front", "--publish",
-                                 "published=8080,target=80,source=keep", *LISTENS)
+                                 "published=8080,target=80,source=keep", *HOSTNAME_SERVER)
     wait_for_connection(lab)
     return lab
 
 
 def wait_for_connection(lab):
     for address in addresses_of(lab.tasks["m1"])[:2]:
-        wait_for(f"a connection to {address}", lambda: ask_from(lab["w1"], lab.tasks["w1"], address))
+        wait_for(f"a connection to {address}", lambda: fetch_from(lab["w1"], lab.tasks["w1"], address))
     wait_for("both tasks at the published port", lambda: all(
-        lab.outside.ask(lab["m1"].ip, 8080) for _ in lab.tasks))
+        lab.outside.fetch(lab["m1"].ip, 8080) for _ in lab.tasks))
 
 
-def test_routed(lab):
+def test_routed_subnet_refused(lab):
     """No network gets a range that a node reaches through a router."""
     subnet = lab["m1"].get("/networks/front")["IPAM"]["Config"][0]["Subnet"]
     assert subnet == "10.0.4.0/24"
-    said = lab["m1"].call("network", "create", "--subnet", "10.0.2.0/24", "clash").stderr
-    assert "overlaps with network 10.0.0.0/22 of node w1" in said
+    output = lab["m1"].call("network", "create", "--subnet", "10.0.2.0/24", "clash").stderr
+    assert "overlaps with network 10.0.0.0/22 of node w1" in output
 
 
-def test_cheap(lab):
+def test_notrack_and_offloads(lab):
     """The kernel does not track the packets of the tunnel, and its offloads stay on."""
-    tracked = shown(lab["w1"], "cat /proc/net/nf_conntrack")
+    tracked = shell_output(lab["w1"], "cat /proc/net/nf_conntrack")
     assert "dport=80" in tracked and "dport=4789" not in tracked
     for device in ("eth0", "edgeswarm", "es-" + lab.tasks["w1"]["ID"][:12]):
-        offloads = shown(lab["w1"], f"ethtool -k {device}")
+        offloads = shell_output(lab["w1"], f"ethtool -k {device}")
         for offload in ("tx-checksumming: on", "tcp-segmentation-offload: on"):
             assert offload in offloads, f"expected {offload} for {device}"
 
 
-def test_removed(lab):
+def test_routes_restored(lab):
     """Routes and the tunnel return after somebody has removed them."""
     board = lab["w1"]
     assert "somebody" not in board.log_tail(200)
     for command in (f"ip route del {address_of(lab.tasks['m1'])}", "ip addr flush edgeswarm",
                     "ip link set edgeswarm down", "ip link del edgeswarm"):
         with board.frozen():
-            shown(board, command)
+            shell_output(board, command)
         wait_for_connection(lab)
-    said = board.log_tail(200).count("somebody has removed routes")
-    assert said == 1
+    count = board.log_tail(200).count("somebody has removed routes")
+    assert count == 1
 
 
-def test_stale(lab):
+def test_stale_routes_removed(lab):
     """A daemon removes the routes to tasks that ended while it was down."""
     board = lab["w1"]
     lab["m1"].es("service", "create", "-d", "--name", "brief", "--network", "front", "--constraint",
-                 "node.hostname==m1", *LISTENS)
+                 "node.hostname==m1", *HOSTNAME_SERVER)
     (task,) = lab["m1"].wait_running("brief", 1)
     route = "ip route show {}; ip -6 route show {}".format(*addresses_of(task))
-    wait_for("the route", lambda: shown(board, route))
+    wait_for("the route", lambda: shell_output(board, route))
     board.kill_daemon()
     lab["m1"].es("service", "rm", "brief")
     wait_for("the task to end", lambda: len(lab["m1"].task_ids()) == 1)
     board.start_daemon()
-    wait_for("no route", lambda: not shown(board, route))
+    wait_for("no route", lambda: not shell_output(board, route))
 
 
-def test_strict(lab):
+def test_dropping_firewall_reported(lab):
     """Info names a firewall that drops the packets of tasks."""
     board = lab["w1"]
-    shown(board, "nft 'add chain inet mine forward { policy drop; }'")
-    said = board.call("info")
-    shown(board, "nft 'add chain inet mine forward { policy accept; }'")
-    assert "table inet mine drops" in said.stdout + said.stderr
+    shell_output(board, "nft 'add chain inet mine forward { policy drop; }'")
+    output = board.call("info")
+    shell_output(board, "nft 'add chain inet mine forward { policy accept; }'")
+    assert "table inet mine drops" in output.stdout + output.stderr
 
 
-def test_smallest_change(lab):
+def test_unrelated_rules_unchanged(lab):
     """A network that comes and goes leaves the rules of other services as they are."""
     def rules(chain):  # a rule that is written again gets another handle
-        return shown(lab["w1"], f"nft --handle list chain ip edgeswarm {chain}")
+        return shell_output(lab["w1"], f"nft --handle list chain ip edgeswarm {chain}")
 
     def everything():
-        return shown(lab["w1"], "nft list table ip edgeswarm")
+        return shell_output(lab["w1"], "nft list table ip edgeswarm")
     before = everything(), rules("port-tcp-8080"), rules("guard")
     lab["m1"].es("network", "create", "--subnet", "10.77.0.0/24", "visitor")
-    start_everywhere(lab, "visitor", "--network", "visitor", *LISTENS)
+    start_everywhere(lab, "visitor", "--network", "visitor", *HOSTNAME_SERVER)
     assert "10.77.0.0/24" in rules("forward")
     assert rules("port-tcp-8080") == before[1]
     lab["m1"].es("service", "rm", "visitor")

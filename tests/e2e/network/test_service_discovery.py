@@ -4,9 +4,9 @@ import subprocess
 import pytest
 
 from lib.lan import SWITCH_ADDRESS
-from lib.name_server import NAME_SERVER, name_servers_of
-from lib.programs import LISTENS, STAYS, shell
-from lib.tasks import address_of, enter, inside, start_everywhere, virtual_addresses
+from lib.name_server import NAME_SERVER, replaced_resolv_conf
+from lib.programs import HOSTNAME_SERVER, SLEEPER, shell
+from lib.tasks import address_of, enter_netns, run_in_netns, start_everywhere, vips_of
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -23,7 +23,7 @@ def lab(lab):
     return lab
 
 
-def run_everywhere(lab, name, *flags, program=LISTENS):
+def run_everywhere(lab, name, *flags, program=HOSTNAME_SERVER):
     return start_everywhere(lab, name, *flags, *program)
 
 
@@ -33,8 +33,8 @@ def addresses_of(tasks):
 
 def dig(board, task, *query):
     """What dig finds out in the network of a task, a line for each record."""
-    return sorted(inside(board, task, "dig", "+short", "+tries=1", "+time=3", "@127.0.0.11",
-                         *query).splitlines())
+    return sorted(run_in_netns(board, task, "dig", "+short", "+tries=1", "+time=3", "@127.0.0.11",
+                               *query).splitlines())
 
 
 def test_by_name(lab):
@@ -45,21 +45,21 @@ def test_by_name(lab):
                  "--constraint", "node.hostname==w1", *shell(script))
     expected = {task["ID"][:12] for task in tasks.values()}
 
-    def greeted_by():
+    def responders():
         return set(lab["m1"].es("service", "logs", "--raw", "client").split())
-    wait_for("an answer from each task", lambda: greeted_by() == expected)
+    wait_for("a response from each task", lambda: responders() == expected)
 
 
 def test_records(lab):
     """dig finds services, aliases, tasks and addresses, over UDP and TCP."""
     tasks = run_everywhere(lab, "web", "--network", "name=front,alias=www")
-    client = run_everywhere(lab, "client", "--network", "front", program=STAYS)["w2"]
+    client = run_everywhere(lab, "client", "--network", "front", program=SLEEPER)["w2"]
     board = lab["w2"]
-    virtual = virtual_addresses(lab["m1"], "web")[0]
+    vip = vips_of(lab["m1"], "web")[0]
     everyone = addresses_of(tasks)
     wait_for("all addresses", lambda: dig(board, client, "tasks.web") == everyone)
-    for query, expected in ((["web"], [virtual]), (["www"], [virtual]), (["WEB"], [virtual]),
-                            (["+tcp", "web"], [virtual]), (["tasks.www"], everyone),
+    for query, expected in ((["web"], [vip]), (["www"], [vip]), (["WEB"], [vip]),
+                            (["+tcp", "web"], [vip]), (["tasks.www"], everyone),
                             (["+tcp", "tasks.web"], everyone), (["+noedns", "tasks.web"], everyone)):
         assert dig(board, client, *query) == expected
     one = tasks["w1"]
@@ -72,20 +72,20 @@ def test_records(lab):
 
 def test_other_networks(lab):
     """A task does not find services of other networks."""
-    run_everywhere(lab, "db", "--network", "back", program=STAYS)
-    client = run_everywhere(lab, "client", "--network", "front", program=STAYS)["w1"]
-    alone = run_everywhere(lab, "alone", program=STAYS)["w1"]
+    run_everywhere(lab, "db", "--network", "back", program=SLEEPER)
+    client = run_everywhere(lab, "client", "--network", "front", program=SLEEPER)["w1"]
+    alone = run_everywhere(lab, "alone", program=SLEEPER)["w1"]
     for task in (client, alone):
         for name in ("db", "tasks.db"):
             found = [line for line in dig(lab["w1"], task, name) if line.startswith("10.")]
             assert found == []
 
 
-def test_follow(lab):
+def test_names_follow_tasks(lab):
     """Names follow the tasks, also after the daemon was killed."""
     lab["m1"].es("service", "create", "-d", "--name", "web", "--replicas", "4", "--network",
-                 "front", *STAYS)
-    client = run_everywhere(lab, "client", "--network", "front", program=STAYS)["w1"]
+                 "front", *SLEEPER)
+    client = run_everywhere(lab, "client", "--network", "front", program=SLEEPER)["w1"]
     board = lab["w1"]
 
     def count():
@@ -104,15 +104,15 @@ def test_follow(lab):
                                         if line.startswith("10.")])
 
 
-def test_outside(lab):
-    """Other names are answered by the name servers of the node."""
-    client = run_everywhere(lab, "client", program=STAYS)["w1"]
+def test_upstream_servers(lab):
+    """Other names are resolved by the name servers of the node."""
+    client = run_everywhere(lab, "client", program=SLEEPER)["w1"]
     board = lab["w1"]
     servers = f"# nameserver 192.0.2.66\nnameserver 192.0.2.77\nnameserver {SWITCH_ADDRESS}\n"
-    with name_servers_of(board, servers):
+    with replaced_resolv_conf(board, servers):
         for query in (["example.org"], ["+tcp", "example.org"]):
             found = dig(board, client, *query)
-            assert found == ["192.0.2.1"], f"expected the answer to {query}"
+            assert found == ["192.0.2.1"], f"expected the response to {query}"
 
 
 def test_own_servers(lab):
@@ -131,25 +131,25 @@ def test_own_servers(lab):
 def test_servers_in_tasks(lab):
     """Its name server can be another service, also in an internal network, or a part of the task."""
     def serve(name, task, address):
-        lab[name].machine.start(*enter(lab[name], task), "python3", "-c", NAME_SERVER, address,
+        lab[name].machine.start(*enter_netns(lab[name], task), "python3", "-c", NAME_SERVER, address,
                                 output=subprocess.DEVNULL)
     lab["m1"].es("network", "create", "--internal", "inner")
-    for name, task in run_everywhere(lab, "dns", "--network", "inner", program=STAYS).items():
+    for name, task in run_everywhere(lab, "dns", "--network", "inner", program=SLEEPER).items():
         serve(name, task, address_of(task))
     far = run_everywhere(lab, "far", "--network", "inner", "--dns",
-                         virtual_addresses(lab["m1"], "dns")[0], program=STAYS)["w1"]
-    near = run_everywhere(lab, "near", "--dns", "127.0.0.11", "--dns", "127.0.0.1", program=STAYS)
+                         vips_of(lab["m1"], "dns")[0], program=SLEEPER)["w1"]
+    near = run_everywhere(lab, "near", "--dns", "127.0.0.11", "--dns", "127.0.0.1", program=SLEEPER)
     serve("w1", near["w1"], "127.0.0.1")
     for client in (far, near["w1"]):
         for query in (["example.org"], ["+tcp", "example.org"]):
-            wait_for(f"the answer to {query}", lambda: dig(lab["w1"], client, *query) == ["192.0.2.1"])
+            wait_for(f"the response to {query}", lambda: dig(lab["w1"], client, *query) == ["192.0.2.1"])
     found = dig(lab["w2"], near["w2"], "example.org")
-    assert not found, "expected no answer for a task without a server"
+    assert not found, "expected no response for a task without a server"
 
 
 def test_prune(lab):
     """Prune removes the networks that no service uses."""
-    run_everywhere(lab, "client", "--network", "front", program=STAYS)
+    run_everywhere(lab, "client", "--network", "front", program=SLEEPER)
     lab["m1"].es("network", "create", "unused")
     removed = lab["m1"].es("network", "prune", "-f").split()
     assert sorted(removed[-3:]) == ["back", "inner", "unused"], removed

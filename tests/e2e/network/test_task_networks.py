@@ -8,7 +8,7 @@ import pytest
 from lib.lan import SWITCH_ADDRESS
 from lib.outside import PORT, Outside
 from lib.programs import UDP_ECHO, shell
-from lib.tasks import address_of, ask_from, tunnel_end
+from lib.tasks import address_of, fetch_from, vtep_of
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -30,7 +30,7 @@ def run_everywhere(lab, name, script, *flags):
     return lab["m1"].wait_running(name, len(NODES))
 
 
-def said(lab, service):
+def log_lines(lab, service):
     """What the tasks of a service printed, by node."""
     lines = lab["m1"].es("service", "logs", "--raw", service).splitlines()
     return sorted(line for line in lines if line)
@@ -39,8 +39,8 @@ def said(lab, service):
 def test_outbound(lab):
     """A service without a network reaches the outside, with the address of its node."""
     run_everywhere(lab, "curious", f"nc -w 2 {SWITCH_ADDRESS} {PORT}")
-    wait_for("the greetings", lambda: len(said(lab, "curious")) == len(NODES))
-    assert said(lab, "curious") == sorted(lab[name].ip for name in NODES)
+    wait_for("the responses", lambda: len(log_lines(lab, "curious")) == len(NODES))
+    assert log_lines(lab, "curious") == sorted(lab[name].ip for name in NODES)
 
 
 def test_nothing_inbound(lab):
@@ -55,12 +55,12 @@ def test_nothing_inbound(lab):
                  lambda board=board, address=address: board.machine.run(
                      "busybox", "nc", "-w", "2", address, "80", check=False).stdout == "open\n")
         lab.outside.run("ip", "route", "replace", address, "via", board.ip)
-        said_outside = lab.outside.ask(address, 80)
-        assert said_outside == "", f"expected no way to {address}"
+        response = lab.outside.fetch(address, 80)
+        assert response == "", f"expected no route to {address}"
         lab.outside.run("ip", "route", "del", address)
 
 
-LISTENS = "nc -ll -p 80 -e hostname & true"
+HOSTNAME_SCRIPT = "nc -ll -p 80 -e hostname & true"
 
 
 def on_boards(lab, tasks):
@@ -78,32 +78,32 @@ def test_overlay(lab):
     """Tasks of one network reach each other on all nodes, and nobody else does."""
     network(lab, "back")
     network(lab, "front")
-    back = on_boards(lab, run_everywhere(lab, "db", LISTENS, "--network", "back"))
-    front = on_boards(lab, run_everywhere(lab, "web", LISTENS, "--network", "front"))
-    both = on_boards(lab, run_everywhere(lab, "app", LISTENS, "--network", "front",
+    back = on_boards(lab, run_everywhere(lab, "db", HOSTNAME_SCRIPT, "--network", "back"))
+    front = on_boards(lab, run_everywhere(lab, "web", HOSTNAME_SCRIPT, "--network", "front"))
+    both = on_boards(lab, run_everywhere(lab, "app", HOSTNAME_SCRIPT, "--network", "front",
                                          "--network", "back"))
-    bridge = on_boards(lab, run_everywhere(lab, "other", LISTENS))
+    bridge = on_boards(lab, run_everywhere(lab, "other", HOSTNAME_SCRIPT))
     for name in NODES:
         for other in NODES:
             address = address_of(back[other])
-            wait_for(f"an answer from {other} to {name}",
-                     lambda: ask_from(lab[name], back[name], address) == back[other]["ID"][:12])
-            said_to_both = ask_from(lab[name], both[name], address)
-            assert said_to_both == back[other]["ID"][:12]
+            wait_for(f"a response from {other} to {name}",
+                     lambda: fetch_from(lab[name], back[name], address) == back[other]["ID"][:12])
+            from_both = fetch_from(lab[name], both[name], address)
+            assert from_both == back[other]["ID"][:12]
     address = address_of(back["w1"])
     for kind, tasks in (("another network", front), ("no network", bridge)):
         for name in ("w1", "w2"):
-            said = ask_from(lab[name], tasks[name], address)
-            assert said == "", f"expected no way from {kind} on {name}"
+            response = fetch_from(lab[name], tasks[name], address)
+            assert response == "", f"expected no route from {kind} on {name}"
     lab.outside.run("ip", "route", "replace", address, "via", lab["w1"].ip)
-    heard = lab.outside.ask(address, 80)
+    from_outside = lab.outside.fetch(address, 80)
     lab.outside.run("ip", "route", "del", address)
-    assert heard == ""
+    assert from_outside == ""
     seen = lab["w1"].docker("network", "ls", "--format", "{{.Name}}").split()
     assert {"back", "front"} <= set(seen)
 
 
-# Sends a datagram of this size, in one piece or in several, and prints how much comes back.
+# Sends a datagram of this size, whole or in fragments, and prints how much comes back.
 SENDER = """
 import socket, sys
 IP_MTU_DISCOVER, NEVER_SPLIT, MAY_SPLIT = 10, 2, 0
@@ -119,7 +119,7 @@ except OSError as error:
 
 
 def test_mtu(lab):
-    """Datagrams as large as the network allows arrive in one piece, and larger ones in several."""
+    """Datagrams as large as the network allows arrive whole, and larger ones in fragments."""
     network(lab, "back")
     for lan_mtu in (1500, 4000):
         if lan_mtu != 1500:
@@ -131,18 +131,18 @@ def test_mtu(lab):
                 lab[name].start_daemon()
         service = f"db{lan_mtu}"
         tasks = on_boards(lab, run_everywhere(lab, service, "true", "--network", "back"))
-        inside = {name: ["nsenter", f"--net={lab[name].run_dir}/networks/{task['ID']}", "python3", "-c"]
-                  for name, task in tasks.items()}
-        server = lab["w1"].machine.start(*inside["w1"], UDP_ECHO, "7", output=subprocess.DEVNULL)
+        python_in = {name: ["nsenter", f"--net={lab[name].run_dir}/networks/{task['ID']}", "python3", "-c"]
+                     for name, task in tasks.items()}
+        server = lab["w1"].machine.start(*python_in["w1"], UDP_ECHO, "7", output=subprocess.DEVNULL)
         address = address_of(tasks["w1"])
 
-        def returned(size, *words):
-            return lab["w2"].machine.run(*inside["w2"], SENDER, address, str(size),
-                                         *words).stdout.strip()
+        def returned(size, *args):
+            return lab["w2"].machine.run(*python_in["w2"], SENDER, address, str(size),
+                                         *args).stdout.strip()
         largest = lan_mtu - 50 - 28  # VXLAN and its packet, and the headers of IP and UDP
         wait_for("the echo", lambda: returned(1) == "1")
-        for size, words in ((largest, ["whole"]), (largest + 1, []), (20_000, [])):
-            assert returned(size, *words) == str(size)
+        for size, args in ((largest, ["whole"]), (largest + 1, []), (20_000, [])):
+            assert returned(size, *args) == str(size)
         assert "too long" in returned(largest + 1, "whole")
         server.kill()
 
@@ -151,18 +151,18 @@ def test_internal(lab):
     """Tasks of an internal network reach each other, but not the outside world."""
     lab["m1"].docker("network", "create", "-d", "overlay", "--internal", "inner")
     tasks = on_boards(lab, run_everywhere(
-        lab, "db", f"nc -w 2 {SWITCH_ADDRESS} {PORT}; {LISTENS}", "--network", "inner"))
+        lab, "db", f"nc -w 2 {SWITCH_ADDRESS} {PORT}; {HOSTNAME_SCRIPT}", "--network", "inner"))
     address = address_of(tasks["w2"])
-    wait_for("an answer from w2",
-             lambda: ask_from(lab["w1"], tasks["w1"], address) == tasks["w2"]["ID"][:12])
-    assert not [line for line in said(lab, "db") if line in {lab[name].ip for name in NODES}], \
-        ("no greeting from outside", said(lab, "db"))
+    wait_for("a response from w2",
+             lambda: fetch_from(lab["w1"], tasks["w1"], address) == tasks["w2"]["ID"][:12])
+    assert not [line for line in log_lines(lab, "db") if line in {lab[name].ip for name in NODES}], \
+        ("no response from outside", log_lines(lab, "db"))
     lab["m1"].es("service", "rm", "db")
     lab["m1"].es("network", "rm", "inner")
 
 
-def test_forged(lab):
-    """A stranger on the LAN cannot send packets in the name of a task."""
+def test_forged_by_lan_host(lab):
+    """Another machine on the LAN cannot send packets in the name of a task."""
     network(lab, "back")
     tasks = on_boards(lab, run_everywhere(lab, "db", "true", "--network", "back"))
     victim = address_of(tasks["w1"])
@@ -171,7 +171,7 @@ def test_forged(lab):
     def packets():
         counters = board.machine.run("ip", "-j", "-s", "link", "show", "edgeswarm").stdout
         return json.loads(counters)[0]["stats64"]["rx"]["packets"]
-    number, mac = tunnel_end(board)
+    number, mac = vtep_of(board)
     outside = lab.outside
     before = packets()
     try:
@@ -208,7 +208,7 @@ def test_forged_by_task(lab):
     network(lab, "back")
     tasks = on_boards(lab, run_everywhere(lab, "db", "true", "--network", "back"))
     victim = lab["w2"]
-    number, _ = tunnel_end(victim)
+    number, _ = vtep_of(victim)
 
     def arrived():
         listing = victim.machine.run("nft", "list", "table", "ip", "counts").stdout
@@ -216,9 +216,9 @@ def test_forged_by_task(lab):
     victim.machine.run("nft", "add table ip counts; add chain ip counts input { type filter hook "
                        "input priority -10; }; add rule ip counts input udp dport 4789 "
                        f"@th,96,24 {number} counter")
-    for space, expected in ((f"{lab['w1'].run_dir}/networks/{tasks['w1']['ID']}", 0), (None, 1)):
+    for netns, expected in ((f"{lab['w1'].run_dir}/networks/{tasks['w1']['ID']}", 0), (None, 1)):
         command = ["python3", "-c", FORGED, victim.ip, str(number)]
-        lab["w1"].machine.run(*(["nsenter", f"--net={space}"] if space else []), *command)
+        lab["w1"].machine.run(*(["nsenter", f"--net={netns}"] if netns else []), *command)
         if expected:
             wait_for("the packet of the node itself", arrived, 1)
         else:
@@ -226,19 +226,19 @@ def test_forged_by_task(lab):
     victim.machine.run("nft", "delete", "table", "ip", "counts")
 
 
-def test_rules(lab):
+def test_network_refusals(lab):
     """A network in use stays, and a subnet that is taken is refused with its owner."""
     network(lab, "back")
     run_everywhere(lab, "db", "true", "--network", "back")
-    answer = lab["m1"].docker("network", "rm", "back", check=False)
-    assert "network back is in use by service db" in answer.stderr
+    result = lab["m1"].docker("network", "rm", "back", check=False)
+    assert "network back is in use by service db" in result.stderr
     subnet = lab["m1"].get("/networks/back")["IPAM"]["Config"][0]["Subnet"]
-    answer = lab["m1"].docker("network", "create", "-d", "overlay", "--subnet", subnet, "more",
+    result = lab["m1"].docker("network", "create", "-d", "overlay", "--subnet", subnet, "more",
                               check=False)
-    assert f"subnet {subnet} overlaps with network back" in answer.stderr
-    answer = lab["m1"].docker("network", "create", "-d", "overlay", "--subnet", "10.88.0.0/24",
+    assert f"subnet {subnet} overlaps with network back" in result.stderr
+    result = lab["m1"].docker("network", "create", "-d", "overlay", "--subnet", "10.88.0.0/24",
                               "more", check=False)
-    assert "overlaps with the address of node" in answer.stderr
+    assert "overlaps with the address of node" in result.stderr
     lab["m1"].es("service", "update", "--detach", "--network-rm", "back", "--network-add",
                  "bridge", "db")
     lab["m1"].es("network", "rm", "back")
@@ -250,9 +250,9 @@ def test_predefined(lab):
                  *shell(DEVICES))
     lab["m1"].es("service", "create", "-d", "--name", "open", "--network", "host",
                  *shell(DEVICES))
-    wait_for("their devices", lambda: said(lab, "alone") and len(said(lab, "open")) > 1)
-    assert said(lab, "alone") == ["lo"]
-    assert "eth0" in said(lab, "open")
+    wait_for("their devices", lambda: log_lines(lab, "alone") and len(log_lines(lab, "open")) > 1)
+    assert log_lines(lab, "alone") == ["lo"]
+    assert "eth0" in log_lines(lab, "open")
 
 
 def test_nothing_remains(lab):
@@ -263,4 +263,4 @@ def test_nothing_remains(lab):
     board.start_daemon()
     lab["m1"].wait_running("web", len(NODES))
     lab["m1"].es("service", "rm", "web")
-    wait_for("everything to be gone", board.has_no_remains_of_tasks)
+    wait_for("everything to be gone", board.has_no_task_leftovers)

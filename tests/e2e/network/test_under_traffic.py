@@ -1,4 +1,4 @@
-"""Clients use a published port and a virtual address while daemons and boards are lost.
+"""Clients use a published port and a VIP while daemons and boards are lost.
 
 EDGESWARM_BEFORE may name an older binary. The cluster then begins with it, and the first test upgrades it.
 """
@@ -11,7 +11,7 @@ import pytest
 
 from lib.outside import Outside
 from lib.programs import shell
-from lib.tasks import enter, inside, virtual_addresses
+from lib.tasks import enter_netns, run_in_netns, vips_of
 from lib.traffic import Traffic
 from lib.waiting import wait_for
 
@@ -32,7 +32,7 @@ def lab(lab):
     running, names = manager.wait_running("web", 4), manager.node_names()
     tasks = {task["ID"][:12] for task in running}
     client = next(task for task in running if names[task["NodeID"]] == "w1")
-    lab.inner = lab["w1"], client, virtual_addresses(manager, "web")[0]
+    lab.inner = lab["w1"], client, vips_of(manager, "web")[0]
     for name in NODES:
         page = f"http://{lab[name].ip}:8080/hostname"
         wait_for(f"each task through {name}", lambda page=page: tasks == {
@@ -40,7 +40,7 @@ def lab(lab):
     return lab
 
 
-def test_daemons(lab):
+def test_daemon_restarts(lab):
     """No connection fails while daemons are killed and start again."""
     with Traffic(lab, NODES, lab.inner) as traffic:
         for name in NODES:
@@ -53,23 +53,23 @@ def test_daemons(lab):
     print(traffic.summary())
 
 
-def test_names(lab):
-    """A query that a task sends while its daemon is down is answered by the next one."""
+def test_dns_query_survives_restart(lab):
+    """A query that a task sends while its daemon is down gets a response from the next one."""
     board, task, _ = lab.inner
     # The daemon has not yet written this name to its disk.
     lab["m1"].es("service", "create", "-d", "--name", "late", "--replicas", "0", "--network", "front", "busybox")
-    (address,) = virtual_addresses(lab["m1"], "late")
+    (address,) = vips_of(lab["m1"], "late")
     dig = ["dig", "+short", "+tries=1", "+time=20", "@127.0.0.11", "late"]
-    wait_for("the name", lambda: inside(board, task, *dig) == address)
+    wait_for("the name", lambda: run_in_netns(board, task, *dig) == address)
     board.kill_daemon()
-    asker = board.machine.start(*enter(board, task), *dig, output=subprocess.PIPE)
-    wait_for("the query to wait", lambda: re.search(r"UNCONN +[1-9]", inside(board, task, "ss", "-Huan")))
+    resolver = board.machine.start(*enter_netns(board, task), *dig, output=subprocess.PIPE)
+    wait_for("the query to wait", lambda: re.search(r"UNCONN +[1-9]", run_in_netns(board, task, "ss", "-Huan")))
     board.start_daemon()
-    answer = asker.stdout.read().decode().strip()
-    assert answer == address
+    response = resolver.stdout.read().decode().strip()
+    assert response == address
 
 
-def test_leader(lab):
+def test_leader_power_loss(lab):
     """No connection through another node fails when the leader loses its power."""
     lost = lab.leader()
     others = [name for name in NODES if name != lost.name]
@@ -81,7 +81,7 @@ def test_leader(lab):
     print(traffic.summary())
 
 
-def test_board(lab):
+def test_worker_power_loss(lab):
     """Connections avoid a board that has lost its power, even without a leader."""
     lab.leader().power_off()
     others = [name for name in NODES if lab[name].is_running and name != "w2"]
@@ -93,6 +93,6 @@ def test_board(lab):
         before = traffic.failures()
         traffic.wait_for_successes(200)
     assert traffic.failures() == before
-    found = inside(*lab.inner[:2], "dig", "+short", "@127.0.0.11", "tasks.web").split()
+    found = run_in_netns(*lab.inner[:2], "dig", "+short", "@127.0.0.11", "tasks.web").split()
     assert len(found) == 2
     print(f"{traffic.summary()}, none after {took:.0f} s")

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from lib.faulty_disk import order, use_faulty_disks
-from lib.programs import STAYS
+from lib.faulty_disk import set_disk_fault, use_faulty_disks
+from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
 MANAGERS = ("m1", "m2", "m3")
@@ -21,30 +21,30 @@ def lab(lab):
 
 
 def create(board, name):
-    return board.call("service", "create", "--detach", "--name", name, "--replicas", "0", *STAYS).returncode == 0
+    return board.call("service", "create", "--detach", "--name", name, "--replicas", "0", *SLEEPER).returncode == 0
 
 
 def names(board):
-    return {row["Name"] for row in board.lines("service", "ls")}
+    return {row["Name"] for row in board.json_lines("service", "ls")}
 
 
-def role(lab, leads):
+def pick_manager(lab, leads):
     leader = lab.leader()
     other = next(lab[name] for name in MANAGERS if lab[name] is not leader)
     return (leader, other) if leads else (other, leader)
 
 
-def breaks_and_heals(lab, tag, text, reason, leads):
-    bad, writer = role(lab, leads)
+def check_failure_and_recovery(lab, tag, fault, reason, leads):
+    bad, writer = pick_manager(lab, leads)
     shims, start = sorted(bad.shims()), bad.log_size()
-    kept = []
-    order(bad, text)
+    acknowledged = []
+    set_disk_fault(bad, fault)
     try:
         began = time.monotonic()
         for number in range(100):
             name = f"{tag}-{number}"
             if create(writer, name):
-                kept.append(name)
+                acknowledged.append(name)
             if reason in bad.call("info").stdout:
                 break
         else:
@@ -53,87 +53,87 @@ def breaks_and_heals(lab, tag, text, reason, leads):
         refusal = bad.call("service", "ls")
         assert refusal.returncode != 0 and "the data disk" in refusal.stderr
         wait_for("a write while it is so", lambda: create(writer, f"while-{tag}"), 15)
-        kept.append(f"while-{tag}")
+        acknowledged.append(f"while-{tag}")
         assert sorted(bad.shims()) == shims
-        said = [line for line in bad.log_tail(100, since=start).splitlines() if "out of service" in line]
-        assert len(said) == 1
+        lines = [line for line in bad.log_tail(100, since=start).splitlines() if "out of service" in line]
+        assert len(lines) == 1
     finally:
-        order(bad, "")
+        set_disk_fault(bad, "")
     began = time.monotonic()
     wait_for(f"{bad.name} to have all that was acknowledged",
-             lambda: bad.call("service", "ls").returncode == 0 and set(kept) <= names(bad), 15)
+             lambda: bad.call("service", "ls").returncode == 0 and set(acknowledged) <= names(bad), 15)
     healed = time.monotonic() - began
     lab.wait_ready((*MANAGERS, "w1"), 3)
     wait_for("a write through it", lambda: create(bad, f"after-{tag}"), 10)
     assert sorted(bad.shims()) == shims
-    return f"said after {noticed:.1f} s, back after {healed:.1f} s, {len(kept)} acknowledged services"
+    return f"said after {noticed:.1f} s, back after {healed:.1f} s, {len(acknowledged)} acknowledged services"
 
 
-def test_tasks(lab):
+def test_start_tasks(lab):
     """A task on every board."""
-    lab.leader().es("service", "create", "--detach", "--name", "web", "--mode", "global", *STAYS)
+    lab.leader().es("service", "create", "--detach", "--name", "web", "--mode", "global", *SLEEPER)
     lab.leader().wait_running("web", 4)
 
 
 @pytest.mark.parametrize("leads", [False, True], ids=["follower", "leader"])
-@pytest.mark.parametrize("text, reason", [
+@pytest.mark.parametrize("fault, reason", [
     pytest.param(f"write {errno.EIO}", "the data disk fails", id="writes-fail"),
     pytest.param(f"sync {errno.EIO}", "the data disk fails", id="syncs-fail"),
     pytest.param(f"write {errno.EROFS}", "the data disk is read-only", id="read-only")])
-def test_errors(lab, text, reason, leads):
+def test_io_errors(lab, fault, reason, leads):
     """A manager whose disk returns errors says so, and heals when they end."""
-    breaks_and_heals(lab, f"{text.replace(' ', '-')}-{'leader' if leads else 'follower'}", text, reason, leads)
+    check_failure_and_recovery(lab, f"{fault.replace(' ', '-')}-{'leader' if leads else 'follower'}", fault, reason, leads)
 
 
-def test_stalls(lab):
+def test_follower_stalls(lab):
     """A follower's syncs take 5 s each: the cluster does not wait for it, and it catches up."""
-    slow, writer = role(lab, False)
-    order(slow, "slow 5000")
-    kept = []
+    slow, writer = pick_manager(lab, False)
+    set_disk_fault(slow, "slow 5000")
+    acknowledged = []
     try:
         longest = 0
         for number in range(10):
             began = time.monotonic()
             assert create(writer, f"slow-{number}"), ("a write", number)
             longest = max(longest, time.monotonic() - began)
-            kept.append(f"slow-{number}")
+            acknowledged.append(f"slow-{number}")
         assert longest < 2
         wait_for("`info` to say why", lambda: "the data disk is not responding" in slow.call("info").stdout, 15)
     finally:
-        order(slow, "")
+        set_disk_fault(slow, "")
     wait_for(f"{slow.name} to have all that was acknowledged",
-             lambda: slow.call("service", "ls").returncode == 0 and set(kept) <= names(slow), 30)
+             lambda: slow.call("service", "ls").returncode == 0 and set(acknowledged) <= names(slow), 30)
     wait_for(f"{slow.name} to be in service", lambda: not slow.metric("edgeswarm_disk_trouble"), 30)
     print(f"the longest of 10 writes took {longest:.2f} s")
 
 
 def test_leader_stalls(lab):
     """The leader's syncs take 5 s each: it says so once, another one leads, and it comes back by itself."""
-    slow, writer = role(lab, True)
+    slow, writer = pick_manager(lab, True)
     shims, start = sorted(slow.shims()), slow.log_size()
-    order(slow, "slow 5000")
+    set_disk_fault(slow, "slow 5000")
     try:
         began = time.monotonic()
-        kept = {"slow-leader"} if create(writer, "slow-leader") else set()  # its leader may go first
+        acknowledged = {"slow-leader"} if create(writer, "slow-leader") else set()  # its leader may go first
         wait_for("another leader", lambda: not slow.metric("edgeswarm_raft_leader"), 15)
         noticed = time.monotonic() - began
         flushes = slow.metric("edgeswarm_store_flushes_total")
         wait_for("two more syncs", lambda: slow.metric("edgeswarm_store_flushes_total") >= flushes + 2, 30)
         slow.expect_refusal("the data disk is not responding", "node", "update", "--label-add", "a=b", "w1")
         assert create(writer, "while-slow"), "expected a write through another manager"
-        said = [line for line in slow.log_tail(100, since=start).splitlines() if "the data disk" in line]
-        assert len(said) == 1
+        lines = [line for line in slow.log_tail(100, since=start).splitlines() if "the data disk" in line]
+        assert len(lines) == 1
     finally:
-        order(slow, "")
+        set_disk_fault(slow, "")
     wait_for("a write through it", lambda: create(slow, "after-slow"), 30)
-    assert kept | {"while-slow"} <= names(slow)
+    assert acknowledged | {"while-slow"} <= names(slow)
     assert sorted(slow.shims()) == shims
     print(f"stepped down after {noticed:.1f} s")
 
 
 def started_with_a_task(lab, tag):
     board = lab["w1"]
-    lab.leader().es("service", "create", "--detach", "--name", tag, "--constraint", "node.hostname==w1", *STAYS)
+    lab.leader().es("service", "create", "--detach", "--name", tag, "--constraint", "node.hostname==w1", *SLEEPER)
     lab.leader().wait_running(tag, 1)
     return board, sorted(board.shims())
 
@@ -149,7 +149,7 @@ def test_read_only_start(lab):
     wait_for("a line that says why", lambda: "read-only" in board.log_tail(9, since=start), 10)
     assert sorted(board.shims()) == shims
     board.machine.run("mount", "-o", "remount,bind,rw", board.data_dir)
-    wait_for("the API of w1", board.answers, 15)
+    wait_for("the API of w1", board.is_responding, 15)
     lab.wait_ready((*MANAGERS, "w1"), 3)
 
 

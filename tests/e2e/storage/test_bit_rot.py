@@ -5,7 +5,7 @@ import pathlib
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
 MANAGERS = ("m1", "m2", "m3")
@@ -24,19 +24,19 @@ def flip_a_bit(board, name, offset):
         os.pwrite(file.fileno(), bytes([byte ^ 4]), offset)
 
 
-def rot_in_a_page(board, _leader=None):
-    """Stops the daemon, which writes all pages home. The last one holds a part of a large entry."""
+def corrupt_page(board, _leader=None):
+    """Stops the daemon, which writes all pages to their slots. The last one holds a part of a large entry."""
     board.stop_daemon()
     flip_a_bit(board, "edge.pages", os.path.getsize(os.path.join(board.data_dir, "store", "edge.pages")) - 4000)
 
 
-def rot_in_the_log(board, leader):
+def corrupt_log_record(board, leader):
     """Kills the daemon, so that its last commits are only in the log. The bit is in the record before
     the last one, which has a large entry, and therefore no copy (docs/formats/store.md)."""
     def counts():
         return [board.metric(f"edgeswarm_store_{name}_total") for name in ("transactions", "checkpoints")]
 
-    def ends_with_two_entries():  # and not with a checkpoint, or a fact that no peer has
+    def ends_with_two_entries():  # and not with a checkpoint, or a record that no peer has
         transactions, checkpoints = counts()
         for more in (1, 2):
             create(leader, f"last-{next(numbers)}")
@@ -56,63 +56,63 @@ def store_files(board):
 
 
 def create(board, name):
-    board.es("service", "create", "--detach", "--name", name, "--replicas", "0", "--env", "PADDING=" + "x" * 6000, *STAYS)
+    board.es("service", "create", "--detach", "--name", name, "--replicas", "0", "--env", "PADDING=" + "x" * 6000, *SLEEPER)
 
 
-def all_there(board, names):
-    there = {row["Name"] for row in board.lines("service", "ls")}
+def has_services(board, names):
+    there = {row["Name"] for row in board.json_lines("service", "ls")}
     if not names <= there:
         raise Failed(f"{board.name} lacks {names - there}")
     return True
 
 
-def heals(lab, tag, rot):
+def check_healing(lab, tag, corrupt):
     leader = lab.leader()
-    rotten, other = (lab[name] for name in MANAGERS if lab[name] is not leader)
+    damaged, other = (lab[name] for name in MANAGERS if lab[name] is not leader)
     names = {f"{tag}-{number}" for number in range(6)}
     for name in sorted(names):
         create(leader, name)
-    wait_for("the follower to have all", lambda: all_there(rotten, names), 10)
-    repairs = rotten.metric("edgeswarm_store_repairs_total")
-    rot(rotten, leader)
-    start = rotten.log_size()
-    rotten.start_daemon()
-    wait_for("the rotten manager to have all", lambda: all_there(rotten, names), 15)
-    said = [line for line in rotten.log_tail(100, since=start).splitlines() if "corrupt log entries" in line]
-    assert len(said) == 1
-    assert os.path.exists(os.path.join(rotten.data_dir, "store", "rot")), "expected the evidence is kept"
+    wait_for("the follower to have all", lambda: has_services(damaged, names), 10)
+    repairs = damaged.metric("edgeswarm_store_repairs_total")
+    corrupt(damaged, leader)
+    start = damaged.log_size()
+    damaged.start_daemon()
+    wait_for("the damaged manager to have all", lambda: has_services(damaged, names), 15)
+    lines = [line for line in damaged.log_tail(100, since=start).splitlines() if "corrupt log entries" in line]
+    assert len(lines) == 1
+    assert os.path.exists(os.path.join(damaged.data_dir, "store", "rot")), "expected a copy of the corrupt data"
     # Without its vote nothing could be written now.
     other.kill_daemon()
     create(leader, f"{tag}-with-its-vote")
     other.start_daemon()
-    wait_for("all managers", lambda: all_there(other, names | {f"{tag}-with-its-vote"}), 20)
+    wait_for("all managers", lambda: has_services(other, names | {f"{tag}-with-its-vote"}), 20)
     lab.wait_ready(MANAGERS, 3)
     # It has healed: the next start reports no damage.
-    rotten.stop_daemon()
-    start = rotten.log_size()
-    rotten.start_daemon()
-    wait_for("the healed manager", lambda: all_there(rotten, names | {f"{tag}-with-its-vote"}), 15)
-    assert "corrupt log entries" not in rotten.log_tail(100, since=start), rotten.log_tail(9, since=start)
-    assert rotten.get("/info")["Store"]["Repairs"] == repairs + 1, rotten.get("/info")["Store"]
+    damaged.stop_daemon()
+    start = damaged.log_size()
+    damaged.start_daemon()
+    wait_for("the healed manager", lambda: has_services(damaged, names | {f"{tag}-with-its-vote"}), 15)
+    assert "corrupt log entries" not in damaged.log_tail(100, since=start), damaged.log_tail(9, since=start)
+    assert damaged.get("/info")["Store"]["Repairs"] == repairs + 1, damaged.get("/info")["Store"]
 
 
-def test_page(lab):
+def test_corrupt_page(lab):
     """A follower with a flipped bit in a page reports it, heals from its peers and votes again."""
-    heals(lab, "page", rot_in_a_page)
+    check_healing(lab, "page", corrupt_page)
 
 
-def test_record(lab):
+def test_corrupt_log_record(lab):
     """A follower with a flipped bit in the store's log reports it, heals from its peers and votes again."""
-    heals(lab, "record", rot_in_the_log)
+    check_healing(lab, "record", corrupt_log_record)
 
 
-def test_alone(lab):
-    """A single manager with rot does not start, says why, and leaves its store as it is."""
+def test_corrupt_only_manager(lab):
+    """A single manager with a corrupt store does not start, says why, and leaves its store as it is."""
     board = lab.board("m9")
     board.es("init")
     for number in range(6):
         create(board, f"s{number}")
-    rot_in_a_page(board)
+    corrupt_page(board)
     before = store_files(board)
     start = board.log_size()
     board.start_daemon(wait=False)

@@ -1,12 +1,12 @@
 """A manager's data disk fills up. It reports this and stops leading, and returns when there is
-room."""
+free space."""
 import functools
 import os
 import subprocess
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
 MANAGERS = ("m1", "m2", "m3")
@@ -39,82 +39,82 @@ def fill(board):
 
 
 def create(board, name):
-    board.es("service", "create", "--detach", "--name", name, "--replicas", "0", "--env", PADDING, *STAYS)
+    board.es("service", "create", "--detach", "--name", name, "--replicas", "0", "--env", PADDING, *SLEEPER)
 
 
-def write_until_it_says(tag, writer, full, kept):
+def write_until_full(tag, writer, full, acknowledged):
     """Creates services through `writer` until `full` reports a full disk."""
     for number in range(200):
         name = f"{tag}-{number}"
         if writer.call("service", "create", "--detach", "--name", name, "--replicas", "0",
-                       "--env", PADDING, *STAYS).returncode == 0:
-            kept.append(name)
-        answer = full.call("service", "ls")
-        if FULL in answer.stderr:
+                       "--env", PADDING, *SLEEPER).returncode == 0:
+            acknowledged.append(name)
+        result = full.call("service", "ls")
+        if FULL in result.stderr:
             return
     raise Failed(f"{full.name} never said that its disk is full")
 
 
-def all_there(board, kept):
-    there = {row["Name"] for row in board.lines("service", "ls")}
-    missing = [name for name in kept if name not in there]
+def has_services(board, acknowledged):
+    there = {row["Name"] for row in board.json_lines("service", "ls")}
+    missing = [name for name in acknowledged if name not in there]
     if missing:
         raise Failed(f"{board.name} lacks {missing}")
     return True
 
 
-def fills_and_heals(lab, tag, full, writer):
-    kept = []
-    writer.es("service", "create", "--detach", "--name", f"web-{tag}", "--mode", "global", *STAYS)
+def check_full_and_recovery(lab, tag, full, writer):
+    acknowledged = []
+    writer.es("service", "create", "--detach", "--name", f"web-{tag}", "--mode", "global", *SLEEPER)
     writer.wait_running(f"web-{tag}", 4)
     shims = sorted(full.shims())
     log_start = full.log_size()
     filler = fill(full)
     try:
-        said_while_full(tag, full, writer, kept, log_start)
+        check_while_full(tag, full, writer, acknowledged, log_start)
         assert sorted(full.shims()) == shims
     finally:
         os.remove(filler)
-    wait_for(f"{full.name} to have all that was acknowledged", lambda: all_there(full, kept), 15)
+    wait_for(f"{full.name} to have all that was acknowledged", lambda: has_services(full, acknowledged), 15)
     assert sorted(full.shims()) == shims
     lab.wait_ready((*MANAGERS, "w1"), 3)
     create(full, f"after-{tag}")
-    return f"{len(kept)} acknowledged services"
+    return f"{len(acknowledged)} acknowledged services"
 
 
-def said_while_full(tag, full, writer, kept, log_start):
-    write_until_it_says(tag, writer, full, kept)
+def check_while_full(tag, full, writer, acknowledged, log_start):
+    write_until_full(tag, writer, full, acknowledged)
     assert FULL in full.call("info").stdout
     create(writer, f"while-{tag}")
-    kept.append(f"while-{tag}")
-    said = [line for line in full.log_tail(100, since=log_start).splitlines() if FULL in line]
-    assert len(said) == 1
+    acknowledged.append(f"while-{tag}")
+    lines = [line for line in full.log_tail(100, since=log_start).splitlines() if FULL in line]
+    assert len(lines) == 1
 
 
 def test_leader_full(lab):
     """The leader's disk is full: another leads, and it comes back by itself."""
     leader = lab.leader()
     other = next(lab[name] for name in MANAGERS if lab[name] is not leader)
-    print(fills_and_heals(lab, "leader", leader, other))
+    print(check_full_and_recovery(lab, "leader", leader, other))
 
 
 def test_follower_full(lab):
     """A follower's disk is full: it acknowledges nothing, and comes back by itself."""
     leader = lab.leader()
     other = next(lab[name] for name in MANAGERS if lab[name] is not leader)
-    print(fills_and_heals(lab, "follower", other, leader))
+    print(check_full_and_recovery(lab, "follower", other, leader))
 
 
 def test_power_lost_while_full(lab):
     """A board loses power while its disk is full: it starts, runs its tasks, reports the problem, and recovers when
-    there is room."""
+    there is free space."""
     leader = lab.leader()
     board = next(lab[name] for name in MANAGERS if lab[name] is not leader)
-    leader.es("service", "create", "--detach", "--name", "stays", "--constraint", f"node.hostname=={board.name}", *STAYS)
+    leader.es("service", "create", "--detach", "--name", "stays", "--constraint", f"node.hostname=={board.name}", *SLEEPER)
     leader.wait_running("stays", 1)
     filler = fill(board)
     try:
-        write_until_it_says("before-the-cut", leader, board, [])
+        write_until_full("before-the-cut", leader, board, [])
         board.power_off()
         board.power_on()
         wait_for(f"info on {board.name} to say why", lambda: FULL in board.call("info").stdout, 15)
@@ -128,7 +128,7 @@ def test_power_lost_while_full(lab):
 
 
 def test_leaves_while_full(lab):
-    """A board leaves while its disk is full, and joins when there is room."""
+    """A board leaves while its disk is full, and joins when there is free space."""
     leader = lab.leader()
     board = next(lab[name] for name in MANAGERS if lab[name] is not leader)
     node = board.get("/info")["Swarm"]["NodeID"]

@@ -4,9 +4,9 @@ import os
 
 import pytest
 
-from lib.programs import STAYS, shell
+from lib.programs import SLEEPER, shell
 from lib.tasks import output_of
-from lib.tidy import tidy
+from lib.cleanup import reset_cluster
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -28,7 +28,7 @@ def names(board, *filters):
     return found if found == board.es("volume", "ls", "-q", *filters).split() else None
 
 
-def test_copies(lab):
+def test_populated_from_image(lab):
     """An empty volume gets the files of the image once, unless the mount says nocopy."""
     board = lab["m1"]
     listing = "cd /bin; stat -c '%N %a %u %s' * | md5sum"
@@ -45,7 +45,7 @@ def test_nested(lab):
     expect_output(lab["m1"].es, "src=inner,dst=/db", "cat /db/row", "kept")
 
 
-def test_survives(lab):
+def test_data_survives(lab):
     """The data survives its task, a killed daemon and a power cut, and nobody can remove it meanwhile."""
     board = lab["m1"]
     board.docker("service", "create", "-d", "--name", "db", "--restart-delay", "1ms", "--mount",
@@ -58,8 +58,8 @@ def test_survives(lab):
 
     def expect_starts(count):
         board.docker("volume", "prune", "-af")
-        said = board.docker("volume", "rm", "-f", "db-1", check=False).stderr
-        assert "volume is in use" in said
+        output = board.docker("volume", "rm", "-f", "db-1", check=False).stderr
+        assert "volume is in use" in output
         wait_for(f"{count} starts", lambda: os.path.exists(path) and os.path.getsize(path) == count)
     expect_starts(1)
     board.es("service", "update", "-d", "--force", "db")
@@ -70,7 +70,7 @@ def test_survives(lab):
     board.power_off()
     board.power_on()
     expect_starts(3)
-    tidy(lab)
+    reset_cluster(lab)
     board.es("volume", "prune", "-f")
     assert names(board, "-f", "dangling=true") == ["db-1"], names(board)
     board.es("volume", "rm", "db-1")
@@ -82,7 +82,7 @@ def test_anonymous(lab):
     board = lab["m1"]
     lab.load_everywhere(lab.image("db:1", config='{"Volumes": {"/data/": {}, "logs": {}}}'))
     board.es("service", "create", "-d", "--name", "db", "--mount", "src=named,dst=/data", "--mount", "dst=/more",
-             "db:1", *STAYS[1:])
+             "db:1", *SLEEPER[1:])
     (task,) = board.wait_running("db", 1)
     board.docker("volume", "create")
     board.docker("volume", "prune", "-f")
@@ -117,15 +117,15 @@ def test_refusals(lab):
                          ("volume prune --all", "confirm with --force"),
                          ("service create -d --mount dst=/d,volume-opt=type=nfs busybox", "o=addr=SERVER"),
                          ("volume create -o type=cifs share", "not supported yet")):
-        said = lab["m1"].call(*line.split()).stderr
-        assert reason in said
+        output = lab["m1"].call(*line.split()).stderr
+        assert reason in output
     assert names(lab["m1"]) == before
 
 
-def test_stranded(lab):
+def test_no_prune_without_records(lab):
     """A node that cannot read the records of its tasks prunes nothing."""
     board = lab["m1"]
     os.remove(f"{board.data_dir}/data.key")
     assert board.call("init", "--force-new-cluster").returncode != 0, "expected a failure"
-    said = board.call("volume", "prune", "-a", "-f").stderr
-    assert "cannot tell which volumes are in use" in said and "named" in names(board)
+    output = board.call("volume", "prune", "-a", "-f").stderr
+    assert "cannot tell which volumes are in use" in output and "named" in names(board)

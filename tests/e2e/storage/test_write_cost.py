@@ -6,7 +6,7 @@ import pytest
 from lib.board import Connection
 from lib.waiting import wait_for
 
-BYTES_MAX, FLUSHES_MAX = 4600, 1.02  # of a single commit
+MAX_COMMIT_BYTES, MAX_COMMIT_FLUSHES = 4600, 1.02  # of a single commit
 COMMITS = 2000  # with two snapshots. The log has its full size after as many.
 COUNTERS = ("transactions", "written_bytes", "blocks_4k", "pages_16k", "flushes")
 
@@ -25,18 +25,18 @@ def counters(board):
 
 def update_often(board, name, count):
     """Each update of the service is one commit."""
-    channel = Connection(board.socket_path, 30)
+    connection = Connection(board.socket_path, 30)
 
-    def ask(method, path, body=None):
-        channel.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
-        response = channel.getresponse()
-        answer = json.loads(response.read())
-        assert response.status == 200, (f"200 from {method} {path}", answer)
-        return answer
+    def request(method, path, body=None):
+        connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
+        response = connection.getresponse()
+        document = json.loads(response.read())
+        assert response.status == 200, (f"200 from {method} {path}", document)
+        return document
     for number in range(count):
-        service = ask("GET", f"/services/{name}")
-        ask("POST", f"/services/{name}/update?version={service['Version']['Index']}",
-            {**service["Spec"], "Labels": {"number": str(number)}})
+        service = request("GET", f"/services/{name}")
+        request("POST", f"/services/{name}/update?version={service['Version']['Index']}",
+                {**service["Spec"], "Labels": {"number": str(number)}})
 
 
 def create(board, name):
@@ -52,8 +52,8 @@ def test_single_commits(lab):
     update_often(board, "web", COMMITS)
     each = {name: (value - before[name]) / COMMITS for name, value in counters(board).items()}
     assert each["transactions"] >= 1, each
-    assert max(each["blocks_4k"] * 4096, each["kernel"]) <= BYTES_MAX, each
-    assert 1 <= each["flushes"] <= FLUSHES_MAX, each
+    assert max(each["blocks_4k"] * 4096, each["kernel"]) <= MAX_COMMIT_BYTES, each
+    assert 1 <= each["flushes"] <= MAX_COMMIT_FLUSHES, each
     print(f"{each['blocks_4k'] * 4096:.0f} bytes ({each['kernel']:.0f} by the kernel's count), {each['flushes']:.3f} flushes")
 
 

@@ -33,15 +33,15 @@ def lab(lab):
 class Client:
     def __init__(self, program, board):
         self.board = board
-        self.words = [program, "-H", f"unix://{board.socket_path}"]
+        self.command = [program, "-H", f"unix://{board.socket_path}"]
 
-    def __call__(self, *words, status=0, input=b""):
-        done = subprocess.run([*self.words, *words], input=input, capture_output=True, timeout=60, check=False)
-        assert done.returncode == status
-        return (done.stdout + done.stderr).decode("latin-1")
+    def __call__(self, *args, status=0, input=b""):
+        result = subprocess.run([*self.command, *args], input=input, capture_output=True, timeout=60, check=False)
+        assert result.returncode == status
+        return (result.stdout + result.stderr).decode("latin-1")
 
-    def start(self, *words, **options):
-        return subprocess.Popen([*self.words, *words], **{"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options})
+    def start(self, *args, **options):
+        return subprocess.Popen([*self.command, *args], **{"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options})
 
 
 @pytest.fixture(params=[("docker", "m1"), ("docker", "w1"), ("edgeswarm", "m1")], ids=["docker-crun", "docker-runc", "edgeswarm"])
@@ -59,16 +59,16 @@ def box(lab, client):
 def read_until(descriptor, text, poke=lambda: None):
     seen = bytearray()
 
-    def has_it():
+    def has_text():
         poke()
         if select.select([descriptor], [], [], 0.1)[0]:
             seen.extend(os.read(descriptor, 4096))
         assert text.encode() in seen
         return True
-    wait_for("the output", has_it)
+    wait_for("the output", has_text)
 
 
-def test_execute(client, box):
+def test_exec(client, box):
     """exec has streams, a status, a user, and the limits of the task."""
     assert client("exec", box, "sh", "-c", "echo err >&2; echo $OWN; exit 7", status=7) == "1\nerr\n"
     assert (client("exec", "-u", "nobody", "-w", "/tmp", "-e", "OWN=2", box, "sh", "-c", "echo $(id -u) $PWD $OWN")
@@ -86,13 +86,13 @@ def test_execute(client, box):
 
 def test_terminal(client, box):
     """exec -it follows the size of the terminal; a lost client leaves nothing."""
-    near, far = pty.openpty()
-    program = client.start("exec", "-it", box, "sh", stdin=far, stdout=far, stderr=far)
-    read_until(near, "# ")
+    master, slave = pty.openpty()
+    program = client.start("exec", "-it", box, "sh", stdin=slave, stdout=slave, stderr=slave)
+    read_until(master, "# ")
     for rows in (31, 47):
-        fcntl.ioctl(near, termios.TIOCSWINSZ, struct.pack("4H", rows, 99, 0, 0))
+        fcntl.ioctl(master, termios.TIOCSWINSZ, struct.pack("4H", rows, 99, 0, 0))
         program.send_signal(signal.SIGWINCH)
-        read_until(near, f"{rows} 99", lambda: os.write(near, b"stty size\n"))
+        read_until(master, f"{rows} 99", lambda: os.write(master, b"stty size\n"))
     writer = client.start("exec", box, "yes")
     writer.stdout.read(10)
     for one in (program, writer):
@@ -112,32 +112,32 @@ def test_copy(lab, client, box):
     subprocess.run(["diff", "-r", "--no-dereference", tree, tree + ".back"], check=True)
     for path in ("/data/tree/host", f"/../..{lab.directory}", f"/proc/self/root{lab.directory}"):
         client("cp", f"{box}:{path}/owner", f"{tree}/stolen", status=1)
-        client("cp", f"{tree}/large", f"{box}:{path}/planted", status=1)
+        client("cp", f"{tree}/large", f"{box}:{path}/injected", status=1)
     client("cp", f"{tree}/large", f"{box}:/fixed/", status=1)
     # A link from the first copy must not lead the second one to other files.
     victim = lab.write(f"{tree}.backup/keys/root", "mine")
     for change in ("ln -s ../keys /data/tree/way", "rm /data/tree/way; mkdir /data/tree/way; echo >/data/tree/way/root"):
         client("exec", box, "sh", "-c", change)
-        subprocess.run([*client.words, "cp", f"{box}:/data/tree", f"{tree}.backup"], capture_output=True, check=False)
+        subprocess.run([*client.command, "cp", f"{box}:/data/tree", f"{tree}.backup"], capture_output=True, check=False)
     with open(victim) as file:
         assert file.read() == "mine"
     client("exec", box, "rm", "-r", "/data/tree")
 
 
-def test_watch(client, box):
+def test_inspect_and_signal(client, box):
     """ps, inspect, logs, top, stats, attach and kill."""
     assert client("ps", "-q", "-f", r"name=^/box\.").strip() == box[:12]
-    (shown,) = json.loads(client("container", "inspect", box))
-    assert ([shown["State"]["Status"], shown["Path"], shown["Args"], shown["HostConfig"]["Memory"]]
+    (inspected,) = json.loads(client("container", "inspect", box))
+    assert ([inspected["State"]["Status"], inspected["Path"], inspected["Args"], inspected["HostConfig"]["Memory"]]
             == ["running", "sh", ["-c", SCRIPT], 64 << 20])
-    assert f"HOSTNAME={box[:12]}" in shown["Config"]["Env"]
-    for wish in ("ancestor=busybox", "volume=/data", f"volume={shown['Mounts'][0]['Name']}", "network=net"):
-        assert [client("ps", "-q", "-f", wish + more).strip() for more in ("", "2")] == [box[:12], ""]
+    assert f"HOSTNAME={box[:12]}" in inspected["Config"]["Env"]
+    for filter_ in ("ancestor=busybox", "volume=/data", f"volume={inspected['Mounts'][0]['Name']}", "network=net"):
+        assert [client("ps", "-q", "-f", filter_ + more).strip() for more in ("", "2")] == [box[:12], ""]
     assert "begun\n" in client("logs", box)
     assert "sleep 1d" in client("top", box)
     assert "/ 64" in json.loads(client("stats", "--no-stream", "--format", "json", box))["MemUsage"]
-    for words in (("attach",), ("logs", "-f", "--tail", "0")):
-        with client.start(*words, box) as program:
+    for args in (("attach",), ("logs", "-f", "--tail", "0")):
+        with client.start(*args, box) as program:
             try:
                 read_until(program.stdout.fileno(), "signalled", lambda: client("kill", "-s", "USR1", box))
             finally:
@@ -153,11 +153,11 @@ def test_attach(lab, client):
                               "StopGracePeriod": 10**7}}})
         box = lab["m1"].wait_running("console", 1)[0]["ID"]
         for number in (6, 7):  # the input stays open for the next client
-            near, far = pty.openpty()
-            with client.start("attach", box, stdin=far) as program:
+            master, slave = pty.openpty()
+            with client.start("attach", box, stdin=slave) as program:
                 try:
                     read_until(program.stdout.fileno(), f"is {number * 7}",
-                               lambda: os.write(near, f"echo is $(({number} * 7))\n".encode()))
+                               lambda: os.write(master, f"echo is $(({number} * 7))\n".encode()))
                 finally:
                     program.kill()
         if not has_terminal:  # more than all buffers hold
@@ -175,10 +175,10 @@ def test_stop(lab, client):
     manager = lab["m1"]
     service = manager.es("service", "create", "-d", "--restart-delay", "10ms", "--stop-grace-period", "10ms",
                          "--constraint", f"node.hostname=={client.board.name}", "busybox", "sleep", "1d")
-    for words in (("stop", "-t", "1"), *[("rm", "-f")] * (client.words[0] == "docker"), ("kill",)):
+    for args in (("stop", "-t", "1"), *[("rm", "-f")] * (client.command[0] == "docker"), ("kill",)):
         task = manager.wait_running(service, 1)[0]["ID"]
         waiter = client.start("wait", task)
-        client(*words, task)
+        client(*args, task)
         assert waiter.communicate(timeout=20)[0] == b"137\n"
         wait_for("the failure", lambda: manager.get(f"/tasks/{task}")["Status"]["State"] == "failed")
         assert "is not running" in client("exec", task, "true", status=1)

@@ -7,8 +7,8 @@ import time
 import pytest
 
 from lib.outside import Outside
-from lib.programs import LISTENS, STAYS, shell
-from lib.tasks import address_of, ask_from, inside, output_of, start_everywhere, virtual_addresses
+from lib.programs import HOSTNAME_SERVER, SLEEPER, shell
+from lib.tasks import address_of, fetch_from, run_in_netns, output_of, start_everywhere, vips_of
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -24,14 +24,14 @@ def lab(lab):
     return lab
 
 
-def checked(command, *more):
+def health_flags(command, *more):
     return ("--health-cmd", command, "--health-interval", "100ms", *more)
 
 
-def create_everywhere(lab, name, *words):
+def create_everywhere(lab, name, *args):
     """Returns the tasks by the name of their board as soon as their containers run."""
     manager = lab["m1"]
-    manager.docker("service", "create", "-d", "--name", name, "--mode", "global", *words)
+    manager.docker("service", "create", "-d", "--name", name, "--mode", "global", *args)
     names = manager.node_names()
 
     def started():
@@ -55,37 +55,37 @@ def processes_like(board, pattern):
 
 
 def test_traffic(lab):
-    """Names, the virtual address and the published port lead to a task only while it is healthy."""
+    """Names, the VIP and the published port lead to a task only while it is healthy."""
     manager, flags = lab["m1"], os.path.join(lab.directory, "flags")
     os.mkdir(flags)
     # The server outlasts its stop signal, until the flag "end".
     tasks = create_everywhere(
         lab, "web", "--network", "front", "-p", "8080:80", "--hostname", "{{.Node.Hostname}}",
         "--mount", f"type=bind,src={flags},dst=/flags", "--stop-grace-period", "1m",
-        "--restart-delay", "1ms", *checked("test -e /flags/$HOSTNAME", "--health-start-period", "1h",
-                                           "--health-start-interval", "100ms"),
+        "--restart-delay", "1ms", *health_flags("test -e /flags/$HOSTNAME", "--health-start-period", "1h",
+                                                "--health-start-interval", "100ms"),
         *shell("nc -ll -p 80 -e hostname & until rm /flags/end; do sleep 0.2; done 2>/dev/null"))
-    (virtual,) = virtual_addresses(manager, "web")
+    (vip,) = vips_of(manager, "web")
 
-    def leads_to(*names):
-        found = inside(manager, tasks["m1"], "dig", "+short", "@127.0.0.11", "tasks.web").split()
+    def routes_to(*names):
+        found = run_in_netns(manager, tasks["m1"], "dig", "+short", "@127.0.0.11", "tasks.web").split()
         return (set(found) == {address_of(tasks[name]) for name in names}
-                and {ask_from(manager, tasks["m1"], virtual) for _ in range(4)} == set(names or [""])
-                and {lab.outside.ask(lab["w1"].ip, 8080) for _ in range(4)} == set(names or [""]))
+                and {fetch_from(manager, tasks["m1"], vip) for _ in range(4)} == set(names or [""])
+                and {lab.outside.fetch(lab["w1"].ip, 8080) for _ in range(4)} == set(names or [""]))
 
     def raise_flag(name):
         open(os.path.join(flags, name), "w").close()
-    wait_for("the server", lambda: ask_from(manager, tasks["m1"], address_of(tasks["w1"])))
-    assert leads_to(), "expected no way to starting tasks"
+    wait_for("the server", lambda: fetch_from(manager, tasks["m1"], address_of(tasks["w1"])))
+    assert routes_to(), "expected no route to starting tasks"
     assert "(health: starting)" in manager.docker("ps")
     raise_flag("m1")
-    wait_for("the first task", lambda: leads_to("m1"))
+    wait_for("the first task", lambda: routes_to("m1"))
     raise_flag("w1")
-    wait_for("both tasks", lambda: leads_to("m1", "w1"))
+    wait_for("both tasks", lambda: routes_to("m1", "w1"))
     assert "(healthy)" in manager.docker("ps", "-f", "health=healthy"), manager.docker("ps")
     os.remove(os.path.join(flags, "w1"))
-    wait_for("only the healthy task", lambda: leads_to("m1"))
-    assert ask_from(manager, tasks["m1"], address_of(tasks["w1"])), "expected time to finish"
+    wait_for("only the healthy task", lambda: routes_to("m1"))
+    assert fetch_from(manager, tasks["m1"], address_of(tasks["w1"])), "expected time to finish"
     events = lab["w1"].docker("events", "--since", "1", "--until", str(time.time()), "-f",
                               "event=health_status", "--format", "{{.Action}}").splitlines()
     assert events == ["health_status: healthy", "health_status: unhealthy"]
@@ -93,34 +93,34 @@ def test_traffic(lab):
     wait_for("their end", lambda: raise_flag("end") or not manager.task_ids() + lab["w1"].task_ids())
 
 
-def test_inside_task(lab):
+def test_probe_environment(lab):
     """A probe has the user, environment, namespaces and cgroup of its task."""
     same = " && ".join(f'[ "$({tool} /proc/1/{what})" = "$({tool} /proc/self/{what})" ]' for tool, what in (
         ("cat", "cgroup"), ("readlink", "ns/net"), ("readlink", "ns/mnt"), ("readlink", "ns/pid"),
         ("grep -E ^Cap.nd\\|^Seccomp:", "status")))
     tasks = start_everywhere(lab, "who", "-u", "12:34", "-e", "WORD=hello", "-w", "/etc", "--tty",
-                             *checked(f"{same} && echo $(id -u):$(id -g) $WORD $PWD"), *STAYS)
+                             *health_flags(f"{same} && echo $(id -u):$(id -g) $WORD $PWD"), *SLEEPER)
     for name, task in tasks.items():
         output = health_of(lab[name], task)["Log"][-1]["Output"]
         assert output == "12:34 hello /etc\n"
 
 
-def test_of_image(lab):
+def test_healthcheck_of_image(lab):
     """The check of an image counts unless the service turns it off, and its task is replaced."""
     check = {"Test": ["CMD", "missing-program"], "Interval": 10**8, "Retries": 2}
     lab.load_everywhere(lab.image("sick:1", config=json.dumps({"Healthcheck": check})))
-    start_everywhere(lab, "unchecked", "--no-healthcheck", "sick:1", *STAYS[1:])
-    for name, task in create_everywhere(lab, "sick", "--restart-delay", "1h", "sick:1", *STAYS[1:]).items():
+    start_everywhere(lab, "unchecked", "--no-healthcheck", "sick:1", *SLEEPER[1:])
+    for name, task in create_everywhere(lab, "sick", "--restart-delay", "1h", "sick:1", *SLEEPER[1:]).items():
         wait_for("its failure", lambda: status_of(lab, task).get("Err") == "task: unhealthy container")
         health = health_of(lab[name], task)
         assert health["FailingStreak"] == 2 and "missing-program" in health["Log"][-1]["Output"], health
     wait_for("their successors", lambda: len(lab["m1"].tasks("sick")) == 4)
 
 
-def test_hangs(lab):
+def test_hanging_probe(lab):
     """A probe that hangs is killed with its children, also while the daemon is dead."""
-    tasks = create_everywhere(lab, "slow", *checked("sleep 777 | sleep 777", "--health-timeout", "3s",
-                                                    "--health-retries", "999"), *STAYS)
+    tasks = create_everywhere(lab, "slow", *health_flags("sleep 777 | sleep 777", "--health-timeout", "3s",
+                                                         "--health-retries", "999"), *SLEEPER)
     for name in tasks:
         wait_for("a probe", lambda: processes_like(lab[name], "^sleep 777"))
         lab[name].kill_daemon()
@@ -132,17 +132,17 @@ def test_hangs(lab):
         assert probe["ExitCode"] == -1 and "exceeded timeout" in probe["Output"], probe
 
 
-def test_background(lab):
+def test_probe_children_killed(lab):
     """What a probe has left in the background ends with it."""
     once = ("--health-interval", "1h", "--health-start-period", "1h", "--health-start-interval", "100ms")
-    for name in start_everywhere(lab, "messy", "--health-cmd", "sleep 778 &", *once, *STAYS):
+    for name in start_everywhere(lab, "messy", "--health-cmd", "sleep 778 &", *once, *SLEEPER):
         wait_for("its end", lambda: not processes_like(lab[name], "sleep 778"))
 
 
-def test_floods(lab):
+def test_probe_output_limit(lab):
     """Output without an end is cut off, and so is its probe."""
-    for name, task in create_everywhere(lab, "loud", *checked("yes", "--health-timeout", "1s",
-                                                              "--health-retries", "999"), *STAYS).items():
+    for name, task in create_everywhere(lab, "loud", *health_flags("yes", "--health-timeout", "1s",
+                                                                   "--health-retries", "999"), *SLEEPER).items():
         wait_for("the start of its output", lambda: any(
             1000 < len(probe["Output"]) < 1100 for probe in health_of(lab[name], task)["Log"]))
 
@@ -152,9 +152,9 @@ def test_refusals(lab):
     for check, reason in (({"Test": ["CMD"]}, "and a command"), ({"Test": ["RUN", "x"]}, "must be NONE"),
                           ({"Interval": 5}, "Interval in HealthConfig cannot be less than 1ms"),
                           ({"Timeout": 2**63 - 1}, "100 years"), ({"Retries": -1}, "cannot be negative")):
-        answer = lab["m1"].request("POST", "/services/create", {
+        response = lab["m1"].request("POST", "/services/create", {
             "TaskTemplate": {"ContainerSpec": {"Image": "busybox", "Healthcheck": check}}})
-        assert answer[0] == 400 and reason in str(answer), answer
+        assert response[0] == 400 and reason in str(response), response
 
 
 def test_reboot(lab):
@@ -163,7 +163,7 @@ def test_reboot(lab):
     os.makedirs(flag)
     manager.es("service", "create", "-d", "--name", "web", "-p", "8080:80", "--constraint", "node.hostname==w1",
                "--mount", f"type=bind,src={os.path.dirname(flag)},dst=/flags",
-               *checked("test -e /flags/ready", "--health-retries", "9999"), *LISTENS)
+               *health_flags("test -e /flags/ready", "--health-retries", "9999"), *HOSTNAME_SERVER)
     (task,) = manager.wait_running("web", 1)
     # Its end is reported when all records are on disk.
     output_of(manager.es, "--constraint", "node.hostname==w1", "busybox", "true")
@@ -171,8 +171,8 @@ def test_reboot(lab):
     board.power_off()
     os.rmdir(flag)
     board.power_on()
-    wait_for("its start without a manager", lambda: lab.outside.ask(board.ip, 8080))
+    wait_for("its start without a manager", lambda: lab.outside.fetch(board.ip, 8080))
     manager.power_on()
-    wait_for("no more connections", lambda: lab.outside.ask(board.ip, 8080) == "")
+    wait_for("no more connections", lambda: lab.outside.fetch(board.ip, 8080) == "")
     os.mkdir(flag)
-    wait_for("the same task", lambda: lab.outside.ask(board.ip, 8080) == task["ID"][:12])
+    wait_for("the same task", lambda: lab.outside.fetch(board.ip, 8080) == task["ID"][:12])

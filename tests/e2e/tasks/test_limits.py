@@ -1,14 +1,14 @@
 """Reservations hold, limits are enforced, and images for another architecture are refused."""
 import pytest
 
-from lib.programs import STAYS, shell
+from lib.programs import SLEEPER, shell
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
 
 NODES = ("m1", "w1", "w2", "w3")
 # Fills a shell variable with 64 MiB, so that the pages are really written.
-EATS_64_MIB = shell("x=$(head -c 67108864 /dev/zero | tr '\\0' x); sleep 1d")
+ALLOCATES_64_MIB = shell("x=$(head -c 67108864 /dev/zero | tr '\\0' x); sleep 1d")
 
 
 @pytest.fixture(scope="module")
@@ -28,11 +28,11 @@ def needs_memory_controller(lab):
         pytest.skip("the memory controller is off on this machine")
 
 
-def test_seventeenth(lab):
+def test_reservations_exhausted(lab):
     """The 17th task of 256 MiB on four nodes of 1 GiB stays pending, with the reason."""
     manager = lab["m1"]
     manager.es("service", "create", "--detach", "--name", "big", "--replicas", "17",
-               "--reserve-memory", "256m", *STAYS)
+               "--reserve-memory", "256m", *SLEEPER)
     manager.wait_running("big", 16)
     assert manager.placement("big") == dict.fromkeys(NODES, 4)
     task = wait_for("the pending one",
@@ -40,28 +40,28 @@ def test_seventeenth(lab):
                                   lambda t: t["Status"]["State"] == "pending"
                                   and t["Status"].get("Err")))
     assert task["Status"]["Err"] == "no suitable node (insufficient resources on 4 nodes)"
-    told = manager.es("service", "ps", "--no-trunc", "big")
-    assert "insufficient resources on 4 nodes" in told
+    output = manager.es("service", "ps", "--no-trunc", "big")
+    assert "insufficient resources on 4 nodes" in output
 
 
-def test_room_again(lab):
+def test_reservation_freed(lab):
     """The pending task runs as soon as another one is removed."""
     manager = lab["m1"]
     manager.es("service", "create", "--detach", "--name", "big", "--replicas", "4",
-               "--reserve-memory", "1g", *STAYS)
+               "--reserve-memory", "1g", *SLEEPER)
     manager.wait_running("big", 4)
     manager.es("service", "create", "--detach", "--name", "late", "--reserve-memory", "512m",
-               *STAYS)
+               *SLEEPER)
     wait_for("a reason", lambda: first(manager, "late", lambda t: t["Status"].get("Err")))
     manager.es("service", "scale", "--detach", "big=3")
     manager.wait_running("late", 1)
 
 
-def test_processors(lab):
+def test_cpu_reservations(lab):
     """CPUs are counted in the same way."""
     manager = lab["m1"]
     manager.es("service", "create", "--detach", "--name", "busy", "--replicas", "9",
-               "--reserve-cpu", "1", *STAYS)
+               "--reserve-cpu", "1", *SLEEPER)
     manager.wait_running("busy", 8)
     wait_for("the ninth to say why",
              lambda: first(manager, "busy",
@@ -73,14 +73,14 @@ def test_out_of_memory(lab):
     needs_memory_controller(lab)
     manager = lab["m1"]
     manager.es("service", "create", "--detach", "--name", "eats", "--limit-memory", "16m",
-               "--restart-condition", "none", *EATS_64_MIB)
+               "--restart-condition", "none", *ALLOCATES_64_MIB)
     task = wait_for("the end of the task",
                     lambda: first(manager, "eats",
                                   lambda t: t["Status"]["State"] in ("failed", "complete")))
     assert task["Status"]["State"] == "failed", task["Status"]
     assert task["Status"]["ContainerStatus"]["ExitCode"] == 137, task["Status"]
-    told = manager.es("service", "ps", "--no-trunc", "eats")
-    assert "OOM" in told or "memory" in told
+    output = manager.es("service", "ps", "--no-trunc", "eats")
+    assert "OOM" in output or "memory" in output
 
 
 def test_enough_memory(lab):
@@ -102,7 +102,7 @@ def test_kernel_limits(lab):
     manager = lab["m1"]
     manager.es("service", "create", "--detach", "--name", "bound", "--constraint",
                "node.hostname==m1", "--limit-memory", "64m",
-               "--limit-cpu", "0.5", "--limit-pids", "20", *STAYS)
+               "--limit-cpu", "0.5", "--limit-pids", "20", *SLEEPER)
     task = manager.wait_running("bound", 1)[0]["ID"]
     groups = {path.split("/")[4]: path for path in lab["m1"].cgroups() if path.endswith(task)}
     wanted = {"memory/memory.limit_in_bytes": "67108864", "memory.max": "67108864",
@@ -129,31 +129,31 @@ def test_fork_bomb(lab):
                *shell("trap '' TERM; i=0; "
                       "while [ $i -lt 100 ]; do sleep 1d & i=$((i + 1)); done; echo never"))
     wait_for("an end or a refused fork", lambda: "fork" in "".join(
-        (lambda told: (told.stdout, told.stderr))(manager.call("service", "logs", "--raw",
-                                                               "bomb"))) or
+        (lambda result: (result.stdout, result.stderr))(manager.call("service", "logs", "--raw",
+                                                                     "bomb"))) or
         first(manager, "bomb", lambda t: t["Status"]["State"] == "failed"))
-    assert all(board.answers() for board in lab.boards.values()), "expected every daemon to answer"
+    assert all(board.is_responding() for board in lab.boards.values()), "expected every daemon to respond"
 
 
 def test_wrong_architecture(lab):
     """The node that has an image for another architecture refuses it with a clear message."""
     manager = lab["m1"]
-    told = manager.es("image", "load", "-i", lab.image("armbox:latest", "arm64"))
-    assert "armbox:latest is for linux/arm64; this node is linux/" in told
+    output = manager.es("image", "load", "-i", lab.image("armbox:latest", "arm64"))
+    assert "armbox:latest is for linux/arm64; this node is linux/" in output
     manager.es("service", "create", "--detach", "--name", "arm", "--restart-condition", "none",
-               "--constraint", "node.hostname==m1", "armbox", *STAYS[1:])
+               "--constraint", "node.hostname==m1", "armbox", *SLEEPER[1:])
     task = wait_for("a reason", lambda: first(
         manager, "arm", lambda t: t["Status"].get("Err") and t["Status"]["State"] in ("pending", "rejected")))
     assert "platform" in task["Status"]["Err"] or "arm64" in task["Status"]["Err"], task["Status"]
     assert not manager.running("arm"), ("nothing running", manager.placement("arm"))
 
 
-def test_impossible(lab):
+def test_invalid_resources(lab):
     """A specification with impossible values is refused at once."""
     for flags in (["--reserve-memory", "1m"], ["--reserve-cpu", "0.0001"],
                   ["--limit-memory", "8m", "--reserve-memory", "16m"],
                   ["--replicas", "-1"], ["--reserve-memory", "lots"]):
-        refused = lab["m1"].call("service", "create", "--detach", "--name", "odd", *flags, *STAYS)
+        refused = lab["m1"].call("service", "create", "--detach", "--name", "odd", *flags, *SLEEPER)
         assert refused.returncode in (1, 2) and refused.stderr.strip(), \
             (f"{' '.join(flags)} refused", f"exit {refused.returncode}")
     assert lab["m1"].es("service", "ls", "-q") == "", lab["m1"].es("service", "ls")

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
 NO_CGROUPS = "its daemon sees no cgroup file system"
@@ -41,8 +41,8 @@ def test_runtime(lab):
             pytest.skip(f"no {name} here")
         lab["m1"].stop_daemon()
         lab["m1"].start_daemon(flags=["--runtime", path])
-        told = lab["m1"].get("/info")["DefaultRuntime"]
-        assert told == name
+        output = lab["m1"].get("/info")["DefaultRuntime"]
+        assert output == name
 
 
 def test_no_memory_controller(lab):
@@ -55,15 +55,15 @@ def test_no_memory_controller(lab):
     create = ("service", "create", "--detach", "--name")
 
     def is_warned():  # true once the leader knows the node's description
-        told = manager.call(*create, "limited", "--limit-memory", "16m", *STAYS).stderr
-        if "memory limits are not enforced on 1 node (m1): its memory controller is off\n" in told:
+        output = manager.call(*create, "limited", "--limit-memory", "16m", *SLEEPER).stderr
+        if "memory limits are not enforced on 1 node (m1): its memory controller is off\n" in output:
             return True
         manager.es("service", "rm", "limited")
         return False
 
     wait_for("a warning", is_warned)
     manager.wait_running("limited", 1)
-    reserving = manager.call(*create, "reserving", "--reserve-memory", "16m", *STAYS)
+    reserving = manager.call(*create, "reserving", "--reserve-memory", "16m", *SLEEPER)
     assert "memory cannot be reserved on 1 node (m1): its memory controller is off\n" in reserving.stderr
     reason = wait_for("a reason", lambda: manager.tasks("reserving")[0]["Status"].get("Err"))
     assert reason == "no suitable node (memory controller off on 1 node)"
@@ -74,8 +74,8 @@ def test_no_cgroups(lab):
     """Without any cgroup file system the node says so once, and refuses tasks with that reason."""
     manager = lab["m1"]
     restart_without(manager, "/sys/fs/cgroup")
-    told = [warning for warning in manager.get("/info")["Warnings"] if "cgroup" in warning]
-    assert len(told) == 1 and NO_CGROUPS in told[0]
-    manager.es("service", "create", "--detach", "--name", "web", "--restart-condition", "none", *STAYS)
+    warnings = [warning for warning in manager.get("/info")["Warnings"] if "cgroup" in warning]
+    assert len(warnings) == 1 and NO_CGROUPS in warnings[0]
+    manager.es("service", "create", "--detach", "--name", "web", "--restart-condition", "none", *SLEEPER)
     reason = wait_for("a reason", lambda: manager.tasks("web")[0]["Status"].get("Err"))
     assert NO_CGROUPS in reason

@@ -47,9 +47,9 @@ def test_read_only_bind_mount_includes_submounts(board):
     if "submounts of a read-only bind mount stay writable" in board.log_tail(1000):
         pytest.skip("needs Linux 5.12")
     top = os.path.dirname(mount_tmpfs(board, "top/below"))
-    said = output_of(board.es, "--mount", f"type=bind,src={top},dst=/host,readonly",
-                     *shell("touch /host/a /host/below/b 2>&1; true"))
-    assert said == [f"touch: /host/{file}: Read-only file system" for file in ("a", "below/b")]
+    output = output_of(board.es, "--mount", f"type=bind,src={top},dst=/host,readonly",
+                       *shell("touch /host/a /host/below/b 2>&1; true"))
+    assert output == [f"touch: /host/{file}: Read-only file system" for file in ("a", "below/b")]
 
 
 @pytest.mark.parametrize("mode", ("rw", "ro"))
@@ -63,6 +63,6 @@ def test_bind_mount_keeps_the_flags_of_its_source(board, mode):
 @pytest.mark.parametrize("option", ("NonRecursive", "ReadOnlyNonRecursive", "ReadOnlyForceRecursive"))
 def test_other_kinds_of_recursion_are_refused_and_not_ignored(board, option):
     mount = {"Type": "bind", "Source": "/tmp", "Target": "/mnt", "ReadOnly": True, "BindOptions": {option: True}}
-    status, answer = board.request("POST", "/services/create", {
+    status, response = board.request("POST", "/services/create", {
         "Name": "refused", "TaskTemplate": {"ContainerSpec": {"Image": "busybox", "Mounts": [mount]}}})
-    assert status == 501 and option in answer["message"]
+    assert status == 501 and option in response["message"]

@@ -1,4 +1,4 @@
-"""Tasks read secrets and configs, which no disk has in clear. m1 has crun, and w1 has runc."""
+"""Tasks read secrets and configs, which no disk has in plaintext. m1 has crun, and w1 has runc."""
 import base64
 import hashlib
 import os
@@ -9,14 +9,14 @@ import time
 import pytest
 
 from lib.outside import Outside
-from lib.programs import STAYS, shell
+from lib.programs import SLEEPER, shell
 from lib.tasks import output_of
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
 
 PASSWORD = "pw-" + os.urandom(12).hex()
-TELLS = shell("trap exit TERM; nc -ll -p 80 -e cat /run/secrets/password & sleep 1d & wait")
+SECRET_SERVER = shell("trap exit TERM; nc -ll -p 80 -e cat /run/secrets/password & sleep 1d & wait")
 
 
 @pytest.fixture(scope="module")
@@ -53,8 +53,8 @@ def test_largest(lab):
         path, data = os.path.join(lab.directory, kind), os.urandom(size)
         with open(path, "wb") as file:
             file.write(data)
-        said = lab["m1"].call(kind, "create", "large", path).stderr
-        assert f"less than {size} bytes" in said
+        output = lab["m1"].call(kind, "create", "large", path).stderr
+        assert f"less than {size} bytes" in output
         os.truncate(path, size - 1)
         lab["m1"].es(kind, "create", "large", path)
         sums.append(hashlib.md5(data[:-1]).hexdigest())
@@ -68,18 +68,18 @@ def test_templates(lab):
     manager = lab["m1"]
     manager.docker("config", "create", "--template-driver", "golang", "filled", "-",
                    input='{{.Node.Hostname}} {{.Service.Labels.rack}} {{env "A"}} {{secret "key"}} {{config "site"}}')
-    words = (*on("w1"), "-l", "rack=7", "-e", "A=b", "--config", "site", "--config", "filled",
-             "busybox", "cat", "/filled")
-    lines = output_of(manager.docker, "--secret", "src=password,target=key", *words)
+    args = (*on("w1"), "-l", "rack=7", "-e", "A=b", "--config", "site", "--config", "filled",
+            "busybox", "cat", "/filled")
+    lines = output_of(manager.docker, "--secret", "src=password,target=key", *args)
     assert lines == [f"w1 7 b {PASSWORD} listen 80"]
-    lines = output_of(manager.docker, *words)
+    lines = output_of(manager.docker, *args)
     assert "that the service does not mount" in lines[0], lines
 
 
-def test_confined(lab):
-    """A secret is only on the nodes that need it, never in clear on a disk, and gone with its task."""
+def test_secret_confined(lab):
+    """A secret is only on the nodes that need it, never in plaintext on a disk, and gone with its task."""
     manager = lab["m1"]
-    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "--secret", "password", *STAYS)
+    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "--secret", "password", *SLEEPER)
     manager.wait_running("db", 1)
     assert lab["w1"].has_in_memory(PASSWORD) and not lab["w2"].has_in_memory(PASSWORD), "expected it only on w1"
     forms = (PASSWORD, base64.b64encode(PASSWORD.encode()).decode())
@@ -95,7 +95,7 @@ def test_confined(lab):
     wait_for("the end of its file system", lambda: not any("/files" in one for one in lab["w1"].mounts()))
 
 
-def test_show(lab):
+def test_list_and_update(lab):
     """Both clients list and show them, and only labels can change."""
     manager = lab["m1"]
     for client in (manager.docker, manager.es):
@@ -106,8 +106,8 @@ def test_show(lab):
     path = f"/secrets/password/update?version={secret['Version']['Index']}"
     for change, status in (({"Data": "eA=="}, 400), ({"Name": "other"}, 400), ({}, 200),
                            ({"Labels": {"a": "b"}}, 200), ({}, 500)):
-        answer = manager.request("POST", path, {**secret["Spec"], **change})
-        assert answer[0] == status, (f"{status} for {change}", answer)
+        response = manager.request("POST", path, {**secret["Spec"], **change})
+        assert response[0] == status, (f"{status} for {change}", response)
     events = manager.docker("events", "--since", "1", "--until", str(time.time()), "-f", "secret=password",
                             "--format", "{{.Action}}").split()
     assert events == ["create", "update"]
@@ -128,41 +128,41 @@ def test_refusals(lab):
             (create("--secret src=password,uid=www"), "", "must be numbers"),
             (create("--secret src=password,mode=4755"), "", "between 0 and 0777"),
             (create("--secret src=password,target=/site --config site"), "", "conflicting target")):
-        said = lab["m1"].call(*line.split(), input=content).stderr
-        assert reason in said
+        output = lab["m1"].call(*line.split(), input=content).stderr
+        assert reason in output
 
 
-def test_old_tasks(lab):
+def test_in_use_by_old_tasks(lab):
     """A config stays while a task that has not been updated yet needs it."""
     manager = lab["m1"]
-    manager.es("service", "create", "-d", "--name", "slow", "--replicas", "2", "--config", "site", *STAYS)
+    manager.es("service", "create", "-d", "--name", "slow", "--replicas", "2", "--config", "site", *SLEEPER)
     manager.wait_running("slow", 2)
     manager.es("service", "update", "-d", "--update-delay", "1h", "--config-rm", "site", "slow")
-    said = manager.call("config", "rm", "site").stderr
-    assert "in use by the following service: slow" in said
+    output = manager.call("config", "rm", "site").stderr
+    assert "in use by the following service: slow" in output
 
 
 def test_rotation(lab):
     """An update rotates a secret, and its task has it after a power cut without the manager."""
     manager = lab["m1"]
 
-    def wait_for_answer(text):
-        wait_for(text, lambda: lab.outside.ask(lab["w1"].ip, 8080) == text)
-    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "-p", "8080:80", "--secret", "password", *TELLS)
-    wait_for_answer(PASSWORD)
-    said = manager.docker("secret", "rm", "password", check=False).stderr
-    assert "secret 'password' is in use by the following service: db" in said
+    def wait_for_response(text):
+        wait_for(text, lambda: lab.outside.fetch(lab["w1"].ip, 8080) == text)
+    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "-p", "8080:80", "--secret", "password", *SECRET_SERVER)
+    wait_for_response(PASSWORD)
+    output = manager.docker("secret", "rm", "password", check=False).stderr
+    assert "secret 'password' is in use by the following service: db" in output
     old = "password"
     for client, new in ((manager.docker, "second"), (manager.es, "third")):
         client("secret", "create", new, "-", input=new)
         client("service", "update", "-d", "--secret-rm", old, "--secret-add", f"src={new},target=password", "db")
-        wait_for_answer(new)
+        wait_for_response(new)
         client("secret", "rm", old)
         old = new
-    said = manager.call("service", "rollback", "-d", "db").stderr
-    assert "secret not found: second" in said
+    output = manager.call("service", "rollback", "-d", "db").stderr
+    assert "secret not found: second" in output
     output_of(manager.es, *on("w1"), "busybox", "true")  # its end is reported when everything is on disk
     for name in ("m1", "w1"):
         lab[name].power_off()
     lab["w1"].power_on()
-    wait_for_answer("third")
+    wait_for_response("third")

@@ -8,14 +8,14 @@ import shlex
 
 import pytest
 
-from lib.documents import leaves
+from lib.documents import flatten
 from lib.lab import ROOT
 from lib.tasks import output_of
 
 pytestmark = pytest.mark.docker(28)
 
 # Flag, a command in the container, and its output.
-INSIDE = (
+CONTAINER_FLAGS = (
     ("--cap-add NET_ADMIN", "ip link set lo mtu 9000 && echo allowed", "allowed"),
     ("--cap-drop CHOWN", "chown 1 /tmp 2>&- || echo denied", "denied"),
     ("--env A=1", "echo $A", "1"),
@@ -38,13 +38,13 @@ INSIDE = (
 )
 
 # Flag, the field that it sets, and the scenario that shows the effect of this field.
-STEPS = (("delay 7s", "Delay=7000000000", "update_parallelism", "rollback_start_first"),
-         ("failure-action continue", "FailureAction=continue", "update_continue", "rollback_continue"),
-         ("max-failure-ratio 0.5", "MaxFailureRatio=0.5", "update_ratio", "rollback_ratio"),
-         ("monitor 7s", "Monitor=7000000000", "update_monitor", "rollback_start_first"),
-         ("order start-first", "Order=start-first", "update_start_first", "rollback_start_first"),
-         ("parallelism 7", "Parallelism=7", "update_parallelism", "rollback"))
-PLANNED = (
+UPDATE_FLAGS = (("delay 7s", "Delay=7000000000", "update_parallelism", "rollback_start_first"),
+                ("failure-action continue", "FailureAction=continue", "update_continue", "rollback_continue"),
+                ("max-failure-ratio 0.5", "MaxFailureRatio=0.5", "update_ratio", "rollback_ratio"),
+                ("monitor 7s", "Monitor=7000000000", "update_monitor", "rollback_start_first"),
+                ("order start-first", "Order=start-first", "update_start_first", "rollback_start_first"),
+                ("parallelism 7", "Parallelism=7", "update_parallelism", "rollback"))
+ORCHESTRATION_FLAGS = (
     ("--constraint node.labels.a==b", "Constraints/0=node.labels.a==b", "constraint_labels"),
     ("--max-concurrent 7 --mode replicated-job", "MaxConcurrent=7", "job_replicated"),
     ("--mode replicated-job", "ReplicatedJob/TotalCompletions=1", "job_replicated"),
@@ -57,25 +57,25 @@ PLANNED = (
     ("--restart-delay 7s", "RestartPolicy/Delay=7000000000", "restart_delay_given"),
     ("--restart-max-attempts 7", "RestartPolicy/MaxAttempts=7", "restart_attempts"),
     ("--restart-window 7s", "RestartPolicy/Window=7000000000", "restart_window"),
-    *((f"--update-{flag}", f"UpdateConfig/{field}", scenario) for flag, field, scenario, _ in STEPS),
-    *((f"--rollback-{flag}", f"RollbackConfig/{field}", scenario) for flag, field, _, scenario in STEPS),
+    *((f"--update-{flag}", f"UpdateConfig/{field}", scenario) for flag, field, scenario, _ in UPDATE_FLAGS),
+    *((f"--rollback-{flag}", f"RollbackConfig/{field}", scenario) for flag, field, _, scenario in UPDATE_FLAGS),
 )
 
-REFUSED = (
+REFUSED_FLAGS = (
     ("--credential-spec file://a", "credential", "refused: only for Windows"),
     ("--isolation hyperv", "isolation", "refused: only for Windows"),
     ("--log-driver syslog", "syslog", "works with `json-file`, `memory` and `none`; others are refused"),
 )
 
 # What is missing of a flag that works, a value that needs it, and a word of the refusal.
-PARTLY = {
+PARTLY_SUPPORTED = {
     "--generic-resource": ("named resources are refused", "radio=first", "resource"),
     "--mount": ("subpaths, images and volume plugins are refused", "source=a,target=/a,volume-subpath=b", "subpath"),
     "--network": ("`driver-opt` is refused", "name=host,driver-opt=a=b", "opt"),
 }
 
-OWN = "tasks/test_service_flags.py"
-IN_SCRIPTS = {
+THIS_FILE = "tasks/test_service_flags.py"
+TESTED_ELSEWHERE = {
     "tasks/test_limits.py": "limit-cpu limit-memory limit-pids",
     "network/test_task_networks.py": "network",
     "network/test_service_discovery.py": "dns dns-option dns-search endpoint-mode",
@@ -85,7 +85,7 @@ IN_SCRIPTS = {
     "tasks/test_secrets.py": "config secret",
     "storage/test_volumes.py": "mount",
     "images/test_registries.py": "with-registry-auth",
-    OWN: "container-label detach log-opt no-resolve-image quiet",
+    THIS_FILE: "container-label detach log-opt no-resolve-image quiet",
 }
 
 
@@ -101,22 +101,22 @@ def cases(lab, table):
             for flag, *rest in table for client in (lab["m1"].docker, lab["m1"].es)]
 
 
-def test_inside(lab):
+def test_container_flags(lab):
     """Flags with an effect inside the container."""
-    for client, words, command, wanted in cases(lab, INSIDE):
-        seen = output_of(client, *words, "busybox", "sh", "-c", command)
-        assert seen == [wanted], f"expected {wanted!r} with {words}"
+    for client, args, command, wanted in cases(lab, CONTAINER_FLAGS):
+        seen = output_of(client, *args, "busybox", "sh", "-c", command)
+        assert seen == [wanted], f"expected {wanted!r} with {args}"
 
 
-def test_planned(lab):
+def test_orchestration_flags(lab):
     """Flags for placement, restarts and updates."""
-    for client, words, field, _ in cases(lab, PLANNED):
-        service = client("service", "create", "--detach", *words, "--constraint", "node.role==worker", "busybox")
-        seen = leaves(lab["m1"].get(f"/services/{service}")["Spec"])
+    for client, args, field, _ in cases(lab, ORCHESTRATION_FLAGS):
+        service = client("service", "create", "--detach", *args, "--constraint", "node.role==worker", "busybox")
+        seen = flatten(lab["m1"].get(f"/services/{service}")["Spec"])
         assert any(leaf.endswith("/" + field) for leaf in seen), seen
 
 
-def test_others(lab):
+def test_other_flags(lab):
     """Flags for logs, containers and the client itself."""
     board = lab["m1"]
     for client in (board.docker, board.es):
@@ -131,13 +131,13 @@ def test_others(lab):
             assert board.files_with(kept[-2]) == []
 
 
-def test_refused(lab):
+def test_refused_flags(lab):
     """Flags that are refused."""
-    parts = [(f"{flag} {value}", reason, None) for flag, (_, value, reason) in PARTLY.items()]
-    for flag, reason, _ in (*REFUSED, *parts):
-        words = ("service", "create", "-d", *flag.split(), "busybox")
-        for done in (lab["m1"].docker(*words, check=False), lab["m1"].call(*words)):
-            assert done.returncode != 0 and reason in done.stderr.lower()
+    parts = [(f"{flag} {value}", reason, None) for flag, (_, value, reason) in PARTLY_SUPPORTED.items()]
+    for flag, reason, _ in (*REFUSED_FLAGS, *parts):
+        args = ("service", "create", "-d", *flag.split(), "busybox")
+        for result in (lab["m1"].docker(*args, check=False), lab["m1"].call(*args)):
+            assert result.returncode != 0 and reason in result.stderr.lower()
 
 
 def read(path):
@@ -147,21 +147,21 @@ def read(path):
 
 def test_document(lab):
     """Docs/service-flags.md lists all flags of Docker's client."""
-    rows = {flag.split()[0]: ("works", f"e2e/{OWN}") for flag, _, _ in INSIDE}
-    rows |= {flag.split()[0]: (verdict, f"e2e/{OWN}") for flag, _, verdict in REFUSED}
-    for flag, _, scenario in PLANNED:
+    rows = {flag.split()[0]: ("works", f"e2e/{THIS_FILE}") for flag, _, _ in CONTAINER_FLAGS}
+    rows |= {flag.split()[0]: (verdict, f"e2e/{THIS_FILE}") for flag, _, verdict in REFUSED_FLAGS}
+    for flag, _, scenario in ORCHESTRATION_FLAGS:
         assert "expect" in read(f"tests/scenario/cluster/{scenario}.txt")
         rows[flag.split()[0]] = ("works", f"scenario/cluster/{scenario}.txt")
-    for script, flags in IN_SCRIPTS.items():
+    for script, flags in TESTED_ELSEWHERE.items():
         for flag in flags.split():
             assert f'"--{flag}"' in read(f"tests/e2e/{script}"), f"expected --{flag} in {script}"
             rows[f"--{flag}"] = ("works", f"e2e/{script}")
-    for flag, (limit, _, _) in PARTLY.items():
+    for flag, (limit, _, _) in PARTLY_SUPPORTED.items():
         rows[flag] = (f"works; {limit}", rows[flag][1])
-    rows["--log-opt"] = ("works with `max-size` and `max-file`; others are refused, or ignored with a warning", f"e2e/{OWN}")
+    rows["--log-opt"] = ("works with `max-size` and `max-file`; others are refused, or ignored with a warning", f"e2e/{THIS_FILE}")
     known = re.findall(r"^  (?:-\w,|   ) (--[\w-]+)", lab["m1"].docker("service", "create", "--help"), re.M)
     assert set(known) - set(rows) == set()
-    text = (f"# Flags of `service create`\n\n`tests/e2e/{OWN}` makes this table, and checks it against "
+    text = (f"# Flags of `service create`\n\n`tests/e2e/{THIS_FILE}` makes this table, and checks it against "
             "`docker service create --help`.\n\n| Flag | In edgeswarm | Test, below `tests/` |\n|---|---|---|\n"
             + "".join(f"| `{flag}` | {verdict} | `{path}` |\n" for flag, (verdict, path) in sorted(rows.items())))
     if os.environ.get("ES_REWRITE"):

@@ -3,7 +3,7 @@ import os
 
 import pytest
 
-from lib.programs import STAYS, shell
+from lib.programs import SLEEPER, shell
 from lib.waiting import Failed, wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -17,7 +17,7 @@ def lab(lab):
     return lab
 
 
-def create(lab, name, *flags, program=STAYS, running=None):
+def create(lab, name, *flags, program=SLEEPER, running=None):
     lab["m1"].es("service", "create", "--detach", "--name", name, *flags, *program)
     if running is not None:
         lab["m1"].wait_running(name, running)
@@ -30,7 +30,7 @@ def ids(tasks):
 def test_create_and_wait(lab):
     """Create waits until all replicas run, and spreads them."""
     lab["m1"].es("service", "create", "--name", "web", "--replicas", "5", "--reserve-memory", "16m",
-                 *STAYS)
+                 *SLEEPER)
     placement = lab["m1"].placement("web")
     assert placement == dict.fromkeys(BOARDS, 1)
     slots = [task["Slot"] for task in lab["m1"].running("web")]
@@ -40,7 +40,7 @@ def test_create_and_wait(lab):
 def test_name_taken(lab):
     """A name that is taken is refused."""
     create(lab, "web")
-    taken = lab["m2"].call("service", "create", "--detach", "--name", "web", *STAYS)
+    taken = lab["m2"].call("service", "create", "--detach", "--name", "web", *SLEEPER)
     assert taken.returncode == 1 and "name conflicts with an existing object" in taken.stderr, taken.stderr
 
 
@@ -222,11 +222,11 @@ def test_logs(lab):
            running=5)
 
     def complete(board):
-        told = board.call("service", "logs", "--no-task-ids", "talks")
-        lines = told.stdout.splitlines() + told.stderr.splitlines()
-        told = {line.split("|")[0].strip().split("@")[0] for line in lines}
-        if len(lines) != 10 or len(told) != 5:
-            raise Failed(f"{len(lines)} lines of {sorted(told)}")
+        output = board.call("service", "logs", "--no-task-ids", "talks")
+        lines = output.stdout.splitlines() + output.stderr.splitlines()
+        output = {line.split("|")[0].strip().split("@")[0] for line in lines}
+        if len(lines) != 10 or len(output) != 5:
+            raise Failed(f"{len(lines)} lines of {sorted(output)}")
         return True
     for name in ("m1", "m2"):
         wait_for(f"two lines of each of five tasks on {name}",

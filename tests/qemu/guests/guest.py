@@ -44,9 +44,9 @@ class Guest(Board):
         self.wait_for_api()
 
     def wait_for_api(self):
-        wait_for(f"the API of {self.name}", self.answers, 60, pause=0.5)
+        wait_for(f"the API of {self.name}", self.is_responding, 60, interval=0.5)
 
-    def answers(self):
+    def is_responding(self):
         return self.run("[ -S /run/edgeswarm/docker.sock ] && edgeswarm version").returncode == 0
 
     def power_off(self):
@@ -60,25 +60,25 @@ class Guest(Board):
 
     def sh(self, script, timeout=60):
         """Runs a script that must succeed, and returns its output."""
-        done = self.run(script, timeout)
-        assert done.returncode == 0, \
-            (f"success of `{script}` on {self.name}", f"status {done.returncode}: {(done.stdout + done.stderr)[-2000:]}")
-        return done.stdout.strip()
+        result = self.run(script, timeout)
+        assert result.returncode == 0, \
+            (f"success of `{script}` on {self.name}", f"status {result.returncode}: {(result.stdout + result.stderr)[-2000:]}")
+        return result.stdout.strip()
 
-    def call(self, *words, timeout=60):
-        return self.run(shlex.join(["edgeswarm", *words]), timeout)
+    def call(self, *args, timeout=60):
+        return self.run(shlex.join(["edgeswarm", *args]), timeout)
 
     def processes(self, command):
         """The IDs of the processes with this command line, as the kernel lists them."""
         lines = self.sh("busybox ps -o pid,args").splitlines()
-        return [pid for pid, *words in map(str.split, lines) if words == command.split()]
+        return [pid for pid, *args in map(str.split, lines) if args == command.split()]
 
     def wait_processes(self, command, count):
         def counted():
             found = self.processes(command)
             assert len(found) == count, found
             return [found]
-        return wait_for(f"{count} of `{command}` on {self.name}", counted, 60, pause=0.5)[0]
+        return wait_for(f"{count} of `{command}` on {self.name}", counted, 60, interval=0.5)[0]
 
     def cgroup_of(self, pid):
         return "/sys/fs/cgroup" + self.sh(f"cat /proc/{pid}/cgroup").removeprefix("0::")

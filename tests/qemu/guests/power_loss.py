@@ -9,7 +9,7 @@ import subprocess
 from lib.waiting import wait_for
 
 from .virt import FILE_SYSTEM_BLOCKS
-from .write_log import FATES, read_requests, replay
+from .write_log import OUTCOMES, read_requests, replay
 
 WRITES = 30
 CUTS = int(os.environ.get("ES_CUTS", "8"))  # at most 24: QEMU has 32 places for devices
@@ -25,7 +25,7 @@ done
 """
 LOADER = "while :; do edgeswarm image load -i /files/other.tar; edgeswarm image rm other; done"
 
-Cut = collections.namedtuple("Cut", "disk fate acknowledged damaged")
+Cut = collections.namedtuple("Cut", "disk outcome acknowledged damaged")
 
 
 def is_mark(request):
@@ -50,16 +50,16 @@ class PowerLoss:
         """Leaves the guest off, with the disks of the earlier cuts plugged in."""
         self._guest.sh(f"({WRITER}) >/dev/null 2>&1 & ({LOADER}) >/dev/null 2>&1 &")
         wait_for(f"{WRITES} acknowledged writes",
-                 lambda: len(acknowledged_in(read_requests(self._log))) >= WRITES, 120, pause=0.5)
+                 lambda: len(acknowledged_in(read_requests(self._log))) >= WRITES, 120, interval=0.5)
         self._guest.power_off()
         self._guest.write_log = None
         requests = read_requests(self._log)
         self.acknowledged = acknowledged_in(requests)
         marks = [at for at, request in enumerate(requests) if is_mark(request)]
         for number, end in enumerate(self._choose_ends(requests, marks)):
-            self.cuts.append(self._make_disk(f"cut{number}", requests[:end], list(FATES)[number // 2 % len(FATES)]))
-        forgetful = [request for at, request in enumerate(requests) if at < marks[1] or not request.is_flush]
-        self.control = self._make_disk("control", forgetful, "all dropped")
+            self.cuts.append(self._make_disk(f"cut{number}", requests[:end], list(OUTCOMES)[number // 2 % len(OUTCOMES)]))
+        without_flushes = [request for at, request in enumerate(requests) if at < marks[1] or not request.is_flush]
+        self.control = self._make_disk("control", without_flushes, "all dropped")
 
     def _choose_ends(self, requests, marks):
         """In turn: just after an acknowledgement, and just before a flush. The more writes a flush
@@ -69,10 +69,10 @@ class PowerLoss:
         return [random.choices(flushes[1:], weights)[0] if number % 2 else random.choice(marks) + 1
                 for number in range(CUTS)]
 
-    def _make_disk(self, name, requests, fate):
+    def _make_disk(self, name, requests, outcome):
         path = self._guest.disks[name] = self._copy(self._first_disk, name)
-        damaged = replay(path, [one for one in requests if not is_mark(one)], fate)
-        return Cut(name, fate, acknowledged_in(requests), damaged)
+        damaged = replay(path, [one for one in requests if not is_mark(one)], outcome)
+        return Cut(name, outcome, acknowledged_in(requests), damaged)
 
     def _copy(self, disk, name):
         path = os.path.join(self._guest.directory, f"{name}.ext4")

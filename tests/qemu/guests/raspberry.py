@@ -29,8 +29,8 @@ class RaspberryPi(Guest):
 
     def read_boot_file(self, name):
         """As another computer would read the card. None: there is no such file."""
-        done = subprocess.run(["mtype", "-i", self.card + BOOT_PARTITION, f"::{name}"], capture_output=True, check=False)
-        return done.stdout if done.returncode == 0 else None
+        result = subprocess.run(["mtype", "-i", self.card + BOOT_PARTITION, f"::{name}"], capture_output=True, check=False)
+        return result.stdout if result.returncode == 0 else None
 
     def write_boot_file(self, name, content):
         """Pre: the board is off."""
@@ -60,7 +60,7 @@ class RaspberryPi(Guest):
         """On a busy machine, the kernel may miss that something is plugged into QEMU's USB controller
         ("dwc2: Not connected"), and gives up. It looks again when the driver starts again."""
         try:
-            return wait_for("usb0", lambda: self.run("[ -e /sys/class/net/usb0 ]").returncode == 0, 6, pause=1)
+            return wait_for("usb0", lambda: self.run("[ -e /sys/class/net/usb0 ]").returncode == 0, 6, interval=1)
         except AssertionError:
             self.run("cd /sys/bus/platform/drivers/dwc2 && { echo 3f980000.usb >unbind; echo 3f980000.usb >bind; }")
             return False

@@ -3,9 +3,9 @@ import socket
 import subprocess
 import time
 
-from lib.waiting import PATIENCE, Failed, wait_for
+from lib.waiting import TIMEOUT_SCALE, Failed, wait_for
 
-# Takes a number and a script on one line. Answers with the output, the errors and the exit status,
+# Takes a number and a script on one line. Responds with the output, the errors and the exit status,
 # each ended by a mark. The marks are composed, so that the echo of this text contains none.
 AGENT = r"""stty raw -echo; while read -r n script; do
 (eval "$(printf %b "$script")") </dev/null 2>/run/errors; status=$?;
@@ -23,9 +23,9 @@ class SerialShell:
         wait_for(f"the serial line of {name}", lambda: self._socket.connect_ex(path) == 0)
 
     def wait_for_prompt(self):
-        self._read_until("# ", time.monotonic() + 120 * PATIENCE)
+        self._read_until("# ", time.monotonic() + 120 * TIMEOUT_SCALE)
         self._socket.sendall(f"printf '@%s.' ready; {AGENT}\n".encode())
-        self._read_until("@ready.", time.monotonic() + 60 * PATIENCE)
+        self._read_until("@ready.", time.monotonic() + 60 * TIMEOUT_SCALE)
         self.run("true")  # its output has the remains of the prompt
 
     def run(self, script, timeout=60):
@@ -33,7 +33,7 @@ class SerialShell:
         self._number += 1
         line = script.replace("\\", "\\\\").replace("\n", "\\n")
         self._socket.sendall(f"{self._number} {line}\n".encode())
-        deadline = time.monotonic() + timeout * PATIENCE
+        deadline = time.monotonic() + timeout * TIMEOUT_SCALE
         output, errors, status = (self._read_until(f"@{self._number}.", deadline) for _ in range(3))
         return subprocess.CompletedProcess(script, int(status), output, errors)
 
@@ -44,11 +44,11 @@ class SerialShell:
         while mark.encode() not in self._received:
             self._socket.settimeout(max(deadline - time.monotonic(), 0.001))
             try:
-                piece = self._socket.recv(65536)
+                chunk = self._socket.recv(65536)
             except OSError:
-                piece = b""
-            if not piece:
-                raise Failed(f"{self._name} does not answer; it printed {self._received[-500:]!r}")
-            self._received += piece
+                chunk = b""
+            if not chunk:
+                raise Failed(f"{self._name} does not respond; it printed {self._received[-500:]!r}")
+            self._received += chunk
         before, _, self._received = self._received.partition(mark.encode())
         return before.decode(errors="replace")

@@ -73,7 +73,7 @@ class VirtGuest(Guest):
 
     def kill_daemon(self, sig=9):
         self.sh(f"kill -{int(sig)} $(cat /run/daemon.pid)")
-        wait_for("the end of the daemon", lambda: not self.processes("edgeswarm daemon"), pause=0.2)
+        wait_for("the end of the daemon", lambda: not self.processes("edgeswarm daemon"), interval=0.2)
 
     def pss_mib(self):
         return int(self.sh("grep ^Pss: /proc/$(cat /run/daemon.pid)/smaps_rollup").split()[1]) / 1024

@@ -13,7 +13,7 @@ FLUSH, DISCARD = 1, 4
 Request = collections.namedtuple("Request", "offset data is_flush")
 
 # What becomes of a write that no flush has followed: which of its sectors reach the disk.
-FATES = {
+OUTCOMES = {
     "all dropped": lambda sectors: [],
     "some dropped": lambda sectors: random.choice([[], sectors]),
     "torn": lambda sectors: sectors[:random.randrange(len(sectors) or 1)],
@@ -41,7 +41,7 @@ def flushed_count(requests):
     return next((count for count in range(len(requests), 0, -1) if requests[count - 1].is_flush), 0)
 
 
-def replay(path, requests, fate):
+def replay(path, requests, outcome):
     """Applies the requests to a disk, which then loses its power. Returns how many writes suffered."""
     safe, damaged = flushed_count(requests), 0
     with open(path, "r+b") as disk:
@@ -50,7 +50,7 @@ def replay(path, requests, fate):
             disk.write(request.data)
         for request in requests[safe:]:
             sectors = list(range(0, len(request.data), SECTOR))
-            kept = FATES[fate](sectors)
+            kept = OUTCOMES[outcome](sectors)
             damaged += kept != sectors
             for at in kept:
                 disk.seek(request.offset + at)

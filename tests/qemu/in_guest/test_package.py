@@ -10,23 +10,23 @@ SETTING = "label = room=kitchen"
 
 
 def sh(script):
-    done = subprocess.run(script, shell=True, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, (f"success of `{script}`", done.stdout + done.stderr)
-    return done.stdout.strip()
+    result = subprocess.run(script, shell=True, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, (f"success of `{script}`", result.stdout + result.stderr)
+    return result.stdout.strip()
 
 
 def unit(name):
     return sh(f"systemctl show --value -p {name} edgeswarm")
 
 
-def task_and_monitor():
+def task_and_shim():
     return sh("pgrep -xf 'sleep 100000'"), sh("pgrep edgeswarm-shi")
 
 
 def expect_adopted(lab):
     assert unit("ActiveState") == "active"
-    wait_for("exec in the task", lambda: sh(f"edgeswarm exec {lab.task} echo here"), pause=1)
-    assert task_and_monitor() == lab.processes
+    wait_for("exec in the task", lambda: sh(f"edgeswarm exec {lab.task} echo here"), interval=1)
+    assert task_and_shim() == lab.processes
 
 
 def test_install(lab):
@@ -40,7 +40,7 @@ def test_install(lab):
     assert "edgeswarm-join" in sh("busybox zcat /usr/share/man/man1/edgeswarm.1.gz")
     sh(f"edgeswarm init && edgeswarm image load -i {lab.image(compress='none')}")
     sh("edgeswarm service create -d --name kept --no-resolve-image --reserve-memory 8m busybox sleep 100000")
-    lab.processes = wait_for("the task", task_and_monitor, 60, pause=1)
+    lab.processes = wait_for("the task", task_and_shim, 60, interval=1)
     lab.task = os.path.basename(sh(f"cat /proc/{lab.processes[0]}/cgroup"))
     assert "with /usr/lib/edgeswarm/crun" in sh("journalctl -u edgeswarm -o cat")
 
@@ -67,11 +67,11 @@ def test_reload(lab):
 def test_stop(lab):
     """The task survives a stop of the unit, and a crash of the daemon."""
     sh("systemctl stop edgeswarm")
-    assert (unit("Result"), task_and_monitor()) == ("success", lab.processes)
+    assert (unit("Result"), task_and_shim()) == ("success", lab.processes)
     sh("systemctl start edgeswarm")
     before = unit("MainPID")
     sh(f"kill -9 {before}")
-    wait_for("another daemon", lambda: unit("MainPID") not in ("0", before) and unit("ActiveState") == "active", pause=1)
+    wait_for("another daemon", lambda: unit("MainPID") not in ("0", before) and unit("ActiveState") == "active", interval=1)
     expect_adopted(lab)
 
 
@@ -88,7 +88,7 @@ def test_bundle(lab):
     with open("/usr/bin/edgeswarm", "rb") as file:
         newer = file.read() + b"newer"
     assert "restarted the daemon" in apply_program(1, newer).stdout
-    assert "the old one is back" in apply_program(2, newer.replace(b"/var/lib/edgeswarm", b"/proc/no/edgeswarm")).stderr
+    assert "the old one was restored" in apply_program(2, newer.replace(b"/var/lib/edgeswarm", b"/proc/no/edgeswarm")).stderr
     assert sh(f"tail -c 5 /proc/{unit('MainPID')}/exe; ls /usr/bin/edgeswarm*") == "newer/usr/bin/edgeswarm"
     expect_adopted(lab)
 

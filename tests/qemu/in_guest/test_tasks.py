@@ -2,7 +2,7 @@
 import pytest
 
 from lib.lan import SWITCH_ADDRESS
-from lib.programs import STAYS
+from lib.programs import SLEEPER
 from lib.tasks import output_of, start_everywhere
 from lib.waiting import wait_for
 
@@ -33,10 +33,10 @@ def test_container(lab):
     board = lab["w1"]
     lab["m1"].es("secret", "create", "key", "-", input="hush")
     task = start_everywhere(lab, "box", "--secret", "key", "--health-cmd", "true", "--health-interval", "3s",
-                            "--limit-memory", "64M", *STAYS)["w1"]["ID"]
+                            "--limit-memory", "64M", *SLEEPER)["w1"]["ID"]
     board.es("cp", lab.write("note", "note"), f"{task}:/note")
     assert board.es("exec", task, "cat", "/run/secrets/key", "/note") == "hushnote"
-    assert "/ 64" in board.lines("stats", "--no-stream", task)[0]["MemUsage"]
+    assert "/ 64" in board.json_lines("stats", "--no-stream", task)[0]["MemUsage"]
     lab["m1"].es("service", "rm", "box")
 
 

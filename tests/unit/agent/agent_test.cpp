@@ -73,13 +73,13 @@ TEST_CASE("how a container ended decides the last state") {
     const char* error;
   };
   const Case cases[] = {
-      {"by itself, well", 0, false, false, TaskState::kComplete, ""},
-      {"by itself, badly", 3, false, false, TaskState::kFailed, "task: non-zero exit (3)"},
+      {"exit code 0", 0, false, false, TaskState::kComplete, ""},
+      {"non-zero exit code", 3, false, false, TaskState::kFailed, "task: non-zero exit (3)"},
       {"out of memory", 137, true, false, TaskState::kFailed,
        "task: out of memory (limit 1048576 bytes): non-zero exit (137)"},
-      {"a child was out of memory, the task went on and ended well", 0, true, false,
+      {"a child was out of memory, the task went on and exited with 0", 0, true, false,
        TaskState::kComplete, ""},
-      {"asked to", 143, false, true, TaskState::kShutdown, ""},
+      {"stopped", 143, false, true, TaskState::kShutdown, ""},
   };
   for (const Case& one : cases) {
     CAPTURE(one.name);
@@ -98,7 +98,7 @@ TEST_CASE("how a container ended decides the last state") {
   }
 }
 
-TEST_CASE("admission never overcommits, and ended tasks make room") {
+TEST_CASE("admission never overcommits, and ended tasks free their reservations") {
   Bench bench(100 << 20);
   const auto reserving = [](uint64_t number) {
     Task one = task(number);
@@ -152,18 +152,18 @@ TEST_CASE("a set in several parts replaces the old one only after its last part"
   Bench bench;
   REQUIRE(bench.assign({task(1), task(2)}));
   bench.open(8);
-  wire::Assignments piece;
-  piece.session = 8;
-  piece.sequence = 1;
-  piece.complete = true;
-  piece.more = true;
-  piece.put = {task(2)};
-  REQUIRE(bench.agent.assign(kWall, piece));
+  wire::Assignments part;
+  part.session = 8;
+  part.sequence = 1;
+  part.complete = true;
+  part.more = true;
+  part.put = {task(2)};
+  REQUIRE(bench.agent.assign(kWall, part));
   CHECK(bench.agent.tasks().size() == 2);
-  piece.sequence = 2;
-  piece.more = false;
-  piece.put = {task(3)};
-  REQUIRE(bench.agent.assign(kWall, piece));
+  part.sequence = 2;
+  part.more = false;
+  part.put = {task(3)};
+  REQUIRE(bench.agent.assign(kWall, part));
   CHECK(bench.agent.tasks().contains(id_of(2)));
   CHECK(bench.agent.tasks().contains(id_of(3)));
   CHECK_FALSE(bench.agent.tasks().contains(id_of(1)));
@@ -174,7 +174,7 @@ TEST_CASE("the agent notices a gap in the assignments and ignores old sessions")
   REQUIRE(bench.assign({task(1)}));
   ++bench.sequence;  // one message is lost
   CHECK_FALSE(bench.assign({task(2)}));
-  CHECK_FALSE(bench.agent.is_whole({kSession, 5, false}));
+  CHECK_FALSE(bench.agent.is_in_sync({kSession, 5, false}));
   wire::Assignments old;
   old.session = kSession - 1;
   old.sequence = 1;
@@ -203,9 +203,7 @@ TEST_CASE("a quick start is one report, and a report is repeated until it is ack
   CHECK_FALSE(bench.agent.take_report(Instant{4}, nothing_unsaved));
 }
 
-TEST_CASE(
-    "the agent reports an end only when its record is on the disk, and reports other tasks "
-    "meanwhile") {
+TEST_CASE("a terminal state is reported only once it is saved; other reports do not wait") {
   Bench bench;
   REQUIRE(bench.assign({task(1), task(2)}));
   bench.run(1);
@@ -262,9 +260,7 @@ TEST_CASE("a forgotten container keeps its reservation until it has ended") {
   }
 }
 
-TEST_CASE(
-    "a task that is assigned again while its forgotten container is stopping gets that container's "
-    "result") {
+TEST_CASE("a task that is assigned again while its container is stopping gets its result") {
   Bench bench;
   REQUIRE(bench.assign({task(1)}));
   bench.run(1);
@@ -299,7 +295,7 @@ TEST_CASE("the image's configuration fills in what the specification leaves open
     spec.spec.own().container.command = one.command;
     spec.spec.own().container.args = one.args;
     spec.spec.own().container.env = {"A=spec", "B"};  // "B" without "=" removes the variable
-    const auto config = compose_container(spec, image, "/rootfs", node_with({}));
+    const auto config = make_container_config(spec, image, "/rootfs", node_with({}));
     REQUIRE(config.ok());
     CHECK(config->args == one.expected);
     CHECK(config->dir == "/image");
@@ -308,13 +304,13 @@ TEST_CASE("the image's configuration fills in what the specification leaves open
   }
   spec.spec.own().container.command.clear();
   spec.spec.own().container.args.clear();
-  CHECK_FALSE(compose_container(spec, {}, "/rootfs", node_with({})).ok());
+  CHECK_FALSE(make_container_config(spec, {}, "/rootfs", node_with({})).ok());
 }
 
 TEST_CASE("a task's environment lists its generic resources") {
   Task one = task(1);
   one.spec.own().resources.reservations.generic = {{"gpu", 2}};
-  const auto config = compose_container(one, {}, "/rootfs", node_with({}));
+  const auto config = make_container_config(one, {}, "/rootfs", node_with({}));
   REQUIRE(config.ok());
   CHECK(config->env.back() == "DOCKER_RESOURCE_GPU=2");
 }

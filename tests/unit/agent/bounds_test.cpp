@@ -1,4 +1,4 @@
-// The agent's bounds, where an error of one would matter.
+// The agent's limits, at their exact boundaries.
 
 #include "core/base/prng.h"
 #include "tests/unit/agent/bench.h"

@@ -12,34 +12,34 @@ namespace {
 
 constexpr TaskId kChecked{{0, 1}};
 
-// Answers the probes with `results` ('+': success), each after a second. Returns the second of each
-// probe, and each change of the state.
-std::string story_of(const HealthCheck& check, std::string_view results) {
+// Completes the probes with `results` ('+': success), each after a second. Returns the second of
+// each probe, and each change of the state.
+std::string timeline_of(const HealthCheck& check, std::string_view results) {
   HealthChecks checks;
   checks.watch(kChecked, check);
   std::vector<Effect> effects;
-  std::string story;
+  std::string timeline;
   Instant now{0};
   for (const char result : results) {
     now = checks.tick(now, effects);
     if (now == kNever) break;
     CHECK(checks.tick(now, effects) == kNever);  // one probe at a time
     CHECK(std::exchange(effects, {}).size() == 1);
-    story += " " + std::to_string(now.ns / seconds(1).ns);
+    timeline += " " + std::to_string(now.ns / seconds(1).ns);
     now = now + seconds(1);
-    const auto state = checks.note(now, kChecked, {{}, {}, result == '+' ? 0 : 1, {}});
-    if (state) story += " " + std::string(to_string(*state));
+    const auto state = checks.record_probe(now, kChecked, {{}, {}, result == '+' ? 0 : 1, {}});
+    if (state) timeline += " " + std::string(to_string(*state));
     CHECK(checks.find(kChecked)->log.size() <= 5);
   }
-  return story;
+  return timeline;
 }
 
 }  // namespace
 
 TEST_CASE("only failures in a row make a container unhealthy, and then the probes end") {
   const HealthCheck check{.test = {}, .interval = seconds(9), .retries = 2};
-  CHECK(story_of(check, "+-+-+--+") == " 9 healthy 19 29 39 49 59 69 unhealthy");
-  CHECK(story_of(check, "--") == " 9 19 unhealthy");
+  CHECK(timeline_of(check, "+-+-+--+") == " 9 healthy 19 29 39 49 59 69 unhealthy");
+  CHECK(timeline_of(check, "--") == " 9 19 unhealthy");
 }
 
 TEST_CASE("the start period ends after its time, or with the first success") {
@@ -48,8 +48,8 @@ TEST_CASE("the start period ends after its time, or with the first success") {
                           .start_period = seconds(10),
                           .start_interval = seconds(3),
                           .retries = 1};
-  CHECK(story_of(check, "----") == " 3 7 10 unhealthy");
-  CHECK(story_of(check, "+-") == " 3 healthy 13 unhealthy");
+  CHECK(timeline_of(check, "----") == " 3 7 10 unhealthy");
+  CHECK(timeline_of(check, "+-") == " 3 healthy 13 unhealthy");
 }
 
 TEST_CASE("the result of a probe does not count after the container was asked to stop") {
@@ -59,7 +59,7 @@ TEST_CASE("the result of a probe does not count after the container was asked to
   checks.tick(Instant{0}, effects);
   REQUIRE(effects.size() == 1);
   checks.stop(kChecked);
-  CHECK(!checks.note(Instant{1}, kChecked, {{}, {}, 1, {}}));
+  CHECK(!checks.record_probe(Instant{1}, kChecked, {{}, {}, 1, {}}));
   CHECK(checks.tick(Instant{1}, effects) == kNever);
 }
 

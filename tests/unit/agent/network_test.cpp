@@ -1,4 +1,4 @@
-// What the agent knows about networks, and what it keeps for a reboot without a manager.
+// The agent's network state, and what it saves for a reboot without a manager.
 
 #include "core/wire/codec.h"
 #include "tests/unit/agent/bench.h"
@@ -7,96 +7,96 @@ namespace es::agent {
 
 namespace {
 
-wire::NetworkFact service(uint64_t number, std::string name) {
+wire::NetworkState service(uint64_t number, std::string name) {
   return wire::ServiceEntry{ServiceId{{9, number}}, std::move(name), {}, {}};
 }
 
-struct Networked : Bench {
-  void learn(std::vector<wire::NetworkFact> facts, std::vector<wire::FactId> removed = {}) {
+struct NetworkBench : Bench {
+  void assign_network(std::vector<wire::NetworkState> put, std::vector<wire::NetworkStateId> removed = {}) {
     wire::Assignments message = next_message();
-    message.facts = std::move(facts);
-    message.removed_facts = std::move(removed);
+    message.network_state = std::move(put);
+    message.removed_network_state = std::move(removed);
     REQUIRE(agent.assign(kWall, message));
   }
   // Keeps what the agent wants on disk at this moment, and returns the number of writes.
   size_t save(Instant now) {
     agent.tick(now, kWall);
     size_t writes = 0;
-    for (const SaveFact& save : taken<SaveFact>(agent)) {
+    for (const SaveNetworkState& save : taken<SaveNetworkState>(agent)) {
       ++writes;
       if (save.record)
-        disk[save.fact] = *save.record;
+        disk[save.id] = *save.record;
       else
-        disk.erase(save.fact);
+        disk.erase(save.id);
     }
     return writes;
   }
   void reboot(Instant now) {
     agent = Agent(NodeDescription{});
-    std::vector<FactRecord> records;
+    std::vector<NetworkRecord> records;
     for (const auto& [id, record] : disk)
-      records.push_back(wire::decode<FactRecord>(record).value());
+      records.push_back(wire::decode<NetworkRecord>(record).value());
     agent.restore_network(now, std::move(records));
   }
 
-  std::map<wire::FactId, std::string> disk;
+  std::map<wire::NetworkStateId, std::string> disk;
 };
 
 constexpr Instant kStart{0};
-constexpr Instant kLater = kStart + kFactSaveDelay;
+constexpr Instant kLater = kStart + kNetworkSaveDelay;
 
 }  // namespace
 
-TEST_CASE("facts about networks are written together, and only if they are new") {
-  Networked bench;
-  bench.learn({service(1, "web"), service(2, "db")});
+TEST_CASE("changes of the network state are written together, and only if they are new") {
+  NetworkBench bench;
+  bench.assign_network({service(1, "web"), service(2, "db")});
   CHECK(bench.agent.tick(kStart, kWall) == kLater);
   CHECK(bench.save(kStart + seconds(59)) == 0);
   CHECK(bench.save(kLater) == 2);
   bench.open(8);
-  bench.learn({service(1, "web"), service(2, "database")});
+  bench.assign_network({service(1, "web"), service(2, "database")});
   CHECK(bench.save(kLater) == 0);
-  CHECK(bench.save(kLater + kFactSaveDelay) == 1);
-  bench.learn({}, {wire::FactId{{9, 1}}});
-  bench.save(kLater + kFactSaveDelay);
-  CHECK(bench.save(kLater + kFactSaveDelay * 2) == 1);
+  CHECK(bench.save(kLater + kNetworkSaveDelay) == 1);
+  bench.assign_network({}, {wire::NetworkStateId{{9, 1}}});
+  bench.save(kLater + kNetworkSaveDelay);
+  CHECK(bench.save(kLater + kNetworkSaveDelay * 2) == 1);
   CHECK(bench.disk.size() == 1);
 }
 
-TEST_CASE("after a reboot without a manager, the facts on disk count") {
-  Networked bench;
-  bench.learn({service(1, "web")});
+TEST_CASE("after a reboot without a manager, the saved network state applies") {
+  NetworkBench bench;
+  bench.assign_network({service(1, "web")});
   bench.save(kStart);
   bench.save(kLater);
   bench.reboot(kStart);
   CHECK(bench.agent.tick(kStart, kWall) == kStart + kOfflineStartDelay);
   CHECK(taken<UpdateNetwork>(bench.agent).empty());
   bench.agent.tick(kStart + kOfflineStartDelay, kWall);
-  const auto recalled = taken<UpdateNetwork>(bench.agent);
-  REQUIRE(recalled.size() == 1);
-  CHECK(recalled[0].facts == std::vector{service(1, "web")});
+  const auto restored = taken<UpdateNetwork>(bench.agent);
+  REQUIRE(restored.size() == 1);
+  CHECK(restored[0].put == std::vector{service(1, "web")});
 
   SUBCASE("and a leader replaces them later") {
     bench.open(8);
-    bench.learn({service(2, "db")});
+    bench.assign_network({service(2, "db")});
     const auto updates = taken<UpdateNetwork>(bench.agent);
     REQUIRE(updates.size() == 1);
-    CHECK(updates[0].removed == std::vector{wire::FactId{{9, 1}}});
+    CHECK(updates[0].removed == std::vector{wire::NetworkStateId{{9, 1}}});
   }
 }
 
-TEST_CASE("facts on disk do not count if a leader speaks first") {
-  Networked bench;
-  bench.learn({service(1, "web")});
+TEST_CASE("the saved network state is ignored if a leader sends its own first") {
+  NetworkBench bench;
+  bench.assign_network({service(1, "web")});
   bench.save(kStart);
   bench.save(kLater);
   bench.reboot(kStart);
   bench.open(8);
-  bench.learn({service(1, "web")});
+  bench.assign_network({service(1, "web")});
   CHECK(taken<UpdateNetwork>(bench.agent).size() == 1);
   bench.agent.tick(kLater, kWall);
   CHECK(taken<UpdateNetwork>(bench.agent).empty());
-  CHECK(bench.save(kLater + kFactSaveDelay) == 0);
+  CHECK(bench.save(kLater + kNetworkSaveDelay) == 0);
 }
 
 }  // namespace es::agent

@@ -26,8 +26,7 @@ TEST_CASE(
   CHECK(agent.tasks().at(id_of(1)).status.state == TaskState::kRunning);
 }
 
-TEST_CASE(
-    "after a boot without a leader the agent follows the last order, both to run and to stop") {
+TEST_CASE("each new desired state is saved for a boot without a leader") {
   Bench bench;
   const auto last_record = [&](uint64_t id) {
     std::optional<std::string> record;
@@ -164,7 +163,7 @@ TEST_CASE(
   agent.container_event(kWall, id_of(1), ports::ContainerStarted{9});
   CHECK(taken<StopContainer>(agent).size() == 1);
   CHECK(agent.tasks().at(id_of(1)).status.state == TaskState::kFailed);
-  CHECK(agent.tasks().at(id_of(1)).container == Container::kStopping);
+  CHECK(agent.tasks().at(id_of(1)).container == ContainerPhase::kStopping);
   agent.session_opened(kSession);
   wire::Assignments all;
   all.session = kSession;
@@ -193,7 +192,7 @@ TEST_CASE("a start that fails after its task was reported as ended does not chan
   agent.restore(Instant{0}, kWall, {record}, {});
   agent.container_event(kWall, id_of(1), ports::ContainerStartFailed{"no such file"});
   CHECK(agent.tasks().at(id_of(1)).status == record.status);
-  CHECK(agent.tasks().at(id_of(1)).container == Container::kExited);
+  CHECK(agent.tasks().at(id_of(1)).container == ContainerPhase::kExited);
 }
 
 TEST_CASE(
@@ -220,7 +219,7 @@ TEST_CASE(
   exited.exit_code = 143;
   agent.container_event(kWall, id_of(1), exited);
   CHECK(agent.tasks().at(id_of(1)).status.err == record.status.err);
-  CHECK(agent.tasks().at(id_of(1)).container == Container::kExited);
+  CHECK(agent.tasks().at(id_of(1)).container == ContainerPhase::kExited);
 }
 
 TEST_CASE("a new daemon adopts running containers, and removes those without a record") {

@@ -86,22 +86,22 @@ TEST_CASE(
 
 TEST_CASE("a set with more tasks than a cluster can have is invalid") {
   Parts bench;
-  std::vector<Task> tasks(kMaxTasksNamed + 1);
+  std::vector<Task> tasks(kMaxTasksInSet + 1);
   for (size_t i = 0; i < tasks.size(); ++i) tasks[i].id = id_of(i + 1);
   CHECK_FALSE(bench.part(std::move(tasks), {}, true));
   CHECK(bench.agent.tasks().empty());
 }
 
-TEST_CASE("assignments on their way are not missing, but those reported as sent are") {
+TEST_CASE("assignments in flight are not missing, but those reported as sent are") {
   Parts bench;
   CHECK(bench.agent.assignments_ack() == wire::AssignmentsAck{kSession, 0});
   REQUIRE(bench.part({task(1)}, {}, true));
   REQUIRE(bench.part({task(2)}, {}, true));
   CHECK(bench.agent.assignments_ack() == wire::AssignmentsAck{kSession, 2});
   CHECK(bench.agent.session_check().assignment_sequence == 2);
-  CHECK(bench.agent.is_whole({kSession, 0, false}));
-  CHECK(bench.agent.is_whole({kSession, 2, false}));
-  CHECK_FALSE(bench.agent.is_whole({kSession, 3, false}));
+  CHECK(bench.agent.is_in_sync({kSession, 0, false}));
+  CHECK(bench.agent.is_in_sync({kSession, 2, false}));
+  CHECK_FALSE(bench.agent.is_in_sync({kSession, 3, false}));
 }
 
 TEST_CASE("no task starts by itself while a set arrives, and all do if it stays incomplete") {

@@ -68,7 +68,7 @@ struct Bench {
     ended.status.state = TaskState::kComplete;
     place(ended);
   }
-  // Makes the network of tasks that name none so small.
+  // Shrinks the ingress network, in which every task has an address.
   void shrink_ingress(uint32_t prefix_bits) {
     Network network = *tables.network_by_name(kIngressName);
     network.subnet.prefix_bits = prefix_bits;
@@ -168,10 +168,10 @@ TEST_CASE("a network with IPv6 gets a range of its own, or the one that was aske
   CHECK(choose_ipv6_prefix(draft, network).value() == 0);
   network.spec.ipv6 = true;
   CHECK(ipv6_range_text(choose_ipv6_prefix(draft, network).value()).starts_with("fd"));
-  for (const char* wished : {"fd00:1::/64", "2001:db8::/64", "fe80::/64", "ff02::/64"}) {
-    CAPTURE(wished);
-    network.spec.ipv6_prefix = *parse_ipv6_range(wished);
-    const bool is_for_networks = wished[0] == '2' || wished[1] == 'd';
+  for (const char* requested : {"fd00:1::/64", "2001:db8::/64", "fe80::/64", "ff02::/64"}) {
+    CAPTURE(requested);
+    network.spec.ipv6_prefix = *parse_ipv6_range(requested);
+    const bool is_for_networks = requested[0] == '2' || requested[1] == 'd';
     const auto chosen = choose_ipv6_prefix(draft, network);
     CHECK(chosen.ok() == is_for_networks);
     if (is_for_networks) CHECK(*chosen == network.spec.ipv6_prefix);
@@ -269,7 +269,7 @@ TEST_CASE("an address that moves from a task to a service in one change has one 
   service.spec.task.own().networks = {{network.id.to_string(), {}}};
   draft.put(service);
   bench.run(draft);
-  const auto& addresses = bench.tables.service(service.id)->endpoint.virtual_addresses;
+  const auto& addresses = bench.tables.service(service.id)->endpoint.vips;
   REQUIRE(addresses.size() == 1);
   CHECK(addresses[0].address == tasks[2]->addresses[0].address);
   CHECK(bench.tables.addresses().at(network.id).size() == 5);

@@ -4,36 +4,36 @@
 
 namespace es::api {
 
-json::Json Answer::json() const {
+json::Json RecordedResponse::json() const {
   const auto parsed = json::parse(body);
   REQUIRE_MESSAGE(parsed.ok(), body);
   return *parsed;
 }
 
-std::string Answer::message() const { return json().value("message", std::string()); }
+std::string RecordedResponse::message() const { return json().value("message", std::string()); }
 
-void Answer::hang_up() {
-  const auto answer = answer_.lock();
-  if (!answer) return;
-  answer->exchange = nullptr;
-  const auto drained = std::exchange(answer->drained_callback, nullptr);
-  if (const auto callback = std::exchange(answer->gone_callback, nullptr)) callback();
+void RecordedResponse::hang_up() {
+  const auto pending = pending_.lock();
+  if (!pending) return;
+  pending->exchange = nullptr;
+  const auto drained = std::exchange(pending->drained_callback, nullptr);
+  if (const auto callback = std::exchange(pending->gone_callback, nullptr)) callback();
 }
 
-void Answer::drain() {
-  const auto answer = answer_.lock();
-  if (!answer || !answer->drained_callback) return;
-  const auto callback = answer->drained_callback;
+void RecordedResponse::drain() {
+  const auto pending = pending_.lock();
+  if (!pending || !pending->drained_callback) return;
+  const auto callback = pending->drained_callback;
   callback();
 }
 
-http::Responder Answer::responder() {
-  const auto answer = std::make_shared<http::Answer>(this);
-  answer_ = answer;
-  return http::Responder(answer);
+http::Responder RecordedResponse::responder() {
+  const auto pending = std::make_shared<http::PendingResponse>(this);
+  pending_ = pending;
+  return http::Responder(pending);
 }
 
-void Answer::send(http::Response response) {
+void RecordedResponse::send(http::Response response) {
   CHECK(status == 0);
   status = response.status;
   headers = std::move(response.headers);
@@ -41,38 +41,38 @@ void Answer::send(http::Response response) {
   finished = true;
 }
 
-void Answer::start(int with, http::Headers given) {
+void RecordedResponse::start(int with, http::Headers given) {
   CHECK(status == 0);
   status = with;
   headers = std::move(given);
 }
 
-std::shared_ptr<Answer> ApiFixture::begin(const std::string& method, const std::string& target,
+std::shared_ptr<RecordedResponse> ApiFixture::begin(const std::string& method, const std::string& target,
                                           const std::string& body) {
-  auto answer = std::make_shared<Answer>();
+  auto response = std::make_shared<RecordedResponse>();
   http::Request request;
   request.method = method;
   request.target = *http::parse_target(target);
   request.body = body;
-  api.handle(std::move(request), answer->responder());
-  return answer;
+  api.handle(std::move(request), response->responder());
+  return response;
 }
 
-std::shared_ptr<Answer> ApiFixture::ask(const std::string& method, const std::string& target,
+std::shared_ptr<RecordedResponse> ApiFixture::call(const std::string& method, const std::string& target,
                                         const std::string& body) {
-  auto answer = begin(method, target, body);
-  for (int turns = 0; turns < 5 && answer->status == 0; ++turns) cluster.deliver();
-  return answer;
+  auto response = begin(method, target, body);
+  for (int turns = 0; turns < 5 && response->status == 0; ++turns) cluster.deliver();
+  return response;
 }
 
 std::string ApiFixture::create(const std::string& name, const std::string& more_of_spec) {
-  const auto answer =
-      ask("POST", "/v1.47/services/create",
+  const auto response =
+      call("POST", "/v1.47/services/create",
           R"({"Name":")" + name + R"(","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}})" +
               (more_of_spec.empty() ? "" : "," + more_of_spec) + "}");
-  REQUIRE_MESSAGE(answer->status == 201, answer->body);
+  REQUIRE_MESSAGE(response->status == 201, response->body);
   for (int turns = 0; turns < 4; ++turns) cluster.tick();
-  return answer->json()["ID"].get<std::string>();
+  return response->json()["ID"].get<std::string>();
 }
 
 }  // namespace es::api

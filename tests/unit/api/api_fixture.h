@@ -1,5 +1,5 @@
 #pragma once
-// The API without sockets: the test passes a request and gets the answer.
+// The API without sockets: the test passes a request and gets the response.
 
 #include <memory>
 #include <string>
@@ -13,11 +13,11 @@
 namespace es::api {
 
 // Collects what a client would receive. The client can hang up.
-class Answer : public http::Exchange {
+class RecordedResponse : public http::Exchange {
  public:
-  ~Answer() override { hang_up(); }
+  ~RecordedResponse() override { hang_up(); }
 
-  int status = 0;  // 0: no answer yet
+  int status = 0;  // 0: no response yet
   http::Headers headers;
   std::string body;
   bool finished = false;
@@ -34,8 +34,8 @@ class Answer : public http::Exchange {
 
   void send(http::Response response) override;
   void start(int with, http::Headers given) override;
-  void write(std::string_view piece) override {
-    body += piece;
+  void write(std::string_view chunk) override {
+    body += chunk;
     if (hangs_up_at_write) hang_up();
   }
   void finish() override { finished = true; }
@@ -44,7 +44,7 @@ class Answer : public http::Exchange {
   void pause_body(bool on) override { paused = on; }
 
  private:
-  std::weak_ptr<http::Answer> answer_;
+  std::weak_ptr<http::PendingResponse> pending_;
 };
 
 class ApiFixture {
@@ -52,11 +52,11 @@ class ApiFixture {
   FakeCluster cluster;
   DockerApi api{cluster};
 
-  // Sends a request. The answer may come later.
-  std::shared_ptr<Answer> begin(const std::string& method, const std::string& target,
+  // Sends a request. The response may come later.
+  std::shared_ptr<RecordedResponse> begin(const std::string& method, const std::string& target,
                                 const std::string& body = {});
   // Sends a request and runs everything that is due.
-  std::shared_ptr<Answer> ask(const std::string& method, const std::string& target,
+  std::shared_ptr<RecordedResponse> call(const std::string& method, const std::string& target,
                               const std::string& body = {});
 
   // Creates a service that runs, and returns its id.

@@ -161,7 +161,7 @@ TEST_CASE("docker: services") {
               "mounts of type cluster are not supported yet");
   const auto unknown = server.docker("service create -d --network other busybox");
   CHECK(unknown.code != 0);
-  // Docker 20.10's client (Debian 12) has the second wording for the same answer.
+  // Docker 20.10's client (Debian 12) has the second wording for the same response.
   CHECK((unknown.has("network other not found") || unknown.has("No such network: other")));
   check_ok(server, "service rm web second", "web\nsecond");
   check_fails(server, "service inspect web", "no such service: web");

@@ -27,7 +27,7 @@ struct FakeCluster::Load : ImageLoad {
   FakeCluster& cluster;
   Events events;
   Load(FakeCluster& in, Events to) : cluster(in), events(std::move(to)) {}
-  void feed(std::string_view piece) override { cluster.loaded_bytes += piece; }
+  void feed(std::string_view chunk) override { cluster.loaded_bytes += chunk; }
   void finish() override {
     cluster.due_.push_back([done = events.done, fails = cluster.load_fails] {
       if (fails)
@@ -138,14 +138,14 @@ void FakeCluster::propose(state::Draft& draft) {
     const state::Applied applied = tables_.apply(++index_, {{}, now(), std::move(actions)});
     ES_ASSERT(!applied.refused);
     for (const state::Event& event : applied.events) {
-      loop_.notice(event);
-      scheduler_.notice(event);
-      watchers_.tell(event);
+      loop_.on_event(event);
+      scheduler_.on_event(event);
+      watchers_.notify(event);
     }
   }
 }
 
-void FakeCluster::settle() {
+void FakeCluster::run_control_loop() {
   for (int rounds = 0; rounds < 3; ++rounds) {
     state::Draft draft(tables_);
     loop_.run(draft, alive, now_, now());
@@ -194,7 +194,7 @@ void FakeCluster::tick() {
   deliver();
   if (has_quorum) {
     step_agents();
-    settle();
+    run_control_loop();
   }
   const auto timers = timers_;
   for (const auto& [number, timer] : timers) {
@@ -204,27 +204,27 @@ void FakeCluster::tick() {
   for (const auto& [number, on_batch] : streams) on_batch({log_tail, true, log_error});
 }
 
-ports::BoardFacts FakeCluster::board() const {
-  ports::BoardFacts facts;
-  facts.kernel_release = "6.1.0";
-  facts.os_name = "Debian GNU/Linux 12 (bookworm)";
-  facts.platform = {"amd64", "linux", ""};
-  facts.memory_bytes = int64_t{1} << 30;
-  facts.cpu_count = 4;
-  facts.memory_controller = memory_controller;
-  return facts;
+ports::HostInfo FakeCluster::board() const {
+  ports::HostInfo info;
+  info.kernel_release = "6.1.0";
+  info.os_name = "Debian GNU/Linux 12 (bookworm)";
+  info.platform = {"amd64", "linux", ""};
+  info.memory_bytes = int64_t{1} << 30;
+  info.cpu_count = 4;
+  info.memory_controller = memory_controller;
+  return info;
 }
 
-DaemonFacts FakeCluster::facts() const {
-  DaemonFacts facts;
-  facts.version = "0.1.0";
-  facts.git_commit = "abcdef0";
-  facts.build_time = "2026-11-20T00:00:00Z";
-  facts.data_directory = "/var/lib/edgeswarm";
-  facts.runtime = "crun 1.21";
+DaemonInfo FakeCluster::daemon_info() const {
+  DaemonInfo info;
+  info.version = "0.1.0";
+  info.git_commit = "abcdef0";
+  info.build_time = "2026-11-20T00:00:00Z";
+  info.data_directory = "/var/lib/edgeswarm";
+  info.runtime = "crun 1.21";
   if (!memory_controller)
-    facts.warnings = {"No memory limit support: add cgroup_enable=memory to /boot/cmdline.txt"};
-  return facts;
+    info.warnings = {"No memory limit support: add cgroup_enable=memory to /boot/cmdline.txt"};
+  return info;
 }
 
 NodeDescription FakeCluster::description() const {
@@ -237,7 +237,7 @@ std::vector<Task> FakeCluster::local_tasks() const {
   return tasks;
 }
 
-std::optional<TaskStatus> FakeCluster::seen_here(TaskId task) const {
+std::optional<TaskStatus> FakeCluster::observed_status(TaskId task) const {
   if (just_started) return std::nullopt;
   const auto newer = seen.find(task);
   if (newer != seen.end()) return newer->second;
@@ -266,25 +266,24 @@ void FakeCluster::barrier(Done<void> done) {
     if (has_quorum) return done({});
     done(
         unavailable("The swarm does not have a leader. It's possible that too few managers are "
-                    "online. Make sure more "
-                    "than half of the managers are online."));
+                    "online. Make sure more than half of the managers are online."));
   });
 }
 
-void FakeCluster::submit(orchestrator::Command command, Done<orchestrator::CommandAnswer> done) {
+void FakeCluster::submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) {
   commands.push_back(command);
   due_.push_back([this, command, done] {
     state::Draft draft(tables_);
     size_t state_bytes = 0;
-    auto answer = orchestrator::execute(command, draft, {alive, now(), prng_, state_bytes});
+    auto result = orchestrator::execute(command, draft, {alive, now(), prng_, state_bytes});
     propose(draft);
-    settle();
-    done(std::move(answer));
+    run_control_loop();
+    done(std::move(result));
   });
 }
 
-std::unique_ptr<Subscription> FakeCluster::watch(std::function<void(const News&)> on_news) {
-  return watchers_.add(std::move(on_news));
+std::unique_ptr<Subscription> FakeCluster::watch(std::function<void(const Notification&)> on_notification) {
+  return watchers_.add(std::move(on_notification));
 }
 
 std::unique_ptr<LogStream> FakeCluster::fetch_logs(NodeId, const wire::LogRequest& request,

@@ -33,9 +33,9 @@ class FakeCluster : public ClusterControl {
  public:
   FakeCluster();
 
-  // One second passes: agents and the control loop work, and pending answers are sent.
+  // One second passes: agents and the control loop work, and pending callbacks run.
   void tick();
-  // Only sends the answers that are due.
+  // Only runs the callbacks that are due.
   void deliver();
 
   NodeId add_node(const std::string& hostname, NodeRole role);
@@ -64,15 +64,15 @@ class FakeCluster : public ClusterControl {
   std::vector<bool> leaves;
   std::vector<orchestrator::Command> commands;
   std::vector<wire::LogRequest> log_requests;
-  void tell(const News& news) { watchers_.tell(news); }
+  void notify(const Notification& notification) { watchers_.notify(notification); }
   size_t log_streams() const { return streams_.size(); }
 
   LocalStatus status() const override { return local; }
-  ports::BoardFacts board() const override;
-  DaemonFacts facts() const override;
+  ports::HostInfo board() const override;
+  DaemonInfo daemon_info() const override;
   NodeDescription description() const override;
   std::vector<Task> local_tasks() const override;
-  std::optional<TaskStatus> seen_here(TaskId task) const override;
+  std::optional<TaskStatus> observed_status(TaskId task) const override;
   WallTime now() const override { return {wall_ns_}; }
   std::unique_ptr<Subscription> after(Duration delay, std::function<void()> callback) override;
   std::string random_bytes(size_t count) override { return std::string(count, 'r'); }
@@ -83,15 +83,15 @@ class FakeCluster : public ClusterControl {
   std::string join_token(NodeRole role) const override;
   TrustInfo trust() const override { return {"-----BEGIN CERTIFICATE-----\n", "subject", "key"}; }
   void barrier(Done<void> done) override;
-  void submit(orchestrator::Command command, Done<orchestrator::CommandAnswer> done) override;
-  std::unique_ptr<Subscription> watch(std::function<void(const News&)> on_news) override;
+  void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) override;
+  std::unique_ptr<Subscription> watch(std::function<void(const Notification&)> on_notification) override;
   std::unique_ptr<LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                         std::function<void(wire::LogBatch)> on_batch) override;
   void init(InitOptions options, Done<NodeId> done) override;
   void join(JoinOptions options, Done<void> done) override;
   void leave(bool force, Done<void> done) override;
   Status unlock(std::string_view) override { return Error{Errc::kConflict, "swarm is not locked"}; }
-  Result<RootCa> new_authority() override { return RootCa{"certificate", "key"}; }
+  Result<RootCa> create_ca() override { return RootCa{"certificate", "key"}; }
   ports::Images& images() override { return fake_images; }
   std::unique_ptr<ImageLoad> load_image(ImageLoad::Events events) override;
 
@@ -101,7 +101,7 @@ class FakeCluster : public ClusterControl {
   struct Load;
 
   void propose(state::Draft& draft);
-  void settle();
+  void run_control_loop();
   void step_agents();
 
   state::Tables tables_;
@@ -112,7 +112,7 @@ class FakeCluster : public ClusterControl {
   orchestrator::ControlLoop loop_{5};
   scheduler::Scheduler scheduler_;
   std::deque<std::function<void()>> due_;
-  Watchers<News> watchers_;
+  Watchers<Notification> watchers_;
   std::map<uint64_t, std::pair<Instant, std::function<void()>>> timers_;
   std::map<uint64_t, std::function<void(wire::LogBatch)>> streams_;
   uint64_t last_number_ = 0;

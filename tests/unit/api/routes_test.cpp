@@ -1,4 +1,4 @@
-// Which request reaches which handler, and the answers of a node that cannot serve a request.
+// Which request reaches which handler, and the responses of a node that cannot serve a request.
 
 #include "doctest/doctest.h"
 #include "services/api/filters.h"
@@ -8,18 +8,15 @@
 namespace es::api {
 namespace {
 
-constexpr const char* kWorkerSentence =
+constexpr const char* kWorkerMessage =
     "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. "
-    "Please run this command "
-    "on a manager node or promote the current node to a manager.";
-constexpr const char* kInactiveSentence =
+    "Please run this command on a manager node or promote the current node to a manager.";
+constexpr const char* kInactiveMessage =
     "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" to "
-    "connect this node to swarm and "
-    "try again.";
-constexpr const char* kNoLeaderSentence =
+    "connect this node to swarm and try again.";
+constexpr const char* kNoLeaderMessage =
     "The swarm does not have a leader. It's possible that too few managers are online. Make sure "
-    "more than half of the "
-    "managers are online.";
+    "more than half of the managers are online.";
 
 TEST_CASE("patterns") {
   struct Case {
@@ -73,27 +70,27 @@ TEST_CASE("an unknown path") {
   for (const std::string target :
        {"/", "/v1.47", "/v1.47/", "/nothing", "/v2/nodes", "/v1.47/nodes/a/b/c"}) {
     CAPTURE(target);
-    const auto answer = it.ask("GET", target);
-    CHECK(answer->status == 404);
-    CHECK(answer->message() == "page not found");
+    const auto response = it.call("GET", target);
+    CHECK(response->status == 404);
+    CHECK(response->message() == "page not found");
   }
-  CHECK(it.ask("PUT", "/nodes")->status == 404);
-  CHECK(it.ask("HEAD", "/_ping")->status == 200);
+  CHECK(it.call("PUT", "/nodes")->status == 404);
+  CHECK(it.call("HEAD", "/_ping")->status == 200);
 }
 
-TEST_CASE("which nodes may answer") {
+TEST_CASE("which nodes may serve a request") {
   struct Case {
     std::string name;
     SwarmState state;
     bool is_manager;
     bool has_quorum;
     std::string error;
-    std::string sentence;
+    std::string message;
   };
   const Case cases[] = {
-      {"worker", SwarmState::kActive, false, true, "", kWorkerSentence},
-      {"in no swarm", SwarmState::kInactive, false, true, "", kInactiveSentence},
-      {"without quorum", SwarmState::kActive, true, false, "", kNoLeaderSentence},
+      {"worker", SwarmState::kActive, false, true, "", kWorkerMessage},
+      {"in no swarm", SwarmState::kInactive, false, true, "", kInactiveMessage},
+      {"without quorum", SwarmState::kActive, true, false, "", kNoLeaderMessage},
       {"in error", SwarmState::kError, true, true, "the log is damaged", "the log is damaged"},
   };
   for (const Case& one : cases) {
@@ -106,37 +103,37 @@ TEST_CASE("which nodes may answer") {
     for (const std::string target :
          {"/nodes", "/services", "/tasks", "/swarm", "/services/x", "/services/x/logs?stdout=1"}) {
       CAPTURE(target);
-      const auto answer = it.ask("GET", target);
-      CHECK(answer->status == 503);
-      CHECK(answer->message() == one.sentence);
+      const auto response = it.call("GET", target);
+      CHECK(response->status == 503);
+      CHECK(response->message() == one.message);
     }
-    CHECK(it.ask("GET", "/info")->status == 200);
-    CHECK(it.ask("GET", "/_ping")->status == 200);
+    CHECK(it.call("GET", "/info")->status == 200);
+    CHECK(it.call("GET", "/_ping")->status == 200);
   }
 }
 
 TEST_CASE("a manager is demoted while a request waits") {
   ApiFixture it;
-  const auto answer = it.begin("GET", "/nodes");
+  const auto response = it.begin("GET", "/nodes");
   it.cluster.local.is_manager = false;
   it.cluster.deliver();
-  CHECK(answer->status == 503);
+  CHECK(response->status == 503);
 }
 
 TEST_CASE("a client that has gone is not an error") {
   ApiFixture it;
-  const auto answer = it.begin("GET", "/nodes");
-  answer->hang_up();
+  const auto response = it.begin("GET", "/nodes");
+  response->hang_up();
   it.cluster.deliver();
-  CHECK(answer->status == 0);
+  CHECK(response->status == 0);
 }
 
 TEST_CASE("ping says what this node is") {
   ApiFixture it;
   const auto swarm = [&] {
-    const auto answer = it.ask("GET", "/_ping");
-    CHECK(answer->body == "OK");
-    return std::string(*http::find_header(answer->headers, "Swarm"));
+    const auto response = it.call("GET", "/_ping");
+    CHECK(response->body == "OK");
+    return std::string(*http::find_header(response->headers, "Swarm"));
   };
   CHECK(swarm() == "active/manager");
   it.cluster.local.is_manager = false;
@@ -151,20 +148,20 @@ TEST_CASE("filters") {
   const auto parse = [](const std::string& text) {
     return Filters::parse(text, {"name", "label"});
   };
-  CHECK(parse("")->is_any("name", "x"));
-  CHECK(parse("null")->is_any("name", "x"));
-  CHECK(parse("{}")->is_any("name", "x"));
+  CHECK(parse("")->matches_exactly("name", "x"));
+  CHECK(parse("null")->matches_exactly("name", "x"));
+  CHECK(parse("{}")->matches_exactly("name", "x"));
   for (const std::string text : {R"({"name":{"web":true,"no":false}})", R"({"name":["web"]})"}) {
     const auto filters = parse(text);
     REQUIRE(filters.ok());
-    CHECK(filters->is_any_prefix("name", "website"));
-    CHECK_FALSE(filters->is_any("name", "website"));
-    CHECK_FALSE(filters->is_any_prefix("name", "no"));
+    CHECK(filters->matches_prefix("name", "website"));
+    CHECK_FALSE(filters->matches_exactly("name", "website"));
+    CHECK_FALSE(filters->matches_prefix("name", "no"));
   }
   const auto labels = parse(R"({"label":["a=1","b"]})");
-  CHECK(labels->are_labels("label", {{"a", "1"}, {"b", ""}}));
-  CHECK_FALSE(labels->are_labels("label", {{"a", "2"}, {"b", ""}}));
-  CHECK_FALSE(labels->are_labels("label", {{"a", "1"}}));
+  CHECK(labels->matches_labels("label", {{"a", "1"}, {"b", ""}}));
+  CHECK_FALSE(labels->matches_labels("label", {{"a", "2"}, {"b", ""}}));
+  CHECK_FALSE(labels->matches_labels("label", {{"a", "1"}}));
   for (const std::string text : {"[]", "1", "{", R"({"name":1})", R"({"name":{"a":1}})",
                                  R"({"name":[1]})", R"({"other":{}})"}) {
     CAPTURE(text);

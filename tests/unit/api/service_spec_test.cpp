@@ -168,8 +168,7 @@ TEST_CASE("refused settings give a clear error") {
       {R"({"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Type":"bind","BindOptions":{"Propagation":"up"}}]}}})",
        Errc::kInvalid,
        "TaskTemplate.ContainerSpec.Mounts[0].BindOptions.Propagation: \"up\" must be one of "
-       "rprivate, private, rshared, shared, "
-       "rslave, slave"},
+       "rprivate, private, rshared, shared, rslave, slave"},
       {R"({"TaskTemplate":{"Resources":{"Limits":{"GenericResources":[{"DiscreteResourceSpec":{"Kind":"a","Value":1}}]}}}})",
        Errc::kInvalid,
        "TaskTemplate.Resources.Limits.GenericResources: generic resources can only be reserved"},
@@ -216,20 +215,20 @@ TEST_CASE("an image and its platforms") {
   images.images = {arm};
   const Platform seen_by_docker{"arm", "linux", ""};
 
-  SUBCASE("an image of this node tells all platforms of its archive") {
+  SUBCASE("an image of this node provides all platforms of its archive") {
     ServiceSpec spec = spec_with("busybox");
     complete_service_spec(images, nullptr, spec);
     CHECK(spec.task->placement.image_platforms == arm.platforms);
     CHECK(spec.task->placement.platforms.empty());
     CHECK_FALSE(json::write(*spec.task).contains("Placement"));  // the client sent no placement
   }
-  SUBCASE("or none: what this node has for itself does not bind the others") {
+  SUBCASE("or none: this node's own platform does not constrain other nodes") {
     images.images[0].platforms.clear();
     ServiceSpec spec = spec_with("busybox");
     complete_service_spec(images, nullptr, spec);
     CHECK(spec.task->placement.image_platforms.empty());
   }
-  SUBCASE("a digest that this node told is taken off, another stays") {
+  SUBCASE("a digest that this node reported is removed, another stays") {
     ServiceSpec spec =
         spec_with("busybox:latest@" + arm.id, {seen_by_docker, {"amd64", "linux", ""}});
     complete_service_spec(images, nullptr, spec);

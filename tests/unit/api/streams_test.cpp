@@ -1,4 +1,4 @@
-// Streamed answers and bodies: logs, events, archives.
+// Streamed responses and bodies: logs, events, archives.
 
 #include <algorithm>
 #include <set>
@@ -21,7 +21,7 @@ std::string frame_head(char stream, uint32_t size) {
   return head;
 }
 
-TEST_CASE("a piece of a log in Docker's format") {
+TEST_CASE("a log record in Docker's format") {
   logs::DockerFormat plain;
   CHECK(logs::docker_frame(record("hello"), plain) == frame_head(1, 6) + "hello\n");
   CHECK(logs::docker_frame(record("oh", true), plain) == frame_head(2, 3) + "oh\n");
@@ -51,53 +51,53 @@ TEST_CASE(
   const std::string spec =
       R"({"Name":"web","Mode":{"Replicated":{"Replicas":20}},"TaskTemplate":{"ContainerSpec":{"Image":"busybox","Env":["A=)" +
       large + R"("]}}})";
-  REQUIRE(it.ask("POST", "/services/create", spec)->status == 201);
+  REQUIRE(it.call("POST", "/services/create", spec)->status == 201);
   it.cluster.tick();
-  auto answer = std::make_shared<Answer>();
-  answer->queued = 1;
+  auto response = std::make_shared<RecordedResponse>();
+  response->queued = 1;
   http::Request request;
   request.method = "GET";
   request.target = *http::parse_target("/tasks");
-  it.api.handle(std::move(request), answer->responder());
+  it.api.handle(std::move(request), response->responder());
   it.cluster.deliver();
-  CHECK(answer->status == 200);
-  CHECK(answer->body.size() < 4 * large.size());
-  REQUIRE(it.ask("DELETE", "/services/web")->status == 200);
+  CHECK(response->status == 200);
+  CHECK(response->body.size() < 4 * large.size());
+  REQUIRE(it.call("DELETE", "/services/web")->status == 200);
   it.cluster.tick();
-  for (int turns = 0; turns < 40 && !answer->finished; ++turns) {
-    const size_t before = answer->body.size();
-    answer->drain();
+  for (int turns = 0; turns < 40 && !response->finished; ++turns) {
+    const size_t before = response->body.size();
+    response->drain();
     // two tasks have more output than this
-    CHECK(answer->body.size() - before <= http::kManyQueuedBytes);
+    CHECK(response->body.size() - before <= http::kQueueHighWaterBytes);
   }
-  CHECK(answer->finished);
-  CHECK(answer->json().size() == 20);
+  CHECK(response->finished);
+  CHECK(response->json().size() == 20);
 }
 
 TEST_CASE("the log of a service is that of its tasks") {
   ApiFixture it;
   it.cluster.log = {record("one"), record("two", true)};
   const std::string id = it.create("web", R"("Mode":{"Replicated":{"Replicas":2}})");
-  const auto answer =
-      it.ask("GET", "/services/web/logs?stdout=1&stderr=1&details=1&tail=5&since=1763613664.5");
-  CHECK(answer->status == 200);
-  CHECK(answer->finished);
-  CHECK(http::find_header(answer->headers, "Content-Type") ==
+  const auto response =
+      it.call("GET", "/services/web/logs?stdout=1&stderr=1&details=1&tail=5&since=1763613664.5");
+  CHECK(response->status == 200);
+  CHECK(response->finished);
+  CHECK(http::find_header(response->headers, "Content-Type") ==
         "application/vnd.docker.multiplexed-stream");
   const auto tasks = it.cluster.replica().tasks_of_service(*ServiceId::parse(id));
   for (const auto& task : tasks) {
     const std::string prefix = "com.docker.swarm.node.id=" + task->node_id.to_string() +
                                ",com.docker.swarm.service.id=" + id +
                                ",com.docker.swarm.task.id=" + task->id.to_string() + " ";
-    CHECK(answer->body.find(prefix + "one\n") != std::string::npos);
-    CHECK(answer->body.find(prefix + "two\n") != std::string::npos);
+    CHECK(response->body.find(prefix + "one\n") != std::string::npos);
+    CHECK(response->body.find(prefix + "two\n") != std::string::npos);
   }
   REQUIRE(it.cluster.log_requests.size() == 2);
   CHECK(it.cluster.log_requests[0].tail == 5);
   CHECK(it.cluster.log_requests[0].since.ns == 1'763'613'664'500'000'000);
   CHECK_FALSE(it.cluster.log_requests[0].follow);
 
-  const auto one = it.ask("GET", "/tasks/" + tasks[0]->id.to_string() + "/logs?stdout=1");
+  const auto one = it.call("GET", "/tasks/" + tasks[0]->id.to_string() + "/logs?stdout=1");
   CHECK(one->body == frame_head(1, 4) + "one\n" + frame_head(2, 4) + "two\n");
   CHECK_FALSE(it.cluster.log_requests[2].with_stderr);
 }
@@ -105,17 +105,17 @@ TEST_CASE("the log of a service is that of its tasks") {
 TEST_CASE("refused requests for logs") {
   ApiFixture it;
   it.create("web");
-  CHECK(it.ask("GET", "/services/web/logs")->message() ==
+  CHECK(it.call("GET", "/services/web/logs")->message() ==
         "Bad parameters: you must choose at least one stream");
-  CHECK(it.ask("GET", "/services/web/logs?stdout=1&since=yesterday")->status == 400);
-  CHECK(it.ask("GET", "/services/nothing/logs?stdout=1")->status == 404);
-  CHECK(it.ask("GET", "/tasks/nothing/logs?stdout=1")->status == 404);
+  CHECK(it.call("GET", "/services/web/logs?stdout=1&since=yesterday")->status == 400);
+  CHECK(it.call("GET", "/services/nothing/logs?stdout=1")->status == 404);
+  CHECK(it.call("GET", "/tasks/nothing/logs?stdout=1")->status == 404);
 }
 
 TEST_CASE("a service whose log driver is none has no logs, and says so") {
   ApiFixture it;
   REQUIRE(
-      it.ask(
+      it.call(
             "POST", "/services/create",
             R"({"Name":"quiet","TaskTemplate":{"ContainerSpec":{"Image":"busybox"},"LogDriver":{"Name":"none"}}})")
           ->status == 201);
@@ -125,9 +125,9 @@ TEST_CASE("a service whose log driver is none has no logs, and says so") {
       it.cluster.replica().tasks_of_service(it.cluster.replica().service_by_name("quiet")->id);
   for (const std::string& path :
        {std::string("/services/quiet"), "/tasks/" + tasks.at(0)->id.to_string()}) {
-    const auto answer = it.ask("GET", path + "/logs?stdout=1");
-    CHECK(answer->status == 501);
-    CHECK(answer->message() == reason);
+    const auto response = it.call("GET", path + "/logs?stdout=1");
+    CHECK(response->status == 501);
+    CHECK(response->message() == reason);
   }
 }
 
@@ -136,50 +136,50 @@ TEST_CASE("a followed log") {
   it.cluster.log = {record("before")};
   it.cluster.log_tail = {record("after")};
   it.create("web");
-  const auto answer = it.ask("GET", "/services/web/logs?stdout=1&follow=1");
-  CHECK(answer->body.ends_with("before\n"));
-  CHECK_FALSE(answer->finished);
+  const auto response = it.call("GET", "/services/web/logs?stdout=1&follow=1");
+  CHECK(response->body.ends_with("before\n"));
+  CHECK_FALSE(response->finished);
   SUBCASE("outlives its tasks and ends with the service") {
     it.cluster.tick();
-    CHECK(answer->body.ends_with("after\n"));
-    CHECK_FALSE(answer->finished);
-    it.ask("DELETE", "/services/web");
-    CHECK(answer->finished);
+    CHECK(response->body.ends_with("after\n"));
+    CHECK_FALSE(response->finished);
+    it.call("DELETE", "/services/web");
+    CHECK(response->finished);
   }
   SUBCASE("ends when this node is no longer a manager") {
     it.cluster.tick();
     it.cluster.local.is_manager = false;
-    it.cluster.tell(BeliefsChanged{});
-    CHECK(answer->finished);
+    it.cluster.notify(NodeStatusChanged{});
+    CHECK(response->finished);
   }
   SUBCASE("continues when the node can be reached again") {
     it.cluster.log_error = "node es4 cannot be reached";
     it.cluster.tick();
     const std::string interrupted =
         "edgeswarm: the log is interrupted: node es4 cannot be reached\n";
-    CHECK(answer->body.ends_with(interrupted));
-    CHECK_FALSE(answer->finished);
+    CHECK(response->body.ends_with(interrupted));
+    CHECK_FALSE(response->finished);
     it.cluster.log = {record("back")};
     for (int turns = 0; turns < 3; ++turns) it.cluster.tick();
     REQUIRE(it.cluster.log_requests.size() > 1);
     const wire::LogRequest& again = it.cluster.log_requests[1];
     CHECK(again.since == record("after").time + Duration{1});
     CHECK(again.tail == -1);
-    CHECK(answer->body.find("back\n") != std::string::npos);
+    CHECK(response->body.find("back\n") != std::string::npos);
   }
   SUBCASE("says which part of it is missing") {
     it.cluster.log_error = "node es4 cannot be reached";
-    it.ask("DELETE", "/services/web");
+    it.call("DELETE", "/services/web");
     it.cluster.tick();
-    CHECK(answer->body.ends_with("edgeswarm: the log is incomplete: node es4 cannot be reached\n"));
+    CHECK(response->body.ends_with("edgeswarm: the log is incomplete: node es4 cannot be reached\n"));
   }
-  SUBCASE("says it in words of another node that move no terminal") {
+  SUBCASE("replaces control characters in another node's error") {
     it.cluster.log_error = "no\033[2J\nm2 Ready\u009b31m";
     it.cluster.tick();
-    CHECK(answer->body.ends_with("edgeswarm: the log is interrupted: no?[2J?m2 Ready?31m\n"));
+    CHECK(response->body.ends_with("edgeswarm: the log is interrupted: no?[2J?m2 Ready?31m\n"));
   }
   SUBCASE("ends when the client is cut off by a write") {
-    answer->hangs_up_at_write = true;
+    response->hangs_up_at_write = true;
     SUBCASE("at the end of a log") {}
     SUBCASE("when a log is interrupted") { it.cluster.log_error = "node es4 cannot be reached"; }
     it.cluster.tick();
@@ -190,19 +190,19 @@ TEST_CASE("a followed log") {
   }
   SUBCASE("ends when the client goes") {
     CHECK(it.cluster.log_streams() == 1);
-    answer->hang_up();
+    response->hang_up();
     CHECK(it.cluster.log_streams() == 0);
     it.cluster.tick();
-    CHECK(answer->body.ends_with("before\n"));
+    CHECK(response->body.ends_with("before\n"));
   }
 }
 
 void scale(ApiFixture& it, const std::string& name, int replicas) {
-  const Json service = it.ask("GET", "/services/" + name)->json();
+  const Json service = it.call("GET", "/services/" + name)->json();
   Json spec = service["Spec"];
   spec["Mode"]["Replicated"]["Replicas"] = replicas;
   const std::string version = std::to_string(service["Version"]["Index"].get<uint64_t>());
-  CHECK(it.ask("POST", "/services/" + name + "/update?version=" + version, json::print(spec))
+  CHECK(it.call("POST", "/services/" + name + "/update?version=" + version, json::print(spec))
             ->status == 200);
 }
 
@@ -211,10 +211,10 @@ TEST_CASE("tasks that start later join a followed log") {
   it.cluster.log = {record("hello")};
   it.create("web", R"("Mode":{"Replicated":{"Replicas":0}})");
   it.create("other");
-  CHECK(it.ask("GET", "/services/web/logs?stdout=1")->finished);
-  const auto answer = it.ask("GET", "/services/web/logs?stdout=1&follow=1&tail=0");
+  CHECK(it.call("GET", "/services/web/logs?stdout=1")->finished);
+  const auto response = it.call("GET", "/services/web/logs?stdout=1&follow=1&tail=0");
   CHECK(it.cluster.log_requests.empty());
-  CHECK_FALSE(answer->finished);
+  CHECK_FALSE(response->finished);
   scale(it, "web", 2);
   scale(it, "other", 2);
   CHECK(it.cluster.log_requests.empty());  // the nodes do not know the new tasks yet
@@ -226,35 +226,35 @@ TEST_CASE("tasks that start later join a followed log") {
   for (const TaskId task : {first, second})
     CHECK(it.cluster.replica().task(task)->service_name == "web");
   CHECK(it.cluster.log_requests[0].tail == -1);  // all output of a new task is new
-  CHECK(answer->body == frame_head(1, 6) + "hello\n" + frame_head(1, 6) + "hello\n");
-  CHECK_FALSE(answer->finished);
+  CHECK(response->body == frame_head(1, 6) + "hello\n" + frame_head(1, 6) + "hello\n");
+  CHECK_FALSE(response->finished);
 }
 
 TEST_CASE("the followed log of one task begins and ends with it") {
   ApiFixture it;
   it.cluster.log = {record("hello")};
-  REQUIRE(it.ask("POST", "/services/create",
+  REQUIRE(it.call("POST", "/services/create",
                  R"({"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}}})")
               ->status == 201);
   const auto tasks = it.cluster.replica().rows<Task>();
   REQUIRE(tasks.size() == 1);
-  const auto answer =
-      it.ask("GET", "/tasks/" + tasks.begin()->first.to_string() + "/logs?stdout=1&follow=1");
-  CHECK_FALSE(answer->finished);
+  const auto response =
+      it.call("GET", "/tasks/" + tasks.begin()->first.to_string() + "/logs?stdout=1&follow=1");
+  CHECK_FALSE(response->finished);
   for (int turns = 0; turns < 4; ++turns) it.cluster.tick();
-  CHECK(answer->body.ends_with("hello\n"));
-  CHECK(answer->finished);
+  CHECK(response->body.ends_with("hello\n"));
+  CHECK(response->finished);
 }
 
 TEST_CASE("a terminal's log is not framed") {
   ApiFixture it;
   it.cluster.log = {record("raw")};
-  it.ask("POST", "/services/create",
+  it.call("POST", "/services/create",
          R"({"Name":"t","TaskTemplate":{"ContainerSpec":{"Image":"busybox","TTY":true}}})");
   for (int turns = 0; turns < 4; ++turns) it.cluster.tick();
-  const auto answer = it.ask("GET", "/services/t/logs?stdout=1");
-  CHECK(answer->body == "raw\n");
-  CHECK(http::find_header(answer->headers, "Content-Type") == "application/vnd.docker.raw-stream");
+  const auto response = it.call("GET", "/services/t/logs?stdout=1");
+  CHECK(response->body == "raw\n");
+  CHECK(http::find_header(response->headers, "Content-Type") == "application/vnd.docker.raw-stream");
 }
 
 std::vector<Json> lines(const std::string& text) {
@@ -267,12 +267,12 @@ std::vector<Json> lines(const std::string& text) {
   return out;
 }
 
-TEST_CASE("changes that a new manager reads from the log are not news") {
+TEST_CASE("changes that a new manager reads from the log are not sent as new events") {
   ApiFixture it;
-  const auto answer = it.begin("GET", "/events");
+  const auto response = it.begin("GET", "/events");
   it.create("old");
-  CHECK(answer->body.empty());
-  it.cluster.tell(BeliefsChanged{});
+  CHECK(response->body.empty());
+  it.cluster.notify(NodeStatusChanged{});
   it.cluster.deliver();
   it.create("new");
   const auto names = [](const std::string& stream) {
@@ -282,49 +282,49 @@ TEST_CASE("changes that a new manager reads from the log are not news") {
     }
     return out;
   };
-  CHECK(names(answer->body) == std::set<std::string>{"new"});
-  CHECK(names(it.ask("GET", "/events?since=1&until=1900000000")->body) ==
+  CHECK(names(response->body) == std::set<std::string>{"new"});
+  CHECK(names(it.call("GET", "/events?since=1&until=1900000000")->body) ==
         std::set<std::string>{"new", "old"});
 }
 
 TEST_CASE("events") {
   ApiFixture it;
-  it.cluster.tell(BeliefsChanged{});  // the leader is known
+  it.cluster.notify(NodeStatusChanged{});  // the leader is known
   it.cluster.deliver();
   const auto all = it.begin("GET", "/events");
   const auto nodes =
       it.begin("GET", "/events?filters=" + http::percent_encode(R"({"type":["node"]})"));
   const std::string id = it.create("web");
   scale(it, "web", 4);
-  it.ask("DELETE", "/services/web");
-  const auto said = lines(all->body);
-  REQUIRE(said.size() >= 3);
-  CHECK(said.front()["Action"] == "create");
-  CHECK(said.front()["Actor"]["ID"] == id);
-  CHECK(said.front()["Actor"]["Attributes"]["name"] == "web");
-  CHECK(said.front()["scope"] == "swarm");
+  it.call("DELETE", "/services/web");
+  const auto received = lines(all->body);
+  REQUIRE(received.size() >= 3);
+  CHECK(received.front()["Action"] == "create");
+  CHECK(received.front()["Actor"]["ID"] == id);
+  CHECK(received.front()["Actor"]["Attributes"]["name"] == "web");
+  CHECK(received.front()["scope"] == "swarm");
   bool scaled = false;
-  for (const Json& event : said) {
+  for (const Json& event : received) {
     const Json attributes = event["Actor"]["Attributes"];
     if (attributes.contains("replicas.new"))
       scaled = attributes["replicas.old"] == "1" && attributes["replicas.new"] == "4";
   }
   CHECK(scaled);
-  CHECK(said.back()["Action"] == "remove");
+  CHECK(received.back()["Action"] == "remove");
   CHECK(nodes->body.empty());
   CHECK_FALSE(all->finished);
 
-  const auto past = it.ask("GET", "/events?since=1&until=1900000000&filters=" +
+  const auto past = it.call("GET", "/events?since=1&until=1900000000&filters=" +
                                       http::percent_encode(R"({"type":["service"]})"));
-  CHECK(lines(past->body).size() == said.size());
-  const auto ended = it.ask("GET", "/events?since=1&until=2");
+  CHECK(lines(past->body).size() == received.size());
+  const auto ended = it.call("GET", "/events?since=1&until=2");
   CHECK(ended->finished);
   CHECK(ended->body.empty());
-  CHECK(it.ask("GET", "/events?until=soon")->status == 400);
+  CHECK(it.call("GET", "/events?until=soon")->status == 400);
 }
 
-// The words of each event in a stream: "node update es4 state.new=down".
-std::vector<std::string> words(const std::string& stream) {
+// Returns a summary of each event in a stream: "node update es4 state.new=down".
+std::vector<std::string> event_summaries(const std::string& stream) {
   std::vector<std::string> out;
   for (const Json& event : lines(stream)) {
     std::string text = event["Type"].get<std::string>() + " " + event["Action"].get<std::string>();
@@ -341,20 +341,20 @@ TEST_CASE("events without a table: the state of nodes, and the leader") {
   ApiFixture it;
   const auto learn = [&](const char* node, NodeState state) {
     it.cluster.alive.set(it.cluster.node_named(node), state);
-    it.cluster.tell(BeliefsChanged{});
+    it.cluster.notify(NodeStatusChanged{});
   };
-  it.cluster.tell(BeliefsChanged{});
-  const auto answer = it.begin("GET", "/events");
-  it.cluster.tell(BeliefsChanged{});
+  it.cluster.notify(NodeStatusChanged{});
+  const auto response = it.begin("GET", "/events");
+  it.cluster.notify(NodeStatusChanged{});
   learn("es4", NodeState::kDown);
   learn("es4", NodeState::kUnknown);  // a new leader does not know the state yet
   learn("es4", NodeState::kReady);
   learn("es2", NodeState::kDisconnected);
   it.cluster.local.leader = it.cluster.node_named("es3");
-  it.cluster.tell(BeliefsChanged{});
-  std::vector<std::string> said = words(answer->body);
-  std::sort(said.begin() + 3, said.end());  // their order depends on the ids
-  CHECK(said == std::vector<std::string>{
+  it.cluster.notify(NodeStatusChanged{});
+  std::vector<std::string> received = event_summaries(response->body);
+  std::sort(received.begin() + 3, received.end());  // their order depends on the ids
+  CHECK(received == std::vector<std::string>{
                     "node update name=es4 state.new=down state.old=ready",
                     "node update name=es4 state.new=ready state.old=down",
                     "node update name=es2 reachability.new=unreachable reachability.old=reachable "
@@ -365,18 +365,18 @@ TEST_CASE("events without a table: the state of nodes, and the leader") {
 
 TEST_CASE("events of this node's containers and images, and their filters") {
   ApiFixture it;
-  it.cluster.tell(BeliefsChanged{});
+  it.cluster.notify(NodeStatusChanged{});
   it.create("web");
   const Task task = *it.cluster.replica().rows<Task>().begin()->second;
-  it.cluster.tell(ContainerNews{ContainerStep::kCreated, task.id, &task});
-  it.cluster.tell(ContainerNews{ContainerStep::kStarted, task.id, &task});
-  it.cluster.tell(ContainerNews{ContainerStep::kEnded, task.id, &task, 137});
-  it.cluster.tell(ContainerNews{ContainerStep::kRemoved, task.id, nullptr});
-  CHECK(it.ask("POST", "/images/busybox/tag?repo=docker.io%2Flibrary%2Fmine&tag=1")->status == 201);
-  CHECK(it.ask("DELETE", "/images/mine:1")->status == 200);
+  it.cluster.notify(ContainerNotification{ContainerAction::kCreated, task.id, &task});
+  it.cluster.notify(ContainerNotification{ContainerAction::kStarted, task.id, &task});
+  it.cluster.notify(ContainerNotification{ContainerAction::kEnded, task.id, &task, 137});
+  it.cluster.notify(ContainerNotification{ContainerAction::kRemoved, task.id, nullptr});
+  CHECK(it.call("POST", "/images/busybox/tag?repo=docker.io%2Flibrary%2Fmine&tag=1")->status == 201);
+  CHECK(it.call("DELETE", "/images/mine:1")->status == 200);
   const auto find = [&](const std::string& filters) {
-    return words(
-        it.ask("GET", "/events?since=1&until=1900000000&filters=" + http::percent_encode(filters))
+    return event_summaries(
+        it.call("GET", "/events?since=1&until=1900000000&filters=" + http::percent_encode(filters))
             ->body);
   };
   const std::string name = " image=busybox name=web.1." + task.id.to_string();
@@ -391,9 +391,9 @@ TEST_CASE("events of this node's containers and images, and their filters") {
   CHECK(find(R"({"scope":["local"]})").size() == 6);
   CHECK(find(R"({"node":["es1"]})").size() == 1);
   CHECK(find(R"({"service":["web"],"scope":["swarm"]})").size() == 1);
-  CHECK(it.ask("GET", "/events?filters=" + http::percent_encode(R"({"colour":["red"]})"))->status ==
+  CHECK(it.call("GET", "/events?filters=" + http::percent_encode(R"({"colour":["red"]})"))->status ==
         400);
-  const Json document = lines(it.ask("GET", "/events?since=1&until=1900000000&filters=" +
+  const Json document = lines(it.call("GET", "/events?since=1&until=1900000000&filters=" +
                                                 http::percent_encode(R"({"event":["die"]})"))
                                   ->body)[0];
   CHECK(document["status"] == "die");
@@ -406,13 +406,13 @@ TEST_CASE("an event has the time of its change, also when a manager reads its lo
   it.create("web");
   Node node = *it.cluster.replica().node(it.cluster.node_named("es5"));
   node.meta.updated_at = WallTime{1'600'000'000'000'000'000};
-  it.cluster.tell(
+  it.cluster.notify(
       state::Altered<Node>{std::make_shared<const Node>(node), nullptr, node.meta.updated_at});
-  const Json event = lines(it.ask("GET", "/events?since=1&until=1600000001")->body).at(0);
+  const Json event = lines(it.call("GET", "/events?since=1&until=1600000001")->body).at(0);
   CHECK(event["Action"] == "remove");
   CHECK(event["timeNano"] == 1'600'000'000'000'000'000);
   // The latest events follow this one
-  CHECK(lines(it.ask("GET", "/events?since=1&until=1900000000")->body).at(0) == event);
+  CHECK(lines(it.call("GET", "/events?since=1&until=1900000000")->body).at(0) == event);
 }
 
 TEST_CASE("an update's first state has no old one") {
@@ -428,12 +428,12 @@ TEST_CASE("an update's first state has no old one") {
 
 TEST_CASE("events end at `until`") {
   ApiFixture it;
-  const auto answer =
+  const auto response =
       it.begin("GET", "/events?until=" + std::to_string(it.cluster.now().ns / 1'000'000'000 + 2));
   it.cluster.tick();
-  CHECK_FALSE(answer->finished);
+  CHECK_FALSE(response->finished);
   it.cluster.tick();
-  CHECK(answer->finished);
+  CHECK(response->finished);
 }
 
 TEST_CASE("the number of stored events is limited") {
@@ -443,86 +443,86 @@ TEST_CASE("the number of stored events is limited") {
   CHECK(lines(it.begin("GET", "/events?since=1")->body).size() == kMaxPastEvents);
 }
 
-std::unique_ptr<http::BodySink> upload(ApiFixture& it, const std::shared_ptr<Answer>& answer) {
+std::unique_ptr<http::BodySink> upload(ApiFixture& it, const std::shared_ptr<RecordedResponse>& response) {
   http::Request head;
   head.method = "POST";
   head.target = *http::parse_target("/v1.47/images/load?quiet=1");
-  return it.api.stream(head, answer->responder());
+  return it.api.stream(head, response->responder());
 }
 
 TEST_CASE("an archive is loaded while it arrives") {
   ApiFixture it;
-  const auto answer = std::make_shared<Answer>();
-  auto sink = upload(it, answer);
+  const auto response = std::make_shared<RecordedResponse>();
+  auto sink = upload(it, response);
   REQUIRE(sink != nullptr);
-  sink->on_piece("abc");
-  sink->on_piece("def");
+  sink->on_chunk("abc");
+  sink->on_chunk("def");
   CHECK(it.cluster.loaded_bytes == "abcdef");
   sink->on_end();
   SUBCASE("and named") {
     it.cluster.deliver();
-    CHECK(answer->status == 200);
+    CHECK(response->status == 200);
     CHECK(
-        answer->body.starts_with("{\"stream\":\"Loaded image: "
+        response->body.starts_with("{\"stream\":\"Loaded image: "
                                  "busybox:latest\\n\"}\n{\"stream\":\"Loaded image ID: sha256:b"));
   }
   SUBCASE("and, if it is for another processor, told so") {
     it.cluster.fake_images.images[0].platform = {"arm64", "linux", ""};
     it.cluster.deliver();
     CHECK(
-        answer->body.find(
+        response->body.find(
             "{\"stream\":\"busybox:latest is for linux/arm64; this node is linux/amd64\\n\"}\n") !=
         std::string::npos);
   }
   SUBCASE("after its sender's end has been read") {
     sink.reset();
     it.cluster.deliver();
-    CHECK(answer->status == 200);
+    CHECK(response->status == 200);
   }
 }
 
 TEST_CASE("an upload that is too slow is aborted, except if this node slows it down") {
   ApiFixture it;
-  const auto answer = std::make_shared<Answer>();
-  const auto sink = upload(it, answer);
+  const auto response = std::make_shared<RecordedResponse>();
+  const auto sink = upload(it, response);
   const auto pass = [&](int seconds) {
     for (int i = 0; i < seconds; ++i) it.cluster.tick();
   };
   for (int i = 0; i < 4; ++i) {
-    sink->on_piece(std::string(64 << 10, 'x'));
+    sink->on_chunk(std::string(64 << 10, 'x'));
     pass(50);
   }
   it.cluster.pause_load(true);
   pass(200);
   it.cluster.pause_load(false);
-  CHECK(answer->status == 0);
-  sink->on_piece("x");
+  CHECK(response->status == 0);
+  sink->on_chunk("x");
   pass(130);
-  CHECK(answer->status == 408);
-  CHECK(answer->message() == "the upload is too slow: less than 64 KiB in a minute");
+  CHECK(response->status == 408);
+  CHECK(response->message() == "the upload is too slow: less than 64 KiB in a minute");
 }
 
 TEST_CASE("an archive that is damaged") {
   ApiFixture it;
   it.cluster.load_fails = true;
-  const auto answer = std::make_shared<Answer>();
-  const auto sink = upload(it, answer);
+  const auto response = std::make_shared<RecordedResponse>();
+  const auto sink = upload(it, response);
   sink->on_end();
   it.cluster.deliver();
-  CHECK(answer->status == 400);
-  CHECK(answer->message() == "the archive ends in the middle of a layer");
+  CHECK(response->status == 400);
+  CHECK(response->message() == "the archive ends in the middle of a layer");
 }
 
 TEST_CASE("only an archive's body is streamed") {
   ApiFixture it;
-  const auto answer = std::make_shared<Answer>();
+  const auto response = std::make_shared<RecordedResponse>();
   for (const std::string target :
        {"/services/create", "/images/create", "/v1.39/images/load", "/images/load/x"}) {
     http::Request head;
     head.method = "POST";
     head.target = *http::parse_target(target);
-    CHECK(it.api.stream(head, answer->responder()) == nullptr);
-    answer->status = 0;
+    CHECK(it.api.stream(head, response->responder()) == nullptr);
+    response->status = 0;
   }
 }
 

@@ -10,24 +10,24 @@
 namespace es::api {
 namespace {
 
-void leave_alone(FakeCluster& cluster) { cluster.local = {}; }
+void clear_membership(FakeCluster& cluster) { cluster.local = {}; }
 
 TEST_CASE("init") {
   ApiFixture it;
-  CHECK(it.ask("POST", "/swarm/init", "{}")->message() ==
+  CHECK(it.call("POST", "/swarm/init", "{}")->message() ==
         "This node is already part of a swarm. Use \"docker swarm leave\" to leave this swarm and "
         "join another one.");
-  leave_alone(it.cluster);
+  clear_membership(it.cluster);
   // As Docker 28 sends it.
-  const auto answer = it.ask(
+  const auto response = it.call(
       "POST", "/swarm/init",
       R"({"ListenAddr":"0.0.0.0:2377","AdvertiseAddr":"10.99.0.1","DataPathAddr":"","DataPathPort":0,
     "ForceNewCluster":false,"Spec":{"Labels":null,"Orchestration":{"TaskHistoryRetentionLimit":3},"Raft":{"ElectionTick":0,
     "HeartbeatTick":0},"Dispatcher":{},"CAConfig":{"NodeCertExpiry":7776000000000000},"TaskDefaults":{},
     "EncryptionConfig":{"AutoLockManagers":false}},"AutoLockManagers":false,"Availability":"drain","DefaultAddrPool":null,
     "SubnetSize":24})");
-  CHECK(answer->status == 200);
-  CHECK(answer->body == "\"" + it.cluster.node_named("es1").to_string() + "\"\n");
+  CHECK(response->status == 200);
+  CHECK(response->body == "\"" + it.cluster.node_named("es1").to_string() + "\"\n");
   REQUIRE(it.cluster.inits.size() == 1);
   CHECK(it.cluster.inits[0].advertise_address == "10.99.0.1");
   CHECK(it.cluster.inits[0].listen_address == "0.0.0.0:2377");
@@ -56,56 +56,56 @@ TEST_CASE("what init refuses") {
   for (const Case& one : cases) {
     CAPTURE(one.body);
     ApiFixture it;
-    leave_alone(it.cluster);
-    const auto answer = it.ask("POST", "/swarm/init", one.body);
-    CHECK(answer->status == one.status);
-    CHECK(answer->message() == one.message);
+    clear_membership(it.cluster);
+    const auto response = it.call("POST", "/swarm/init", one.body);
+    CHECK(response->status == one.status);
+    CHECK(response->message() == one.message);
     CHECK(it.cluster.inits.empty());
   }
 }
 
 TEST_CASE("join, by Docker's request and by the token alone") {
   ApiFixture it;
-  CHECK(it.ask("POST", "/swarm/join", R"({"JoinToken":"x"})")->status == 503);
-  CHECK(it.ask("POST", "/edgeswarm/v1/join", R"({"token":"x"})")->status == 503);
-  leave_alone(it.cluster);
-  CHECK(it.ask("POST", "/edgeswarm/v1/join", "{}")->message() == "token: missing join token");
-  CHECK(it.ask("POST", "/edgeswarm/v1/join", R"({"token":"t","adresses":[]})")->message() ==
+  CHECK(it.call("POST", "/swarm/join", R"({"JoinToken":"x"})")->status == 503);
+  CHECK(it.call("POST", "/edgeswarm/v1/join", R"({"token":"x"})")->status == 503);
+  clear_membership(it.cluster);
+  CHECK(it.call("POST", "/edgeswarm/v1/join", "{}")->message() == "token: missing join token");
+  CHECK(it.call("POST", "/edgeswarm/v1/join", R"({"token":"t","adresses":[]})")->message() ==
         "unknown field \"adresses\"");
-  CHECK(it.ask("POST", "/swarm/join", R"({"JoinToken":"bad","RemoteAddrs":["10.0.0.1:2377"]})")
+  CHECK(it.call("POST", "/swarm/join", R"({"JoinToken":"bad","RemoteAddrs":["10.0.0.1:2377"]})")
             ->message() == "invalid join token");
-  const auto answer = it.ask("POST", "/edgeswarm/v1/join",
+  const auto response = it.call("POST", "/edgeswarm/v1/join",
                              R"({"token":"ESWTKN-1-x","addresses":["10.99.0.1:2377"]})");
-  CHECK(answer->status == 200);
-  CHECK(answer->json()["node"] == it.cluster.node_named("es4").to_string());
-  CHECK(answer->json()["manager"] == false);
+  CHECK(response->status == 200);
+  CHECK(response->json()["node"] == it.cluster.node_named("es4").to_string());
+  CHECK(response->json()["manager"] == false);
   CHECK(it.cluster.joins.back().remote_addresses == std::vector<std::string>{"10.99.0.1:2377"});
 }
 
 TEST_CASE("leave") {
   ApiFixture it;
   const std::string force = "Use `--force` to suppress this message.";
-  CHECK(it.ask("POST", "/swarm/leave")->message().ends_with(force));
+  CHECK(it.call("POST", "/swarm/leave")->message().ends_with(force));
   it.cluster.unreachable.insert(it.cluster.node_named("es2"));
-  CHECK(it.ask("POST", "/swarm/leave")
+  CHECK(it.call("POST", "/swarm/leave")
             ->message()
             .find("Removing this node leaves 1 managers out of 3. Without a Raft quorum "
                   "your swarm will be inaccessible. ") != std::string::npos);
   // A leaving manager keeps its vote until the others have demoted it, and two of four are not a
   // majority.
   it.cluster.unreachable = {it.cluster.add_node("es9", NodeRole::kManager)};
-  CHECK(it.ask("POST", "/swarm/leave")
+  CHECK(it.call("POST", "/swarm/leave")
             ->message()
             .find("Removing this node leaves 2 managers out of 4. ") != std::string::npos);
   CHECK(it.cluster.leaves.empty());
-  CHECK(it.ask("POST", "/swarm/leave?force=1")->status == 200);
+  CHECK(it.call("POST", "/swarm/leave?force=1")->status == 200);
   CHECK(it.cluster.leaves == std::vector{true});
-  CHECK(it.ask("POST", "/swarm/leave?force=1")->message() == "This node is not part of a swarm");
+  CHECK(it.call("POST", "/swarm/leave?force=1")->message() == "This node is not part of a swarm");
 }
 
 TEST_CASE("the swarm's document, its tokens and their rotation") {
   ApiFixture it;
-  Json swarm = it.ask("GET", "/swarm")->json();
+  Json swarm = it.call("GET", "/swarm")->json();
   CHECK(swarm["Spec"]["Name"] == "default");
   CHECK(swarm["Spec"]["Orchestration"]["TaskHistoryRetentionLimit"] == 5);
   CHECK(swarm["RootRotationInProgress"] == false);
@@ -113,16 +113,16 @@ TEST_CASE("the swarm's document, its tokens and their rotation") {
   const std::string manager_token = swarm["JoinTokens"]["Manager"];
   const std::string worker_token = swarm["JoinTokens"]["Worker"];
   const auto update = [&](const std::string& more, const Json& spec) {
-    return it.ask(
+    return it.call(
         "POST",
         "/swarm/update?version=" +
-            std::to_string(it.ask("GET", "/swarm")->json()["Version"]["Index"].get<uint64_t>()) +
+            std::to_string(it.call("GET", "/swarm")->json()["Version"]["Index"].get<uint64_t>()) +
             more,
         json::print(spec));
   };
   swarm["Spec"]["Orchestration"]["TaskHistoryRetentionLimit"] = 2;
   CHECK(update("&rotateWorkerToken=true&rotateManagerToken=false", swarm["Spec"])->status == 200);
-  swarm = it.ask("GET", "/swarm")->json();
+  swarm = it.call("GET", "/swarm")->json();
   CHECK(swarm["Spec"]["Orchestration"]["TaskHistoryRetentionLimit"] == 2);
   CHECK(swarm["JoinTokens"]["Worker"] != worker_token);
   CHECK(swarm["JoinTokens"]["Manager"] == manager_token);
@@ -131,11 +131,11 @@ TEST_CASE("the swarm's document, its tokens and their rotation") {
   CHECK(update("", too_long)->message() ==
         "certificate expiry cannot be 9223372036854775807 ns; the limit is 3153600000000000000 ns "
         "(100 years)");
-  CHECK(it.ask("GET", "/swarm")->json()["Spec"] == swarm["Spec"]);
+  CHECK(it.call("GET", "/swarm")->json()["Spec"] == swarm["Spec"]);
   too_long["CAConfig"]["NodeCertExpiry"] = hours(876'000).ns;
   CHECK(update("", too_long)->status == 200);
   CHECK(update("&rotateManagerUnlockKey=true", swarm["Spec"])->status == 200);
-  CHECK(it.ask("POST", "/swarm/update", json::print(swarm["Spec"]))->message() ==
+  CHECK(it.call("POST", "/swarm/update", json::print(swarm["Spec"]))->message() ==
         "invalid swarm version ''");
   // No document contains a key or a secret.
   const std::string text = json::print(swarm);
@@ -145,7 +145,7 @@ TEST_CASE("the swarm's document, its tokens and their rotation") {
 
 TEST_CASE("info") {
   ApiFixture it;
-  Json info = it.ask("GET", "/info")->json();
+  Json info = it.call("GET", "/info")->json();
   CHECK(info["Swarm"]["LocalNodeState"] == "active");
   CHECK(info["Swarm"]["ControlAvailable"] == true);
   CHECK(info["Swarm"]["Managers"] == 3);
@@ -161,8 +161,8 @@ TEST_CASE("info") {
     CHECK(info[name] == true);
   }
   it.cluster.memory_controller = false;
-  leave_alone(it.cluster);
-  info = it.ask("GET", "/info")->json();
+  clear_membership(it.cluster);
+  info = it.call("GET", "/info")->json();
   CHECK(info["Swarm"]["LocalNodeState"] == "inactive");
   CHECK(info["Swarm"]["NodeID"] == "");
   CHECK_FALSE(info["Swarm"].contains("Cluster"));
@@ -171,7 +171,7 @@ TEST_CASE("info") {
 
 TEST_CASE("version") {
   ApiFixture it;
-  const Json version = it.ask("GET", "/version")->json();
+  const Json version = it.call("GET", "/version")->json();
   CHECK(version["ApiVersion"] == "1.47");
   CHECK(version["MinAPIVersion"] == "1.40");
   CHECK(version["Components"][1]["Name"] == "crun");
@@ -185,7 +185,7 @@ TEST_CASE("images") {
   ApiFixture it;
   const std::string id = busybox_image().id;
   const auto list = [&](const std::string& filter) {
-    return it.ask("GET", "/images/json?filters=" + http::percent_encode(filter))->json().size();
+    return it.call("GET", "/images/json?filters=" + http::percent_encode(filter))->json().size();
   };
   CHECK(list("{}") == 1);
   CHECK(list(R"({"reference":{"busybox":true}})") == 1);
@@ -194,45 +194,45 @@ TEST_CASE("images") {
   CHECK(list(R"({"reference":["busy"]})") == 0);
   CHECK(list(R"({"reference":["a/*"]})") == 0);
   CHECK(list(R"({"dangling":["true"]})") == 0);
-  CHECK(it.ask("GET", "/images/busybox:latest/json")->json()["Id"] == id);
-  CHECK(it.ask("GET", "/images/" + id.substr(7, 12) + "/json")->json()["Architecture"] == "amd64");
-  CHECK(it.ask("GET", "/images/a/b/c:1/json")->message() == "No such image: a/b/c:1");
-  CHECK(it.ask("GET", "/distribution/busybox:latest/json")->json()["Descriptor"]["digest"] == id);
-  CHECK(it.ask("GET", "/distribution/busybox/json")->json()["Platforms"].empty());
+  CHECK(it.call("GET", "/images/busybox:latest/json")->json()["Id"] == id);
+  CHECK(it.call("GET", "/images/" + id.substr(7, 12) + "/json")->json()["Architecture"] == "amd64");
+  CHECK(it.call("GET", "/images/a/b/c:1/json")->message() == "No such image: a/b/c:1");
+  CHECK(it.call("GET", "/distribution/busybox:latest/json")->json()["Descriptor"]["digest"] == id);
+  CHECK(it.call("GET", "/distribution/busybox/json")->json()["Platforms"].empty());
   it.cluster.fake_images.images[0].platforms = {{"arm", "linux", "v7"}, {"amd64", "linux", ""}};
   CHECK(
-      json::print(it.ask("GET", "/distribution/busybox/json")->json()["Platforms"]) ==
+      json::print(it.call("GET", "/distribution/busybox/json")->json()["Platforms"]) ==
       R"([{"architecture":"arm","os":"linux","variant":"v7"},{"architecture":"amd64","os":"linux"}])");
-  CHECK(it.ask("GET", "/distribution/other/json")->status == 501);  // the fake has no registries
-  CHECK(it.ask("POST", "/images/create?fromImage=busybox")->status == 501);
-  CHECK(it.ask("POST", "/images/busybox/tag?repo=registry%3A5000%2Fa&tag=1")->status == 201);
-  CHECK(it.ask("GET", "/images/registry:5000/a:1/json")->json()["Id"] == id);
-  CHECK(it.ask("POST", "/images/nothing/tag?repo=a")->message() == "No such image: nothing");
-  CHECK(json::print(it.ask("DELETE", "/images/busybox")->json()) ==
+  CHECK(it.call("GET", "/distribution/other/json")->status == 501);  // the fake has no registries
+  CHECK(it.call("POST", "/images/create?fromImage=busybox")->status == 501);
+  CHECK(it.call("POST", "/images/busybox/tag?repo=registry%3A5000%2Fa&tag=1")->status == 201);
+  CHECK(it.call("GET", "/images/registry:5000/a:1/json")->json()["Id"] == id);
+  CHECK(it.call("POST", "/images/nothing/tag?repo=a")->message() == "No such image: nothing");
+  CHECK(json::print(it.call("DELETE", "/images/busybox")->json()) ==
         R"([{"Untagged":"busybox:latest"}])");
-  CHECK(json::print(it.ask("DELETE", "/images/registry:5000/a:1")->json()) ==
+  CHECK(json::print(it.call("DELETE", "/images/registry:5000/a:1")->json()) ==
         R"([{"Untagged":"registry:5000/a:1"},{"Deleted":")" + id + "\"}]");
-  CHECK(it.ask("DELETE", "/images/busybox")->status == 404);
+  CHECK(it.call("DELETE", "/images/busybox")->status == 404);
 }
 
 TEST_CASE("networks, and objects that edgeswarm does not have") {
   ApiFixture it;
-  CHECK(it.ask("GET", "/networks")->json().size() == 3);
-  CHECK(it.ask("GET", "/networks?filters=" + http::percent_encode(R"({"name":["os"]})"))
+  CHECK(it.call("GET", "/networks")->json().size() == 3);
+  CHECK(it.call("GET", "/networks?filters=" + http::percent_encode(R"({"name":["os"]})"))
             ->json()
             .size() == 1);
-  CHECK(it.ask("GET", "/networks/host?scope=swarm")->json()["Scope"] == "swarm");
-  CHECK(it.ask("GET", "/networks/other?scope=swarm")->message() == "network other not found");
+  CHECK(it.call("GET", "/networks/host?scope=swarm")->json()["Scope"] == "swarm");
+  CHECK(it.call("GET", "/networks/other?scope=swarm")->message() == "network other not found");
   for (const std::string target : {"/containers/create", "/containers/x/exec", "/build"}) {
     CAPTURE(target);
-    CHECK(it.ask("POST", target, "{}")->status == 501);
+    CHECK(it.call("POST", target, "{}")->status == 501);
   }
-  CHECK(it.ask("GET", "/secrets")->json().empty());
+  CHECK(it.call("GET", "/secrets")->json().empty());
 }
 
-// All other routes of Docker's API (moby, daemon/server/router): none answers "page not found".
-// Except those of services/container_api, which need a real node.
-TEST_CASE("every route of Docker's API has an answer") {
+// All other routes of Docker's API (moby, daemon/server/router): none responds with "page not
+// found". Except those of services/container_api, which need a real node.
+TEST_CASE("every route of Docker's API has a response") {
   ApiFixture it;
   struct Case {
     std::string method;
@@ -267,9 +267,9 @@ TEST_CASE("every route of Docker's API has an answer") {
     std::istringstream targets(one.targets);
     for (std::string target; targets >> target;) {
       CAPTURE(target);
-      const auto answer = it.ask(one.method, target);
-      CHECK(answer->status == one.status);
-      message = answer->message();
+      const auto response = it.call(one.method, target);
+      CHECK(response->status == one.status);
+      message = response->message();
     }
     CHECK(message == one.message);
   }
@@ -277,7 +277,7 @@ TEST_CASE("every route of Docker's API has an answer") {
 
 TEST_CASE("metrics as text") {
   ApiFixture it;
-  CHECK(it.ask("GET", "/metrics")->body ==
+  CHECK(it.call("GET", "/metrics")->body ==
         "# HELP edgeswarm_raft_commits_total entries committed\n"
         "# TYPE edgeswarm_raft_commits_total counter\n"
         "edgeswarm_raft_commits_total 12\n"

@@ -9,10 +9,10 @@
 namespace es {
 
 #ifndef ES_PLANTED_BUGS
-static_assert(!ES_PLANTED(suspicion_without_refutation), "an ordinary build has no planted bug");
+static_assert(!ES_PLANTED(suspicion_without_refutation), "an ordinary build has no mutant");
 #endif
 
-TEST_CASE("planted bugs have unique names and a description") {
+TEST_CASE("mutants have unique names and a description") {
   std::set<std::string_view> names;
   for (const PlantedBugName& one : kPlantedBugs) {
     CHECK(names.insert(one.name).second);

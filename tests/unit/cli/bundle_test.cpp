@@ -68,8 +68,8 @@ TEST_CASE("a part that changes after the bundle was verified ends with an error"
 }
 
 TEST_CASE("the name of a bundle cannot leave its directory") {
-  const std::string head = write_head({"../x", 1, {}}, crypto::PrivateKey::generate());
-  CHECK(read_head(head).error().message.starts_with("has an invalid manifest: the name"));
+  const std::string header = serialize_header({"../x", 1, {}}, crypto::PrivateKey::generate());
+  CHECK(parse_header(header).error().message.starts_with("has an invalid manifest: the name"));
 }
 
 }  // namespace

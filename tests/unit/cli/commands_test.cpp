@@ -21,7 +21,7 @@
 namespace es::cli {
 namespace {
 
-// The server in its own thread. Every few milliseconds a second passes in the cluster. `prepare`
+// Runs the API server in its own thread. Every 5 ms, a second passes in the cluster. `prepare`
 // changes the cluster before the server starts.
 class Cluster {
  public:
@@ -88,11 +88,11 @@ class Cluster {
   std::thread thread_;
 };
 
-TEST_CASE("the life of a service on the command line") {
+TEST_CASE("the lifecycle of a service on the command line") {
   const Cluster cluster;
   const auto created = cluster.run({"service", "create", "--name", "web", "--replicas", "3",
                                     "--update-monitor", "1ms", "busybox", "sleep", "1h"});
-  CHECK(created.code == kDone);
+  CHECK(created.code == kExitSuccess);
   CHECK(created.has("overall progress: 3 out of 3 tasks\n"));
   CHECK(created.has("verify: Service " + created.first_line() + " converged\n"));
   CHECK(cluster.run({"service", "ls"}).out ==
@@ -118,7 +118,7 @@ TEST_CASE("the life of a service on the command line") {
             .out == "[A=1]\n");
   // Earlier tasks are listed below the updated ones.
   CHECK(cluster.run({"service", "ps", "web"}).has(" \\_ web.1"));
-  CHECK(cluster.run({"service", "rollback", "-d", "web"}).code == kDone);
+  CHECK(cluster.run({"service", "rollback", "-d", "web"}).code == kExitSuccess);
   CHECK(cluster
             .run({"service", "inspect", "web", "--format",
                   "{{json .Spec.TaskTemplate.ContainerSpec.Env}}"})
@@ -137,7 +137,7 @@ TEST_CASE("the progress of a task that cannot run shows why") {
   REQUIRE(
       cluster
           .run({"service", "create", "-d", "--name", "bad", "--restart-condition", "none", "bad"})
-          .code == kDone);
+          .code == kExitSuccess);
   std::string tasks;
   for (int tries = 0; tries < 200 && tasks.find("Failed") == std::string::npos; ++tries)
     tasks = cluster.run({"service", "ps", "bad"}).out;
@@ -152,8 +152,8 @@ TEST_CASE("nodes") {
   const Cluster cluster;
   const auto nodes = cluster.run({"node", "ls"});
   CHECK(nodes.first_line() ==
-        "ID                            HOSTNAME   STATUS    AVAILABILITY   MANAGER STATUS   ENGINE "
-        "VERSION");
+        "ID                            HOSTNAME   STATUS    AVAILABILITY   MANAGER STATUS   "
+        "ENGINE VERSION");
   CHECK(nodes.has(" *   es1        Ready     Active         Leader"));
   CHECK(cluster.run({"node", "update", "--availability", "drain", "--label-add", "rack=1", "es4"})
             .out == "es4\n");
@@ -173,32 +173,32 @@ TEST_CASE("nodes") {
   CHECK(cluster.run({"node", "ps"}).first_line().starts_with("ID        NAME"));
 }
 
-TEST_CASE("text from users and nodes is harmless on a terminal") {
+TEST_CASE("text from users and nodes is sanitized for the terminal") {
   const Cluster cluster;
   REQUIRE(cluster
               .run({"service", "create", "-d", "--name", "web", "--label", "k\033[31m=v\033]0;x\a",
                     "--mount", "type=bind,source=/s,target=/t\033[2J", "busybox"})
-              .code == kDone);
+              .code == kExitSuccess);
   const auto service = cluster.run({"service", "inspect", "--pretty", "web"});
   CHECK(service.has("Labels:\n k [31m=v ]0;x \n"));
   CHECK(service.has("Mounts:\n /t [2J:                bind /s\n"));
-  REQUIRE(cluster.run({"node", "update", "--label-add", "n\033[31m=v\u202e", "es4"}).code == kDone);
+  REQUIRE(cluster.run({"node", "update", "--label-add", "n\033[31m=v\u202e", "es4"}).code == kExitSuccess);
   CHECK(cluster.run({"node", "inspect", "--pretty", "es4"}).has("Labels:\n - n [31m=v \n"));
 }
 
-TEST_CASE("the cluster itself") {
+TEST_CASE("join-token, leave, info, version and init") {
   const Cluster cluster(
       [](api::FakeCluster& fake) { fake.local.state = api::SwarmState::kActive; });
   CHECK(cluster.run({"join-token", "-q", "worker"}).out.starts_with("ESWTKN-"));
   CHECK(cluster.run({"join-token", "manager"}).has("    edgeswarm join ESWTKN-"));
   CHECK(cluster.run({"join-token", "--rotate", "worker"})
             .has("Successfully rotated worker join token."));
-  CHECK(cluster.run({"join-token", "boss"}).code == kMisused);
-  CHECK(cluster.run({"leave"}).code == kFailed);
+  CHECK(cluster.run({"join-token", "boss"}).code == kExitUsage);
+  CHECK(cluster.run({"leave"}).code == kExitFailure);
   CHECK(cluster.run({"info"}).has("Cluster:                active\n"));
   CHECK(cluster.run({"version"}).has("Daemon:           0.1.0\n"));
   const auto again = cluster.run({"init"});
-  CHECK(again.code == kFailed);
+  CHECK(again.code == kExitFailure);
   CHECK(again.err ==
         "edgeswarm: This node is already part of a cluster. Use \"edgeswarm leave\" to leave this "
         "cluster and join another one.\n");
@@ -244,7 +244,7 @@ TEST_CASE("a board joins with only a token, or also with addresses") {
     fake.local.state = api::SwarmState::kInactive;
     fake.local.is_manager = false;
   });
-  CHECK(cluster.run({"join"}).code == kMisused);
+  CHECK(cluster.run({"join"}).code == kExitUsage);
   for (const char* command : {"init", "join"}) {
     CHECK(cluster.run({command, "--availability", "asleep"})
               .err.starts_with("edgeswarm " + std::string(command) +
@@ -252,8 +252,7 @@ TEST_CASE("a board joins with only a token, or also with addresses") {
   }
   CHECK(cluster.run({"node", "ls"}).err ==
         "edgeswarm: This node is not a manager. Use \"edgeswarm init\" or \"edgeswarm join\" "
-        "to connect this node to a cluster and try "
-        "again.\n");
+        "to connect this node to a cluster and try again.\n");
   CHECK(cluster.run({"join", "ESWTKN-1-x", "10.0.0.1:2377", "--availability", "drain"})
             .has("This node joined the cluster as a "));
 }
@@ -280,10 +279,10 @@ TEST_CASE("images and logs") {
         "busybox:latest\n");
   const std::string archive = cluster.directory() + "/archive";
   std::ofstream(archive) << "some bytes";
-  CHECK(cluster.run({"image", "load", "-i", archive}).code == kDone);
+  CHECK(cluster.run({"image", "load", "-i", archive}).code == kExitSuccess);
   CHECK(cluster.run({"image", "load", "-i", archive + ".none"}).err ==
         "edgeswarm: cannot open " + archive + ".none: No such file or directory\n");
-  CHECK(cluster.run({"image", "tag", "busybox", "registry:5000/tools:1"}).code == kDone);
+  CHECK(cluster.run({"image", "tag", "busybox", "registry:5000/tools:1"}).code == kExitSuccess);
   CHECK(cluster.run({"image", "ls", "registry:5000/tools", "--format", "{{.Tag}}"}).out == "1\n");
   CHECK(cluster.run({"image", "tag", "nope", "tools"}).err == "edgeswarm: No such image: nope\n");
   CHECK(cluster.run({"image", "rm", "nope"}).err == "edgeswarm: No such image: nope\n");
@@ -291,7 +290,7 @@ TEST_CASE("images and logs") {
   REQUIRE(
       cluster
           .run({"service", "create", "-q", "--update-monitor", "1ms", "--name", "web", "busybox"})
-          .code == kDone);
+          .code == kExitSuccess);
   const std::string task = cluster.run({"service", "ps", "-q", "web"}).first_line();
   CHECK(cluster.run({"service", "logs", "web"}).out ==
         "web.1." + task + "@es1    | hello from a task\n");
@@ -305,19 +304,18 @@ TEST_CASE("images and logs") {
 TEST_CASE("without a daemon there is a one-line error") {
   Recorder recorder;
   CHECK(dispatch({"-H", "unix:///tmp/es-no-such-socket", "node", "ls"}, "", recorder.console) ==
-        kFailed);
+        kExitFailure);
   CHECK(recorder.err ==
         "edgeswarm: cannot connect to the daemon at unix:///tmp/es-no-such-socket: no such socket; "
-        "start `edgeswarm daemon`, or select another socket with -H or "
-        "--run-dir\n");
+        "start `edgeswarm daemon`, or select another socket with -H or --run-dir\n");
 
   Recorder other;
   CHECK(dispatch({"node", "ls", "--run-dir", "/tmp/es-no-such-directory"}, "", other.console) ==
-        kFailed);
+        kExitFailure);
   CHECK(other.err.find("unix:///tmp/es-no-such-directory/docker.sock") != std::string::npos);
   for (const char* host : {"tcp://1.2.3.4:2375", "unix://"}) {
     Recorder refused;
-    CHECK(dispatch({"node", "ls"}, host, refused.console) == kMisused);
+    CHECK(dispatch({"node", "ls"}, host, refused.console) == kExitUsage);
     CHECK(refused.err ==
           "edgeswarm: EDGESWARM_HOST: \"" + std::string(host) +
               "\": must be unix://PATH\nRun `edgeswarm --help` for more information.\n");
@@ -344,7 +342,7 @@ TEST_CASE("the daemon's address can be given only once, and in full") {
        }) {
     CAPTURE(c.message);
     Recorder recorder;
-    CHECK(dispatch(c.words, "", recorder.console) == kMisused);
+    CHECK(dispatch(c.words, "", recorder.console) == kExitUsage);
     CHECK(recorder.err.substr(0, recorder.err.find('\n')) == c.message);
     CHECK(recorder.out.empty());
   }
@@ -369,15 +367,15 @@ TEST_CASE("an empty name matches nothing") {
                                {"join"}}) {
     Words words = command;
     words.emplace_back();
-    const auto said = cluster.run(words);
-    CAPTURE(said.err);
-    CHECK(said.code == kMisused);
-    CHECK(said.err.find(": argument 1 is empty\n\nUsage:") != std::string::npos);
+    const auto result = cluster.run(words);
+    CAPTURE(result.err);
+    CHECK(result.code == kExitUsage);
+    CHECK(result.err.find(": argument 1 is empty\n\nUsage:") != std::string::npos);
   }
-  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kDone);
+  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kExitSuccess);
   CHECK(cluster.run({"service", "rm", "web", ""}).err.find(": argument 2 is empty") !=
         std::string::npos);
-  CHECK(cluster.run({"service", "inspect", "web"}).code == kDone);
+  CHECK(cluster.run({"service", "inspect", "web"}).code == kExitSuccess);
   for (const std::string name : {"..", ".", "a b", "%", "?x=1"}) {
     CHECK(cluster.run({"service", "inspect", name}).err ==
           "edgeswarm: service " + name + " not found\n");
@@ -385,7 +383,7 @@ TEST_CASE("an empty name matches nothing") {
           "edgeswarm: service " + name + " not found\n");
     CHECK(cluster.run({"node", "demote", name}).err == "edgeswarm: node " + name + " not found\n");
   }
-  CHECK(cluster.run({"service", "create", "-d", "busybox", "echo", ""}).code == kDone);
+  CHECK(cluster.run({"service", "create", "-d", "busybox", "echo", ""}).code == kExitSuccess);
 }
 
 TEST_CASE("errors name the flag, not the field of the API") {
@@ -401,7 +399,7 @@ TEST_CASE("errors name the flag, not the field of the API") {
             .run({"service", "create", "-d", "--limit-memory", "64m", "--limit-pids", kTooMany,
                   "busybox"})
             .err == "edgeswarm: --limit-pids: the number is out of range\n");
-  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kDone);
+  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kExitSuccess);
   CHECK(cluster.run({"service", "update", "-d", "--limit-pids", kTooMany, "web"}).err ==
         "edgeswarm: --limit-pids: the number is out of range\n");
 }
@@ -410,9 +408,9 @@ TEST_CASE("invalid UTF-8 is refused, because JSON would change it") {
   const Cluster cluster;
   const auto refused = [&](std::vector<std::string> words) {
     words.insert(words.begin(), {"service", "create", "-d"});
-    const auto said = cluster.run(words);
-    CHECK(said.code == kFailed);
-    return said.err;
+    const auto result = cluster.run(words);
+    CHECK(result.code == kExitFailure);
+    return result.err;
   };
   CHECK(refused({"--env", "A=1", "--env", "B=caf\xe9", "busybox"}) ==
         "edgeswarm: --env: \"B=caf?\": must be UTF-8 text\n");
@@ -424,29 +422,29 @@ TEST_CASE("invalid UTF-8 is refused, because JSON would change it") {
         "edgeswarm: --hostname: \"pi?\": must be UTF-8 text\n");
   CHECK(refused({"busybox", "echo", "caf\xe9"}) == "edgeswarm: \"caf?\": must be UTF-8 text\n");
   CHECK(cluster.run({"service", "ls", "-q"}).out.empty());
-  CHECK(cluster.run({"service", "ls", "--filter", "name=\xff"}).code == kMisused);
+  CHECK(cluster.run({"service", "ls", "--filter", "name=\xff"}).code == kExitUsage);
   REQUIRE(
       cluster.run({"service", "create", "-d", "--name", "web", "--env", "B=caf\u00e9", "busybox"})
-          .code == kDone);
+          .code == kExitSuccess);
   CHECK(cluster.run({"service", "update", "-d", "--env-add", "B=caf\xe9", "web"}).err ==
         "edgeswarm: --env-add: \"B=caf?\": must be UTF-8 text\n");
   CHECK(cluster.run({"node", "update", "--label-add", "a=\xff", "es4"}).err ==
         "edgeswarm: \"?\": must be UTF-8 text\n");
 }
 
-TEST_CASE("an image has a name") {
+TEST_CASE("an invalid image reference is a usage error") {
   const Cluster cluster;
-  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kDone);
+  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kExitSuccess);
   for (const std::string image : {"", ":latest", "@sha256:zz", "UPPER/../x", "a b"}) {
     CAPTURE(image);
     const std::string wrong = "\"" + image +
                               "\": invalid reference format: must be NAME, NAME:TAG or "
                               "NAME@DIGEST, with NAME in lower case\n";
     const auto created = cluster.run({"service", "create", "-d", image});
-    CHECK(created.code == kMisused);
+    CHECK(created.code == kExitUsage);
     CHECK(created.err.starts_with("edgeswarm service create: IMAGE: " + wrong));
     const auto updated = cluster.run({"service", "update", "-d", "--image", image, "web"});
-    CHECK(updated.code == kMisused);
+    CHECK(updated.code == kExitUsage);
     CHECK(updated.err.starts_with("edgeswarm service update: --image: " +
                                   (image.empty() ? "the image name is empty\n" : wrong)));
   }
@@ -457,7 +455,7 @@ std::string advice_on(const std::string& line) {
   std::vector<std::string> words;
   std::istringstream split(line);
   for (std::string word; split >> word;) words.push_back(word);
-  CHECK(dispatch(words, "", recorder.console) == kMisused);
+  CHECK(dispatch(words, "", recorder.console) == kExitUsage);
   const size_t quote = recorder.err.find("\": ");
   return quote == std::string::npos
              ? recorder.err
@@ -465,8 +463,7 @@ std::string advice_on(const std::string& line) {
 }
 
 TEST_CASE(
-    "commands that only Docker has get a hint to the edgeswarm command, or the reason why it is "
-    "missing") {
+    "a Docker-only command gets a hint or a reason") {
   CHECK(advice_on("run -it busybox") == "use `edgeswarm service create`");
   CHECK(advice_on("compose up") == "use `edgeswarm stack deploy`");
   CHECK(advice_on("image push busybox") == advice_on("push busybox"));
@@ -497,16 +494,16 @@ TEST_CASE("every Docker command gets a hint that names existing commands") {
 
 TEST_CASE("unknown commands") {
   Recorder recorder;
-  CHECK(dispatch({"service", "lz"}, "", recorder.console) == kMisused);
+  CHECK(dispatch({"service", "lz"}, "", recorder.console) == kExitUsage);
   CHECK(recorder.err ==
-        "edgeswarm: unknown command \"service lz\"; did you mean `edgeswarm service "
-        "ls`?\nRun `edgeswarm --help` for a list of commands.\n");
+        "edgeswarm: unknown command \"service lz\"; did you mean `edgeswarm service ls`?\n"
+        "Run `edgeswarm --help` for a list of commands.\n");
   Recorder harmful;
-  CHECK(dispatch({"x\033[2J"}, "", harmful.console) == kMisused);
+  CHECK(dispatch({"x\033[2J"}, "", harmful.console) == kExitUsage);
   CHECK(harmful.err ==
         "edgeswarm: unknown command \"x [2J\"\nRun `edgeswarm --help` for a list of commands.\n");
   Recorder none;
-  CHECK(dispatch({}, "", none.console) == kDone);
+  CHECK(dispatch({}, "", none.console) == kExitSuccess);
   CHECK(none.out.starts_with("Usage:  edgeswarm COMMAND\n"));
 }
 

@@ -1,4 +1,5 @@
-// Compose files. tests/e2e/clients/test_compose.py compares the results with those of Docker's client.
+// Compose files. tests/e2e/clients/test_compose.py compares the results with those of Docker's
+// client.
 
 #include <doctest.h>
 
@@ -25,7 +26,7 @@ std::string web_with(const std::string& line) {
 }
 
 TEST_CASE("variables have defaults, alternatives and errors") {
-  for (const auto& [text, wanted] : {std::pair("$SET${SET}$$SET", "11$SET"),
+  for (const auto& [text, expected] : {std::pair("$SET${SET}$$SET", "11$SET"),
                                      {"${NONE}", ""},
                                      {"${EMPTY:-a}${EMPTY-b}${NONE-c}", "ac"},
                                      {"${EMPTY:+a}${EMPTY+b}${NONE+c}", "b"},
@@ -33,7 +34,7 @@ TEST_CASE("variables have defaults, alternatives and errors") {
                                      {"${NONE:-$2y$SET$$}", "$2y$SET$$"},
                                      {"${SET:-${NONE:?}}", "1"}}) {
     CHECK(planned({web_with("command: ['" + std::string(text) + "']")}, "/Args/0") ==
-          Json(wanted).dump());
+          Json(expected).dump());
   }
 }
 
@@ -54,7 +55,7 @@ TEST_CASE("names of images and capabilities are written as Docker's client write
 }
 
 TEST_CASE("an error names the file, the line and the key") {
-  for (const auto& [line, wanted] :
+  for (const auto& [line, expected] :
        {std::pair(
             "enviroment: {}",
             "services.web.enviroment: stacks do not have this key; did you mean environment?"),
@@ -68,11 +69,11 @@ TEST_CASE("an error names the file, the line and the key") {
         {"networks: [back]", "\"back\" is not defined"},
         {"deploy: {replicas: -1}", "services.web.deploy.replicas: "},
         {"ports: [70000]", "services.web.ports: "},
-        {"image: b", "is there twice"},
+        {"image: b", "is defined twice"},
         {"x-a: &a [*a]", "must be complete before this alias"},
         {"user: !x a", "is not supported"}}) {
     const std::string error = planned({web_with(line)});
-    CHECK_MESSAGE((error.starts_with("f:4: ") && error.find(wanted) != error.npos), error);
+    CHECK_MESSAGE((error.starts_with("f:4: ") && error.find(expected) != error.npos), error);
   }
 }
 
@@ -83,12 +84,12 @@ TEST_CASE("alias bombs, deep nesting and large files are refused") {
     bomb +=
         "x-" + std::to_string(i) + ": &a" + std::to_string(i) + " [" + last + ", " + last + "]\n";
   }
-  CHECK(planned({bomb}).ends_with("its aliases repeat too many"));
+  CHECK(planned({bomb}).ends_with("too many values after expanding its aliases"));
   CHECK(planned({std::string(100'000, '[')}).ends_with("32 levels deep"));
   CHECK(planned({std::string(10 << 20, '#')}) == "f is larger than 1 MiB");
 }
 
-TEST_CASE("no shape of a value ends the program") {
+TEST_CASE("a value of the wrong type never crashes the parser") {
   for (const std::string key :
        {"command", "environment", "env_file", "ulimits", "extra_hosts", "healthcheck", "ports",
         "networks", "secrets", "volumes", "tmpfs", "restart", "deploy", "logging", "sysctls"}) {

@@ -5,55 +5,55 @@
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/format/board_text.h"
-#include "services/cli/doctor/examination.h"
+#include "services/cli/doctor/report.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::cli {
 namespace {
 
-Finding examine(const ports::BoardFacts& facts, const BoardDescription& board,
+Finding find_finding(const ports::HostInfo& host_info, const BoardDescription& board,
                 std::string_view topic) {
-  Examination exam{Engine("/nosuch"), {}, {}, facts, board};
-  check_system(exam);
-  check_storage(exam);
-  const auto found = std::ranges::find(exam.findings, topic, &Finding::topic);
-  REQUIRE(found != exam.findings.end());
+  Report report{EngineClient("/nosuch"), {}, {}, host_info, board};
+  check_system(report);
+  check_storage(report);
+  const auto found = std::ranges::find(report.findings, topic, &Finding::topic);
+  REQUIRE(found != report.findings.end());
   return *found;
 }
 
-TEST_CASE("doctor adds the memory controller to the boot line once, and keeps the old line") {
+TEST_CASE("doctor enables the memory controller in cmdline.txt once, and keeps a backup") {
   const layers::TempDir directory;
-  ports::BoardFacts facts;
-  facts.memory_controller = false;
-  facts.boot_file_to_fix = directory.path() + "/cmdline.txt";
+  ports::HostInfo host_info;
+  host_info.memory_controller = false;
+  host_info.boot_file_to_fix = directory.path() + "/cmdline.txt";
   const std::string before = "console=tty1 cgroup_disable=memory rootwait\r\n";
-  REQUIRE(os::create_file(facts.boot_file_to_fix, before, 0644).ok());
-  const Finding found = examine(facts, {}, "boot line");
-  CHECK(found.verdict == Verdict::kWrong);
-  CHECK(os::read_small_file(facts.boot_file_to_fix).value() == before);
+  REQUIRE(os::create_file(host_info.boot_file_to_fix, before, 0644).ok());
+  const Finding found = find_finding(host_info, {}, "cmdline");
+  CHECK(found.severity == Severity::kError);
+  CHECK(os::read_small_file(host_info.boot_file_to_fix).value() == before);
   REQUIRE(found.fix().ok());
-  CHECK(os::read_small_file(facts.boot_file_to_fix).value() ==
+  CHECK(os::read_small_file(host_info.boot_file_to_fix).value() ==
         "console=tty1 rootwait cgroup_enable=memory\n");
-  CHECK(os::read_small_file(facts.boot_file_to_fix + ".old").value() == before);
+  CHECK(os::read_small_file(host_info.boot_file_to_fix + ".old").value() == before);
 
-  const Finding again = examine(facts, {}, "boot line");
-  CHECK(again.verdict == Verdict::kWrong);
-  CHECK(again.sentence.ends_with("enables it; reboot"));
+  const Finding again = find_finding(host_info, {}, "cmdline");
+  CHECK(again.severity == Severity::kError);
+  CHECK(again.message.ends_with("enables it; reboot"));
   CHECK_FALSE(again.fix);
 }
 
-TEST_CASE("doctor tells undervoltage from heat, and finds a worn card") {
+TEST_CASE("doctor distinguishes undervoltage from heat, and finds a worn card") {
   BoardDescription board;
   board.was_throttled = true;
   board.card = {"eMMC", "8GTF4R", "", 0, 90, SpareBlocks::kNormal};
-  CHECK(examine({}, board, "heat").verdict == Verdict::kWrong);
-  CHECK(examine({}, board, "power").verdict == Verdict::kNote);
-  CHECK(examine({}, board, "card").sentence == "eMMC 8GTF4R has used up to 90 % of its life");
+  CHECK(find_finding({}, board, "heat").severity == Severity::kError);
+  CHECK(find_finding({}, board, "power").severity == Severity::kNote);
+  CHECK(find_finding({}, board, "card").message == "eMMC 8GTF4R has used up to 90 % of its life");
   board.had_undervoltage = true;
   board.card.wear_percent = 100;
-  CHECK(examine({}, board, "heat").verdict == Verdict::kGood);
-  CHECK(examine({}, board, "power").verdict == Verdict::kWrong);
-  CHECK(examine({}, board, "card").verdict == Verdict::kWrong);
+  CHECK(find_finding({}, board, "heat").severity == Severity::kOk);
+  CHECK(find_finding({}, board, "power").severity == Severity::kError);
+  CHECK(find_finding({}, board, "card").severity == Severity::kError);
 }
 
 TEST_CASE("a board as text") {

@@ -26,7 +26,7 @@ std::string help_of(const std::string& name) {
   std::istringstream split(name);
   for (std::string word; split >> word;) words.push_back(word);
   words.emplace_back("--help");
-  CHECK(dispatch(words, "", recorder.console) == kDone);
+  CHECK(dispatch(words, "", recorder.console) == kExitSuccess);
   CHECK(recorder.err.empty());
   return recorder.out;
 }
@@ -40,7 +40,7 @@ std::string all_help() {
   return all;
 }
 
-TEST_CASE("--help of every command is what it was, and fits 80 columns") {
+TEST_CASE("--help of every command matches help.txt, and fits 80 columns") {
   const std::string help = all_help();
   if (std::getenv("ES_REWRITE") != nullptr) std::ofstream(kGolden) << help;
   std::ifstream file(kGolden);
@@ -57,7 +57,7 @@ TEST_CASE("--help of every command is what it was, and fits 80 columns") {
 TEST_CASE("help is asked for in several ways") {
   const auto output_of = [](const std::vector<std::string>& words) {
     Recorder recorder;
-    CHECK(dispatch(words, "", recorder.console) == kDone);
+    CHECK(dispatch(words, "", recorder.console) == kExitSuccess);
     CHECK(recorder.err.empty());
     return recorder.out;
   };

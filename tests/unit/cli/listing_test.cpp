@@ -150,7 +150,7 @@ TEST_CASE("templates over documents") {
   }
 }
 
-TEST_CASE("times and sizes in Docker's words") {
+TEST_CASE("times and sizes are formatted as in Docker") {
   struct Case {
     int64_t seconds;
     const char* text;
@@ -218,9 +218,9 @@ TEST_CASE(
     CAPTURE(c.text);
     CHECK(one_line(c.text) == c.line);
   }
-  CHECK(shown_json("\"\u061c\u200b\U000e0041\U0001f469\"") ==
+  CHECK(printable_json("\"\u061c\u200b\U000e0041\U0001f469\"") ==
         "\"\\u061c\\u200b\\udb40\\udc41\U0001f469\"");
-  CHECK(shown_json("{\"a\": \"\u009b\u202e\x7f\"}\n") == "{\"a\": \"\\u009b\\u202e\\u007f\"}\n");
+  CHECK(printable_json("{\"a\": \"\u009b\u202e\x7f\"}\n") == "{\"a\": \"\\u009b\\u202e\\u007f\"}\n");
   Table table;
   table.columns = {{"HOSTNAME", 0}, {"STATUS", 0}};
   table.rows = {{"evil\n0123   m2", "Ready\033[8m"}};
@@ -246,11 +246,11 @@ TEST_CASE("names of images") {
 TEST_CASE("only similar names are suggested") {
   const std::vector<std::string> flags{"--replicas", "--restart-delay", "--reserve-cpu", "--name",
                                        "--env"};
-  CHECK(nearest("--replcas", flags) == "--replicas");
-  CHECK(nearest("--nmae", flags) == "--name");
-  CHECK(nearest("--repl", flags) == "--replicas");
-  CHECK(!nearest("--xyzzy", flags));
-  CHECK(!nearest(std::string(100'000, 'x'), flags));
+  CHECK(closest_match("--replcas", flags) == "--replicas");
+  CHECK(closest_match("--nmae", flags) == "--name");
+  CHECK(closest_match("--repl", flags) == "--replicas");
+  CHECK(!closest_match("--xyzzy", flags));
+  CHECK(!closest_match(std::string(100'000, 'x'), flags));
 }
 
 }  // namespace

@@ -7,17 +7,17 @@
 namespace es::cli {
 namespace {
 
-std::string frame(char stream, const std::string& payload) {
+std::string encode_frame(char stream, const std::string& payload) {
   const auto size = static_cast<uint32_t>(payload.size());
-  std::string head{stream, 0, 0, 0};
+  std::string header{stream, 0, 0, 0};
   for (int shift = 24; shift >= 0; shift -= 8)
-    head.push_back(static_cast<char>(size >> shift & 0xff));
-  return head + payload;
+    header.push_back(static_cast<char>(size >> shift & 0xff));
+  return header + payload;
 }
 
 TEST_CASE("frames are complete, however the bytes are split") {
   const std::string bytes =
-      frame(1, "one\n") + frame(2, "two\n") + frame(1, "") + frame(1, std::string(300, 'x') + "\n");
+      encode_frame(1, "one\n") + encode_frame(2, "two\n") + encode_frame(1, "") + encode_frame(1, std::string(300, 'x') + "\n");
   for (size_t step = 1; step <= bytes.size(); step += step < 16 ? 1 : 61) {
     CAPTURE(step);
     StreamDecoder decoder;
@@ -25,9 +25,9 @@ TEST_CASE("frames are complete, however the bytes are split") {
     for (size_t at = 0; at < bytes.size(); at += step) {
       REQUIRE(decoder
                   .feed(std::string_view(bytes).substr(at, step),
-                        [&](const StreamPiece& piece) -> Status {
-                          seen += piece.from_stderr ? "E:" : "O:";
-                          seen += piece.text;
+                        [&](const StreamFrame& frame) -> Status {
+                          seen += frame.from_stderr ? "E:" : "O:";
+                          seen += frame.text;
                           return {};
                         })
                   .ok());
@@ -38,8 +38,8 @@ TEST_CASE("frames are complete, however the bytes are split") {
 }
 
 TEST_CASE("invalid frames are refused at once") {
-  const auto ignore = [](const StreamPiece&) -> Status { return {}; };
-  for (const std::string& bytes : {std::string("HTTP/1.1 200"), std::string(8, '\0'), frame(3, "x"),
+  const auto ignore = [](const StreamFrame&) -> Status { return {}; };
+  for (const std::string& bytes : {std::string("HTTP/1.1 200"), std::string(8, '\0'), encode_frame(3, "x"),
                                    std::string("\1\0\0\0\xff\xff\xff\xff", 8)}) {
     StreamDecoder decoder;
     const Status fed = decoder.feed(bytes, ignore);

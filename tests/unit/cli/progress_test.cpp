@@ -20,11 +20,11 @@ Json service(const char* mode, const char* update_state = "") {
   return out;
 }
 
-Json task(int slot, const char* wanted, const char* observed, const char* node = "n1",
+Json task(int slot, const char* desired, const char* observed, const char* node = "n1",
           const char* error = "") {
   return Json{{"Slot", slot},
               {"NodeID", node},
-              {"DesiredState", wanted},
+              {"DesiredState", desired},
               {"Status", {{"State", observed}, {"Err", error}}}};
 }
 
@@ -135,7 +135,7 @@ TEST_CASE("a service has converged when it has run for a while") {
     return step.lines.back().label + ": " + step.lines.back().text;
   };
   auto step = convergence.step(one, running, kNodes, Instant{0});
-  CHECK(step.verdict == Convergence::Verdict::kWait);
+  CHECK(step.outcome == Convergence::Outcome::kWait);
   CHECK(last_line(step) == "verify: Waiting 5 seconds to verify that tasks are stable...");
   step = convergence.step(one, failed, kNodes, Instant{} + seconds(3));
   CHECK(last_line(step) == "verify: Detected task failure");
@@ -144,27 +144,27 @@ TEST_CASE("a service has converged when it has run for a while") {
   step = convergence.step(one, running, kNodes, Instant{} + seconds(8));
   CHECK(last_line(step) == "verify: Waiting 1 seconds to verify that tasks are stable...");
   step = convergence.step(one, running, kNodes, Instant{} + seconds(9));
-  CHECK(step.verdict == Convergence::Verdict::kConverged);
+  CHECK(step.outcome == Convergence::Outcome::kConverged);
   CHECK(last_line(step) == "verify: Service s1 converged");
 }
 
-TEST_CASE("a paused update ends the waiting, a job and an empty service need no watching") {
+TEST_CASE("a paused update fails the wait; a job and an empty service need no monitoring") {
   Convergence paused;
   const auto step = paused.step(service(R"({"Replicated":{"Replicas":1}})", "paused"),
                                 Json::array(), kNodes, Instant{});
-  CHECK(step.verdict == Convergence::Verdict::kFailure);
+  CHECK(step.outcome == Convergence::Outcome::kFailure);
   CHECK(step.error == "service update paused: why");
   Convergence empty;
   CHECK(empty.step(service(R"({"Replicated":{"Replicas":0}})"), Json::array(), kNodes, Instant{})
-            .verdict == Convergence::Verdict::kConverged);
+            .outcome == Convergence::Outcome::kConverged);
   Convergence job;
   CHECK(job.step(service(R"({"ReplicatedJob":{"TotalCompletions":1}})"),
                  Json::array({task(1, "complete", "complete")}), kNodes, Instant{})
-            .verdict == Convergence::Verdict::kConverged);
+            .outcome == Convergence::Outcome::kConverged);
 }
 
-TEST_CASE("the waiting ends when nothing more will happen") {
-  using Verdict = Convergence::Verdict;
+TEST_CASE("the wait ends when progress stalls") {
+  using Outcome = Convergence::Outcome;
   const Json ended = Json::array({task(1, "shutdown", "failed", "n1", "task: non-zero exit (1)")});
   const Json replaced = Json::array({ended[0], task(1, "ready", "ready")});
   const char* const one = R"({"Replicated":{"Replicas":1}})";
@@ -174,24 +174,24 @@ TEST_CASE("the waiting ends when nothing more will happen") {
     const char* name;
     Json of_service;
     Json tasks;
-    Verdict verdict;
+    Outcome outcome;
     std::string error;
   };
   const Case cases[] = {
-      {"no restart", service(one), ended, Verdict::kFailure, no_new_ones},
-      {"a job", service(R"({"ReplicatedJob":{"TotalCompletions":1}})"), ended, Verdict::kFailure,
+      {"no restart", service(one), ended, Outcome::kFailure, no_new_ones},
+      {"a job", service(R"({"ReplicatedJob":{"TotalCompletions":1}})"), ended, Outcome::kFailure,
        no_new_ones},
-      {"a restart", service(one), replaced, Verdict::kWait, ""},
-      {"an update", service(one, "updating"), ended, Verdict::kWait, ""},
-      {"no node", service(R"({"Global":{}})"), Json::array(), Verdict::kConverged, ""},
+      {"a restart", service(one), replaced, Outcome::kWait, ""},
+      {"an update", service(one, "updating"), ended, Outcome::kWait, ""},
+      {"no node", service(R"({"Global":{}})"), Json::array(), Outcome::kConverged, ""},
   };
   for (const Case& test : cases) {
     CAPTURE(test.name);
     Convergence convergence;
-    CHECK(convergence.step(test.of_service, test.tasks, kNodes, Instant{0}).verdict ==
-          Verdict::kWait);
+    CHECK(convergence.step(test.of_service, test.tasks, kNodes, Instant{0}).outcome ==
+          Outcome::kWait);
     const auto step = convergence.step(test.of_service, test.tasks, kNodes, Instant{} + seconds(5));
-    CHECK(step.verdict == test.verdict);
+    CHECK(step.outcome == test.outcome);
     CHECK(step.error == test.error);
   }
 }
@@ -222,8 +222,8 @@ TEST_CASE("without a terminal only changes are printed") {
   display.show({one, {"verify", "Waiting 5 seconds", 0, false}});
   display.show({one, {"verify", "Waiting 4 seconds", 0, false}});
   CHECK(recorder.out ==
-        "overall progress: 0 out of 1 tasks\n1/1: no such image\noverall progress: 1 out of 1 "
-        "tasks\nverify: Waiting 5 seconds\n");
+        "overall progress: 0 out of 1 tasks\n1/1: no such image\n"
+        "overall progress: 1 out of 1 tasks\nverify: Waiting 5 seconds\n");
 }
 
 TEST_CASE("on a terminal the lines are redrawn in place") {

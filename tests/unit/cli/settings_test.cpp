@@ -31,14 +31,14 @@ constexpr Command kDaemon{"daemon",
                           },
                           false};
 
-struct Said {
+struct RunResult {
   int code = 0;
   std::string out;
   std::string err;
   std::string first_line() const { return err.substr(0, err.find('\n')); }
 };
 
-Said run(std::vector<std::string> words, const std::string& host = "") {
+RunResult run(std::vector<std::string> words, const std::string& host = "") {
   Recorder recorder;
   const int code = dispatch(std::move(words), host, recorder.console, &kDaemon);
   return {code, recorder.out, recorder.err};
@@ -67,7 +67,7 @@ TEST_CASE("flags before and after \"daemon\" are the same") {
     CHECK(started.run_dir == "/x");
     CHECK(started.data_dir == "/var/lib/edgeswarm");
   }
-  // The daemon ignores DOCKER_HOST, and has no -H: both are for clients.
+  // The daemon ignores EDGESWARM_HOST, and has no -H: both are for clients.
   CHECK(run({"daemon"}, "tcp://nonsense").code == 0);
   CHECK(run({"-H", "unix:///x", "daemon"}).first_line() == "edgeswarm daemon: unknown flag -H");
 }
@@ -115,23 +115,23 @@ TEST_CASE("errors name the flag, or the line of the file") {
     CAPTURE(c.message);
     std::vector<std::string> words{"daemon"};
     words.insert(words.end(), c.flags.begin(), c.flags.end());
-    const Said said = run(words);
-    CHECK(said.code == kMisused);
-    CHECK(said.first_line() == "edgeswarm daemon: " + std::string(c.message));
+    const RunResult result = run(words);
+    CHECK(result.code == kExitUsage);
+    CHECK(result.first_line() == "edgeswarm daemon: " + std::string(c.message));
   }
   const auto refused = [](const std::string& text) {
     const ConfigFile file(text);
-    const Said said = run({"daemon", "--config", file.path});
-    CHECK(said.code == kMisused);
+    const RunResult result = run({"daemon", "--config", file.path});
+    CHECK(result.code == kExitUsage);
     const std::string begin = "edgeswarm daemon: --config: \"" + file.path + "\": ";
-    CHECK(said.err.starts_with(begin));
-    return said.first_line().substr(begin.size());
+    CHECK(result.err.starts_with(begin));
+    return result.first_line().substr(begin.size());
   };
   CHECK(refused("\nrun-dir = x") == "line 2: run-dir: \"x\": must be an absolute path");
   CHECK(refused("run-dri = /x") == "line 1: unknown key \"run-dri\"; did you mean run-dir?");
   CHECK(refused("run-dir") == "line 1: must be KEY = VALUE");
   CHECK(refused("config = /x") == "line 1: a configuration file cannot include another one");
-  CHECK(run({"daemon", "--config", "/nosuch"}).code == kMisused);
+  CHECK(run({"daemon", "--config", "/nosuch"}).code == kExitUsage);
 }
 
 const std::string kToken = identity::JoinToken{
@@ -145,37 +145,37 @@ const std::string kSshKey =
 TEST_CASE("the file that we ship sets nothing, and names every key") {
   const std::string text = os::read_small_file("config/edgeswarm.conf").value();
   Settings settings;
-  CHECK(take_config(text, settings).empty());
+  CHECK(apply_config(text, settings).empty());
   for (const auto table : {daemon_flags(), file_keys()}) {
     for (const Setting& setting : table) {
       CAPTURE(setting.key);
       const size_t at = text.find("\n#" + std::string(setting.key) + " = ");
       REQUIRE(at != text.npos);
       const std::string_view example = cut_at(std::string_view(text).substr(at + 2), '\n').first;
-      const bool is_taken =
-          setting.take(std::string(trimmed(cut_at(example, '=').second)), settings).ok();
-      CHECK(is_taken == (example.find("...") == example.npos));
+      const bool is_accepted =
+          setting.apply(std::string(trimmed(cut_at(example, '=').second)), settings).ok();
+      CHECK(is_accepted == (example.find("...") == example.npos));
     }
   }
 }
 
 TEST_CASE("a file from Windows; a wrong line does not hide the others") {
   Settings settings;
-  const auto errors = take_config(
+  const auto errors = apply_config(
       "\xef\xbb\xbfwifi-ssid = \" my #1 = best \"\r\nwifi-pasword = x\r\nwifi-password = "
       "none\r\nwifi-country = gb\r\nssh-key=" +
           kSshKey + "\r\n",
       settings);
   REQUIRE(errors.size() == 1);
-  CHECK(errors[0].sentence == "line 2: unknown key \"wifi-pasword\"; did you mean wifi-password?");
+  CHECK(errors[0].message == "line 2: unknown key \"wifi-pasword\"; did you mean wifi-password?");
   CHECK(settings.board.wifi_ssid == " my #1 = best ");
   CHECK(settings.board.wifi_country == "GB");
   CHECK(settings.board.ssh_keys == std::vector{kSshKey});
-  CHECK(take_config(std::string("\xff\xfe#\0", 4), settings).at(0).sentence ==
+  CHECK(apply_config(std::string("\xff\xfe#\0", 4), settings).at(0).message ==
         "the file is in UTF-16; save it as UTF-8");
 }
 
-TEST_CASE("errors in the file say what is right, and repeat no secret") {
+TEST_CASE("errors in the file describe a valid value, and quote no secret") {
   for (const auto& [line, message] : std::initializer_list<std::pair<std::string, const char*>>{
            {kToken, "line 1: must be KEY = VALUE"},
            {kToken + "=", "line 1: must be KEY = VALUE"},
@@ -184,8 +184,8 @@ TEST_CASE("errors in the file say what is right, and repeat no secret") {
             "line 1: wifi-password: must have 8 to 63 characters, or 64 hexadecimal digits"},
            {"wifi-password = hushhush\rx", "line 1: wifi-password: contains a control character"},
            {"wifi-ssid = Home # upstairs",
-            "line 1: wifi-ssid: put a comment on its own line, or a value with '#' in double "
-            "quotes"},
+            "line 1: wifi-ssid: "
+            "put a comment on its own line, or a value with '#' in double quotes"},
            {"first-board = 1", "line 1: first-board: must be yes or no"},
            {"first-board = yes\njoin-token = " + kToken,
             "a board cannot have both join-token and first-board; remove one of them"},
@@ -195,21 +195,21 @@ TEST_CASE("errors in the file say what is right, and repeat no secret") {
            {"ssh-key = ssh-rsa" + kSshKey.substr(11),
             "line 1: ssh-key: must be the line in a file such as ~/.ssh/id_ed25519.pub"}}) {
     Settings settings;
-    CHECK(take_config(line, settings).at(0).sentence == message);
+    CHECK(apply_config(line, settings).at(0).message == message);
   }
   Settings settings;
-  const std::string said =
-      take_config("join-token = " + kToken.substr(0, 60), settings).at(0).sentence;
-  CHECK(said.starts_with("line 1: join-token: "));
-  CHECK(said.find(kToken.substr(12, 8)) == said.npos);
+  const std::string result =
+      apply_config("join-token = " + kToken.substr(0, 60), settings).at(0).message;
+  CHECK(result.starts_with("line 1: join-token: "));
+  CHECK(result.find(kToken.substr(12, 8)) == result.npos);
 }
 
 TEST_CASE("a wrong password neither stops the daemon nor opens the Wi-Fi") {
   const ConfigFile file(
       "wifi-ssid = Home\nwifi-password = short\nhostname = pi-2\naddress = 10.0.0.2/8");
-  const Said said = run({"daemon", "--config", file.path});
-  CHECK(said.code == 0);
-  CHECK(said.err.find("line 2: wifi-password: must have") != std::string::npos);
+  const RunResult result = run({"daemon", "--config", file.path});
+  CHECK(result.code == 0);
+  CHECK(result.err.find("line 2: wifi-password: must have") != std::string::npos);
   CHECK(started.hostname == "pi-2");
   CHECK(board_files(started.board).at(2).text.empty());
   CHECK(board_files(started.board).at(0).text.find("DHCP=ipv4") != std::string::npos);
@@ -218,7 +218,7 @@ TEST_CASE("a wrong password neither stops the daemon nor opens the Wi-Fi") {
 TEST_CASE("a used line becomes a comment of the same length") {
   const std::string line = "join-token=" + kToken;
   const ConfigFile file("#join-token = example\r\n  " + line + "\r\nhostname = a\r\n" + line);
-  REQUIRE(strike_out(file.path, kJoinTokenKey).ok());
+  REQUIRE(erase_setting(file.path, kJoinTokenKey).ok());
   const std::string comment = "#join-token used" + std::string(line.size() - 16, ' ');
   CHECK(os::read_small_file(file.path).value() ==
         "#join-token = example\r\n  " + comment + "\r\nhostname = a\r\n" + comment);

@@ -16,13 +16,13 @@ using Words = std::vector<std::string>;
 
 // The changes that `service create` or `service update` with these words makes to a specification,
 // or the error message.
-struct Made {
+struct EditResult {
   std::optional<int> code;
   std::string message;
   Json spec;
 };
 
-Made edit(const char* command, const Words& words, const char* spec) {
+EditResult edit(const char* command, const Words& words, const char* spec) {
   Recorder recorder;
   Call call{*find_command(command), words, recorder.console, ""};
   SpecEdits edits;
@@ -35,19 +35,19 @@ Made edit(const char* command, const Words& words, const char* spec) {
     edits.declare_update(syntax);
   syntax.arguments(rest, 0, SIZE_MAX);
   if (creates) syntax.stop_at_first_argument();
-  Made made;
-  made.code = syntax.parse();
-  made.message = recorder.err.substr(0, recorder.err.find('\n'));
-  made.spec = Json::parse(spec);
-  if (made.code) return made;
-  if (const Status applied = edits.apply(made.spec); !applied.ok())
-    made.message = applied.error().message;
-  return made;
+  EditResult edited;
+  edited.code = syntax.parse();
+  edited.message = recorder.err.substr(0, recorder.err.find('\n'));
+  edited.spec = Json::parse(spec);
+  if (edited.code) return edited;
+  if (const Status applied = edits.apply(edited.spec); !applied.ok())
+    edited.message = applied.error().message;
+  return edited;
 }
 
 std::string created(const Words& words) {
-  const Made made = edit("service create", words, "{}");
-  return made.code ? made.message : made.spec.dump();
+  const EditResult edited = edit("service create", words, "{}");
+  return edited.code ? edited.message : edited.spec.dump();
 }
 
 TEST_CASE("each flag of create sets one field") {
@@ -126,9 +126,9 @@ TEST_CASE("each flag of create sets one field") {
 }
 
 TEST_CASE("words after the image are the command") {
-  const Made made =
+  const EditResult edited =
       edit("service create", {"--name", "a", "busybox", "sh", "-c", "x", "--name", "b"}, "{}");
-  CHECK(made.spec.dump() == R"({"Name":"a"})");
+  CHECK(edited.spec.dump() == R"({"Name":"a"})");
 }
 
 TEST_CASE("errors name the flag, and come before any request to the daemon") {
@@ -168,8 +168,7 @@ TEST_CASE("errors name the flag, and come before any request to the daemon") {
       {{"--init=maybe"}, "--init: \"maybe\": must be true or false"},
       {{"--publish", "80:0", "busybox"},
        "--publish: \"80:0\": must be [ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], for example 8080:80, "
-       "or "
-       "published=8080,target=80[,protocol=udp][,mode=host][,source=keep][,address=ADDRESS]"},
+       "or published=8080,target=80[,protocol=udp][,mode=host][,source=keep][,address=ADDRESS]"},
       {{"-p", "80-82:80-81", "busybox"},
        "--publish: \"80-82:80-81\": the two ranges must have the same length"},
       {{"-p", "published=80", "busybox"},
@@ -182,9 +181,9 @@ TEST_CASE("errors name the flag, and come before any request to the daemon") {
   };
   for (const Case& one : cases) {
     CAPTURE(one.message);
-    const Made made = edit("service create", one.words, "{}");
-    CHECK(made.code == kMisused);
-    CHECK(made.message == "edgeswarm service create: " + std::string(one.message));
+    const EditResult edited = edit("service create", one.words, "{}");
+    CHECK(edited.code == kExitUsage);
+    CHECK(edited.message == "edgeswarm service create: " + std::string(one.message));
   }
 }
 
@@ -226,11 +225,11 @@ TEST_CASE("update changes only what its flags say") {
   for (const Case& one : cases) {
     CAPTURE(one.where);
     CAPTURE(one.becomes);
-    const Made made = edit("service update", one.words, kSpec);
-    REQUIRE(!made.code);
-    CHECK(made.spec.at(Json::json_pointer(one.where)).dump() == one.becomes);
+    const EditResult edited = edit("service update", one.words, kSpec);
+    REQUIRE(!edited.code);
+    CHECK(edited.spec.at(Json::json_pointer(one.where)).dump() == one.becomes);
   }
-  const Made job = edit("service update", {"--max-concurrent", "2"},
+  const EditResult job = edit("service update", {"--max-concurrent", "2"},
                         R"({"Mode":{"ReplicatedJob":{"TotalCompletions":4}}})");
   CHECK(job.spec.dump() ==
         R"({"Mode":{"ReplicatedJob":{"TotalCompletions":4,"MaxConcurrent":2}}})");

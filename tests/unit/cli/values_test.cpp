@@ -49,7 +49,7 @@ TEST_CASE("sizes are powers of 1024, to the byte") {
   }
 }
 
-TEST_CASE("CPUs are nano-CPUs, to the last one") {
+TEST_CASE("CPUs are converted to nano-CPUs exactly") {
   struct Case {
     const char* text;
     int64_t nano;  // -1: refused
@@ -72,7 +72,7 @@ TEST_CASE("CPUs are nano-CPUs, to the last one") {
   }
 }
 
-TEST_CASE("durations are Go's") {
+TEST_CASE("durations have Go's syntax") {
   struct Case {
     const char* text;
     int64_t ns;  // -1: refused

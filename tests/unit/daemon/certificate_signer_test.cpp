@@ -9,25 +9,25 @@
 #include <filesystem>
 #include <mutex>
 
-#include "platform/linux/crypto/authority.h"
+#include "platform/linux/crypto/ca.h"
 
 namespace es::daemon {
 
 namespace {
 
 constexpr WallTime kNow{1'800'000'000'000'000'000};
-constexpr ports::CertificateSpan kDates{kNow, kNow + hours(24)};
+constexpr ports::CertificateValidity kDates{kNow, kNow + hours(24)};
 
 // One node of a cluster. Its loop runs posted work only when the test says so.
-struct SigningBench {
-  SigningBench() {
+struct SignerFixture {
+  SignerFixture() {
     char name[] = "/tmp/edgeswarm-signer-XXXXXX";
     directory = mkdtemp(name);
     auto key = crypto::PrivateKey::generate();
     auto certificate =
-        authority.sign(key.make_request(), self, {kDates.not_before, kDates.not_after});
+        ca.sign(key.make_csr(), self, {kDates.not_before, kDates.not_after});
     auto identity = crypto::NodeIdentity::make(std::move(certificate).value(), std::move(key),
-                                               {authority.certificate()});
+                                               {ca.certificate()});
     signer = std::make_unique<CertificateSigner>(
         std::move(identity).value(),
         [this](const crypto::NodeIdentity& renewed) { return renewed.save(directory); },
@@ -38,13 +38,13 @@ struct SigningBench {
         },
         [](const crypto::NodeIdentity&) { return Status(); });
   }
-  ~SigningBench() {
+  ~SignerFixture() {
     signer.reset();
     std::filesystem::remove_all(directory);
   }
 
   std::string promotion() {
-    const RootCa root{authority.certificate().der(), std::string(authority.key().to_pem().view())};
+    const RootCa root{ca.certificate().der(), std::string(ca.key().to_pem().view())};
     PeerIdentity promoted = self;
     promoted.role = NodeRole::kManager;
     return signer->sign(signer->make_request(), promoted, kDates, root).value();
@@ -55,7 +55,7 @@ struct SigningBench {
     posted();
   }
 
-  crypto::Authority authority = crypto::Authority::create(kNow);
+  crypto::Ca ca = crypto::Ca::create(kNow);
   PeerIdentity self{ClusterId{{0, 1}}, NodeId{{0, 2}}, NodeRole::kWorker};
   std::string directory;
   std::mutex mutex;
@@ -67,34 +67,34 @@ struct SigningBench {
 }  // namespace
 
 TEST_CASE("the old certificate stays in use until the new one is on the disk") {
-  SigningBench bench;
+  SignerFixture fixture;
   std::optional<Status> installed;
-  bench.signer->install(bench.promotion(), NodeRole::kManager, {},
+  fixture.signer->install(fixture.promotion(), NodeRole::kManager, {},
                         [&](Status status) { installed = std::move(status); });
   CHECK_FALSE(installed.has_value());
-  CHECK(bench.signer->role() == NodeRole::kWorker);
-  bench.turn();
+  CHECK(fixture.signer->role() == NodeRole::kWorker);
+  fixture.turn();
   REQUIRE(installed.has_value());
   CHECK(installed->ok());
-  CHECK(bench.signer->role() == NodeRole::kManager);
-  CHECK(crypto::NodeIdentity::load(bench.directory)->self().role == NodeRole::kManager);
+  CHECK(fixture.signer->role() == NodeRole::kManager);
+  CHECK(crypto::NodeIdentity::load(fixture.directory)->self().role == NodeRole::kManager);
 }
 
 TEST_CASE("if the new certificate is invalid or cannot be stored, the old one stays") {
-  SigningBench bench;
+  SignerFixture fixture;
   std::optional<Status> installed;
   const auto keep = [&](Status status) { installed = std::move(status); };
-  const std::string certificate = bench.promotion();
-  bench.signer->install(certificate, NodeRole::kWorker, {}, keep);
+  const std::string certificate = fixture.promotion();
+  fixture.signer->install(certificate, NodeRole::kWorker, {}, keep);
   REQUIRE(installed.has_value());
   CHECK(installed->error().message == "the certificate is for another node or role");
   installed.reset();
-  std::filesystem::remove_all(bench.directory);
-  bench.signer->install(certificate, NodeRole::kManager, {}, keep);
-  bench.turn();
+  std::filesystem::remove_all(fixture.directory);
+  fixture.signer->install(certificate, NodeRole::kManager, {}, keep);
+  fixture.turn();
   REQUIRE(installed.has_value());
   CHECK(installed->error().code == Errc::kIo);
-  CHECK(bench.signer->role() == NodeRole::kWorker);
+  CHECK(fixture.signer->role() == NodeRole::kWorker);
 }
 
 }  // namespace es::daemon

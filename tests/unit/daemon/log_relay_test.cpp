@@ -21,57 +21,57 @@ constexpr NodeId kSelf{{0, 1}};
 constexpr NodeId kOther{{0, 2}};
 
 // A node without output of its own, and its connection to another node.
-struct Bench {
-  explicit Bench(Duration pulses = seconds(10)) : pulse_interval(pulses) {}
+struct RelayFixture {
+  explicit RelayFixture(Duration keepalives = seconds(10)) : keepalive_interval(keepalives) {}
 
   Status send(const driver::Envelope& envelope) {
     if (is_full) return Error{Errc::kLimit, "the queue is full"};
-    if (const auto* piece = std::get_if<wire::LogPiece>(&envelope.content))
-      pieces.push_back(*piece);
+    if (const auto* chunk = std::get_if<wire::LogChunk>(&envelope.content))
+      chunks.push_back(*chunk);
     if (const auto* stop = std::get_if<wire::LogStop>(&envelope.content))
       stopped.push_back(stop->stream);
     return {};
   }
 
-  Duration pulse_interval;
+  Duration keepalive_interval;
   bool is_full = false;
-  std::vector<wire::LogPiece> pieces;
+  std::vector<wire::LogChunk> chunks;
   std::vector<uint64_t> stopped;
   loop::Loop loop;
   LogRelay relay{{loop, kSelf, [](TaskId) { return std::string("/nowhere"); },
                   [](TaskId) { return false; },
                   [this](NodeId, const driver::Envelope& envelope) { return send(envelope); },
-                  pulse_interval}};
+                  keepalive_interval}};
 };
 
 }  // namespace
 
 TEST_CASE("the lines that arrived are shown before the end of a stream that cannot go on") {
-  Bench bench;
+  RelayFixture fixture;
   std::vector<wire::LogBatch> batches;
-  const uint64_t stream = bench.relay.open(
+  const uint64_t stream = fixture.relay.open(
       kOther, {}, [&](wire::LogBatch batch) { batches.push_back(std::move(batch)); });
-  bench.is_full = true;
-  wire::LogPiece piece{stream, {}};
-  piece.batch.records.push_back({WallTime{1}, false, true, "hello"});
-  bench.relay.receive(kOther, piece);
+  fixture.is_full = true;
+  wire::LogChunk chunk{stream, {}};
+  chunk.batch.records.push_back({WallTime{1}, false, true, "hello"});
+  fixture.relay.receive(kOther, chunk);
   REQUIRE(batches.size() == 2);
   CHECK(batches[0].records.size() == 1);
   CHECK(batches[1].end);
 }
 
 TEST_CASE("lines that did not fit into a full queue are sent when there is room") {
-  Bench bench;
-  bench.is_full = true;
+  RelayFixture fixture;
+  fixture.is_full = true;
   wire::LogRequest request;
   request.task = TaskId{{0, 3}};
-  bench.relay.receive(kOther, wire::LogAsk{7, request});
-  bench.loop.run_until(bench.loop.now() + milliseconds(50), [] { return false; });
-  bench.is_full = false;
-  CHECK(bench.loop.run_until(bench.loop.now() + seconds(5), [&] { return !bench.pieces.empty(); }));
-  REQUIRE(bench.pieces.size() == 1);
-  CHECK(bench.pieces[0].stream == 7);
-  CHECK(bench.pieces[0].batch.end);
+  fixture.relay.receive(kOther, wire::LogSubscribe{7, request});
+  fixture.loop.run_until(fixture.loop.now() + milliseconds(50), [] { return false; });
+  fixture.is_full = false;
+  CHECK(fixture.loop.run_until(fixture.loop.now() + seconds(5), [&] { return !fixture.chunks.empty(); }));
+  REQUIRE(fixture.chunks.size() == 1);
+  CHECK(fixture.chunks[0].stream == 7);
+  CHECK(fixture.chunks[0].batch.end);
 }
 
 TEST_CASE("lines that were written before the clock was set back are shown") {
@@ -96,71 +96,71 @@ TEST_CASE("lines that were written before the clock was set back are shown") {
   std::filesystem::remove_all(directory);
 }
 
-TEST_CASE("a quiet task's log stays open as long as its node sends signs of life") {
-  Bench bench(milliseconds(20));
+TEST_CASE("a quiet task's log stays open as long as its node sends keepalives") {
+  RelayFixture fixture(milliseconds(20));
   wire::LogRequest request;
   request.follow = true;
-  bench.relay.receive(kOther, wire::LogAsk{7, request});
-  CHECK(bench.loop.run_until(bench.loop.now() + seconds(5),
-                             [&] { return bench.pieces.size() >= 3; }));
-  for (const wire::LogPiece& piece : bench.pieces) {
-    CHECK(piece.batch.records.empty());
-    CHECK_FALSE(piece.batch.end);
+  fixture.relay.receive(kOther, wire::LogSubscribe{7, request});
+  CHECK(fixture.loop.run_until(fixture.loop.now() + seconds(5),
+                             [&] { return fixture.chunks.size() >= 3; }));
+  for (const wire::LogChunk& chunk : fixture.chunks) {
+    CHECK(chunk.batch.records.empty());
+    CHECK_FALSE(chunk.batch.end);
   }
 
   std::vector<wire::LogBatch> batches;
   const auto keep = [&](wire::LogBatch batch) { batches.push_back(std::move(batch)); };
-  const uint64_t alive = bench.relay.open(kOther, request, keep);
-  const Instant end = bench.loop.now() + milliseconds(300);
-  bench.loop.run_until(end + seconds(5), [&] {
-    bench.relay.receive(kOther, wire::LogPiece{alive, {}});
-    return bench.loop.now() >= end;
+  const uint64_t alive = fixture.relay.open(kOther, request, keep);
+  const Instant end = fixture.loop.now() + milliseconds(300);
+  fixture.loop.run_until(end + seconds(5), [&] {
+    fixture.relay.receive(kOther, wire::LogChunk{alive, {}});
+    return fixture.loop.now() >= end;
   });
   CHECK(batches.empty());
   // The other node stops sending
-  CHECK(bench.loop.run_until(bench.loop.now() + seconds(5), [&] { return !batches.empty(); }));
+  CHECK(fixture.loop.run_until(fixture.loop.now() + seconds(5), [&] { return !batches.empty(); }));
   REQUIRE(batches.size() == 1);
   CHECK(batches[0].error == "cannot reach the task's node");
 }
 
 TEST_CASE("a node that sends too much, or impossible lines, only loses its own stream") {
-  Bench bench;
+  RelayFixture fixture;
   std::vector<wire::LogBatch> batches;
   const auto keep = [&](wire::LogBatch batch) { batches.push_back(std::move(batch)); };
   const auto line_of = [](uint64_t stream, size_t bytes) {
-    wire::LogPiece piece{stream, {}};
-    piece.batch.records.push_back({WallTime{1}, false, true, std::string(bytes, 'x')});
-    return piece;
+    wire::LogChunk chunk{stream, {}};
+    chunk.batch.records.push_back({WallTime{1}, false, true, std::string(bytes, 'x')});
+    return chunk;
   };
-  const uint64_t floods = bench.relay.open(kOther, {}, keep);
-  bench.relay.pause(floods, true);
-  bench.relay.receive(kOther, line_of(floods, 10));
-  bench.relay.receive(kOther, line_of(floods, 10));
+  const uint64_t floods = fixture.relay.open(kOther, {}, keep);
+  fixture.relay.pause(floods, true);
+  fixture.relay.receive(kOther, line_of(floods, 10));
+  fixture.relay.receive(kOther, line_of(floods, 10));
   REQUIRE(batches.size() == 2);
   CHECK(batches[1].end);
-  const uint64_t lies = bench.relay.open(kOther, {}, keep);
-  bench.relay.receive(kOther, line_of(lies, 5'000'000));
+  const uint64_t lies = fixture.relay.open(kOther, {}, keep);
+  fixture.relay.receive(kOther, line_of(lies, 5'000'000));
   REQUIRE(batches.size() == 3);
   CHECK(batches[2].records.empty());
   CHECK(batches[2].end);
 }
 
 TEST_CASE("a node that sends a log without a reader is told to stop each time") {
-  Bench bench;
-  bench.relay.receive(kOther, wire::LogPiece{77, {}});
-  bench.relay.receive(kOther, wire::LogPiece{77, {}});
-  bench.relay.receive(kOther, wire::LogPiece{78, {{}, true, {}}});
-  CHECK(bench.stopped == std::vector<uint64_t>{77, 77});
+  RelayFixture fixture;
+  fixture.relay.receive(kOther, wire::LogChunk{77, {}});
+  fixture.relay.receive(kOther, wire::LogChunk{77, {}});
+  fixture.relay.receive(kOther, wire::LogChunk{78, {{}, true, {}}});
+  CHECK(fixture.stopped == std::vector<uint64_t>{77, 77});
 }
 
 TEST_CASE("a followed log ends with an error when the node leaves the cluster") {
-  auto bench = std::make_unique<Bench>();
+  auto fixture = std::make_unique<RelayFixture>();
   bool ended = false;
   wire::LogRequest request;
   request.follow = true;
-  bench->relay.open(kSelf, request,
+  fixture->relay.open(kSelf, request,
                     [&](const wire::LogBatch& batch) { ended = ended || batch.end; });
-  bench.reset();
+  fixture.reset();
   CHECK(ended);
 }
 

@@ -28,9 +28,7 @@ TEST_CASE("a session begins with the complete set, and then sends only changes")
   CHECK(sent[0].put[0].id == second.id);
 }
 
-TEST_CASE(
-    "an agent gets the service's labels if placeholders need them, but the tables do not store "
-    "them") {
+TEST_CASE("a task is sent with the service's labels if placeholders need them, but not stored") {
   Fixture f;
   Service service;
   service.id = ServiceId::draw(f.prng);
@@ -45,8 +43,8 @@ TEST_CASE(
   f.open();
   const std::vector<wire::Assignments> sent = f.sent();
   REQUIRE((sent.size() == 1 && sent[0].put.size() == 2));
-  for (const Task& told : sent[0].put)
-    CHECK(told.service_labels == (told.id == reading.id ? service.spec.labels : Labels()));
+  for (const Task& received : sent[0].put)
+    CHECK(received.service_labels == (received.id == reading.id ? service.spec.labels : Labels()));
   CHECK(f.tables.task(reading.id)->service_labels.empty());
 }
 

@@ -26,7 +26,7 @@ struct Fixture {
   void apply(std::vector<state::Action> actions) {
     const state::Applied applied = tables.apply(++index, {{}, WallTime{5}, std::move(actions)});
     REQUIRE_FALSE(applied.refused);
-    for (const state::Event& event : applied.events) dispatcher.notice(event);
+    for (const state::Event& event : applied.events) dispatcher.on_event(event);
   }
   Task assigned_task(NodeId node) {
     Task task;

@@ -1,4 +1,4 @@
-// How many bytes are on their way to one agent, and what happens to the rest.
+// How many bytes are in flight to one agent, and what happens to the rest.
 
 #include <algorithm>
 
@@ -14,18 +14,18 @@ struct Link {
 
   void open() {
     session = f.open();
-    under_way.clear();
-    named.clear();
-    whole = false;
+    in_flight.clear();
+    assigned.clear();
+    is_complete = false;
     arrived = 0;
     pump();
   }
   void pump() {
     for (wire::Assignments& one : f.sent()) {
       bytes += bytes_of(one);
-      under_way.push_back(std::move(one));
+      in_flight.push_back(std::move(one));
     }
-    most_under_way = std::max(most_under_way, bytes);
+    max_in_flight = std::max(max_in_flight, bytes);
   }
   static size_t bytes_of(const wire::Assignments& one) {
     size_t bytes = 0;
@@ -34,16 +34,16 @@ struct Link {
   }
   // Delivers the oldest message. Returns false if there is none.
   bool arrive(bool acknowledged = true) {
-    if (under_way.empty()) return false;
-    const wire::Assignments one = std::move(under_way.front());
-    under_way.pop_front();
+    if (in_flight.empty()) return false;
+    const wire::Assignments one = std::move(in_flight.front());
+    in_flight.pop_front();
     bytes -= bytes_of(one);
     CHECK(one.session == session);
     CHECK(one.sequence == ++arrived);
-    CHECK(one.complete == !whole);
-    for (const TaskId gone : one.removed) named.erase(gone);
-    for (const Task& task : one.put) named[task.id] = task.desired_state;
-    whole = whole || !one.more;
+    CHECK(one.complete == !is_complete);
+    for (const TaskId gone : one.removed) assigned.erase(gone);
+    for (const Task& task : one.put) assigned[task.id] = task.desired_state;
+    is_complete = is_complete || !one.more;
     if (acknowledged) f.dispatcher.acknowledged(f.now, f.board, arrived);
     return true;
   }
@@ -53,12 +53,12 @@ struct Link {
 
   Fixture& f;
   uint64_t session = 0;
-  std::deque<wire::Assignments> under_way;
+  std::deque<wire::Assignments> in_flight;
   size_t bytes = 0;
-  size_t most_under_way = 0;
+  size_t max_in_flight = 0;
   uint64_t arrived = 0;
-  std::map<TaskId, TaskState> named;
-  bool whole = false;
+  std::map<TaskId, TaskState> assigned;
+  bool is_complete = false;
 };
 
 std::vector<state::Action> large_tasks(Fixture& f, size_t count, size_t bytes) {
@@ -92,14 +92,14 @@ TEST_CASE("a set that is larger than the window continues with each acknowledgem
   f.apply(large_tasks(f, 60, 50'000));
   Link link(f);
   link.open();
-  CHECK(link.most_under_way > kWindowBytes / 2);
-  CHECK(f.dispatcher.waiting() == 1);
+  CHECK(link.max_in_flight > kWindowBytes / 2);
+  CHECK(f.dispatcher.blocked_sessions() == 1);
   CHECK(f.sent().empty());
   link.arrive_all();
-  CHECK(link.most_under_way <= kWindowBytes);
-  CHECK(link.whole);
-  CHECK(link.named.size() == 60);
-  CHECK(f.dispatcher.waiting() == 0);
+  CHECK(link.max_in_flight <= kWindowBytes);
+  CHECK(link.is_complete);
+  CHECK(link.assigned.size() == 60);
+  CHECK(f.dispatcher.blocked_sessions() == 0);
 }
 
 TEST_CASE("a task that is larger than a message or the window is sent alone") {
@@ -109,11 +109,11 @@ TEST_CASE("a task that is larger than a message or the window is sent alone") {
     f.apply(large_tasks(f, 3, bytes));
     Link link(f);
     link.open();
-    CHECK(link.under_way.size() == 1);
+    CHECK(link.in_flight.size() == 1);
     link.arrive_all();
     CHECK(link.arrived == 3);
-    CHECK(link.whole);
-    CHECK(link.named.size() == 3);
+    CHECK(link.is_complete);
+    CHECK(link.assigned.size() == 3);
   }
 }
 
@@ -126,7 +126,7 @@ TEST_CASE("changes while a set is being sent are included in it") {
   Link link(f);
   link.open();
   REQUIRE(link.arrive());
-  REQUIRE_FALSE(link.whole);
+  REQUIRE_FALSE(link.is_complete);
   // Remove and stop a task that was sent, and one that was not.
   f.apply({removal(id_of(tasks[0])), removal(id_of(tasks[38]))});
   f.apply({state::TaskUpdate{id_of(tasks[1]), std::nullopt, std::nullopt, TaskState::kShutdown}});
@@ -135,12 +135,12 @@ TEST_CASE("changes while a set is being sent are included in it") {
   f.apply({another});
   link.pump();
   link.arrive_all();
-  CHECK(link.whole);
-  CHECK(link.named.size() == 39);
-  CHECK_FALSE(link.named.contains(id_of(tasks[0])));
-  CHECK(link.named.at(id_of(tasks[1])) == TaskState::kShutdown);
-  CHECK(link.named.at(id_of(tasks[39])) == TaskState::kShutdown);
-  CHECK(link.named.contains(another.id));
+  CHECK(link.is_complete);
+  CHECK(link.assigned.size() == 39);
+  CHECK_FALSE(link.assigned.contains(id_of(tasks[0])));
+  CHECK(link.assigned.at(id_of(tasks[1])) == TaskState::kShutdown);
+  CHECK(link.assigned.at(id_of(tasks[39])) == TaskState::kShutdown);
+  CHECK(link.assigned.contains(another.id));
   CHECK(f.sent().empty());
 }
 
@@ -154,8 +154,8 @@ TEST_CASE("a set has a last message, even if its remaining tasks were removed") 
   for (const state::Action& task : tasks) removals.emplace_back(removal(id_of(task)));
   f.apply(removals);
   link.arrive_all();
-  CHECK(link.whole);
-  CHECK(link.named.empty());
+  CHECK(link.is_complete);
+  CHECK(link.assigned.empty());
 }
 
 TEST_CASE(
@@ -169,10 +169,10 @@ TEST_CASE(
   CHECK(f.state().assignment_sequence == 0);
   link.arrive();
   link.pump();
-  f.now = f.now + kAckPatience + seconds(5);
+  f.now = f.now + kAckTimeout + seconds(5);
   CHECK(f.state().assignment_sequence == 1);
-  f.now = f.now + seconds(static_cast<int64_t>(kWindowBytes / kSlowestBytesPerSecond));
-  CHECK(f.state().assignment_sequence == link.arrived + link.under_way.size());
+  f.now = f.now + seconds(static_cast<int64_t>(kWindowBytes / kMinLinkBytesPerSecond));
+  CHECK(f.state().assignment_sequence == link.arrived + link.in_flight.size());
   link.arrive_all();
   f.now = f.now + hours(1);
   CHECK(f.state().assignment_sequence == link.arrived);
@@ -184,24 +184,24 @@ TEST_CASE(
   Fixture f;
   f.apply(large_tasks(f, 20, 50'000));
   Link link(f);
-  CHECK_FALSE(f.dispatcher.lost(f.board));
+  CHECK_FALSE(f.dispatcher.on_connection_lost(f.board));
   link.open();
-  const size_t sent = link.under_way.size();
+  const size_t sent = link.in_flight.size();
   REQUIRE(sent >= 2);
-  CHECK(f.dispatcher.lost(f.board));
-  CHECK_FALSE(f.dispatcher.lost(f.board));  // reported only once
+  CHECK(f.dispatcher.on_connection_lost(f.board));
+  CHECK_FALSE(f.dispatcher.on_connection_lost(f.board));  // reported only once
   CHECK(f.state().assignment_sequence == sent);
   f.apply({f.assigned_task(f.board)});
   CHECK(f.sent().empty());
   link.arrive();
   link.pump();
-  CHECK(link.under_way.size() == sent - 1);
+  CHECK(link.in_flight.size() == sent - 1);
   CHECK(f.state().assignment_sequence == sent);
   link.arrive_all();
-  CHECK(link.whole);
-  CHECK(link.named.size() == 21);
+  CHECK(link.is_complete);
+  CHECK(link.assigned.size() == 21);
   CHECK(f.state().assignment_sequence == link.arrived);
-  CHECK_FALSE(f.dispatcher.lost(f.board));  // nothing was on its way
+  CHECK_FALSE(f.dispatcher.on_connection_lost(f.board));  // nothing was in flight
   CHECK(f.state().assignment_sequence == link.arrived);
 }
 
@@ -210,12 +210,12 @@ TEST_CASE("a new session begins with an empty window") {
   f.apply(large_tasks(f, 20, 50'000));
   Link link(f);
   link.open();
-  CHECK(f.dispatcher.lost(f.board));
+  CHECK(f.dispatcher.on_connection_lost(f.board));
   link.open();
-  CHECK(link.under_way.size() >= 2);
+  CHECK(link.in_flight.size() >= 2);
   link.arrive_all();
-  CHECK(link.whole);
-  CHECK(link.named.size() == 20);
+  CHECK(link.is_complete);
+  CHECK(link.assigned.size() == 20);
 }
 
 TEST_CASE("duplicate acknowledgements, and those of messages never sent, are ignored") {
@@ -223,7 +223,7 @@ TEST_CASE("duplicate acknowledgements, and those of messages never sent, are ign
   f.apply(large_tasks(f, 20, 50'000));
   Link link(f);
   link.open();
-  const size_t sent = link.under_way.size();
+  const size_t sent = link.in_flight.size();
   f.dispatcher.acknowledged(f.now, f.board, sent + 1);
   f.dispatcher.acknowledged(f.now, f.board, ~uint64_t{0});
   CHECK(f.sent().empty());
@@ -232,8 +232,8 @@ TEST_CASE("duplicate acknowledgements, and those of messages never sent, are ign
   f.dispatcher.acknowledged(f.now, f.board, 0);
   link.pump();
   link.arrive_all();
-  CHECK(link.most_under_way <= kWindowBytes);
-  CHECK(link.named.size() == 20);
+  CHECK(link.max_in_flight <= kWindowBytes);
+  CHECK(link.assigned.size() == 20);
 }
 
 TEST_CASE("an ended task is sent without its large fields, but with its reservations") {

@@ -7,10 +7,10 @@ namespace es::dns {
 
 namespace {
 
-Code refusal_of(const std::string& message) {
-  const auto read = read_query(message);
-  const Code* code = std::get_if<Code>(&read);
-  return code == nullptr ? Code::kOk : *code;
+Rcode rejection_of(const std::string& message) {
+  const auto read = parse_query(message);
+  const Rcode* rcode = std::get_if<Rcode>(&read);
+  return rcode == nullptr ? Rcode::kNoError : *rcode;
 }
 
 Answer many_addresses(uint32_t count) {
@@ -20,28 +20,28 @@ Answer many_addresses(uint32_t count) {
 }
 
 std::string response_to(const std::string& message, const Answer& answer, size_t max_size) {
-  return respond(message, std::get<Query>(read_query(message)), answer, max_size);
+  return make_response(message, std::get<Query>(parse_query(message)), answer, max_size);
 }
 
 }  // namespace
 
 TEST_CASE("a query is read, and its name is in lower case") {
-  const Query read = std::get<Query>(read_query(query("Web.Example")));
+  const Query read = std::get<Query>(parse_query(query("Web.Example")));
   CHECK(read.name == "web.example");
-  CHECK(read.type == kAddressType);
-  CHECK(read.max_datagram == 512);
-  CHECK(std::get<Query>(read_query(query(""))).name.empty());
-  CHECK(std::get<Query>(read_query(extended_query("web", 1'232))).max_datagram == 1'232);
-  CHECK(std::get<Query>(read_query(extended_query("web", 10))).max_datagram == 512);
+  CHECK(read.type == kTypeA);
+  CHECK(read.udp_payload_size == 512);
+  CHECK(std::get<Query>(parse_query(query(""))).name.empty());
+  CHECK(std::get<Query>(parse_query(edns_query("web", 1'232))).udp_payload_size == 1'232);
+  CHECK(std::get<Query>(parse_query(edns_query("web", 10))).udp_payload_size == 512);
 }
 
 TEST_CASE("a dot inside a label does not end the label") {
   std::string message = query("a-b");
   message[14] = '.';
-  CHECK(std::get<Query>(read_query(message)).name == "a\\.b");
+  CHECK(std::get<Query>(parse_query(message)).name == "a\\.b");
 }
 
-TEST_CASE("only queries get an answer") {
+TEST_CASE("only queries get a response") {
   CHECK_FALSE(is_query(""));
   CHECK_FALSE(is_query(query("web").substr(0, 11)));
   std::string response = query("web");
@@ -50,68 +50,68 @@ TEST_CASE("only queries get an answer") {
   CHECK(is_query(query("web")));
 }
 
-TEST_CASE("a query that cannot be answered is refused with a reason") {
+TEST_CASE("a malformed or unsupported query is rejected with an RCODE") {
   const std::string good = query("web");
   for (size_t size = 12; size < good.size(); ++size) {
     CAPTURE(size);
-    CHECK(refusal_of(good.substr(0, size)) == Code::kFormatError);
+    CHECK(rejection_of(good.substr(0, size)) == Rcode::kFormErr);
   }
   std::string two_questions = good;
   two_questions[5] = 2;
-  CHECK(refusal_of(two_questions) == Code::kFormatError);
+  CHECK(rejection_of(two_questions) == Rcode::kFormErr);
   std::string pointer_to_itself = good;
   pointer_to_itself.replace(12, 2, "\xc0\x0c");
-  CHECK(refusal_of(pointer_to_itself) == Code::kFormatError);
-  CHECK(refusal_of(query(std::string(64, 'a'))) == Code::kFormatError);
+  CHECK(rejection_of(pointer_to_itself) == Rcode::kFormErr);
+  CHECK(rejection_of(query(std::string(64, 'a'))) == Rcode::kFormErr);
   std::string long_name(63, 'a');
   for (int i = 0; i < 3; ++i) long_name += "." + std::string(63, 'a');
-  CHECK(refusal_of(query(long_name)) == Code::kFormatError);
-  CHECK(refusal_of(query(long_name.substr(0, 253))) == Code::kOk);
+  CHECK(rejection_of(query(long_name)) == Rcode::kFormErr);
+  CHECK(rejection_of(query(long_name.substr(0, 253))) == Rcode::kNoError);
   std::string missing_record = good;
   missing_record[11] = 1;
-  CHECK(refusal_of(missing_record) == Code::kFormatError);
-  const std::string extended = extended_query("web", 1'232);
-  CHECK(refusal_of(extended.substr(0, extended.size() - 1)) == Code::kFormatError);
+  CHECK(rejection_of(missing_record) == Rcode::kFormErr);
+  const std::string extended = edns_query("web", 1'232);
+  CHECK(rejection_of(extended.substr(0, extended.size() - 1)) == Rcode::kFormErr);
   std::string notification = good;
   notification[2] = 4 << 3;
-  CHECK(refusal_of(notification) == Code::kNotImplemented);
-  CHECK(refusal_of(query("web", 252)) == Code::kNotImplemented);  // zone transfer
-  CHECK(refusal_of(query("web", 1, 3)) == Code::kRefused);        // CHAOS
+  CHECK(rejection_of(notification) == Rcode::kNotImp);
+  CHECK(rejection_of(query("web", 252)) == Rcode::kNotImp);  // zone transfer
+  CHECK(rejection_of(query("web", 1, 3)) == Rcode::kRefused);        // CHAOS
 }
 
 TEST_CASE("a response repeats the question as it was asked") {
-  const std::string asked = query("WeB");
-  const std::string response = response_to(asked, {Code::kOk, {0x0a010203}, {}}, 512);
-  CHECK(response.substr(0, 2) == asked.substr(0, 2));
-  CHECK(response.substr(12, asked.size() - 12) == asked.substr(12));
-  CHECK(code_of(response) == 0);
-  CHECK(records_in(response) == 1);
+  const std::string request = query("WeB");
+  const std::string response = response_to(request, {Rcode::kNoError, {0x0a010203}, {}}, 512);
+  CHECK(response.substr(0, 2) == request.substr(0, 2));
+  CHECK(response.substr(12, request.size() - 12) == request.substr(12));
+  CHECK(rcode_of(response) == 0);
+  CHECK(answer_count(response) == 1);
   CHECK(response.ends_with(std::string("\0\4\x0a\1\2\3", 6)));
 }
 
-TEST_CASE("a response that does not fit says so") {
+TEST_CASE("a response that does not fit has the TC bit") {
   const std::string small = response_to(query("web"), many_addresses(100), 512);
   CHECK(small.size() <= 512);
   CHECK(is_truncated(small));
-  CHECK(records_in(small) == (512 - 12 - 9) / 16);
-  const std::string large = response_to(extended_query("web", 4'096), many_addresses(100), 4'096);
+  CHECK(answer_count(small) == (512 - 12 - 9) / 16);
+  const std::string large = response_to(edns_query("web", 4'096), many_addresses(100), 4'096);
   CHECK_FALSE(is_truncated(large));
-  CHECK(records_in(large) == 100);
-  CHECK(number_at(large, 10) == 1);  // the response is extended, too
+  CHECK(answer_count(large) == 100);
+  CHECK(u16_at(large, 10) == 1);  // the response has an OPT record, too
 }
 
-TEST_CASE("the name for an address") {
+TEST_CASE("a PTR record") {
   const std::string response =
-      response_to(query("1.0.0.10.in-addr.arpa", kPointerType), {Code::kOk, {}, "web.1.x"}, 512);
+      response_to(query("1.0.0.10.in-addr.arpa", kTypePtr), {Rcode::kNoError, {}, "web.1.x"}, 512);
   CHECK(response.ends_with(encoded_name("web.1.x")));
 }
 
-TEST_CASE("a refusal repeats the question, if it can be read") {
-  const std::string asked = query("Example.org");
-  const std::string response = refuse(asked, Code::kServerFailure);
-  CHECK(code_of(response) == 2);
-  CHECK(response.substr(4) == asked.substr(4));
-  CHECK(refuse(asked.substr(0, 15), Code::kFormatError).size() == kHeaderSize);
+TEST_CASE("an error response repeats the question, if it can be read") {
+  const std::string request = query("Example.org");
+  const std::string response = error_response(request, Rcode::kServFail);
+  CHECK(rcode_of(response) == 2);
+  CHECK(response.substr(4) == request.substr(4));
+  CHECK(error_response(request.substr(0, 15), Rcode::kFormErr).size() == kHeaderSize);
 }
 
 }  // namespace es::dns

@@ -29,8 +29,8 @@ wire::Endpoint task(TaskId id, ServiceId service, uint32_t slot,
   return {id, kNode, service, slot, is_running, std::move(addresses), {}};
 }
 
-wire::ServiceEntry service(ServiceId id, std::string name, std::vector<wire::ServicePlace> places) {
-  return {id, std::move(name), std::move(places), {}};
+wire::ServiceEntry service(ServiceId id, std::string name, std::vector<wire::ServiceVip> vips) {
+  return {id, std::move(name), std::move(vips), {}};
 }
 
 // `Web` has two tasks in the network "front", one of them also in "back"; `db` is in "back".
@@ -48,19 +48,19 @@ NameTable example() {
 }
 
 // Returns the addresses in order, or the name of an address, or what else the response says.
-std::string lookup(NameTable& names, TaskId asker, std::string_view name, uint16_t type = 1) {
-  const auto response = names.respond(asker, query(name, type), 0);
-  if (!response) return "ask others";
-  if (code_of(*response) != 0) return "code " + std::to_string(code_of(*response));
+std::string lookup(NameTable& names, TaskId client, std::string_view name, uint16_t type = 1) {
+  const auto response = names.respond(client, query(name, type), 0);
+  if (!response) return "relayed";
+  if (rcode_of(*response) != 0) return "rcode " + std::to_string(rcode_of(*response));
   std::vector<std::string> found;
-  for (size_t i = 0, at = query(name).size(); i < records_in(*response); ++i) {
-    const uint16_t size = number_at(*response, at + 10);
+  for (size_t i = 0, at = query(name).size(); i < answer_count(*response); ++i) {
+    const uint16_t size = u16_at(*response, at + 10);
     const std::string data = response->substr(at + 12, size);
-    const uint16_t found_type = number_at(*response, at + 2);
-    if (found_type == kAddressType)
+    const uint16_t found_type = u16_at(*response, at + 2);
+    if (found_type == kTypeA)
       found.push_back(ipv4_text(static_cast<uint32_t>(read_big_endian(data))));
     else
-      found.push_back(found_type == kIpv6AddressType ? ipv6_text(data) : data);
+      found.push_back(found_type == kTypeAaaa ? ipv6_text(data) : data);
     at += 12u + size;
   }
   std::ranges::sort(found);
@@ -80,12 +80,12 @@ TEST_CASE("a task finds the others of its networks by name") {
   const std::string id = kSecond.to_string();
   CHECK(lookup(names, kFirst, "web.2." + id) == "10.1.0.3");
   CHECK(lookup(names, kFirst, id) == "10.1.0.3");
-  CHECK(lookup(names, kFirst, "web.1." + id) == "ask others");
+  CHECK(lookup(names, kFirst, "web.1." + id) == "relayed");
   CHECK(lookup(names, kHidden, "web") == "10.2.0.3");
   CHECK(lookup(names, kSecond, "web.front") == "10.1.0.2 10.1.0.3");
   CHECK(lookup(names, kSecond, "web.back") == "10.2.0.3");
   CHECK(lookup(names, kSecond, "tasks.www.front") == "10.1.0.2 10.1.0.3");
-  CHECK(lookup(names, kFirst, "web.back") == "ask others");
+  CHECK(lookup(names, kFirst, "web.back") == "relayed");
   CHECK(lookup(names, kSecond, "db." + kNode.to_string() + "." + kHidden.to_string()) ==
         "10.2.0.4");
 }
@@ -111,27 +111,27 @@ TEST_CASE("the start of an ID is enough if it has twelve characters") {
   const TaskId id{{0x0123456789abcdef, 7}};
   names.update({task(id, kWeb, 1, {at(kFront, "10.1.0.9")})}, {});
   CHECK(lookup(names, id, id.to_string().substr(0, 12)) == "10.1.0.9");
-  CHECK(lookup(names, id, id.to_string().substr(0, 11)) == "ask others");
+  CHECK(lookup(names, id, id.to_string().substr(0, 11)) == "relayed");
 }
 
 TEST_CASE("a task does not find what is in other networks") {
   NameTable names = example();
-  CHECK(lookup(names, kFirst, "db") == "ask others");
-  CHECK(lookup(names, kFirst, kHidden.to_string()) == "ask others");
-  CHECK(lookup(names, kHidden, "www") == "ask others");
-  CHECK(lookup(names, TaskId{{9, 9}}, "web") == "ask others");
+  CHECK(lookup(names, kFirst, "db") == "relayed");
+  CHECK(lookup(names, kFirst, kHidden.to_string()) == "relayed");
+  CHECK(lookup(names, kHidden, "www") == "relayed");
+  CHECK(lookup(names, TaskId{{9, 9}}, "web") == "relayed");
 }
 
-TEST_CASE("a name without an address exists nevertheless") {
+TEST_CASE("a name without a record of the type gets NODATA") {
   NameTable names = example();
-  CHECK(lookup(names, kFirst, "web", 28).empty());  // IPv6
-  CHECK(lookup(names, kFirst, "web", 15).empty());  // mail
+  CHECK(lookup(names, kFirst, "web", 28).empty());  // AAAA
+  CHECK(lookup(names, kFirst, "web", 15).empty());  // MX
   names.update({task(kFirst, kWeb, 1, {at(kFront, "10.1.0.2")}, false)}, {});
   CHECK(lookup(names, kFirst, "web") == "10.1.0.3");
-  names.update({}, {wire::FactId{kSecond.bits}});
+  names.update({}, {wire::NetworkStateId{kSecond.bits}});
   CHECK(lookup(names, kFirst, "web").empty());
-  names.update({}, {wire::FactId{kWeb.bits}});
-  CHECK(lookup(names, kFirst, "web") == "ask others");
+  names.update({}, {wire::NetworkStateId{kWeb.bits}});
+  CHECK(lookup(names, kFirst, "web") == "relayed");
 }
 
 TEST_CASE("in a network with IPv6, names have addresses of both families") {
@@ -139,27 +139,27 @@ TEST_CASE("in a network with IPv6, names have addresses of both families") {
   wire::NetworkRange front{kFront, *parse_subnet("10.1.0.0/24"), false, "Front"};
   front.ipv6_prefix = *parse_ipv6_range("fd00:1::/64");
   names.update({front}, {});
-  CHECK(lookup(names, kFirst, "web", kIpv6AddressType) == "fd00:1::a01:2 fd00:1::a01:3");
-  CHECK(lookup(names, kFirst, kSecond.to_string(), kIpv6AddressType) == "fd00:1::a01:3");
+  CHECK(lookup(names, kFirst, "web", kTypeAaaa) == "fd00:1::a01:2 fd00:1::a01:3");
+  CHECK(lookup(names, kFirst, kSecond.to_string(), kTypeAaaa) == "fd00:1::a01:3");
   CHECK(lookup(names, kFirst, "web") == "10.1.0.2 10.1.0.3");
-  CHECK(lookup(names, kFirst, "web", kAnyType) == "10.1.0.2 10.1.0.3");
-  CHECK(lookup(names, kHidden, "web", kIpv6AddressType).empty());
+  CHECK(lookup(names, kFirst, "web", kTypeAny) == "10.1.0.2 10.1.0.3");
+  CHECK(lookup(names, kHidden, "web", kTypeAaaa).empty());
   const std::string low = "3.0.0.0.1.0.a.0.0.0.0.0.0.0.0.0.";
-  const std::string pointer = encoded_name("Web.2." + kSecond.to_string());
-  CHECK(lookup(names, kFirst, low + "0.0.0.0.0.0.0.0.1.0.0.0.0.0.d.f.ip6.arpa", kPointerType) ==
-        pointer);
+  const std::string ptr_name = encoded_name("Web.2." + kSecond.to_string());
+  CHECK(lookup(names, kFirst, low + "0.0.0.0.0.0.0.0.1.0.0.0.0.0.d.f.ip6.arpa", kTypePtr) ==
+        ptr_name);
   for (const char* other : {"0.0.0.0.0.0.0.0.2.0.0.0.0.0.d.f.ip6.arpa", "0.ip6.arpa",
                             "0.0.0.0.0.0.0.0.1.0.0.0.0.0.x.f.ip6.arpa", "ip6.arpa"})
-    CHECK(lookup(names, kFirst, low + other, kPointerType) == "ask others");
+    CHECK(lookup(names, kFirst, low + other, kTypePtr) == "relayed");
 }
 
-TEST_CASE("the name of an address") {
+TEST_CASE("a PTR query returns the name of a task") {
   NameTable names = example();
-  CHECK(lookup(names, kFirst, "3.0.1.10.in-addr.arpa", kPointerType) ==
+  CHECK(lookup(names, kFirst, "3.0.1.10.in-addr.arpa", kTypePtr) ==
         encoded_name("Web.2." + kSecond.to_string()));
-  CHECK(lookup(names, kFirst, "4.0.2.10.in-addr.arpa", kPointerType) == "code 3");
-  CHECK(lookup(names, kFirst, "9.0.1.10.in-addr.arpa", kPointerType) == "code 3");
-  CHECK(lookup(names, kFirst, "1.1.168.192.in-addr.arpa", kPointerType) == "ask others");
+  CHECK(lookup(names, kFirst, "4.0.2.10.in-addr.arpa", kTypePtr) == "rcode 3");
+  CHECK(lookup(names, kFirst, "9.0.1.10.in-addr.arpa", kTypePtr) == "rcode 3");
+  CHECK(lookup(names, kFirst, "1.1.168.192.in-addr.arpa", kTypePtr) == "relayed");
 }
 
 TEST_CASE("each answer begins with another task") {
@@ -174,14 +174,14 @@ TEST_CASE("each answer begins with another task") {
 
 TEST_CASE("a service that changes its aliases keeps no old ones") {
   NameTable names = example();
-  names.update({service(kWeb, "Web", {{kFront, {"web", "news"}, 0}})}, {});
-  CHECK(lookup(names, kFirst, "www") == "ask others");
-  CHECK(lookup(names, kFirst, "news") == "10.1.0.2 10.1.0.3");
-  names.update({}, {wire::FactId{kWeb.bits}});
-  CHECK(lookup(names, kFirst, "web") == "ask others");
+  names.update({service(kWeb, "Web", {{kFront, {"web", "blog"}, 0}})}, {});
+  CHECK(lookup(names, kFirst, "www") == "relayed");
+  CHECK(lookup(names, kFirst, "blog") == "10.1.0.2 10.1.0.3");
+  names.update({}, {wire::NetworkStateId{kWeb.bits}});
+  CHECK(lookup(names, kFirst, "web") == "relayed");
 }
 
-TEST_CASE("the name of a service gives its virtual address") {
+TEST_CASE("the name of a service resolves to its VIP") {
   NameTable names = example();
   names.update({service(kWeb, "Web", {{kFront, {"www"}, *parse_ipv4("10.1.0.99")}})}, {});
   CHECK(lookup(names, kFirst, "web") == "10.1.0.99");
@@ -189,19 +189,19 @@ TEST_CASE("the name of a service gives its virtual address") {
   CHECK(lookup(names, kFirst, "tasks.web") == "10.1.0.2 10.1.0.3");
 }
 
-TEST_CASE("before the cluster has said anything, its names are not unknown") {
+TEST_CASE("before the first network state, cluster names get SERVFAIL") {
   NameTable names;
-  CHECK(lookup(names, kFirst, "web") == "code 2");
-  CHECK(lookup(names, kFirst, "example.org") == "ask others");
+  CHECK(lookup(names, kFirst, "web") == "rcode 2");
+  CHECK(lookup(names, kFirst, "example.org") == "relayed");
   names.update({}, {});
-  CHECK(lookup(names, kFirst, "web") == "ask others");
+  CHECK(lookup(names, kFirst, "web") == "relayed");
 }
 
-TEST_CASE("names from the disk are found, and newer ones are not unknown") {
+TEST_CASE("names from the disk are found, and other cluster names get SERVFAIL") {
   NameTable names = example();
-  names.update({}, {}, wire::FactScope::kForNames);
+  names.update({}, {}, wire::NetworkStateScope::kDnsOnly);
   CHECK(lookup(names, kSecond, "db") == "10.2.0.4");
-  CHECK(lookup(names, kSecond, "newer") == "code 2");
+  CHECK(lookup(names, kSecond, "newer") == "rcode 2");
 }
 
 }  // namespace es::dns

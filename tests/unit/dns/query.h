@@ -25,21 +25,21 @@ inline std::string encoded_name(std::string_view name) {
   return bytes + '\0';
 }
 
-// With the ID 0x1234, and the wish for recursion.
-inline std::string query(std::string_view name, uint16_t type = 1, uint16_t record_class = 1) {
+// With the ID 0x1234 and the RD bit.
+inline std::string query(std::string_view name, uint16_t type = 1, uint16_t qclass = 1) {
   return std::string("\x12\x34\x01\0\0\1\0\0\0\0\0\0", 12) + encoded_name(name) + number(type) +
-         number(record_class);
+         number(qclass);
 }
 
-// `size`: of the largest datagram that the asker can receive.
-inline std::string extended_query(std::string_view name, uint16_t size) {
+// `size`: the client's UDP payload size.
+inline std::string edns_query(std::string_view name, uint16_t size) {
   std::string bytes = query(name);
   bytes[11] = 1;
   return bytes + '\0' + number(41) + number(size) + std::string(6, '\0');
 }
 
-inline int code_of(std::string_view response) { return response[3] & 0xf; }
-inline size_t records_in(std::string_view response) { return number_at(response, 6); }
+inline int rcode_of(std::string_view response) { return response[3] & 0xf; }
+inline size_t answer_count(std::string_view response) { return u16_at(response, 6); }
 inline bool is_truncated(std::string_view response) { return (response[2] & 2) != 0; }
 
 }  // namespace es::dns

@@ -48,7 +48,7 @@ class Bench final : private ports::Transport,
     ports::Loaded loaded;
     loaded.snapshot = first.snapshot;
     loaded.hard_state = *first.hard_state;
-    for (const auto& [name, value] : first.facts) loaded.facts[name] = *value;
+    for (const auto& [name, value] : first.records) loaded.records[name] = *value;
     node::LocalNodeOptions options;
     options.description = self.description;
     options.address = self.address;
@@ -56,12 +56,12 @@ class Bench final : private ports::Transport,
     driver_ = Driver::start({*this, *this, *this, *this, *this, *this, *this}, options, loaded, {})
                   .value();
     driver_->begin();
-    settle();
+    complete_writes();
   }
 
   Driver& driver() { return *driver_; }
   // Completes writes until there are none.
-  void settle() {
+  void complete_writes() {
     while (!writes.empty()) {
       auto done = std::move(writes.front());
       writes.erase(writes.begin());
@@ -74,7 +74,7 @@ class Bench final : private ports::Transport,
     wakes_at = kNever;
     driver_->wake();
   }
-  void say(const PeerIdentity& from, node::Body body) {
+  void deliver(const PeerIdentity& from, node::Body body) {
     driver_->on_message(from, wire::encode(Envelope{node::Message{std::move(body)}}));
   }
   size_t sent_to(NodeId node) const {
@@ -90,7 +90,7 @@ class Bench final : private ports::Transport,
   std::vector<NodeId> disconnected;
   std::vector<std::string> lines;
   std::vector<Envelope> logs;
-  std::vector<size_t> worked_on;  // the kinds of the events that the node handled
+  std::vector<size_t> handled;  // the kinds of the events that the node handled
   std::vector<TaskId> mounted;
   std::optional<ports::Image> image;
   bool queues_full = false;
@@ -113,7 +113,7 @@ class Bench final : private ports::Transport,
   void send_datagram(const SocketAddress&, std::string_view) override {}
   void send_sync(const SocketAddress&, std::string_view) override {}
   void use_gossip_keys(const std::vector<std::string>&) override {}
-  void answer_seekers(Managers) override {}
+  void serve_discovery(Managers) override {}
   Instant now() const override { return now_; }
   WallTime wall() const override { return WallTime{1'000'000'000'000} + (now_ - Instant{0}); }
   void wake_at(Instant at) override { wakes_at = at; }
@@ -121,7 +121,7 @@ class Bench final : private ports::Transport,
   void write(ports::Batch, std::function<void(Status)> done) override {
     writes.push_back(std::move(done));
   }
-  Result<std::string> sign(const std::string&, const PeerIdentity&, const ports::CertificateSpan&,
+  Result<std::string> sign(const std::string&, const PeerIdentity&, const ports::CertificateValidity&,
                            const RootCa&) override {
     return std::string("certificate");
   }
@@ -130,7 +130,7 @@ class Bench final : private ports::Transport,
                std::function<void(Status)> done) override {
     done(invalid("it is for another node"));
   }
-  ports::CertificateSpan span() const override { return {}; }
+  ports::CertificateValidity validity() const override { return {}; }
   std::vector<ports::Image> list() const override { return {}; }
   std::optional<ports::Image> find(const std::string&) const override { return image; }
   void mount(TaskId task, const std::string&, std::function<void(Result<std::string>)>) override {
@@ -149,15 +149,15 @@ class Bench final : private ports::Transport,
   void probe(TaskId, std::function<void(Probe)>) override {}
   void stop(TaskId) override {}
   void remove(TaskId) override {}
-  void update_network(const std::vector<wire::NetworkFact>&, const std::vector<wire::FactId>&,
-                      wire::FactScope) override {}
+  void update_network(const std::vector<wire::NetworkState>&, const std::vector<wire::NetworkStateId>&,
+                      wire::NetworkStateScope) override {}
   void mark_node(NodeId, bool) override {}
   void log(std::string line) override { lines.push_back(std::move(line)); }
   void changed(const state::Event&) override {}
-  void received_aside(NodeId, Envelope envelope) override { logs.push_back(std::move(envelope)); }
+  void received_out_of_band(NodeId, Envelope envelope) override { logs.push_back(std::move(envelope)); }
   void bulk_lost(NodeId) override {}
   void ended(std::string) override {}
-  void working_on(const node::Event& event) override { worked_on.push_back(event.body.index()); }
+  void before_event(const node::Event& event) override { handled.push_back(event.body.index()); }
 
   Instant now_{seconds(10).ns};
   std::unique_ptr<Driver> driver_;
@@ -174,46 +174,46 @@ bool contains(const std::vector<std::string>& lines, const std::string& words) {
 
 TEST_CASE("invalid messages are logged and dropped") {
   Bench bench;
-  bench.worked_on.clear();
+  bench.handled.clear();
   bench.driver().on_message(bench.peer, "\xff\xff\xff");
-  CHECK(bench.worked_on.empty());
+  CHECK(bench.handled.empty());
   CHECK(contains(bench.lines, "invalid message"));
-  bench.driver().on_stranger(1, {"10.0.0.9", 1}, "\xff\xff\xff");
-  CHECK(bench.worked_on.empty());
+  bench.driver().on_unauthenticated_message(1, {"10.0.0.9", 1}, "\xff\xff\xff");
+  CHECK(bench.handled.empty());
 }
 
-TEST_CASE("only managers read other nodes' logs, and everybody may answer") {
+TEST_CASE("only managers read other nodes' logs, and everybody may reply") {
   Bench bench;
-  const std::string ask = wire::encode(Envelope{wire::LogAsk{1, {}}});
+  const std::string ask = wire::encode(Envelope{wire::LogSubscribe{1, {}}});
   bench.driver().on_message(bench.peer, ask);
   CHECK(bench.logs.empty());
   bench.driver().on_message(bench.me, ask);
   CHECK(bench.logs.size() == 1);
-  bench.driver().on_message(bench.peer, wire::encode(Envelope{wire::LogPiece{1, {}}}));
+  bench.driver().on_message(bench.peer, wire::encode(Envelope{wire::LogChunk{1, {}}}));
   CHECK(bench.logs.size() == 2);
 }
 
 TEST_CASE("a full queue to a peer counts as a lost peer, handled after the current step") {
   Bench bench;
   bench.queues_full = true;
-  bench.worked_on.clear();
-  // the peer has no session here, so the node has to answer
-  bench.say(bench.peer, wire::SessionCheck{7, 0});
-  REQUIRE(bench.worked_on.size() == 2);
-  CHECK(bench.worked_on.back() == node::EventBody(node::PeerLost{}).index());
+  bench.handled.clear();
+  // the peer has no session here, so the node has to reply
+  bench.deliver(bench.peer, wire::SessionCheck{7, 0});
+  REQUIRE(bench.handled.size() == 2);
+  CHECK(bench.handled.back() == node::EventBody(node::PeerLost{}).index());
 }
 
 TEST_CASE("a removed node cannot delay its disconnection by sending more messages") {
   Bench bench;
   for (int i = 0; i < 50 && !bench.driver().node().leads(); ++i) {
-    bench.settle();
+    bench.complete_writes();
     bench.pass(milliseconds(100));
   }
   bench.driver().submit(orchestrator::RemoveNode{bench.peer.node, true}, [](const auto&) {});
-  bench.settle();
+  bench.complete_writes();
   REQUIRE(bench.driver().node().tables()->node(bench.peer.node) == nullptr);
   for (int i = 0; i < 20; ++i) {
-    bench.say(bench.peer, wire::SessionCheck{7, 0});
+    bench.deliver(bench.peer, wire::SessionCheck{7, 0});
     bench.pass(milliseconds(20));
   }
   CHECK(bench.disconnected.size() >= 2);  // once for each time that it came back
@@ -228,12 +228,12 @@ TEST_CASE(
     Bench bench;
     bench.is_away = is_away;
     for (int i = 0; i < 50 && !bench.driver().node().leads(); ++i) {
-      bench.settle();
+      bench.complete_writes();
       bench.pass(milliseconds(100));
     }
     NodeDescription description = bench.driver().node().description();
     description.hostname = "w1";
-    bench.say(bench.peer, wire::Register{description, {"10.0.0.2", 2377}, 7, 1});
+    bench.deliver(bench.peer, wire::Register{description, {"10.0.0.2", 2377}, 7, 1});
     uint64_t session = 0;
     for (const auto& [to, bytes] : bench.sent) {
       const auto message = std::get<node::Message>(wire::decode<Envelope>(bytes).value().content);
@@ -242,11 +242,11 @@ TEST_CASE(
         session = info->session;
     }
     REQUIRE(session != 0);
-    bench.worked_on.clear();
-    bench.say(bench.peer, wire::AssignmentsAck{session, 0});
+    bench.handled.clear();
+    bench.deliver(bench.peer, wire::AssignmentsAck{session, 0});
     if (is_away) {
-      REQUIRE(bench.worked_on.size() == 2);
-      CHECK(bench.worked_on.back() == node::EventBody(node::AssignmentsUnsent{}).index());
+      REQUIRE(bench.handled.size() == 2);
+      CHECK(bench.handled.back() == node::EventBody(node::AssignmentsUnsent{}).index());
     } else {
       REQUIRE(bench.bulk.size() == 1);
       CHECK(std::holds_alternative<wire::Assignments>(bench.bulk[0].body));
@@ -254,19 +254,19 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a request from inside an answer is handled after the current step") {
+TEST_CASE("a request from inside a callback is handled after the current step") {
   Bench bench;
-  int answers = 0;
-  std::function<void(Result<orchestrator::CommandAnswer>)> again =
-      [&](const Result<orchestrator::CommandAnswer>&) {
-        if (++answers < 3) bench.driver().submit(orchestrator::RemoveService{}, again);
+  int results = 0;
+  std::function<void(Result<orchestrator::CommandResult>)> again =
+      [&](const Result<orchestrator::CommandResult>&) {
+        if (++results < 3) bench.driver().submit(orchestrator::RemoveService{}, again);
       };
   bench.driver().submit(orchestrator::RemoveService{}, again);
-  for (int i = 0; i < 50 && answers < 3; ++i) {
-    bench.settle();
+  for (int i = 0; i < 50 && results < 3; ++i) {
+    bench.complete_writes();
     bench.pass(milliseconds(100));
   }
-  CHECK(answers == 3);
+  CHECK(results == 3);
 }
 
 TEST_CASE("a missing image, or one for another platform, is refused with a clear error") {
@@ -289,7 +289,7 @@ TEST_CASE("a missing image, or one for another platform, is refused with a clear
       return {};
     };
     for (int i = 0; i < 200 && refusal().empty(); ++i) {
-      bench.settle();
+      bench.complete_writes();
       bench.pass(milliseconds(100));
     }
     CHECK(refusal().find(here ? "cannot run on this node" : "No such image: web") !=
@@ -299,13 +299,13 @@ TEST_CASE("a missing image, or one for another platform, is refused with a clear
 }
 
 TEST_CASE("pending requests get an error when the driver is destroyed") {
-  bool told = false;
+  bool failed = false;
   {
     Bench bench;
     bench.driver().submit(orchestrator::CreateService{},
-                          [&](const auto& answer) { told = !answer.ok(); });
+                          [&](const auto& result) { failed = !result.ok(); });
   }
-  CHECK(told);
+  CHECK(failed);
 }
 
 }  // namespace es::driver

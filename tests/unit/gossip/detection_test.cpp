@@ -56,7 +56,7 @@ TEST_CASE("slow: all nodes detect a power loss within 3.0 s") {
   }
 }
 
-TEST_CASE("slow: a node misses the member that it watches within 0.9 s, also in a large cluster") {
+TEST_CASE("slow: a node detects a silent watched member within 0.9 s, also in a large cluster") {
   for (uint64_t seed = 0; seed < 10; ++seed) {
     VirtualNetwork network(seed);
     network.form(25);
@@ -183,8 +183,7 @@ TEST_CASE("a node that can send but not receive is found dead") {
 }
 
 TEST_CASE(
-    "a node that misses every answer doubts itself; one that only misses a dead member's does "
-    "not") {
+    "local health degrades if all acks are missing, but not if only a dead member's are") {
   VirtualNetwork network(8);
   network.form(7);
   network.power_off(6);

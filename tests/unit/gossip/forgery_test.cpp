@@ -1,4 +1,4 @@
-// Members that lie although they have a valid key, and replayed packets.
+// Forged rumours from members with a valid key, and replayed packets.
 
 #include <algorithm>
 
@@ -16,19 +16,19 @@ std::string datagram(size_t from, std::vector<Rumour> rumours) {
   return wire::encode(Packet{kCluster, node_id(from), Spread{}, std::move(rumours), 0, 0});
 }
 
-// The liar tells each node that every other node has this state, with an incarnation that is higher
-// than the real one by `above`.
-void slander(VirtualNetwork& network, size_t liar, MemberState state, uint64_t above) {
+// The attacker sends each node rumours that every other node has this state, with an incarnation
+// that is higher than the real one by `above`.
+void forge_rumours(VirtualNetwork& network, size_t attacker, MemberState state, uint64_t above) {
   std::vector<Rumour> rumours;
   for (size_t i = 0; i < network.size(); ++i) {
-    if (i == liar) continue;
+    if (i == attacker) continue;
     const uint64_t incarnation =
         std::min(network.at(i).self().incarnation + above, kMaxIncarnation);
-    rumours.push_back({record_of(i, state, incarnation), node_id(liar)});
+    rumours.push_back({record_of(i, state, incarnation), node_id(attacker)});
   }
   for (size_t i = 0; i < network.size(); ++i) {
-    if (i == liar) continue;
-    network.at(i).receive(network.now(), address_of(liar), datagram(liar, rumours));
+    if (i == attacker) continue;
+    network.at(i).receive(network.now(), address_of(attacker), datagram(attacker, rumours));
     network.collect(i);
   }
 }
@@ -36,23 +36,23 @@ void slander(VirtualNetwork& network, size_t liar, MemberState state, uint64_t a
 }  // namespace
 
 TEST_CASE("a replayed message is ignored") {
-  struct Word {
+  struct Case {
     uint64_t start;
     uint64_t number;
     bool accepted;
   };
   ReplayGuard guard;
-  for (const Word& word : {
-           Word{3, 1, true}, Word{3, 1, false}, Word{3, 3, true}, Word{3, 2, true},
-           Word{3, 2, false}, Word{3, 3, false}, Word{3, 200, true}, Word{3, 137, true},
-           Word{3, 136, false}, Word{3, 137, false}, Word{3, 3, false},
-           Word{2, 900, false},  // from an earlier start
-           Word{4, 1, true}, Word{3, 201, false}, Word{4, 1, false},
-           Word{0, 0, false},  // a member that numbers its messages never stops doing so
+  for (const Case& one : {
+           Case{3, 1, true}, Case{3, 1, false}, Case{3, 3, true}, Case{3, 2, true},
+           Case{3, 2, false}, Case{3, 3, false}, Case{3, 200, true}, Case{3, 137, true},
+           Case{3, 136, false}, Case{3, 137, false}, Case{3, 3, false},
+           Case{2, 900, false},  // from an earlier start
+           Case{4, 1, true}, Case{3, 201, false}, Case{4, 1, false},
+           Case{0, 0, false},  // a member that numbers its messages never stops doing so
        }) {
-    CAPTURE(word.start);
-    CAPTURE(word.number);
-    CHECK(guard.accept(kStart, node_id(1), word.start, word.number) == word.accepted);
+    CAPTURE(one.start);
+    CAPTURE(one.number);
+    CHECK(guard.accept(kStart, node_id(1), one.start, one.number) == one.accepted);
   }
   // an older version has no numbers, and is accepted
   CHECK(guard.accept(kStart, node_id(2), 0, 0));
@@ -115,7 +115,7 @@ TEST_CASE("messages after a restart are accepted at once, whatever the others re
   CHECK(network.everybody_sees_everybody());
 }
 
-TEST_CASE("a node whose copy has a higher start number continues from there, and is accepted") {
+TEST_CASE("a node whose clone has a higher start number continues from there, and is accepted") {
   VirtualNetwork network(33);
   network.count_starts = true;
   network.form(3);
@@ -128,26 +128,27 @@ TEST_CASE("a node whose copy has a higher start number continues from there, and
   CHECK(network.at(1).self().incarnation >= (start + 7) * kIncarnationsPerStart);
   network.run(seconds(10));
   CHECK(network.everybody_sees_everybody());
-  // The node now overrides what the other board said under its own number.
+  // The node now overrides the records of its clone.
   CHECK(network.at(0).members().at(node_id(1)).record.incarnation >=
         (start + 7) * kIncarnationsPerStart);
 }
 
-TEST_CASE("lies cannot remove a member that answers, and a real death is still noticed") {
+TEST_CASE("forged rumours cannot remove a member that replies, and a real death is still noticed") {
   for (const bool counted : {false, true}) {
     for (const MemberState state :
          {MemberState::kSuspect, MemberState::kDead, MemberState::kLeft}) {
       for (const uint64_t above :
-           {uint64_t{0}, uint64_t{1}, kMaxJump, kMaxJump + 1, kMaxIncarnation}) {
+           {uint64_t{0}, uint64_t{1}, kMaxIncarnationJump, kMaxIncarnationJump + 1, kMaxIncarnation}) {
         CAPTURE(counted);
         CAPTURE(static_cast<int>(state));
         CAPTURE(above);
-        // The lies leave all nodes with the worst health. With 1 seed in 50, they then need 7 s.
+        // The forged rumours leave all nodes with the worst local health. With 1 seed in 50, they
+        // then need 7 s.
         VirtualNetwork network(34);
         network.count_starts = counted;
         network.form(5);
         for (int i = 0; i < 5; ++i) {
-          slander(network, 4, state, above);
+          forge_rumours(network, 4, state, above);
           network.run(milliseconds(300));
         }
         network.power_off(4);
@@ -209,14 +210,14 @@ TEST_CASE(
             kCluster, node_id(from), false, {record_of(2, MemberState::kSuspect, 0)}, 0, 0}));
   }
   REQUIRE(gossip.members().at(node_id(2)).suspicion);
-  CHECK(deadline() == kStart + timing.max_suspicion);
+  CHECK(deadline() == kStart + timing.max_suspicion_timeout);
   for (size_t name = 100; name < 110; ++name) {
     gossip.receive(kStart, address_of(1),
                    datagram(1, {{record_of(2, MemberState::kSuspect, 0), node_id(name)}}));
   }
   gossip.receive(kStart, address_of(1),
                  datagram(1, {{record_of(2, MemberState::kSuspect, 0), node_id(2)}}));
-  CHECK(deadline() == kStart + timing.max_suspicion);
+  CHECK(deadline() == kStart + timing.max_suspicion_timeout);
   // "Dead" right after "suspected" leaves no time to refute, so it only counts as a suspicion.
   gossip.receive(kStart, address_of(1),
                  datagram(1, {{record_of(2, MemberState::kDead, 0), node_id(3)}}));
@@ -225,7 +226,7 @@ TEST_CASE(
     gossip.receive(kStart, address_of(1),
                    datagram(1, {{record_of(2, MemberState::kSuspect, 0), node_id(name)}}));
   }
-  CHECK(deadline() == kStart + timing.min_suspicion);
+  CHECK(deadline() == kStart + timing.min_suspicion_timeout);
 }
 
 }  // namespace es::gossip::test

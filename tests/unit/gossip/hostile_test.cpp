@@ -1,4 +1,4 @@
-// Invalid bytes, lying members, and messages from other clusters.
+// Invalid bytes, forged rumours, and messages from other clusters.
 
 #include "doctest/doctest.h"
 
@@ -90,7 +90,7 @@ TEST_CASE(
   CHECK(gossip.counters().overflow == 1);
 }
 
-TEST_CASE("a rumour about the node's own death is refuted in the answer to the probe") {
+TEST_CASE("a rumour about the node's own death is refuted in the ack of the probe") {
   Gossip gossip = lone_node();
   gossip.receive(kStart, address_of(1), datagram(1, Spread{}, {{record_of(1), {}}}));
   (void)gossip.take_output();
@@ -99,11 +99,11 @@ TEST_CASE("a rumour about the node's own death is refuted in the answer to the p
       datagram(1, Ping{7, node_id(0), 0}, {{record_of(0, MemberState::kDead, 41), node_id(1)}}));
   const Output output = gossip.take_output();
   REQUIRE(output.datagrams.size() == 1);
-  const auto answer = decode_datagram(output.datagrams[0].bytes);
-  REQUIRE(answer.ok());
-  CHECK(std::get<Ack>(answer->body).sequence == 7);
-  REQUIRE(answer->rumours.size() >= 1);
-  CHECK(answer->rumours[0].record == record_of(0, MemberState::kAlive, 42));
+  const auto reply = decode_datagram(output.datagrams[0].bytes);
+  REQUIRE(reply.ok());
+  CHECK(std::get<Ack>(reply->body).sequence == 7);
+  REQUIRE(reply->rumours.size() >= 1);
+  CHECK(reply->rumours[0].record == record_of(0, MemberState::kAlive, 42));
   CHECK(gossip.health_score() == 1);
 }
 
@@ -130,7 +130,7 @@ TEST_CASE("rumours about a removed node are ignored, like its own messages") {
   CHECK(gossip.take_output().syncs.empty());
 }
 
-TEST_CASE("one liar confirms nothing by repeating itself") {
+TEST_CASE("repeated suspicions from one reporter confirm nothing") {
   Gossip gossip = lone_node();
   std::vector<Rumour> all;
   for (size_t i = 1; i < 8; ++i) all.push_back({record_of(i), {}});
@@ -141,7 +141,7 @@ TEST_CASE("one liar confirms nothing by repeating itself") {
   }
   const auto& suspicion = gossip.members().at(node_id(2)).suspicion;
   REQUIRE(suspicion);
-  CHECK(suspicion->deadline() == kStart + Timing{}.max_suspicion);
+  CHECK(suspicion->deadline() == kStart + Timing{}.max_suspicion_timeout);
 }
 
 TEST_CASE("mutated and random bytes do no harm, and memory stays bounded") {

@@ -34,8 +34,7 @@ TEST_CASE("a cluster forms from one seed address within a second") {
 }
 
 TEST_CASE(
-    "a joining node repeats its request until it gets an answer, and needs no TCP in a small "
-    "cluster") {
+    "a joiner repeats its request until it gets a reply, and needs no TCP in a small cluster") {
   VirtualNetwork network(5);
   network.set_sync_works(false);
   network.start(1);
@@ -210,15 +209,15 @@ TEST_CASE("the list of removed nodes is bounded and drops the oldest first") {
   CHECK(network.everybody_sees_everybody());
 }
 
-TEST_CASE("the same seed gives the same history") {
-  const auto history = [] {
+TEST_CASE("the same seed gives the same run") {
+  const auto summary = [] {
     VirtualNetwork network(99);
     network.form(5);
     network.set_loss_percent(20);
     network.run(seconds(60));
     return std::tuple(network.datagrams, network.syncs, network.events.size(), network.now().ns);
   };
-  CHECK(history() == history());
+  CHECK(summary() == summary());
 }
 
 }  // namespace es::gossip::test

@@ -1,5 +1,5 @@
 // An attacker with the key sends messages in a member's name, with numbers that make the member's
-// own messages look old. This works only until the member answers a question.
+// own messages look old. This works only until the member replies to a challenge.
 
 #include <algorithm>
 #include <optional>
@@ -28,7 +28,7 @@ void forge(VirtualNetwork& network, size_t victim, uint64_t start, uint64_t numb
   }
 }
 
-bool nobody_doubted(const VirtualNetwork& network, size_t index) {
+bool never_suspected(const VirtualNetwork& network, size_t index) {
   return std::none_of(
       network.events.begin(), network.events.end(), [&](const VirtualNetwork::Event& event) {
         return event.record.node == node_id(index) && event.record.state != MemberState::kAlive;
@@ -36,12 +36,12 @@ bool nobody_doubted(const VirtualNetwork& network, size_t index) {
 }
 
 // Whether all nodes accept the member's own datagrams: it moves, and they learn the new address.
-bool is_heard(VirtualNetwork& network, size_t index) {
+bool is_accepted(VirtualNetwork& network, size_t index) {
   network.move(index);
-  const SocketAddress news = network.at(index).self().address;
+  const SocketAddress moved = network.at(index).self().address;
   return network.run_for(seconds(1), [&] {
     for (size_t i = 0; i < network.size(); ++i) {
-      if (i != index && network.at(i).members().at(node_id(index)).record.address != news)
+      if (i != index && network.at(i).members().at(node_id(index)).record.address != moved)
         return false;
     }
     return true;
@@ -51,7 +51,7 @@ bool is_heard(VirtualNetwork& network, size_t index) {
 }  // namespace
 
 TEST_CASE(
-    "an answer is accepted whatever was forged in its sender's name, but older messages are not") {
+    "a reply is accepted whatever was forged in its sender's name, but older messages are not") {
   ReplayGuard guard;
   CHECK(guard.accept(kStart, node_id(1), 3, 10));
   uint64_t now_at = 10;
@@ -60,27 +60,27 @@ TEST_CASE(
     now_at += 100;
     CHECK(guard.accept(kStart, node_id(1), start, number));  // forged
     CHECK_FALSE(guard.accept(kStart, node_id(1), 3, now_at));
-    CHECK(guard.is_doubtful(node_id(1), 3, now_at));
-    guard.answered(kStart, node_id(1), 3, ++now_at);
+    CHECK(guard.may_be_genuine(node_id(1), 3, now_at));
+    guard.resynchronize(kStart, node_id(1), 3, ++now_at);
     for (const uint64_t back : {0, 1, 63, 64, 100}) {
       CHECK_FALSE(guard.accept(kStart, node_id(1), 3, now_at - back));
-      CHECK_FALSE(guard.is_doubtful(node_id(1), 3, now_at - back));
+      CHECK_FALSE(guard.may_be_genuine(node_id(1), 3, now_at - back));
     }
-    CHECK_FALSE(guard.is_doubtful(node_id(1), 2, now_at + 1));
+    CHECK_FALSE(guard.may_be_genuine(node_id(1), 2, now_at + 1));
   }
   CHECK(guard.accept(kStart, node_id(1), 3, now_at + 2));
   CHECK(guard.accept(kStart, node_id(1), 3, now_at + 1));
   CHECK_FALSE(guard.accept(kStart, node_id(1), 3, now_at + 2));
-  CHECK(guard.is_doubtful(node_id(1), 3, now_at + 2));
-  // The guard also accepts answers from a member with an older copy of its card, and from one
+  CHECK(guard.may_be_genuine(node_id(1), 3, now_at + 2));
+  // The guard also accepts replies from a member with an older copy of its card, and from one
   // without numbers.
-  guard.answered(kStart, node_id(1), 1, 1);
+  guard.resynchronize(kStart, node_id(1), 1, 1);
   CHECK(guard.accept(kStart, node_id(1), 1, 2));
-  guard.answered(kStart, node_id(1), 0, 0);
+  guard.resynchronize(kStart, node_id(1), 0, 0);
   CHECK(guard.accept(kStart, node_id(1), 0, 0));
 }
 
-TEST_CASE("a forged datagram mutes a member only until it has answered a question") {
+TEST_CASE("a forged datagram mutes a member only until it has replied to a challenge") {
   for (const size_t nodes : {size_t{2}, size_t{5}}) {
     for (const bool of_another_start : {true, false}) {
       CAPTURE(nodes);
@@ -91,10 +91,10 @@ TEST_CASE("a forged datagram mutes a member only until it has answered a questio
       const uint64_t start = network.at(1).start();
       forge(network, 1, of_another_start ? uint64_t{1} << 63 : start,
             of_another_start ? 1 : uint64_t{1} << 63);
-      CHECK(is_heard(network, 1));
+      CHECK(is_accepted(network, 1));
       network.run(minutes(1));
-      CHECK(nobody_doubted(network, 1));
-      // After a lie about a later start, a restart does not help, and is not needed.
+      CHECK(never_suspected(network, 1));
+      // After a forged later start, a restart does not help, and is not needed.
       network.start(1);
       network.at(1).join(network.now(), {address_of(0)});
       network.collect(1);
@@ -102,12 +102,12 @@ TEST_CASE("a forged datagram mutes a member only until it has answered a questio
       CHECK(network.run_for(seconds(1), [&] {
         return network.everybody_sees_everybody() && network.at(1).members().size() == nodes - 1;
       }));
-      CHECK(is_heard(network, 1));
+      CHECK(is_accepted(network, 1));
     }
   }
 }
 
-TEST_CASE("constant lies about a member do not separate it from the others") {
+TEST_CASE("constant forgeries in a member's name do not separate it from the others") {
   VirtualNetwork network(52);
   network.count_starts = true;
   network.form(5);
@@ -115,11 +115,11 @@ TEST_CASE("constant lies about a member do not separate it from the others") {
     forge(network, 1, uint64_t{1} << 63, i, Ping{i, node_id(i % 5), 0});
     network.run(milliseconds(100));
   }
-  for (size_t i = 0; i < 5; ++i) CHECK(nobody_doubted(network, i));
-  CHECK(is_heard(network, 1));
+  for (size_t i = 0; i < 5; ++i) CHECK(never_suspected(network, i));
+  CHECK(is_accepted(network, 1));
 }
 
-TEST_CASE("lies do not keep out a new member or one that counts as dead") {
+TEST_CASE("forgeries do not block a new member or one that counts as dead") {
   VirtualNetwork network(53);
   network.count_starts = true;
   network.form(4);
@@ -151,47 +151,48 @@ TEST_CASE(
   CHECK(network.run_for(seconds(1), [&] {
     return network.at(1).members().size() == 2 && network.everybody_sees_everybody();
   }));
-  CHECK(is_heard(network, 1));
+  CHECK(is_accepted(network, 1));
 }
 
 namespace {
 
-// A liar at address 100. It answers every question there in the victim's name, with a later start.
+// An attacker at address 100. It acks every challenge there in the victim's name, with a later
+// start.
 class Impostor {
  public:
   Impostor(VirtualNetwork& network, size_t victim) : network_(network), victim_(victim) {
-    network.on_datagram = [this](size_t asker, const Datagram& one) {
+    network.on_datagram = [this](size_t challenger, const Datagram& one) {
       const auto packet = decode_datagram(one.bytes);
       const auto* ping = std::get_if<Ping>(&packet->body);
-      if (one.to == address_of(100) && ping != nullptr) asked_.emplace_back(asker, ping->sequence);
+      if (one.to == address_of(100) && ping != nullptr) challenges_.emplace_back(challenger, ping->sequence);
     };
   }
-  void tell(size_t to, Body body, std::vector<Rumour> rumours) {
+  void send(size_t to, Body body, std::vector<Rumour> rumours) {
     const uint64_t number = ++number_;
     network_.at(to).receive(network_.now(), address_of(100),
                             wire::encode(Packet{kCluster, node_id(victim_), std::move(body),
                                                 std::move(rumours), uint64_t{1} << 63, number}));
     network_.collect(to);
   }
-  void answer(uint64_t incarnation) {
-    for (const auto& [asker, sequence] : std::exchange(asked_, {})) {
-      ++answers;
-      tell(asker, Ack{sequence, NodeId{}, 0, incarnation}, {});
+  void ack_challenges(uint64_t incarnation) {
+    for (const auto& [challenger, sequence] : std::exchange(challenges_, {})) {
+      ++acks;
+      send(challenger, Ack{sequence, NodeId{}, 0, incarnation}, {});
     }
   }
 
-  size_t answers = 0;
+  size_t acks = 0;
 
  private:
   VirtualNetwork& network_;
   size_t victim_;
   uint64_t number_ = 0;
-  std::vector<std::pair<size_t, uint64_t>> asked_;
+  std::vector<std::pair<size_t, uint64_t>> challenges_;
 };
 
 }  // namespace
 
-TEST_CASE("an impostor cannot answer for a live member, and its answers have no lasting effect") {
+TEST_CASE("an impostor cannot reply for a live member, and its replies have no lasting effect") {
   VirtualNetwork network(57);
   network.count_starts = true;
   network.form(4);
@@ -200,36 +201,36 @@ TEST_CASE("an impostor cannot answer for a live member, and its answers have no 
   elsewhere.address = address_of(100);
   for (int i = 0; i < 20; ++i) {
     for (const size_t to : {0, 2, 3})
-      impostor.tell(to, PingRequest{7, node_id(1), address_of(100)}, {});
-    impostor.answer(0);
+      impostor.send(to, PingRequest{7, node_id(1), address_of(100)}, {});
+    impostor.ack_challenges(0);
     network.run(milliseconds(100));
   }
-  CHECK(impostor.answers > 20);
-  CHECK(is_heard(network, 1));
-  CHECK(nobody_doubted(network, 1));
-  // A doubtful rumour makes the nodes ask the member at the new address. There the impostor answers
-  // and claims that the member has moved.
+  CHECK(impostor.acks > 20);
+  CHECK(is_accepted(network, 1));
+  CHECK(never_suspected(network, 1));
+  // An implausible rumour makes the nodes challenge the member at the new address. There the
+  // impostor replies and claims that the member has moved.
   for (int i = 0; i < 20; ++i) {
-    for (const size_t to : {0, 2, 3}) impostor.tell(to, Spread{}, {{elsewhere, {}}});
-    impostor.answer(kMaxIncarnation / 2);
+    for (const size_t to : {0, 2, 3}) impostor.send(to, Spread{}, {{elsewhere, {}}});
+    impostor.ack_challenges(kMaxIncarnation / 2);
     network.run(milliseconds(100));
   }
   network.run(seconds(6));
   CHECK(network.everybody_sees_everybody());
-  CHECK(is_heard(network, 1));
+  CHECK(is_accepted(network, 1));
   CHECK(network.at(0).members().at(node_id(1)).record.address == network.at(1).self().address);
 }
 
 TEST_CASE(
-    "an answer from an address where the member is not known to be does not count as its own") {
+    "an ack from an address where the member is not known to be does not count as its own") {
   Gossip gossip = lone_node();
-  const auto hear = [&](size_t from, Body body, std::vector<Rumour> rumours, uint64_t start,
+  const auto receive = [&](size_t from, Body body, std::vector<Rumour> rumours, uint64_t start,
                         uint64_t number) {
     gossip.receive(kStart, address_of(from),
                    wire::encode(Packet{kCluster, node_id(from), std::move(body), std::move(rumours),
                                        start, number}));
   };
-  const auto asked = [&](size_t whom) -> uint64_t {
+  const auto challenge_to = [&](size_t whom) -> uint64_t {
     for (const Datagram& one : gossip.take_output().datagrams) {
       const auto packet = decode_datagram(one.bytes);
       const auto* ping = std::get_if<Ping>(&packet->body);
@@ -237,17 +238,17 @@ TEST_CASE(
     }
     return 0;
   };
-  hear(1, Spread{}, {{record_of(1), {}}}, 1, 10);
+  receive(1, Spread{}, {{record_of(1), {}}}, 1, 10);
   MemberRecord elsewhere = record_of(1, MemberState::kAlive, kMaxIncarnation);
   elsewhere.address = address_of(100);
-  hear(2, Spread{}, {{elsewhere, {}}}, 1, 1);
-  const uint64_t sequence = asked(100);
+  receive(2, Spread{}, {{elsewhere, {}}}, 1, 1);
+  const uint64_t sequence = challenge_to(100);
   REQUIRE(sequence != 0);
-  hear(1, Ack{sequence, NodeId{}, 0, 0}, {}, uint64_t{1} << 63, 1);
-  hear(2, Spread{}, {}, 0, 0);  // old; the next old message causes no question
-  REQUIRE(asked(2) != 0);
-  hear(1, Spread{}, {}, 1, 11);
-  CHECK(asked(1) != 0);
+  receive(1, Ack{sequence, NodeId{}, 0, 0}, {}, uint64_t{1} << 63, 1);
+  receive(2, Spread{}, {}, 0, 0);  // old; the next old message causes no challenge
+  REQUIRE(challenge_to(2) != 0);
+  receive(1, Spread{}, {}, 1, 11);
+  CHECK(challenge_to(1) != 0);
 }
 
 TEST_CASE("a member that an impostor announced earlier is accepted when the impostor is gone") {
@@ -257,19 +258,19 @@ TEST_CASE("a member that an impostor announced earlier is accepted when the impo
   Impostor impostor(network, 4);
   MemberRecord invented = record_of(4, MemberState::kAlive, kMaxIncarnation);
   invented.address = address_of(100);
-  for (size_t to = 0; to < 4; ++to) impostor.tell(to, Spread{}, {{invented, {}}});
-  impostor.answer(1);
-  REQUIRE(impostor.answers == 4);
+  for (size_t to = 0; to < 4; ++to) impostor.send(to, Spread{}, {{invented, {}}});
+  impostor.ack_challenges(1);
+  REQUIRE(impostor.acks == 4);
   network.start(4);
   network.at(4).join(network.now(), {address_of(0)});
   network.collect(4);
   CHECK(network.run_for(seconds(10), [&] {
     return network.at(4).members().size() == 4 && network.everybody_sees_everybody();
   }));
-  CHECK(is_heard(network, 4));
+  CHECK(is_accepted(network, 4));
 }
 
-TEST_CASE("lies and replays that make a node ask dead members do not hide their death") {
+TEST_CASE("forgeries and replays that cause challenges to dead members do not hide their death") {
   VirtualNetwork network(54);
   network.count_starts = true;
   network.form(5);
@@ -306,7 +307,7 @@ TEST_CASE("a forged table does not block the member's own tables") {
   Gossip gossip = lone_node(kStart, 1);
   gossip.receive(kStart, address_of(1),
                  wire::encode(Packet{kCluster, node_id(1), Spread{}, {{record_of(1), {}}}}));
-  const auto told = [&](size_t about, bool reply_wanted, uint64_t start, uint64_t number,
+  const auto is_applied = [&](size_t about, bool reply_wanted, uint64_t start, uint64_t number,
                         uint64_t sequence) {
     const TableSync sync{kCluster, node_id(1), reply_wanted, {record_of(about)},
                          start,    number,     sequence};
@@ -318,34 +319,34 @@ TEST_CASE("a forged table does not block the member's own tables") {
     return output.syncs.empty() ? std::optional<TableSync>()
                                 : decode_sync(output.syncs[0].bytes).value();
   };
-  CHECK(told(2, false, 7, 50, 0));
-  CHECK(told(3, false, uint64_t{1} << 63, 1, 0));  // forged
-  CHECK_FALSE(told(4, false, 7, 51, 0));
+  CHECK(is_applied(2, false, 7, 50, 0));
+  CHECK(is_applied(3, false, uint64_t{1} << 63, 1, 0));  // forged
+  CHECK_FALSE(is_applied(4, false, 7, 51, 0));
   CHECK_FALSE(sent());
-  // The node answers the question, because the asker may have been lied to, too. It ignores copies
-  // of the question for a while.
-  CHECK_FALSE(told(4, true, 7, 52, 99));
+  // The node replies to the request, because the requester may have received forgeries, too. It
+  // ignores replays of the request for a while.
+  CHECK_FALSE(is_applied(4, true, 7, 52, 99));
   const auto reply = sent();
   REQUIRE(reply);
   CHECK_FALSE(reply->reply_wanted);
   CHECK(reply->sequence == 99);
-  CHECK_FALSE(told(4, true, 7, 52, 99));
+  CHECK_FALSE(is_applied(4, true, 7, 52, 99));
   CHECK_FALSE(sent());
-  std::optional<TableSync> question;
-  for (int i = 0; i < 50 && !question; ++i) {  // until the rumours have been sent
+  std::optional<TableSync> request;
+  for (int i = 0; i < 50 && !request; ++i) {  // until the rumours have been sent
     const Instant next = gossip.next_deadline();
     gossip.tick(next);
     gossip.receive(next, address_of(1),
                    wire::encode(Packet{kCluster, node_id(1), Ping{1, node_id(0), 12345}, {}}));
-    question = sent();
+    request = sent();
   }
-  REQUIRE(question);
-  REQUIRE(question->reply_wanted);
-  CHECK_FALSE(told(4, false, 7, 53, question->sequence + 1));
-  CHECK(told(4, false, 7, 54, question->sequence));
-  CHECK_FALSE(told(5, false, 7, 54, question->sequence));
-  CHECK_FALSE(told(5, false, 7, 53, 0));
-  CHECK(told(5, false, 7, 55, 0));
+  REQUIRE(request);
+  REQUIRE(request->reply_wanted);
+  CHECK_FALSE(is_applied(4, false, 7, 53, request->sequence + 1));
+  CHECK(is_applied(4, false, 7, 54, request->sequence));
+  CHECK_FALSE(is_applied(5, false, 7, 54, request->sequence));
+  CHECK_FALSE(is_applied(5, false, 7, 53, 0));
+  CHECK(is_applied(5, false, 7, 55, 0));
 }
 
 }  // namespace es::gossip::test

@@ -86,8 +86,7 @@ TEST_CASE("a suspicion shortens with each independent confirmation, down to its 
 }
 
 TEST_CASE(
-    "the queue sends the least repeated rumours first, within its budget, and forgets them in "
-    "time") {
+    "the queue sends the least repeated rumours first, within its budget and retransmit limit") {
   RumourQueue queue;
   queue.push(rumour(1));
   queue.push(rumour(2));
@@ -95,9 +94,9 @@ TEST_CASE(
   CHECK(queue.take(one - 1, 3).empty());
   CHECK(queue.take(one, 3)[0].record.node == node_id(1));
   CHECK(queue.take(one, 3)[0].record.node == node_id(2));
-  size_t told = 2;
-  while (!queue.empty()) told += queue.take(2 * one, 3).size();
-  CHECK(told == 2 * RumourQueue::times_to_tell(3));
+  size_t transmits = 2;
+  while (!queue.empty()) transmits += queue.take(2 * one, 3).size();
+  CHECK(transmits == 2 * RumourQueue::retransmit_limit(3));
 }
 
 TEST_CASE(
@@ -119,20 +118,20 @@ TEST_CASE("a full queue drops the most repeated rumours") {
   RumourQueue queue;
   queue.push(rumour(0));
   (void)queue.take(1'000, 512);
-  for (size_t i = 1; i <= RumourQueue::kCapacity; ++i) queue.push(rumour(i));
-  CHECK(queue.size() == RumourQueue::kCapacity);
+  for (size_t i = 1; i <= RumourQueue::kMaxRumours; ++i) queue.push(rumour(i));
+  CHECK(queue.size() == RumourQueue::kMaxRumours);
   for (const Rumour& one : queue.take(SIZE_MAX, 512)) CHECK(one.record.node != node_id(0));
 }
 
 TEST_CASE("local health has a lower and an upper bound and extends timeouts") {
   LocalHealth health;
-  health.better();
+  health.improve();
   CHECK(health.score() == 0);
-  CHECK(health.stretched(seconds(1)) == seconds(1));
-  health.worse(UINT32_MAX);
-  health.worse(UINT32_MAX);
+  CHECK(health.scale(seconds(1)) == seconds(1));
+  health.degrade(UINT32_MAX);
+  health.degrade(UINT32_MAX);
   CHECK(health.score() == LocalHealth::kMaxScore);
-  CHECK(health.stretched(seconds(1)) == seconds(5));
+  CHECK(health.scale(seconds(1)) == seconds(5));
 }
 
 namespace {
@@ -140,11 +139,11 @@ namespace {
 // Node 0, which knows nodes 1 and 2 and suspects node 1.
 Gossip suspecting_node(Instant now) {
   Gossip gossip = lone_node(now);
-  const Packet news{kCluster,
+  const Packet packet{kCluster,
                     node_id(2),
                     Spread{},
                     {rumour(1), rumour(2), rumour(1, MemberState::kSuspect, 0, node_id(2))}};
-  gossip.receive(now, address_of(2), wire::encode(news));
+  gossip.receive(now, address_of(2), wire::encode(packet));
   (void)gossip.take_output();
   return gossip;
 }

@@ -12,8 +12,7 @@
 namespace es::gossip::test {
 
 TEST_CASE(
-    "slow: an idle cluster sends one probe and one answer a node an interval, small, and no "
-    "table") {
+    "slow: an idle cluster sends one small ping and ack per node and interval, and no table") {
   for (const size_t nodes : {size_t{7}, size_t{25}}) {
     VirtualNetwork network(nodes);
     network.form(nodes);
@@ -45,7 +44,7 @@ TEST_CASE("each pair of a small cluster shares one probe a contact interval") {
   }
 }
 
-TEST_CASE("datagrams stay within their size limit when all members have news") {
+TEST_CASE("datagrams stay within their size limit when all members have rumours") {
   VirtualNetwork network(2);
   network.form(50);
   network.largest_datagram_bytes = 0;
@@ -59,18 +58,18 @@ TEST_CASE("datagrams stay within their size limit when all members have news") {
 TEST_CASE("each member repeats a rumour lambda log n times, and it reaches all") {
   VirtualNetwork network(3);
   network.form(25);
-  std::map<size_t, size_t> told;
+  std::map<size_t, size_t> transmits;
   network.on_datagram = [&](size_t from, const Datagram& datagram) {
     const auto packet = decode_datagram(datagram.bytes);
     REQUIRE(packet.ok());
     for (const Rumour& rumour : packet->rumours)
-      told[from] += rumour.record == network.at(0).self() ? 1 : 0;
+      transmits[from] += rumour.record == network.at(0).self() ? 1 : 0;
   };
   network.move(0);
   network.run(minutes(1));
-  CHECK(told.size() == 25);
-  for (const auto& [node, times] : told) CHECK(times == RumourQueue::times_to_tell(25));
-  CHECK(RumourQueue::times_to_tell(25) == 15);
+  CHECK(transmits.size() == 25);
+  for (const auto& [node, times] : transmits) CHECK(times == RumourQueue::retransmit_limit(25));
+  CHECK(RumourQueue::retransmit_limit(25) == 15);
 }
 
 TEST_CASE("the cost of a death is bounded") {
@@ -84,7 +83,7 @@ TEST_CASE("the cost of a death is bounded") {
   CHECK(network.datagrams < 2 * 6 * 25 + 6 * 3 * 3 + 6 * 9 * 6);
   network.datagrams = 0;
   network.run(minutes(10));
-  // For a dead member each node sends one datagram every reach_out_interval.
+  // For a dead member each node sends one datagram every reconnect_interval.
   CHECK(network.datagrams <= (2 * 6 * 1'500 + 6 * 300) * 105 / 100);
 }
 

@@ -5,7 +5,7 @@
 namespace es::gossip::test {
 
 namespace {
-constexpr size_t kNobody = SIZE_MAX;
+constexpr size_t kNoNode = SIZE_MAX;
 }
 
 void VirtualNetwork::start(size_t index) {
@@ -39,7 +39,7 @@ void VirtualNetwork::move(size_t index) {
 bool VirtualNetwork::run_until(Instant end, const std::function<bool()>& done) {
   while (!done()) {
     Instant next = on_the_wire_.empty() ? kNever : on_the_wire_.begin()->first;
-    size_t ticking = kNobody;
+    size_t ticking = kNoNode;
     for (const auto& [index, host] : hosts_) {
       const Instant due = std::max(host.gossip->next_deadline(), host.paused_until);
       if (due < next) {
@@ -52,7 +52,7 @@ bool VirtualNetwork::run_until(Instant end, const std::function<bool()>& done) {
       return false;
     }
     now_ = std::max(now_, next);
-    if (ticking != kNobody) {
+    if (ticking != kNoNode) {
       at(ticking).tick(now_);
       collect(ticking);
     } else {
@@ -112,7 +112,7 @@ size_t VirtualNetwork::index_of(const SocketAddress& address) const {
   for (const auto& [index, host] : hosts_) {
     if (address_of(index).ip == address.ip) return index;
   }
-  return kNobody;
+  return kNoNode;
 }
 
 MemberState VirtualNetwork::state(size_t by, size_t about) const {

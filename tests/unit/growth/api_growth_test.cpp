@@ -62,7 +62,7 @@ TEST_CASE("slow: a text of JSON") {
   });
 }
 
-TEST_CASE("slow: a service's specification, from its text to the leader's answer") {
+TEST_CASE("slow: a service's specification, from its text to the leader's response") {
   const auto creating = [](const std::string& text) {
     return [text] {
       const auto body = json::parse(text);
@@ -175,8 +175,8 @@ TEST_CASE("filters over a list of rows") {
       size_t fitting = 0;
       for (size_t i = 0; i < rows; ++i) {
         const std::string name = "W" + std::to_string(i);
-        fitting += filters->is_any_prefix("name", name) || filters->is_any("name", name);
-        fitting += filters->are_labels("label", {{"a", "b"}});
+        fitting += filters->matches_prefix("name", name) || filters->matches_exactly("name", name);
+        fitting += filters->matches_labels("label", {{"a", "b"}});
       }
       CHECK(fitting > 0);
     };
@@ -241,7 +241,7 @@ TEST_CASE("the image's environment and the service's are joined") {
       task.spec.own().container.env.push_back("S" + std::to_string(i) + "=x");
     }
     return [task, image] {
-      REQUIRE(agent::compose_container(task, image, "/", NodeDescription{}).ok());
+      REQUIRE(agent::make_container_config(task, image, "/", NodeDescription{}).ok());
     };
   });
 }

@@ -55,8 +55,8 @@ TEST_CASE("slow: entries of a layer") {
     return [layer = tar.finish()] {
       const TempDir dir;
       TextSource source(layer);
-      const auto facts = layers::unpack_layer(source, dir.path(), {});
-      REQUIRE_MESSAGE(facts.ok(), facts.error().message);
+      const auto unpacked = layers::unpack_layer(source, dir.path(), {});
+      REQUIRE_MESSAGE(unpacked.ok(), unpacked.error().message);
     };
   });
 }
@@ -106,8 +106,8 @@ TEST_CASE("slow: indexes that name each other") {
     below = R"({"manifests":[)" + manifests + "]}";
   }
   tar.file("index.json", below);
-  const std::string said = refusal(tar.finish());
-  CHECK_MESSAGE(said.starts_with("the archive's indexes"), said);
+  const std::string error = refusal(tar.finish());
+  CHECK_MESSAGE(error.starts_with("the archive's indexes"), error);
 }
 
 }  // namespace

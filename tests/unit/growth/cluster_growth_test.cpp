@@ -34,11 +34,11 @@ struct Swarm {
       draft.put(node);
       liveness.set(node.id, NodeState::kReady);
     }
-    settle(draft);
+    run_until_idle(draft);
   }
 
   // Does what the leader does for a batch, and again after the batch is applied.
-  void settle(state::Draft& draft) {
+  void run_until_idle(state::Draft& draft) {
     for (bool changed = true; changed;) {
       loop.run(draft, liveness, now, {});
       scheduler.run(draft, liveness, now, {}, loop.successors());
@@ -49,8 +49,8 @@ struct Swarm {
             tables.apply(tables.index() + 1, state::Change{{}, {}, std::move(actions)});
         REQUIRE_FALSE(applied.refused);
         for (const state::Event& event : applied.events) {
-          loop.notice(event);
-          scheduler.notice(event);
+          loop.on_event(event);
+          scheduler.on_event(event);
         }
       }
     }
@@ -64,7 +64,7 @@ struct Swarm {
     service.spec.mode.replicated = ReplicatedMode{replicas};
     service.spec.task.own().container.image = "busybox";
     draft.put(service);
-    settle(draft);
+    run_until_idle(draft);
     state::Draft running(tables);
     for (const auto& task : tables.tasks_of_service(service.id)) {
       if (task->status.state != TaskState::kAssigned) continue;
@@ -72,7 +72,7 @@ struct Swarm {
       started.status.state = TaskState::kRunning;
       running.put(std::move(started));
     }
-    settle(running);
+    run_until_idle(running);
   }
 
   void relabel(const std::string& name) {
@@ -80,7 +80,7 @@ struct Swarm {
     Service service = *tables.service_by_name(name);
     service.spec.labels["at"] = std::to_string(tables.index());
     draft.put(std::move(service));
-    settle(draft);
+    run_until_idle(draft);
   }
 };
 

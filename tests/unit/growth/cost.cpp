@@ -49,11 +49,13 @@ namespace es::growth {
 
 namespace {
 
-constexpr double kPerDoubling = 2.5;
+// Between linear (2) and quadratic (4), with room for n log n.
+constexpr double kMaxGrowthPerDoubling = 2.5;
 constexpr uint64_t kIgnoredBytes = 64 << 10;  // a fixed part that does not depend on the size
 constexpr uint64_t kIgnoredAllocations = 200;
+// Above the resolution of the kernel's accounting of processor time.
 constexpr double kIgnoredSeconds = 0.1;
-constexpr int kTries = 3;
+constexpr int kTries = 3;  // the fastest one counts
 
 // Only counts user time: the kernel's time for files depends on the file system and on other
 // programs.
@@ -66,7 +68,7 @@ double cpu_now() {
 
 bool grew_little(uint64_t before, uint64_t after, uint64_t ignored) {
   return static_cast<double>(after) <=
-         kPerDoubling * static_cast<double>(before) + static_cast<double>(ignored);
+         kMaxGrowthPerDoubling * static_cast<double>(before) + static_cast<double>(ignored);
 }
 
 }  // namespace
@@ -104,7 +106,7 @@ void check_growth(const std::string& name, size_t size, int doublings, const Pre
     }
     before = cost;
   }
-  const double allowed = std::pow(kPerDoubling, doublings) * smallest.cpu_seconds + kIgnoredSeconds;
+  const double allowed = std::pow(kMaxGrowthPerDoubling, doublings) * smallest.cpu_seconds + kIgnoredSeconds;
   CAPTURE(smallest.cpu_seconds);
   CAPTURE(before.cpu_seconds);
   CHECK(before.cpu_seconds <= allowed);

@@ -27,8 +27,8 @@ using Prepare = std::function<std::function<void()>(size_t size)>;
 // for each, so it fails.
 void check_growth(const std::string& name, size_t size, int doublings, const Prepare& prepare);
 
-// The same for operations whose cost must not depend on the size: the last run may cost no more
-// than the first.
+// Doubles the size `doublings` times for an operation whose cost must not depend on the size.
+// Allocations may exceed those of the first run by a fifth, and processor time may double.
 void check_constant(const std::string& name, size_t size, int doublings, const Prepare& prepare);
 
 }  // namespace es::growth

@@ -94,7 +94,7 @@ TEST_CASE("an upload from a descriptor") {
     CHECK(response->body == "streamed 3000000");
     CHECK(progress == data.size());
   }
-  SUBCASE("that is not wanted is answered all the same") {
+  SUBCASE("that is rejected still gets its response") {
     ::lseek(descriptor, 0, SEEK_SET);
     ClientRequest request;
     request.method = "POST";
@@ -131,18 +131,18 @@ TEST_CASE("an upload whose first byte is late") {
   CHECK(response->body == "streamed 4");
 }
 
-TEST_CASE("an incomplete upload ends with the server's answer") {
+TEST_CASE("an incomplete upload ends with the server's response") {
   ServerOptions options;
   options.timeouts = {50, 50};
   ServerThread server(std::move(options));
   int ends[2];
   REQUIRE(::pipe(ends) == 0);
   REQUIRE(::write(ends[1], "some", 4) == 4);
-  std::atomic<bool> is_answered = false;
-  bool was_answered = false;
+  std::atomic<bool> has_response = false;
+  bool had_response = false;
   std::thread writer([&] {  // a client that waited for the rest would need 10 seconds
-    for (int i = 0; i < 1'000 && !is_answered; ++i) ::usleep(10'000);
-    was_answered = is_answered;
+    for (int i = 0; i < 1'000 && !has_response; ++i) ::usleep(10'000);
+    had_response = has_response;
     ::close(ends[1]);
   });
   ClientRequest request;
@@ -150,12 +150,12 @@ TEST_CASE("an incomplete upload ends with the server's answer") {
   request.target = "/stream";
   request.upload_fd = ends[0];
   const auto response = Client(server.path()).request(request);
-  is_answered = true;
+  has_response = true;
   writer.join();
   ::close(ends[0]);
   REQUIRE(response.ok());
   CHECK(response->status == 408);
-  CHECK(was_answered);
+  CHECK(had_response);
 }
 
 TEST_CASE("a signal ends a request that waits") {
@@ -182,7 +182,7 @@ TEST_CASE("a signal ends a request that waits") {
   CHECK(response.error().code == Errc::kUnavailable);
 }
 
-TEST_CASE("the callback gets the pieces of an answer and can stop it") {
+TEST_CASE("the callback gets the chunks of a response and can stop it") {
   ServerThread server;
   Client client(server.path());
   ClientRequest request;
@@ -190,8 +190,8 @@ TEST_CASE("the callback gets the pieces of an answer and can stop it") {
   request.target = "/echo";
   request.body = std::string(200'000, 'z');
   size_t got = 0;
-  request.on_body = [&](std::string_view piece) {
-    got += piece.size();
+  request.on_body = [&](std::string_view chunk) {
+    got += chunk.size();
     return true;
   };
   CHECK(client.request(request)->body.empty());
@@ -206,7 +206,7 @@ TEST_CASE("no daemon, a silent one, and one with another protocol") {
   CHECK(Client("/tmp/es-no-such.sock").request({}).error().code == Errc::kUnavailable);
   struct Case {
     std::string name;
-    std::string answer;
+    std::string response;
     Errc code;
   };
   const Case cases[] = {
@@ -224,10 +224,10 @@ TEST_CASE("no daemon, a silent one, and one with another protocol") {
       const int peer = ::accept(listener.get(), nullptr, nullptr);
       char buffer[1000];
       if (::read(peer, buffer, sizeof buffer) < 0 ||
-          ::write(peer, one.answer.data(), one.answer.size()) < 0)
+          ::write(peer, one.response.data(), one.response.size()) < 0)
         return;
       // Until the client closes the connection
-      if (one.answer.empty() && ::read(peer, buffer, sizeof buffer) != 0) return;
+      if (one.response.empty() && ::read(peer, buffer, sizeof buffer) != 0) return;
       ::close(peer);
     });
     {

@@ -1,4 +1,4 @@
-// The request parser: valid and hostile input, split at every place.
+// The request parser: valid and hostile input, split at every offset.
 
 #include <vector>
 
@@ -11,12 +11,12 @@ namespace {
 struct Recorder : RequestParser::Events {
   bool collects = true;
   std::string streamed;
-  size_t pieces = 0;
+  size_t chunks = 0;
 
   bool on_head(const Request&, bool has_body) override { return collects || !has_body; }
-  void on_body(std::string_view piece) override {
-    streamed += piece;
-    ++pieces;
+  void on_body(std::string_view chunk) override {
+    streamed += chunk;
+    ++chunks;
   }
 };
 
@@ -25,12 +25,12 @@ struct Outcome {
   int error_status = 0;  // 0: none
 };
 
-Outcome parse_in_pieces(std::string_view bytes, size_t piece_size, Recorder& recorder) {
+Outcome parse_in_chunks(std::string_view bytes, size_t chunk_size, Recorder& recorder) {
   RequestParser parser(recorder);
   Outcome outcome;
   std::string waiting;
-  for (size_t at = 0; at < bytes.size(); at += piece_size) {
-    waiting += bytes.substr(at, piece_size);
+  for (size_t at = 0; at < bytes.size(); at += chunk_size) {
+    waiting += bytes.substr(at, chunk_size);
     while (!waiting.empty()) {
       const auto fed = parser.feed(waiting);
       waiting.erase(0, fed.consumed);
@@ -54,10 +54,10 @@ TEST_CASE("requests parse the same however the bytes are split") {
       "POST /c HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: "
       "chunked\r\n\r\n3\r\nabc\r\n2;ext=1\r\nde\r\n0\r\nTrailer: t\r\n\r\n"
       "HEAD /_ping HTTP/1.0\r\n\r\n";
-  for (const size_t piece : {size_t{1}, size_t{2}, size_t{3}, size_t{7}, size_t{64}, text.size()}) {
-    CAPTURE(piece);
+  for (const size_t chunk_size : {size_t{1}, size_t{2}, size_t{3}, size_t{7}, size_t{64}, text.size()}) {
+    CAPTURE(chunk_size);
     Recorder recorder;
-    const Outcome outcome = parse_in_pieces(text, piece, recorder);
+    const Outcome outcome = parse_in_chunks(text, chunk_size, recorder);
     CHECK(outcome.error_status == 0);
     REQUIRE(outcome.requests.size() == 4);
     const Request& first = outcome.requests[0];
@@ -158,11 +158,11 @@ TEST_CASE("refused requests") {
       {"CONNECT", "CONNECT x:1 HTTP/1.1\r\n" + host + "\r\n", 501},
   };
   for (const Case& one : cases) {
-    for (const size_t piece : {size_t{1}, one.bytes.size()}) {
+    for (const size_t chunk_size : {size_t{1}, one.bytes.size()}) {
       CAPTURE(one.name);
-      CAPTURE(piece);
+      CAPTURE(chunk_size);
       Recorder recorder;
-      const Outcome outcome = parse_in_pieces(one.bytes, piece, recorder);
+      const Outcome outcome = parse_in_chunks(one.bytes, chunk_size, recorder);
       CHECK(outcome.requests.empty());
       CHECK(outcome.error_status == one.status);
     }
@@ -174,9 +174,9 @@ TEST_CASE("a collected chunked body has the same limit") {
   const std::string chunk = "10000\r\n" + std::string(0x10000, 'a') + "\r\n";
   for (size_t sent = 0; sent <= kMaxBodyBytes; sent += 0x10000) bytes += chunk;
   Recorder recorder;
-  CHECK(parse_in_pieces(bytes, bytes.size(), recorder).error_status == 413);
+  CHECK(parse_in_chunks(bytes, bytes.size(), recorder).error_status == 413);
   recorder.collects = false;
-  CHECK(parse_in_pieces(bytes + "0\r\n\r\n", 4096, recorder).requests.size() == 1);
+  CHECK(parse_in_chunks(bytes + "0\r\n\r\n", 4096, recorder).requests.size() == 1);
   CHECK(recorder.streamed.size() == kMaxBodyBytes + 0x10000);
 }
 
@@ -184,7 +184,7 @@ TEST_CASE("no prefix of a request is a request") {
   const std::string text = "POST /c HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc";
   for (size_t length = 0; length < text.size(); ++length) {
     Recorder recorder;
-    const Outcome outcome = parse_in_pieces(text.substr(0, length), 5, recorder);
+    const Outcome outcome = parse_in_chunks(text.substr(0, length), 5, recorder);
     CHECK(outcome.requests.empty());
     CHECK(outcome.error_status == 0);
   }

@@ -19,10 +19,10 @@ struct Sink : BodySink {
   Responder responder;
   bool ended = false;
 
-  Sink(TestHandler& to, Responder answer) : handler(to), responder(std::move(answer)) {}
+  Sink(TestHandler& to, Responder given) : handler(to), responder(std::move(given)) {}
   ~Sink() override { handler.stream_lost = !ended; }
-  void on_piece(std::string_view piece) override {
-    handler.streamed += piece;
+  void on_chunk(std::string_view chunk) override {
+    handler.streamed += chunk;
     if (handler.pauses) responder.pause_body(true);
   }
   void on_end() override {

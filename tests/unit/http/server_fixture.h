@@ -13,14 +13,14 @@
 
 namespace es::http {
 
-// Answers by path, and records the requests for the test.
+// Responds by path, and records the requests for the test.
 class TestHandler : public Handler {
  public:
   std::unique_ptr<BodySink> stream(const Request& head, const Responder& responder) override;
   void handle(Request request, Responder responder) override;
 
   std::vector<Request> requests;
-  std::vector<Responder> held;  // open answers to /hold
+  std::vector<Responder> held;  // open responses to /hold
   std::string streamed;         // bytes sent to /stream
   bool stream_ended = false;
   bool stream_lost = false;
@@ -55,7 +55,8 @@ class RawClient {
 
   void send(std::string_view bytes);  // runs the loop while the server reads
   void end();                         // shuts down its sending side
-  // Reads until the answer contains `text`, and returns everything so far; empty after 10 seconds.
+  // Reads until the response contains `text`, and returns everything so far; empty after 10
+  // seconds.
   std::string read_until(std::string_view text);
   std::string read_to_end();
   bool read_some();  // false at the end of the connection

@@ -1,4 +1,4 @@
-// The server on a real socket: order, limits, clients that vanish, and late answers.
+// The server on a real socket: order, limits, clients that vanish, and late responses.
 
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -23,7 +23,7 @@ std::string get(std::string_view path, std::string_view more = "") {
   return "GET " + std::string(path) + " HTTP/1.1\r\nHost: x\r\n" + std::string(more) + "\r\n";
 }
 
-TEST_CASE("an answer has the common headers, its own and a length") {
+TEST_CASE("a response has the common headers, its own and a length") {
   ServerOptions options;
   options.common_headers = {{"Api-Version", "1.47"}};
   TestServer server(std::move(options));
@@ -43,14 +43,14 @@ TEST_CASE("errors are JSON") {
         "{\"message\":\"page \\\"not\\\" found\"}\n");
 }
 
-TEST_CASE("a header of ours cannot end early") {
+TEST_CASE("a header value cannot inject another header") {
   TestServer server;
   RawClient client(server);
   client.send(get("/inject"));
   CHECK(client.read_until("\r\n\r\n").find("\r\nX-Injected") == std::string::npos);
 }
 
-TEST_CASE("pipelined requests are answered one at a time and in order") {
+TEST_CASE("pipelined requests are handled one at a time and in order") {
   TestServer server;
   RawClient client(server);
   client.send(get("/hold") + get("/one") + get("/two", "Connection: close\r\n"));
@@ -99,12 +99,12 @@ TEST_CASE("after garbage the server sends one clear error and closes the connect
         "GET /" + std::string(100'000, 'a') + " HTTP/1.1\r\n\r\n"}) {
     RawClient client(server);
     client.send(bytes);
-    const std::string answer = client.read_to_end();
-    CHECK(answer.starts_with("HTTP/1.1 4"));
-    CHECK(count(answer, "HTTP/1.1") == 1);
-    CHECK(answer.find("Content-Type: application/json\r\n") != std::string::npos);
-    CHECK(answer.find("{\"message\":\"") != std::string::npos);
-    CHECK(answer.find("Connection: close") != std::string::npos);
+    const std::string response = client.read_to_end();
+    CHECK(response.starts_with("HTTP/1.1 4"));
+    CHECK(count(response, "HTTP/1.1") == 1);
+    CHECK(response.find("Content-Type: application/json\r\n") != std::string::npos);
+    CHECK(response.find("{\"message\":\"") != std::string::npos);
+    CHECK(response.find("Connection: close") != std::string::npos);
   }
   CHECK(server.handler.requests.empty());
 }
@@ -120,7 +120,7 @@ TEST_CASE("an incomplete request gets an error, a connection without a request d
   CHECK(cut.read_to_end().find("the request is incomplete") != std::string::npos);
 }
 
-TEST_CASE("a client that closed its sending side still gets a complete answer") {
+TEST_CASE("a client that closed its sending side still gets a complete response") {
   TestServer server;
   RawClient client(server);
   client.send(get("/hold"));
@@ -130,7 +130,7 @@ TEST_CASE("a client that closed its sending side still gets a complete answer") 
   CHECK(client.read_to_end().ends_with("late"));
 }
 
-TEST_CASE("an answer in pieces") {
+TEST_CASE("a streamed response") {
   TestServer server;
   SUBCASE("HTTP/1.1: chunks") {
     RawClient client(server);
@@ -138,7 +138,7 @@ TEST_CASE("an answer in pieces") {
     REQUIRE(server.wait([&] { return server.handler.held.size() == 1; }));
     server.handler.held[0].write("abc");
     client.read_until("3\r\nabc\r\n");
-    server.handler.held[0].write("");  // an empty piece would end the answer
+    server.handler.held[0].write("");  // an empty chunk would end the response
     server.handler.held[0].write("de");
     server.handler.held[0].finish();
     CHECK(client.read_until("0\r\n\r\n")
@@ -175,14 +175,14 @@ TEST_CASE("a client that does not read is cut off") {
   RawClient client(server);
   client.send(get("/follow"));
   REQUIRE(server.wait([&] { return server.handler.held.size() == 1; }));
-  const std::string piece(64 << 10, 'x');
+  const std::string chunk(64 << 10, 'x');
   for (int i = 0; i < 200 && !server.handler.held[0].gone(); ++i)
-    server.handler.held[0].write(piece);
+    server.handler.held[0].write(chunk);
   CHECK(server.handler.held[0].gone());
   CHECK(server.handler.gone_count == 1);
 }
 
-TEST_CASE("a dropped request is answered") {
+TEST_CASE("a dropped request gets status 500") {
   TestServer server;
   RawClient client(server);
   client.send(get("/drop"));
@@ -216,7 +216,7 @@ TEST_CASE("streamed bodies") {
     CHECK(client.read_to_end().find("the request is incomplete") != std::string::npos);
     CHECK(server.handler.stream_lost);
   }
-  SUBCASE("held back and let go") {
+  SUBCASE("paused and resumed") {
     server.handler.pauses = true;
     RawClient client(server);
     client.send(head + "\r\n3\r\nabc\r\n");
@@ -228,7 +228,7 @@ TEST_CASE("streamed bodies") {
     server.handler.held[0].pause_body(false);
     CHECK_FALSE(client.read_until("streamed 6").empty());
   }
-  SUBCASE("not wanted: the answer comes early, and the connection goes on") {
+  SUBCASE("not wanted: the response comes early, and the connection goes on") {
     RawClient client(server);
     client.send("POST /early HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n");
     CHECK_FALSE(client.read_until("not wanted").empty());
@@ -237,7 +237,7 @@ TEST_CASE("streamed bodies") {
   }
 }
 
-TEST_CASE("slow clients lose their place") {
+TEST_CASE("slow clients time out") {
   ServerOptions options;
   options.timeouts = {50, 50};
   TestServer server(std::move(options));
@@ -258,7 +258,7 @@ TEST_CASE("slow clients lose their place") {
   CHECK(loris.received().find("408") != std::string::npos);
 }
 
-TEST_CASE("a client that reads a streamed answer slowly gets all of it") {
+TEST_CASE("a client that reads a streamed response slowly gets all of it") {
   ServerOptions options;
   options.timeouts = {50, 50};
   TestServer server(std::move(options));
@@ -292,7 +292,7 @@ TEST_CASE("the socket file") {
   struct stat info{};
   REQUIRE(::stat(server.path.c_str(), &info) == 0);
   CHECK((info.st_mode & 0777) == 0660);
-  SUBCASE("of a daemon that answers is left alone") {
+  SUBCASE("of a running daemon is left alone") {
     const auto second = listen_unix(server.path, std::nullopt);
     REQUIRE_FALSE(second.ok());
     CHECK(second.error().code == Errc::kConflict);

@@ -15,7 +15,8 @@ constexpr ClusterId kOwn{{1, 1}};
 constexpr ClusterId kOther{{2, 2}};
 constexpr NodeId kNode{{0, 5}};
 
-// s stranger, f foreign, r removed, w worker, u unconfirmed, m manager, l leader; -: no sender
+// s unauthenticated, f foreign, r removed, w worker, u unconfirmed, m manager, l leader; -: no
+// sender
 constexpr const char* kLetters = "sfrwuml";
 
 struct Row {
@@ -83,7 +84,7 @@ TEST_CASE("every kind of message, sender and receiver") {
         CAPTURE(static_cast<int>(receiver));
         const bool expects =
             allowed.find(kLetters[static_cast<size_t>(sender)]) != std::string::npos;
-        CHECK(may_say(sender, rule.kind, receiver) == expects);
+        CHECK(authorize(sender, rule.kind, receiver) == expects);
         ++pairs;
       }
     }
@@ -100,7 +101,7 @@ TEST_CASE("no sender may send a kind of message that this version does not know"
     CHECK(rule_of(unknown) == nullptr);
     CHECK(memory_budget(unknown, 1'000'000) == 0);
     for (const Receiver receiver : kReceivers) {
-      for (const Sender sender : kSenders) CHECK_FALSE(may_say(sender, unknown, receiver));
+      for (const Sender sender : kSenders) CHECK_FALSE(authorize(sender, unknown, receiver));
     }
   }
 }
@@ -109,32 +110,32 @@ TEST_CASE("a sender's class depends on its certificate and on what the receiver 
   struct Case {
     const char* name;
     std::optional<PeerIdentity> peer;
-    Standing standing;
+    PeerRole role;
     Sender sender;
   };
   const PeerIdentity worker{kOwn, kNode, NodeRole::kWorker};
   const PeerIdentity manager{kOwn, kNode, NodeRole::kManager};
   const PeerIdentity odd{kOwn, kNode, static_cast<NodeRole>(9)};
   for (const Case& c : {
-           Case{"no certificate", std::nullopt, Standing::kLeader, Sender::kStranger},
+           Case{"no certificate", std::nullopt, PeerRole::kLeader, Sender::kUnauthenticated},
            Case{"another cluster's manager", PeerIdentity{kOther, kNode, NodeRole::kManager},
-                Standing::kLeader, Sender::kForeign},
-           Case{"a removed manager", manager, Standing::kRemoved, Sender::kRemoved},
-           Case{"a removed worker", worker, Standing::kRemoved, Sender::kRemoved},
-           Case{"a worker", worker, Standing::kUnknown, Sender::kWorker},
+                PeerRole::kLeader, Sender::kForeign},
+           Case{"a removed manager", manager, PeerRole::kRemoved, Sender::kRemoved},
+           Case{"a removed worker", worker, PeerRole::kRemoved, Sender::kRemoved},
+           Case{"a worker", worker, PeerRole::kUnknown, Sender::kWorker},
            Case{"a worker that is to be a manager and has no certificate yet", worker,
-                Standing::kManager, Sender::kWorker},
-           Case{"a worker that claims to lead", worker, Standing::kLeader, Sender::kWorker},
-           Case{"an unknown role", odd, Standing::kManager, Sender::kWorker},
-           Case{"a demoted manager with its old certificate", manager, Standing::kNoManager,
+                PeerRole::kManager, Sender::kWorker},
+           Case{"a worker that claims to lead", worker, PeerRole::kLeader, Sender::kWorker},
+           Case{"an unknown role", odd, PeerRole::kManager, Sender::kWorker},
+           Case{"a demoted manager with its old certificate", manager, PeerRole::kNoManager,
                 Sender::kWorker},
-           Case{"a manager that nobody has named", manager, Standing::kUnknown,
+           Case{"a manager that nobody has named", manager, PeerRole::kUnknown,
                 Sender::kUnconfirmed},
-           Case{"a manager", manager, Standing::kManager, Sender::kManager},
-           Case{"the leader", manager, Standing::kLeader, Sender::kLeader},
+           Case{"a manager", manager, PeerRole::kManager, Sender::kManager},
+           Case{"the leader", manager, PeerRole::kLeader, Sender::kLeader},
        }) {
     CAPTURE(c.name);
-    CHECK(sender_of(c.peer, kOwn, c.standing) == c.sender);
+    CHECK(sender_of(c.peer, kOwn, c.role) == c.sender);
   }
 }
 

@@ -35,7 +35,7 @@ TEST_CASE("the secret gives the role") {
   CHECK(gate.addresses() == 0);
 }
 
-TEST_CASE("every wrong secret gets the same answer") {
+TEST_CASE("every wrong secret gets the same error") {
   const Error expected = JoinGate().decide(at_second(0), request(kWrong), kSecrets).error();
   CHECK(expected.code == Errc::kUnauthorized);
   for (const std::string& guess :
@@ -55,7 +55,7 @@ TEST_CASE(
     "after five wrong secrets within a minute every attempt is refused, and a minute later "
     "accepted again") {
   JoinGate gate;
-  for (int i = 0; i < JoinGate::kWrongTries; ++i) {
+  for (int i = 0; i < JoinGate::kMaxFailures; ++i) {
     CHECK(gate.decide(at_second(i), request(kWrong), kSecrets).error().code == Errc::kUnauthorized);
   }
   CHECK(gate.decide(at_second(5), request(kWrong), kSecrets).error().code == Errc::kLimit);
@@ -75,10 +75,10 @@ TEST_CASE("a few typos in a day do not count as an attack") {
 }
 
 TEST_CASE(
-    "a stranger locks out neither the rest of its IPv6 network nor the IPv4 peers of a dual-stack "
-    "socket") {
+    "an attacker locks out neither the rest of its IPv6 network nor the IPv4 peers of a "
+    "dual-stack socket") {
   JoinGate gate;
-  for (int i = 0; i < 3 * JoinGate::kWrongTries; ++i) {
+  for (int i = 0; i < 3 * JoinGate::kMaxFailures; ++i) {
     (void)gate.decide(at_second(0), request(kWrong, "2001:db8::1"), kSecrets);
     (void)gate.decide(at_second(0), request(kWrong, "2001:db8::1:" + std::to_string(i)), kSecrets);
   }
@@ -86,7 +86,7 @@ TEST_CASE(
         Errc::kLimit);
   CHECK(gate.decide(at_second(1), request(kSecrets.worker, "2001:db8::2"), kSecrets).ok());
 
-  for (int i = 0; i < JoinGate::kWrongTries; ++i) {
+  for (int i = 0; i < JoinGate::kMaxFailures; ++i) {
     (void)gate.decide(at_second(0), request(kWrong, "::ffff:10.0.0.1"), kSecrets);
   }
   CHECK(gate.decide(at_second(1), request(kWrong, "10.0.0.1"), kSecrets).error().code ==
@@ -96,7 +96,7 @@ TEST_CASE(
 
 TEST_CASE("the table of attempts is bounded and forgets the oldest first") {
   JoinGate gate;
-  for (int i = 0; i < JoinGate::kWrongTries; ++i) {
+  for (int i = 0; i < JoinGate::kMaxFailures; ++i) {
     (void)gate.decide(at_second(1), request(kWrong, "9.9.9.9"), kSecrets);
   }
   for (int i = 0; i < 3'000; ++i) {

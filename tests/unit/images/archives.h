@@ -93,9 +93,9 @@ inline std::string skopeo_archive(const std::vector<TestImage>& images) {
 }
 
 // One image for several platforms: index.json, an index (with an attestation, too), and manifests.
-// Only the first `there` manifests are in the archive.
+// Only the first `present` manifests are in the archive.
 inline void add_oci_index(TarBuilder& tar, const std::vector<TestImage>& platforms, Pack pack,
-                          size_t there) {
+                          size_t present) {
   TarBuilder elsewhere;
   tar.file("oci-layout", R"({"imageLayoutVersion":"1.0.0"})")
       .directory("blobs")
@@ -104,8 +104,8 @@ inline void add_oci_index(TarBuilder& tar, const std::vector<TestImage>& platfor
       "manifest.v1+json", "attestation",
       R"(,"platform":{"architecture":"unknown","os":"unknown"},"annotations":{"vnd.docker.reference.type":"attestation-manifest"})");
   for (const TestImage& image : platforms) {
-    const bool is_there = &image < platforms.data() + there;
-    const std::string manifest = add_oci_image(is_there ? tar : elsewhere, image, pack);
+    const bool is_present = &image < platforms.data() + present;
+    const std::string manifest = add_oci_image(is_present ? tar : elsewhere, image, pack);
     manifests +=
         "," + descriptor("manifest.v1+json", manifest,
                          R"(,"platform":{"os":"linux","architecture":")" + image.architecture +
@@ -130,9 +130,9 @@ inline std::string oci_archive(const std::vector<TestImage>& platforms, Pack pac
 
 // `docker save` with the containerd image store: manifest.json, for older versions, has only the
 // first platform.
-inline std::string containerd_archive(const std::vector<TestImage>& platforms, size_t there) {
+inline std::string containerd_archive(const std::vector<TestImage>& platforms, size_t present) {
   TarBuilder tar;
-  add_oci_index(tar, platforms, as_is, there);
+  add_oci_index(tar, platforms, as_is, present);
   const TestImage& first = platforms.front();
   const auto path = [](const std::string& blob) {
     return "\"blobs/sha256/" + hex(layers::digest_of(blob)) + "\"";

@@ -32,7 +32,7 @@ struct Library {
   Result<std::vector<std::string>> load(const std::string& archive) {
     TextSource source(archive);
     ES_TRY(const UnpackedArchive unpacked, unpack_archive(source, library.layers(), node, limits));
-    return library.adopt(unpacked.images);
+    return library.add_images(unpacked.images);
   }
   std::string images_dir() const { return dir.path() + "/images"; }
 };
@@ -313,12 +313,12 @@ TEST_CASE("an image that docker save wrote for several platforms, or with one of
   std::vector<TestImage> images(2);
   images[1].architecture = "arm64";
   images[1].layers = {TarBuilder().file("bin/sh", "arm").finish()};
-  for (const size_t there : {2, 1}) {
+  for (const size_t present : {2, 1}) {
     Library store({}, {"arm64", "linux", "v8"});
-    const auto loaded = store.load(containerd_archive(images, there));
+    const auto loaded = store.load(containerd_archive(images, present));
     REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
     CHECK(*loaded == std::vector<std::string>{"busybox:latest"});
-    CHECK(store.library.images().at(0).id == layers::digest_of(images[there - 1].config()));
+    CHECK(store.library.images().at(0).id == layers::digest_of(images[present - 1].config()));
     CHECK(store.library.images().at(0).platforms ==
           std::vector<Platform>{kNode, {"arm64", "linux", ""}});
   }
@@ -382,11 +382,11 @@ TEST_CASE("a layer is stored once, and gives back its archive from any offset") 
   CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 0);
 }
 
-TEST_CASE("a zstd layer may end where a piece ends") {
+TEST_CASE("a zstd layer may end where a chunk ends") {
   if (!is_root()) return;
   TestImage image;
   image.layers = {TarBuilder().file("a", "text").finish()};
-  image.layers[0].resize(layers::kPieceBytes);
+  image.layers[0].resize(layers::kMaxChunkBytes);
   CHECK(Library().load(oci_archive({image}, zstd)).ok());
 }
 
@@ -420,10 +420,10 @@ TEST_CASE("invalid archives are refused and change nothing") {
   CHECK(contains(with(replaced(manifest(config, "\"" + layer + "\""), "a:b", "A B")),
                  "not a valid image name"));
 
-  TestImage lies = image;
-  lies.layers = {TarBuilder().file("another", "layer").finish()};
+  TestImage mismatched = image;
+  mismatched.layers = {TarBuilder().file("another", "layer").finish()};
   TarBuilder wrong_diff_id;
-  wrong_diff_id.file("c.json", lies.config())
+  wrong_diff_id.file("c.json", mismatched.config())
       .file("l.tar", image.layers[0])
       .file("manifest.json", manifest("c.json", R"("l.tar")"));
   CHECK(contains(cannot_load(wrong_diff_id.finish()), "does not match its digest"));
@@ -523,14 +523,14 @@ TEST_CASE("damaged files are reported, and the rest still works") {
   REQUIRE(store.load(docker_archive(other)).ok());
   std::ofstream(store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(other.config())),
                 std::ios::app)
-      << "rot";
+      << "bad";
   store.reopen();
   REQUIRE(store.library.images().size() == 1);
   CHECK(store.library.images()[0].tags[0] == "busybox:latest");
   REQUIRE(store.library.warnings().size() == 1);
   CHECK(contains(store.library.warnings()[0], "damaged"));
 
-  std::ofstream(store.images_dir() + "/index", std::ios::app) << "rot";
+  std::ofstream(store.images_dir() + "/index", std::ios::app) << "bad";
   store.reopen();
   CHECK(store.library.images().empty());
   CHECK(contains(store.library.warnings()[0], "index"));

@@ -67,35 +67,35 @@ struct Node {
     images = std::move(opened).value();
   }
   Result<std::vector<std::string>> load(const std::string& archive) {
-    std::optional<Result<std::vector<std::string>>> answer;
+    std::optional<Result<std::vector<std::string>>> outcome;
     bool paused = false;
     const auto upload = images->load(
-        {[&](bool now) { paused = now; }, [&](auto result) { answer = std::move(result); }});
-    for (size_t at = 0; at < archive.size() && !answer; at += 60'000) {
+        {[&](bool now) { paused = now; }, [&](auto result) { outcome = std::move(result); }});
+    for (size_t at = 0; at < archive.size() && !outcome; at += 60'000) {
       upload->feed(std::string_view(archive).substr(at, 60'000));
-      loop.run_until([&] { return !paused || answer; });
+      loop.run_until([&] { return !paused || outcome; });
     }
     upload->finish();
-    loop.run_until([&] { return answer.has_value(); });
-    return *answer;
+    loop.run_until([&] { return outcome.has_value(); });
+    return *outcome;
   }
   Result<std::string> mount(TaskId task, const std::string& id) {
-    std::optional<Result<std::string>> answer;
-    images->mount(task, id, [&](auto result) { answer = std::move(result); });
-    loop.run_until([&] { return answer.has_value(); });
-    return *answer;
+    std::optional<Result<std::string>> outcome;
+    images->mount(task, id, [&](auto result) { outcome = std::move(result); });
+    loop.run_until([&] { return outcome.has_value(); });
+    return *outcome;
   }
   Status remove(const std::string& reference, bool force) {
-    std::optional<Status> answer;
-    images->remove(reference, force, [&](Status result) { answer = std::move(result); });
-    loop.run_until([&] { return answer.has_value(); });
-    return *answer;
+    std::optional<Status> outcome;
+    images->remove(reference, force, [&](Status result) { outcome = std::move(result); });
+    loop.run_until([&] { return outcome.has_value(); });
+    return *outcome;
   }
   Status tag(const std::string& reference, const std::string& name) {
-    std::optional<Status> answer;
-    images->tag(reference, name, [&](Status result) { answer = std::move(result); });
-    loop.run_until([&] { return answer.has_value(); });
-    return *answer;
+    std::optional<Status> outcome;
+    images->tag(reference, name, [&](Status result) { outcome = std::move(result); });
+    loop.run_until([&] { return outcome.has_value(); });
+    return *outcome;
   }
 };
 
@@ -177,15 +177,15 @@ TEST_CASE("an upload that is aborted, fails or outlives the store changes nothin
   if (!is_root()) return;
   Node node;
   const std::string archive = docker_archive(TestImage());
-  bool answered = false;
+  bool is_done = false;
   {
-    const auto upload = node.images->load({[](bool) {}, [&](auto) { answered = true; }});
+    const auto upload = node.images->load({[](bool) {}, [&](auto) { is_done = true; }});
     upload->feed(archive.substr(0, 3000));
   }
   CHECK_FALSE(node.load("garbage").ok());
   CHECK(node.images->list().empty());
-  CHECK_FALSE(answered);
-  auto open = node.images->load({[](bool) {}, [&](auto) { answered = true; }});
+  CHECK_FALSE(is_done);
+  auto open = node.images->load({[](bool) {}, [&](auto) { is_done = true; }});
   open->feed(archive.substr(0, 3000));
   node.reopen();  // does not wait for the rest of the upload
   CHECK(node.images->list().empty());
@@ -252,7 +252,7 @@ TEST_CASE(
        }});
   upload->feed(docker_archive(other));
   upload->finish();
-  node.loop.wait_for(3);  // the new list, free space in the pipe, the answer
+  node.loop.wait_for(3);  // the new list, free space in the pipe, the result
   std::optional<Status> removed;
   node.images->remove("busybox", false, [&](Status result) { removed = std::move(result); });
   node.loop.run_until([&] { return mounted && removed; });
@@ -267,7 +267,7 @@ TEST_CASE("a damaged index does not affect the files of a running task") {
   REQUIRE(node.load(docker_archive(TestImage())).ok());
   const auto root = node.mount(kTask, node.images->list()[0].id);
   REQUIRE_MESSAGE(root.ok(), root.error().message);
-  std::ofstream(node.dir.path() + "/images/index") << "rot";
+  std::ofstream(node.dir.path() + "/images/index") << "bad";
   node.reopen();
   CHECK(node.images->list().empty());
   CHECK(read_file(*root + "/bin/sh") == "shell");
@@ -294,7 +294,7 @@ TEST_CASE("removal follows Docker's rules") {
   CHECK(node.images->list()[0].tags == std::vector<std::string>{"busybox:latest"});
   CHECK(node.remove(id, false).ok());
   CHECK(node.images->list().empty());
-  // The answer comes when the files are gone
+  // `done` is called when the files are gone.
   CHECK(std::filesystem::is_empty(node.dir.path() + "/images/layers"));
   REQUIRE(node.load(docker_archive(image)).ok());
   CHECK(node.images->list().size() == 1);

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "doctest/doctest.h"
-#include "services/json/answer.h"
+#include "services/json/response.h"
 #include "services/json/json.h"
 #include "services/json/time_text.h"
 
@@ -53,7 +53,7 @@ TEST_CASE("brackets in strings are not nesting, and 64 levels are allowed") {
 }
 
 TEST_CASE(
-    "members keep their order; for a repeated name the last value counts, at the place of the "
+    "members keep their order; for a repeated name the last value counts, at the position of the "
     "first") {
   const auto printed = [](const std::string& text) {
     const auto value = parse(text);
@@ -77,7 +77,7 @@ TEST_CASE("a text has a bounded number of values") {
   CHECK(refused.error().message == "the JSON text has more than 500,000 values");
 }
 
-TEST_CASE("invalid UTF-8 never prevents an answer") {
+TEST_CASE("invalid UTF-8 never prevents a response") {
   CHECK(print(Json("a\xff"
                    "b")) ==
         "\"a\xef\xbf\xbd"
@@ -110,30 +110,30 @@ TEST_CASE("times") {
   CHECK(parse_timestamp("2025-11-20T04:41:04Z")->ns == 1'763'613'664'000'000'000);
 }
 
-TEST_CASE("answers of the daemon may be longer than requests of clients") {
+TEST_CASE("responses of the daemon may be longer than requests of clients") {
   const std::string text = "[\"" + std::string(5 << 20, 'x') + "\"]";
   CHECK(parse(text).error().message == "the JSON text is longer than 4 MiB");
-  CHECK(parse_answer(text).ok());
-  CHECK(parse_answer("\"" + std::string(8 << 20, 'x') + "\"").error().message ==
+  CHECK(parse_response(text).ok());
+  CHECK(parse_response("\"" + std::string(8 << 20, 'x') + "\"").error().message ==
         "the JSON text is longer than 8 MiB");
 }
 
 // Returns the elements, each one in parentheses, and the error if there is one.
-std::string elements_of(std::string_view text, size_t piece_bytes) {
+std::string elements_of(std::string_view text, size_t chunk_bytes) {
   std::string out;
   ListReader reader([&](const Json& element) -> Status {
     out += "(" + print(element) + ")";
     return element == "stop" ? Status(invalid("stopped")) : Status();
   });
   while (!text.empty()) {
-    const Status fed = reader.feed(text.substr(0, piece_bytes));
+    const Status fed = reader.feed(text.substr(0, chunk_bytes));
     if (!fed.ok()) return out + fed.error().message;
-    text.remove_prefix(std::min(piece_bytes, text.size()));
+    text.remove_prefix(std::min(chunk_bytes, text.size()));
   }
   return out + (reader.end().ok() ? "" : reader.end().error().message);
 }
 
-TEST_CASE("a list is read element by element, in pieces of any size") {
+TEST_CASE("a list is read element by element, in chunks of any size") {
   struct Case {
     const char* text;
     const char* result;
@@ -150,23 +150,23 @@ TEST_CASE("a list is read element by element, in pieces of any size") {
            Case{"[1 2]", "the text is not valid JSON"},
            Case{"[1}]", "the text is not valid JSON"},
            Case{"[\"stop\",1]", "(\"stop\")stopped"},
-           Case{"{}", "the daemon's answer is not a list"},
-           Case{"[1] 2", "(1)the daemon's answer is not a list"},
-           Case{"", "the daemon's answer ends in the middle of a list"},
-           Case{"[1,{", "(1)the daemon's answer ends in the middle of a list"},
+           Case{"{}", "the daemon's response is not a list"},
+           Case{"[1] 2", "(1)the daemon's response is not a list"},
+           Case{"", "the daemon's response ends in the middle of a list"},
+           Case{"[1,{", "(1)the daemon's response ends in the middle of a list"},
        }) {
     CAPTURE(c.text);
-    for (const size_t piece_bytes : {1, 2, 3, 100})
-      CHECK(elements_of(c.text, piece_bytes) == c.result);
+    for (const size_t chunk_bytes : {1, 2, 3, 100})
+      CHECK(elements_of(c.text, chunk_bytes) == c.result);
   }
 }
 
-TEST_CASE("each element of a list has the bounds of one answer") {
+TEST_CASE("each element of a list has the limits of one response") {
   const std::string large = "\"" + std::string((8 << 20) - 2, 'x') + "\"";
   CHECK(elements_of("[" + large + "," + large + "]", 60'000).size() == 2 * large.size() + 4);
   CHECK(elements_of("[1,x" + large, 60'000) == "(1)the JSON text is longer than 8 MiB");
   CHECK(elements_of("[" + std::string(100, '['), 7) ==
-        "the daemon's answer ends in the middle of a list");
+        "the daemon's response ends in the middle of a list");
   CHECK(elements_of("[" + std::string(65, '[') + std::string(65, ']') + "]", 7) ==
         "the JSON text is nested deeper than 64 levels");
 }

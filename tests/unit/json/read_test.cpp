@@ -1,4 +1,4 @@
-// Reading untrusted JSON: every error names the place.
+// Reading untrusted JSON: every error names the position.
 
 #include "services/json/read.h"
 #include "core/model/service.h"

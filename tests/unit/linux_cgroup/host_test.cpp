@@ -34,7 +34,7 @@ std::string names(const Host& host) {
   return text;
 }
 
-TEST_CASE("v1: a tree for each controller, some mounted together") {
+TEST_CASE("v1: a hierarchy for each controller, some mounted together") {
   const Host host =
       detect(v1_mount("/cg/cpu,cpuacct", "cpu,cpuacct") + v1_mount("/cg/memory", "memory") +
                  v1_mount("/cg/systemd", "xattr,name=systemd"),
@@ -43,7 +43,7 @@ TEST_CASE("v1: a tree for each controller, some mounted together") {
   CHECK(host.controllers.at("cpuacct") == "/cg/cpu,cpuacct");
   CHECK(host.controllers.at("memory") == "/cg/memory");
   CHECK_FALSE(host.has("name=systemd"));
-  CHECK(host.trees == std::set<std::string>{"/cg/cpu,cpuacct", "/cg/memory", "/cg/systemd"});
+  CHECK(host.hierarchies == std::set<std::string>{"/cg/cpu,cpuacct", "/cg/memory", "/cg/systemd"});
   CHECK(host.hidden_mount.empty());
 }
 
@@ -52,7 +52,7 @@ TEST_CASE("v1: a controller that the boot options disable is missing") {
                            "memory\t0\t1\t0\ncpu\t1\t1\t1\n");
   CHECK_FALSE(host.has("memory"));
   CHECK(host.has("cpu"));
-  CHECK(shortcomings(host) ==
+  CHECK(controller_warnings(host) ==
         std::vector<std::string>{"the pids controller is off: its limits are not enforced"});
 }
 
@@ -64,7 +64,7 @@ TEST_CASE("v2: the controllers of the root; a Raspberry Pi has no memory control
   CHECK(host.unified == root.path);
   CHECK(names(host) == "cpu cpuset hugetlb io memory misc pids rdma ");
   CHECK(describe(host) == "cgroup v2");
-  CHECK(shortcomings(host).empty());
+  CHECK(controller_warnings(host).empty());
 
   root.write("cgroup.controllers", "cpuset cpu io pids\n");
   const Host pi = detect(v2_mount(root.path), "cpu\t0\t1\t1\nmemory\t0\t1\t0\n");
@@ -72,7 +72,7 @@ TEST_CASE("v2: the controllers of the root; a Raspberry Pi has no memory control
   CHECK(pi.has("pids"));
 }
 
-TEST_CASE("hybrid: the v2 tree is hidden from crun only when it owns a controller") {
+TEST_CASE("hybrid: the v2 hierarchy is hidden from crun only when it owns a controller") {
   const Directory unified;
   const std::string mounts = v1_mount("/cg/memory", "memory") + v2_mount(unified.path);
   unified.write("cgroup.controllers", "\n");
@@ -91,7 +91,7 @@ TEST_CASE("hybrid: the v2 tree is hidden from crun only when it owns a controlle
 TEST_CASE("no cgroups, and invalid input") {
   CHECK(detect("", "").layout == Layout::kNone);
   CHECK(detect("1 2 3\n- - - - - - - - -\n\n   \n", "x\ty\n").layout == Layout::kNone);
-  CHECK(shortcomings(Host{}) == std::vector{std::string(no_cgroups_reason())});
+  CHECK(controller_warnings(Host{}) == std::vector{std::string(no_cgroups_reason())});
 }
 
 TEST_CASE("this machine's cgroups are detected") {

@@ -61,7 +61,7 @@ Host unified(const Directory& root) {
 }
 
 TEST_CASE(
-    "v2: controllers are passed on at every step, and the parent weighs as much as the machine") {
+    "v2: controllers are enabled at every level, and the parent weighs as much as the machine") {
   const Directory root;
   for (const char* directory : {"", "a/", "a/b/"})
     root.write(std::string(directory) + "cgroup.subtree_control", "");
@@ -80,7 +80,7 @@ TEST_CASE(
   CHECK(tree.oom_events_file("t") == root.path + "/a/b/t/memory.events");
 }
 
-TEST_CASE("v2: controllers that cannot be passed on are named") {
+TEST_CASE("v2: controllers that cannot be enabled are named") {
   const Directory root;
   const Status status = Tree(unified(root), "/edgeswarm").prepare(1);
   REQUIRE_FALSE(status.ok());
@@ -93,7 +93,7 @@ TEST_CASE("v2: the parent guarantees the sum of the tasks' guarantees") {
   root.write("edgeswarm/one/memory.min", "33554432\n");
   root.write("edgeswarm/two/memory.min", "1048576\n");
   root.write("edgeswarm/three/memory.current", "7\n");
-  Tree(unified(root)).update_guarantee();
+  Tree(unified(root)).update_memory_min();
   CHECK(std::stoll(root.read("edgeswarm/memory.min")) == 33554432 + 1048576);
 }
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "platform/linux/crypto/authority.h"
+#include "platform/linux/crypto/ca.h"
 #include "platform/linux/crypto/calendar.h"
 #include "platform/linux/crypto/node_identity.h"
 #include "platform/linux/crypto/random.h"
@@ -21,7 +21,7 @@ namespace {
 const WallTime kNow = to_wall_time({2026, 11, 20, 4, 30, 0});
 const Validity kNinetyDays{kNow + hours(-1), kNow + hours(24 * 90)};
 
-PeerIdentity somebody(NodeRole role = NodeRole::kWorker) {
+PeerIdentity random_identity(NodeRole role = NodeRole::kWorker) {
   OsRandom source;
   return {ClusterId::draw(source), NodeId::draw(source), role};
 }
@@ -60,10 +60,10 @@ TEST_CASE("calendar: known dates both ways") {
   CHECK(to_wall_time({9999, 12, 31, 23, 59, 59}) == to_wall_time({2200, 12, 31, 23, 59, 59}));
 }
 
-TEST_CASE("an authority lives for twenty years and signs nodes") {
-  const Authority authority = Authority::create(kNow);
-  const Certificate& root = authority.certificate();
-  CHECK(root.is_authority());
+TEST_CASE("a CA is valid for twenty years and signs node certificates") {
+  const Ca ca = Ca::create(kNow);
+  const Certificate& root = ca.certificate();
+  CHECK(root.is_ca());
   CHECK(root.is_signed_by(root));
   CHECK(root.validity().not_before == kNow + hours(-1));
   CHECK(root.validity().not_after == kNow + hours(24 * 365 * 20));
@@ -71,72 +71,72 @@ TEST_CASE("an authority lives for twenty years and signs nodes") {
 
   const PrivateKey key = PrivateKey::generate();
   for (const NodeRole role : {NodeRole::kWorker, NodeRole::kManager}) {
-    const PeerIdentity who = somebody(role);
-    const auto certificate = authority.sign(key.make_request(), who, kNinetyDays);
+    const PeerIdentity node = random_identity(role);
+    const auto certificate = ca.sign(key.make_csr(), node, kNinetyDays);
     REQUIRE(certificate.ok());
-    CHECK(certificate->identity().value() == who);
+    CHECK(certificate->identity().value() == node);
     CHECK(certificate->validity() == kNinetyDays);
-    CHECK_FALSE(certificate->is_authority());
+    CHECK_FALSE(certificate->is_ca());
     CHECK(certificate->is_signed_by(root));
     CHECK(belongs_to(*certificate, key));
-    CHECK_FALSE(belongs_to(*certificate, authority.key()));
-    CHECK_FALSE(certificate->is_signed_by(Authority::create(kNow).certificate()));
+    CHECK_FALSE(belongs_to(*certificate, ca.key()));
+    CHECK_FALSE(certificate->is_signed_by(Ca::create(kNow).certificate()));
     CHECK_FALSE(root.is_signed_by(*certificate));
   }
 }
 
-TEST_CASE("a board without a clock founds and signs in 1970") {
-  const Authority authority = Authority::create(WallTime{0});
-  const auto certificate = authority.sign(PrivateKey::generate().make_request(), somebody(),
+TEST_CASE("a board without a clock creates a CA and signs in 1970") {
+  const Ca ca = Ca::create(WallTime{0});
+  const auto certificate = ca.sign(PrivateKey::generate().make_csr(), random_identity(),
                                           {WallTime{0}, WallTime{} + hours(1)});
   REQUIRE(certificate.ok());
-  CHECK(certificate->is_signed_by(authority.certificate()));
+  CHECK(certificate->is_signed_by(ca.certificate()));
   CHECK(certificate->validity().not_before == WallTime{0});
 }
 
 TEST_CASE("PEM and DER keep certificates and keys") {
-  const Authority authority = Authority::create(kNow);
-  const Certificate& root = authority.certificate();
+  const Ca ca = Ca::create(kNow);
+  const Certificate& root = ca.certificate();
   const std::string both = "text before\n" + root.to_pem() +
-                           std::string(authority.key().to_pem().view()) + root.to_pem();
+                           std::string(ca.key().to_pem().view()) + root.to_pem();
   const auto parsed = Certificate::parse_pem(both);
   REQUIRE(parsed.ok());
   CHECK(*parsed == std::vector{root, root});
   CHECK(Certificate::parse_der(root.der()).value() == root);
   CHECK(root.digest() == sha256(root.der()));
 
-  const auto key = PrivateKey::parse(authority.key().to_pem().view());
+  const auto key = PrivateKey::parse(ca.key().to_pem().view());
   REQUIRE(key.ok());
-  CHECK(Authority::load(root, key->copy()).ok());
-  CHECK_FALSE(Authority::load(root, PrivateKey::generate()).ok());
+  CHECK(Ca::load(root, key->copy()).ok());
+  CHECK_FALSE(Ca::load(root, PrivateKey::generate()).ok());
 }
 
 TEST_CASE("invalid keys and certificates are refused with a clear error") {
-  const Authority authority = Authority::create(kNow);
-  const std::string der = authority.certificate().der();
+  const Ca ca = Ca::create(kNow);
+  const std::string der = ca.certificate().der();
   for (const std::string& bytes :
        {std::string(), std::string("nonsense"), der.substr(0, der.size() / 2),
         std::string(9000, 'x'), std::string("-----BEGIN CERTIFICATE-----\nAAAA")}) {
     CHECK_FALSE(Certificate::parse_der(bytes).ok());
     CHECK_FALSE(Certificate::parse_pem(bytes).ok());
     CHECK_FALSE(PrivateKey::parse(bytes).ok());
-    CHECK_FALSE(authority.sign(bytes, somebody(), kNinetyDays).ok());
+    CHECK_FALSE(ca.sign(bytes, random_identity(), kNinetyDays).ok());
   }
-  CHECK_FALSE(authority.sign(PrivateKey::generate().make_request(), somebody(), {kNow, kNow}).ok());
+  CHECK_FALSE(ca.sign(PrivateKey::generate().make_csr(), random_identity(), {kNow, kNow}).ok());
   std::string many;
-  for (int i = 0; i < 17; ++i) many += authority.certificate().to_pem();
+  for (int i = 0; i < 17; ++i) many += ca.certificate().to_pem();
   CHECK_FALSE(Certificate::parse_pem(many).ok());
 }
 
-TEST_CASE("every flipped bit in a request is detected") {
-  const Authority authority = Authority::create(kNow);
+TEST_CASE("every flipped bit in a CSR is detected") {
+  const Ca ca = Ca::create(kNow);
   const PrivateKey key = PrivateKey::generate();
-  const std::string request = key.make_request();
+  const std::string request = key.make_csr();
   size_t accepted = 0;
   for (size_t bit = 0; bit < 8 * request.size(); bit += 3) {
     std::string changed = request;
     changed[bit / 8] = static_cast<char>(changed[bit / 8] ^ (1 << (bit % 8)));
-    const auto certificate = authority.sign(changed, somebody(), kNinetyDays);
+    const auto certificate = ca.sign(changed, random_identity(), kNinetyDays);
     // A flip in an unsigned part (an unused byte of the encoding) may pass, but never with another
     // key.
     if (certificate.ok()) CHECK(belongs_to(*certificate, key));
@@ -147,31 +147,31 @@ TEST_CASE("every flipped bit in a request is detected") {
 
 TEST_CASE("an identity is one file, private and whole") {
   const Directory directory;
-  const Authority authority = Authority::create(kNow);
-  const Authority next = Authority::create(kNow);
+  const Ca ca = Ca::create(kNow);
+  const Ca next = Ca::create(kNow);
   const PrivateKey key = PrivateKey::generate();
-  const PeerIdentity who = somebody(NodeRole::kManager);
-  const Certificate certificate = authority.sign(key.make_request(), who, kNinetyDays).value();
+  const PeerIdentity node = random_identity(NodeRole::kManager);
+  const Certificate certificate = ca.sign(key.make_csr(), node, kNinetyDays).value();
 
   CHECK(NodeIdentity::load(directory.path).error().code == Errc::kNotFound);
   const auto identity =
-      NodeIdentity::make(certificate, key.copy(), {next.certificate(), authority.certificate()});
+      NodeIdentity::make(certificate, key.copy(), {next.certificate(), ca.certificate()});
   REQUIRE(identity.ok());
   REQUIRE(identity->save(directory.path).ok());
-  struct stat facts{};
-  REQUIRE(stat((directory.path + "/node.pem").c_str(), &facts) == 0);
-  CHECK((facts.st_mode & 0777) == 0600);
+  struct stat info{};
+  REQUIRE(stat((directory.path + "/node.pem").c_str(), &info) == 0);
+  CHECK((info.st_mode & 0777) == 0600);
 
   const auto loaded = NodeIdentity::load(directory.path);
   REQUIRE(loaded.ok());
-  CHECK(loaded->self() == who);
+  CHECK(loaded->self() == node);
   CHECK(loaded->certificate() == certificate);
-  CHECK(loaded->authorities() == identity->authorities());
-  CHECK(loaded->issuer() == authority.certificate());
+  CHECK(loaded->ca_certificates() == identity->ca_certificates());
+  CHECK(loaded->issuer() == ca.certificate());
   CHECK(belongs_to(loaded->certificate(), loaded->key()));
 
   CHECK_FALSE(
-      NodeIdentity::make(certificate, PrivateKey::generate(), {authority.certificate()}).ok());
+      NodeIdentity::make(certificate, PrivateKey::generate(), {ca.certificate()}).ok());
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {next.certificate()}).ok());
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {}).ok());
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {certificate}).ok());

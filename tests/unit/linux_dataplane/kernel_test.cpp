@@ -1,6 +1,6 @@
-// What is asked of the kernel, and what is kept there.
+// Kernel support, and the reconciliation of the nftables tables.
 
-#include "tests/unit/linux_dataplane/wire.h"
+#include "tests/unit/linux_dataplane/testbed.h"
 
 namespace es::dataplane::test {
 
@@ -9,8 +9,8 @@ TEST_CASE("this kernel can do what tasks need, and foreign tables that drop pack
   const NetworkSupport support = try_networks();
   CHECK(support.tasks.ok());
   CHECK(support.overlay.ok());
-  const Status seen = NetworkNamespace::try_out([]() -> Status {
-    CHECK(forwarding_obstacles().empty());
+  const Status seen = NetworkNamespace::run_temporary([]() -> Status {
+    CHECK(forwarding_warnings().empty());
     CHECK(std::system("nft 'add table inet strict; add chain inet strict forward "
                       "{ type filter hook forward priority 0; policy drop; }; "
                       "add table inet zones; add chain inet zones forward "
@@ -19,7 +19,7 @@ TEST_CASE("this kernel can do what tasks need, and foreign tables that drop pack
                       "add table ip easy; add chain ip easy forward "
                       "{ type filter hook forward priority 0; ct state invalid drop; }'") == 0);
     std::vector<std::string> tables;
-    for (const std::string& sentence : forwarding_obstacles())
+    for (const std::string& sentence : forwarding_warnings())
       tables.push_back(sentence.substr(0, sentence.find(" drops")));
     CHECK(tables == std::vector<std::string>{"the firewall table inet strict",
                                              "the firewall table inet zones"});
@@ -49,25 +49,25 @@ TEST_CASE("who listens at a port") {
 
 TEST_CASE("the next daemon installs the rules for its tasks, too") {
   if (!can_make_networks()) return;
-  Wire wire;
-  wire.create(task_number(1), kFirst);
-  TaskNetwork next(wire.loop(), wire.directory() + "/tasks", no_servers, no_log, true);
+  Testbed bed;
+  bed.create(task_number(1), kFirst);
+  TaskNetwork next(bed.loop(), bed.directory() + "/tasks", no_servers, no_log, true);
   CHECK(next.update({wire::NetworkRange{{{1, 1}}, *parse_subnet("10.1.0.0/24")}}, {}).ok());
   CHECK(std::system("nft list table ip edgeswarm | grep -q 10.1.0.0/24") == 0);
 }
 
 TEST_CASE("a resync writes only what differs from the kernel's tables") {
   if (!can_make_networks()) return;
-  Wire wire;
+  Testbed bed;
   const NetworkId front{{1, 1}};
   constexpr uint64_t kPrefix = uint64_t{0xfd} << 56;
-  std::vector<wire::NetworkFact> facts = {wire::NetworkRange{
+  std::vector<wire::NetworkState> state = {wire::NetworkRange{
       .id = front, .subnet = *parse_subnet("10.1.0.0/24"), .ipv6_prefix = kPrefix}};
   for (uint32_t i = 0; i < 6; ++i) {
     const ServiceId service{{3, i % 2}};
     const uint32_t first = *parse_ipv4("10.1.0.2");
-    facts.emplace_back(wire::ServiceEntry{service, "web", {{front, {}, first + i % 2}}, {}});
-    facts.emplace_back(wire::Endpoint{task_number(1 + i),
+    state.emplace_back(wire::ServiceEntry{service, "web", {{front, {}, first + i % 2}}, {}});
+    state.emplace_back(wire::Endpoint{task_number(1 + i),
                                       {},
                                       service,
                                       1,
@@ -75,10 +75,10 @@ TEST_CASE("a resync writes only what differs from the kernel's tables") {
                                       {{front, first + 2 + i, 24, false, false, kPrefix}},
                                       {}});
   }
-  REQUIRE(wire.tasks().update(facts, {}).ok());
+  REQUIRE(bed.tasks().update(state, {}).ok());
   // A rule that is written again gets another handle. Its map may then begin with another task.
   const auto listed = [&](const std::string& what) {
-    const std::string file = wire.directory() + "/listed";
+    const std::string file = bed.directory() + "/listed";
     REQUIRE(std::system(("nft -s " + what + " | sed 's/map {.*}//' | sort >" + file).c_str()) == 0);
     return os::read_small_file(file).value();
   };
@@ -86,16 +86,16 @@ TEST_CASE("a resync writes only what differs from the kernel's tables") {
   const std::string other = listed("--handle list chain ip edgeswarm to-10.1.0.3");
 
   SUBCASE("nothing after a restart of the daemon") {
-    KernelWatch table(wire.loop(), our_table(), [] {});
+    KernelWatch table(bed.loop(), table_changes(), [] {});
     REQUIRE(table.restart().ok());
-    wire.restart();
-    CHECK(wire.tasks().update(facts, {}, wire::FactScope::kComplete).ok());
-    CHECK_FALSE(table.has_news());
+    bed.restart();
+    CHECK(bed.tasks().update(state, {}, wire::NetworkStateScope::kComplete).ok());
+    CHECK_FALSE(table.has_changes());
   }
   SUBCASE("one chain, if a task has ended in the meantime") {
-    wire.restart();
-    facts.erase(facts.begin() + 2);
-    CHECK(wire.tasks().update(facts, {}, wire::FactScope::kComplete).ok());
+    bed.restart();
+    state.erase(state.begin() + 2);
+    CHECK(bed.tasks().update(state, {}, wire::NetworkStateScope::kComplete).ok());
     CHECK(listed("list ruleset").find("10.1.0.4") == std::string::npos);
     CHECK(listed("list chain ip edgeswarm to-10.1.0.2").find("mod 2") != std::string::npos);
     CHECK(listed("--handle list chain ip edgeswarm to-10.1.0.3") == other);
@@ -124,7 +124,7 @@ TEST_CASE("a resync writes only what differs from the kernel's tables") {
       CAPTURE(line);
       REQUIRE(std::system(line.c_str()) == 0);
       REQUIRE(listed("list ruleset") != all);
-      CHECK(wire.tasks().update({}, {}).ok());
+      CHECK(bed.tasks().update({}, {}).ok());
       CHECK(listed("list ruleset") == all);
       if (keeps_others) CHECK(listed("--handle list chain ip edgeswarm to-10.1.0.3") == other);
     }
@@ -133,16 +133,16 @@ TEST_CASE("a resync writes only what differs from the kernel's tables") {
 
 TEST_CASE("nothing remains after the last task") {
   if (!can_make_networks()) return;
-  Wire wire;
-  wire.create(task_number(1), kFirst);
-  wire.create(task_number(2), kSecond);
-  wire.tasks().remove(task_number(1));
+  Testbed bed;
+  bed.create(task_number(1), kFirst);
+  bed.create(task_number(2), kSecond);
+  bed.tasks().remove(task_number(1));
   CHECK(std::system("nft list table ip edgeswarm >/dev/null") == 0);
-  wire.tasks().remove(task_number(2));
-  wire.tasks().remove(task_number(2));
+  bed.tasks().remove(task_number(2));
+  bed.tasks().remove(task_number(2));
   CHECK(std::system("test -z \"$(nft list ruleset)\"") == 0);
   CHECK(std::system("test -z \"$(ip -o link | grep es-)\"") == 0);
-  CHECK(std::filesystem::is_empty(wire.directory() + "/tasks"));
+  CHECK(std::filesystem::is_empty(bed.directory() + "/tasks"));
 }
 
 }  // namespace es::dataplane::test

@@ -13,21 +13,21 @@ namespace es::layers {
 
 namespace {
 
-Result<LayerFacts> unpack(const std::string& tar, const std::string& directory,
+Result<LayerStats> unpack(const std::string& tar, const std::string& directory,
                           const LayerLimits& limits = {}) {
   TextSource source(tar);
   return unpack_layer(source, directory, limits);
 }
 
 struct stat stat_of(const std::string& path) {
-  struct stat facts{};
-  CHECK(lstat(path.c_str(), &facts) == 0);
-  return facts;
+  struct stat info{};
+  CHECK(lstat(path.c_str(), &info) == 0);
+  return info;
 }
 
 bool is_whiteout(const std::string& path) {
-  const struct stat facts = stat_of(path);
-  return S_ISCHR(facts.st_mode) && facts.st_rdev == makedev(0, 0);
+  const struct stat info = stat_of(path);
+  return S_ISCHR(info.st_mode) && info.st_rdev == makedev(0, 0);
 }
 
 std::string attribute(const std::string& path, const char* name) {
@@ -57,10 +57,10 @@ TEST_CASE("a layer is unpacked with all attributes") {
   tar.file("usr/bin/ping", "ping", 0755);
   tar.file("large", std::string(3'000'000, 'l'));
 
-  const auto facts = unpack(tar.finish(), dir.path());
-  REQUIRE_MESSAGE(facts.ok(), facts.error().message);
-  CHECK(facts->entries == 11);
-  CHECK(facts->content_bytes == 3'000'000 + 7 + 4 + 11 + 4);
+  const auto stats = unpack(tar.finish(), dir.path());
+  REQUIRE_MESSAGE(stats.ok(), stats.error().message);
+  CHECK(stats->entries == 11);
+  CHECK(stats->content_bytes == 3'000'000 + 7 + 4 + 11 + 4);
   CHECK((stat_of(dir.path() + "/usr/bin/su").st_mode & 07777) == 04755);
   CHECK(stat_of(dir.path() + "/usr/bin/su").st_nlink == 2);
   CHECK(stat_of(dir.path() + "/usr/bin/su").st_mtime == 1'700'000'000);
@@ -84,11 +84,12 @@ TEST_CASE("whiteouts become what overlayfs understands") {
   tar.file(".wh.replaced", "")
       .directory("replaced")
       .file("replaced/own", "o");  // deleted from the lower layers, and created again here
-  tar.directory("hidden").file("hidden/own", "o").file(".wh.hidden", "");  // the same in reverse order
+  // Created here, and then deleted from the lower layers.
+  tar.directory("hidden").file("hidden/own", "o").file(".wh.hidden", "");
   tar.file("kept", "k").file(".wh.kept", "");
   tar.add({.name = "char", .type = '3'}).file(".wh..wh.plnk", "");
-  const auto facts = unpack(tar.finish(), dir.path());
-  REQUIRE_MESSAGE(facts.ok(), facts.error().message);
+  const auto stats = unpack(tar.finish(), dir.path());
+  REQUIRE_MESSAGE(stats.ok(), stats.error().message);
   CHECK(is_whiteout(dir.path() + "/a/gone"));
   CHECK(attribute(dir.path() + "/b", "trusted.overlay.opaque") == "y");
   CHECK(attribute(dir.path() + "/replaced", "trusted.overlay.opaque") == "y");
@@ -116,7 +117,7 @@ TEST_CASE("the last entry of a name counts") {
   CHECK((stat_of(dir.path() + "/d").st_mode & 0777) == 0711);
 }
 
-TEST_CASE("hostile layers are refused with one clear sentence, and nothing outside is touched") {
+TEST_CASE("hostile layers are refused with a clear error, and nothing outside is touched") {
   if (!is_root()) return;
   std::string deep;
   for (int i = 0; i < 10'000; ++i) deep += "d/";
@@ -128,7 +129,7 @@ TEST_CASE("hostile layers are refused with one clear sentence, and nothing outsi
   struct Case {
     const char* name;
     TarBuilder tar;
-    const char* says;
+    const char* expected;
   };
   const Case cases[] = {
       {"traversal", TarBuilder().file("../victim", "x"), "\"..\""},
@@ -174,13 +175,13 @@ TEST_CASE("hostile layers are refused with one clear sentence, and nothing outsi
     CAPTURE(std::string(one.name));
     const std::string directory = "layer" + std::to_string(&one - cases);
     const bool garbage = std::string_view(one.name) == "garbage";
-    const auto facts =
+    const auto stats =
         unpack(garbage ? std::string(5000, 'g') : one.tar.finish(), dir.make(directory));
-    REQUIRE_FALSE(facts.ok());
-    CHECK(facts.error().code == Errc::kInvalid);
-    const bool says = facts.error().message.find(one.says) != std::string::npos;
-    CHECK_MESSAGE(says, facts.error().message);
-    CHECK(facts.error().message.size() < 400);
+    REQUIRE_FALSE(stats.ok());
+    CHECK(stats.error().code == Errc::kInvalid);
+    const bool has_expected = stats.error().message.find(one.expected) != std::string::npos;
+    CHECK_MESSAGE(has_expected, stats.error().message);
+    CHECK(stats.error().message.size() < 400);
     CHECK(read_file(outside + "/victim") == "untouched");
     CHECK(count_files(outside) == 1);
   }
@@ -191,20 +192,20 @@ TEST_CASE("the limits for a layer hold") {
   TempDir dir;
   TarBuilder many;
   for (int i = 0; i < 200; ++i) many.file("f" + std::to_string(i), "x");
-  auto facts = unpack(many.finish(), dir.make("many"), {.max_entries = 100});
-  REQUIRE_FALSE(facts.ok());
-  CHECK(facts.error().code == Errc::kLimit);
+  auto stats = unpack(many.finish(), dir.make("many"), {.max_entries = 100});
+  REQUIRE_FALSE(stats.ok());
+  CHECK(stats.error().code == Errc::kLimit);
 
-  facts = unpack(TarBuilder().file("f", std::string(2'000'000, 'x')).finish(), dir.make("large"),
+  stats = unpack(TarBuilder().file("f", std::string(2'000'000, 'x')).finish(), dir.make("large"),
                  {.max_bytes = 1'000'000});
-  REQUIRE_FALSE(facts.ok());
-  CHECK(facts.error().code == Errc::kLimit);
+  REQUIRE_FALSE(stats.ok());
+  CHECK(stats.error().code == Errc::kLimit);
 
-  facts = unpack(TarBuilder().file("f", "x").finish(), dir.make("full"),
+  stats = unpack(TarBuilder().file("f", "x").finish(), dir.make("full"),
                  {.min_free_bytes = uint64_t{1} << 60});
-  REQUIRE_FALSE(facts.ok());
-  CHECK(facts.error().code == Errc::kLimit);
-  CHECK(facts.error().message.find("full") != std::string::npos);
+  REQUIRE_FALSE(stats.ok());
+  CHECK(stats.error().code == Errc::kLimit);
+  CHECK(stats.error().message.find("full") != std::string::npos);
 }
 
 TEST_CASE("a truncated tar gives an error or complete entries, never half a file") {
@@ -215,8 +216,8 @@ TEST_CASE("a truncated tar gives an error or complete entries, never half a file
   for (size_t cut = 0; cut < tar.size(); cut += 97) {
     CAPTURE(cut);
     TempDir dir;
-    const auto facts = unpack(tar.substr(0, cut), dir.path());
-    if (!facts.ok()) continue;
+    const auto stats = unpack(tar.substr(0, cut), dir.path());
+    if (!stats.ok()) continue;
     for (const auto& file : std::filesystem::directory_iterator(dir.path()))
       CHECK(file.file_size() == 1000);
   }

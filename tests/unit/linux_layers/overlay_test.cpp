@@ -33,8 +33,8 @@ struct Layers {
     names.push_back("layer" + std::to_string(names.size()));
     const std::string directory = dir.make("layers/" + names.back());
     TextSource source(tar.finish());
-    const auto facts = unpack_layer(source, directory, {});
-    REQUIRE_MESSAGE(facts.ok(), facts.error().message);
+    const auto stats = unpack_layer(source, directory, {});
+    REQUIRE_MESSAGE(stats.ok(), stats.error().message);
   }
 };
 
@@ -60,15 +60,15 @@ TEST_CASE("layers are stacked in the image's order") {
     REQUIRE(overlay.ok());
     const auto root = overlay->mount(kTask, "sha256:image", layers.names);
     REQUIRE_MESSAGE(root.ok(), root.error().message);
-    const auto there = [&](const std::string& path) {
+    const auto has_path = [&](const std::string& path) {
       return std::filesystem::exists(*root + path);
     };
-    CHECK_FALSE(there("/a/deleted"));
-    CHECK(there("/a/stays"));
-    CHECK_FALSE(there("/b/old"));
-    CHECK(there("/b/new"));
+    CHECK_FALSE(has_path("/a/deleted"));
+    CHECK(has_path("/a/stays"));
+    CHECK_FALSE(has_path("/b/old"));
+    CHECK(has_path("/b/new"));
     CHECK(read_file(*root + "/changed") == "2");
-    CHECK(there("/f/inside"));
+    CHECK(has_path("/f/inside"));
     std::ofstream(*root + "/written") << "by the task";
     CHECK(overlay->mount(kTask, "sha256:image", layers.names).value_or("") == *root);
     CHECK(read_file(*root + "/written") == "by the task");
@@ -77,7 +77,7 @@ TEST_CASE("layers are stacked in the image's order") {
     CHECK(overlay->unmount(kTask).ok());
     CHECK(overlay->unmount(kTask).ok());
     CHECK(overlay->tasks().empty());
-    CHECK_FALSE(there(""));
+    CHECK_FALSE(has_path(""));
     CHECK(std::filesystem::exists(layers.path() + "/layer0/a/deleted"));
     CHECK_FALSE(std::filesystem::exists(layers.path() + "/layer2/written"));
   });

@@ -1,5 +1,5 @@
-// No path leads out of a rooted directory, whether the kernel resolves it or RootedDir opens each part
-// itself (before Linux 5.6).
+// No path leads out of a rooted directory, whether the kernel resolves it or RootedDir opens each
+// part itself (before Linux 5.6).
 
 #include "platform/linux/layers/rooted_dir.h"
 
@@ -15,21 +15,20 @@
 namespace es::layers {
 
 TEST_CASE(
-    "files below the root are found and created, and no link is followed, with and without "
-    "openat2") {
+    "files below the root are found and created, and no link is followed, also without openat2") {
   for (const auto resolver : {RootedDir::Resolver::kKernel, RootedDir::Resolver::kStepByStep}) {
     CAPTURE(static_cast<int>(resolver));
     const TempDir outside, temp;
     auto root = RootedDir::open(temp.path(), resolver);
     REQUIRE(root.ok());
 
-    const auto place = root->place("a/b/c/file");
-    REQUIRE(place.ok());
-    CHECK(place->name == "file");
-    CHECK(mkdirat(place->parent.get(), "file", 0700) == 0);
+    const auto location = root->create_parents("a/b/c/file");
+    REQUIRE(location.ok());
+    CHECK(location->name == "file");
+    CHECK(mkdirat(location->parent.get(), "file", 0700) == 0);
     CHECK(root->directory("a/b/c/file").ok());
     CHECK(root->directory("").ok());
-    CHECK(root->existing("a/b/c/file").ok());
+    CHECK(root->locate("a/b/c/file").ok());
     CHECK(access((temp.path() + "/a/b/c/file").c_str(), F_OK) == 0);
 
     REQUIRE(symlink(outside.path().c_str(), (temp.path() + "/away").c_str()) == 0);
@@ -49,14 +48,14 @@ TEST_CASE(
              Case{"plain/x", "through a file"},
          }) {
       CAPTURE(c.path);
-      for (const auto& refused : {root->place(c.path), root->existing(c.path)}) {
+      for (const auto& refused : {root->create_parents(c.path), root->locate(c.path)}) {
         REQUIRE_FALSE(refused.ok());
         CHECK(refused.error().code == Errc::kInvalid);
         CHECK(refused.error().message.find(c.why) != std::string::npos);
       }
     }
     CHECK_FALSE(root->directory("away").ok());
-    CHECK_FALSE(root->existing("not/there").ok());
+    CHECK_FALSE(root->locate("not/there").ok());
     CHECK(access((outside.path() + "/x").c_str(), F_OK) != 0);
   }
 }

@@ -14,8 +14,8 @@ namespace es::layers {
 
 namespace {
 
-Result<std::string> decompress(const std::string& bytes, size_t piece = 7001) {
-  TextSource source(bytes, piece);
+Result<std::string> decompress(const std::string& bytes, size_t chunk_bytes = 7001) {
+  TextSource source(bytes, chunk_bytes);
   Decompressor decompressor(source);
   return read_all(decompressor, 1 << 30);
 }
@@ -29,18 +29,18 @@ std::string noise(size_t length) {
 
 }  // namespace
 
-TEST_CASE("gzip, zstd and plain bytes round-trip in pieces of any size") {
+TEST_CASE("gzip, zstd and plain bytes round-trip in chunks of any size") {
   for (const size_t length : {size_t{0}, size_t{1}, size_t{1000}, size_t{1'000'000}}) {
     const std::string plain = noise(length);
-    for (const size_t piece : {size_t{1}, size_t{13}, size_t{4096}, size_t{1} << 20}) {
-      if (length / piece > 100'000) continue;
+    for (const size_t chunk : {size_t{1}, size_t{13}, size_t{4096}, size_t{1} << 20}) {
+      if (length / chunk > 100'000) continue;
       CAPTURE(length);
-      CAPTURE(piece);
-      CHECK(decompress(plain, piece).value_or("?") == plain);
-      CHECK(decompress(gzip(plain), piece).value_or("?") == plain);
-      CHECK(decompress(zstd(plain), piece).value_or("?") == plain);
-      CHECK(decompress(gzip(plain) + gzip("more"), piece).value_or("?") == plain + "more");
-      CHECK(decompress(zstd(plain) + zstd("more"), piece).value_or("?") == plain + "more");
+      CAPTURE(chunk);
+      CHECK(decompress(plain, chunk).value_or("?") == plain);
+      CHECK(decompress(gzip(plain), chunk).value_or("?") == plain);
+      CHECK(decompress(zstd(plain), chunk).value_or("?") == plain);
+      CHECK(decompress(gzip(plain) + gzip("more"), chunk).value_or("?") == plain + "more");
+      CHECK(decompress(zstd(plain) + zstd("more"), chunk).value_or("?") == plain + "more");
     }
   }
 }
@@ -102,9 +102,9 @@ TEST_CASE("the pipe is bounded, keeps the order, and either end may give up") {
   std::string read;
   std::thread reader([&] {
     for (;;) {
-      const auto piece = pipe.next();
-      if (!piece.ok() || piece->empty()) break;
-      read += *piece;
+      const auto chunk = pipe.next();
+      if (!chunk.ok() || chunk->empty()) break;
+      read += *chunk;
     }
   });
   std::string sent;
@@ -122,10 +122,10 @@ TEST_CASE("the pipe is bounded, keeps the order, and either end may give up") {
   while (full.push(std::string(100'000, 'x'))) ++taken;
   CHECK(taken == 10);
   int drained = 0;
-  ChunkPipe tells([&] { ++drained; });
-  while (tells.push(std::string(100'000, 'x'))) {
+  ChunkPipe notifying([&] { ++drained; });
+  while (notifying.push(std::string(100'000, 'x'))) {
   }
-  while (drained == 0) CHECK(tells.next().ok());
+  while (drained == 0) CHECK(notifying.next().ok());
   full.close_reader();
   CHECK(full.push("dropped"));
 
@@ -135,7 +135,7 @@ TEST_CASE("the pipe is bounded, keeps the order, and either end may give up") {
   CHECK(aborted.next().error().message == "gone");
 }
 
-TEST_CASE("a full pipe reports free space, even if a last piece arrived in between") {
+TEST_CASE("a full pipe reports free space, even if a last chunk arrived in between") {
   int drained = 0;
   ChunkPipe pipe([&] { ++drained; });
   while (pipe.push(std::string(65'536, 'x'))) {
@@ -147,21 +147,21 @@ TEST_CASE("a full pipe reports free space, even if a last piece arrived in betwe
   CHECK(pipe.push("more"));
 }
 
-TEST_CASE("pieces of one byte cost the pipe no more than long ones") {
+TEST_CASE("chunks of one byte cost the pipe no more than long ones") {
   ChunkPipe pipe([] {});
   for (int i = 0; i < 200'000; ++i) (void)pipe.push("x");
   pipe.finish();
-  size_t pieces = 0;
+  size_t chunks = 0;
   size_t bytes = 0;
   for (;;) {
-    const auto piece = pipe.next();
-    REQUIRE(piece.ok());
-    if (piece->empty()) break;
-    ++pieces;
-    bytes += piece->size();
+    const auto chunk = pipe.next();
+    REQUIRE(chunk.ok());
+    if (chunk->empty()) break;
+    ++chunks;
+    bytes += chunk->size();
   }
   CHECK(bytes == 200'000);
-  CHECK(pieces <= 4);
+  CHECK(chunks <= 4);
 }
 
 }  // namespace es::layers

@@ -19,7 +19,8 @@ class TarBuilder {
 
   struct Header {
     std::string name;
-    // POSIX ustar: 0 file, 1 hard link, 2 symbolic link, 3 and 4 devices, 5 directory, 6 fifo, x pax
+    // POSIX ustar: 0 file, 1 hard link, 2 symbolic link, 3 and 4 devices, 5 directory, 6 fifo, x
+    // pax
     char type = '0';
     std::string target = {};
     uint32_t mode = 0644;
@@ -68,8 +69,8 @@ class TarBuilder {
  private:
   void append(const Header& header, std::string_view content) {
     char block[kBlock] = {};
-    const auto text = [&](size_t at, std::string_view value, size_t room) {
-      std::memcpy(block + at, value.data(), std::min(value.size(), room));
+    const auto text = [&](size_t at, std::string_view value, size_t max_bytes) {
+      std::memcpy(block + at, value.data(), std::min(value.size(), max_bytes));
     };
     const auto octal = [&](size_t at, size_t width, uint64_t value) {
       for (size_t digit = width - 1; digit-- > 0; value /= 8)
@@ -98,20 +99,20 @@ class TarBuilder {
   std::string bytes_;
 };
 
-// A string as a stream, in pieces of an odd size.
+// A string as a stream, in chunks of an odd size.
 class TextSource final : public ByteSource {
  public:
-  explicit TextSource(std::string text, size_t piece = 7001)
-      : text_(std::move(text)), piece_(piece) {}
+  explicit TextSource(std::string text, size_t chunk_bytes = 7001)
+      : text_(std::move(text)), chunk_bytes_(chunk_bytes) {}
   Result<std::string_view> next() override {
-    const std::string_view piece = std::string_view(text_).substr(at_, piece_);
-    at_ += piece.size();
-    return piece;
+    const std::string_view chunk = std::string_view(text_).substr(at_, chunk_bytes_);
+    at_ += chunk.size();
+    return chunk;
   }
 
  private:
   std::string text_;
-  size_t piece_;
+  size_t chunk_bytes_;
   size_t at_ = 0;
 };
 

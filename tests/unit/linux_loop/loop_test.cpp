@@ -36,13 +36,13 @@ TEST_CASE("timers fire once, in order, and never early") {
   const Instant began = loop.now();
   std::vector<int> order;
   std::vector<Duration> at;
-  const auto note = [&](int which) {
+  const auto record = [&](int which) {
     order.push_back(which);
     at.push_back(loop.now() - began);
   };
-  Timer third(loop, [&] { note(3); }), first(loop, [&] { note(1); }),
-      second(loop, [&] { note(2); }), never(loop, [&] { note(4); });
-  // Armed in the order of their deadlines, so that a stall between these lines cannot change it.
+  Timer third(loop, [&] { record(3); }), first(loop, [&] { record(1); }),
+      second(loop, [&] { record(2); }), never(loop, [&] { record(4); });
+  third.at(began + microseconds(20'500));
   first.at(began - seconds(1));
   second.after(milliseconds(10));
   third.at(loop.now() + microseconds(20'500));
@@ -70,7 +70,7 @@ TEST_CASE("a timer can be moved, and can be destroyed in its own callback") {
   CHECK(fired == 3);
 }
 
-TEST_CASE("letters from other threads arrive in order, even if the mailbox was full") {
+TEST_CASE("functions posted by other threads run in order, even if the mailbox was full") {
   Loop loop;
   Mailbox box(loop, 100, hours(1));
   const auto here = std::this_thread::get_id();
@@ -90,17 +90,17 @@ TEST_CASE("letters from other threads arrive in order, even if the mailbox was f
 
 TEST_CASE("a full mailbox blocks neither the loop nor a thread that the loop waits for") {
   Loop loop;
-  constexpr Duration kPatience = milliseconds(200);
-  Mailbox box(loop, 2, kPatience);
+  constexpr Duration kPostTimeout = milliseconds(200);
+  Mailbox box(loop, 2, kPostTimeout);
   std::vector<int> seen;
-  const auto letter = [&](int i) { return [&seen, i] { seen.push_back(i); }; };
+  const auto work = [&](int i) { return [&seen, i] { seen.push_back(i); }; };
   const Instant began = loop.now();
-  for (int i = 0; i < 100; ++i) box.post(letter(i));
-  CHECK(loop.now() - began < kPatience);
+  for (int i = 0; i < 100; ++i) box.post(work(i));
+  CHECK(loop.now() - began < kPostTimeout);
   const Instant full = loop.now();
-  std::thread([&] { box.post(letter(100)); }).join();
-  CHECK(loop.now() - full >= kPatience);
-  CHECK(seen.empty());  // the loop delivers in a later turn, even letters from its own thread
+  std::thread([&] { box.post(work(100)); }).join();
+  CHECK(loop.now() - full >= kPostTimeout);
+  CHECK(seen.empty());  // even the loop's own posts run in a later iteration
   REQUIRE(soon(loop, [&] { return seen.size() == 101; }));
   CHECK(std::is_sorted(seen.begin(), seen.end()));
 }
@@ -113,7 +113,7 @@ TEST_CASE("signals arrive as callbacks") {
   CHECK(soon(loop, [&] { return caught == 1; }));
 }
 
-TEST_CASE("the loop stops when it is told") {
+TEST_CASE("the loop runs until stop()") {
   Loop loop;
   Timer forever(loop, [] {});
   forever.after(hours(1));
@@ -146,20 +146,20 @@ TEST_CASE(
 namespace {
 
 // Sends back what it reads, and destroys itself in the callback for the end of the stream.
-struct Echo {
-  Echo(Loop& loop, std::unique_ptr<Echo>& self, const Handle<uv_pipe_t>& listener)
+struct EchoServer {
+  EchoServer(Loop& loop, std::unique_ptr<EchoServer>& self, const Handle<uv_pipe_t>& listener)
       : pipe(loop.native(), this, init_pipe), owner(self) {
     REQUIRE(uv_accept(listener.stream(), pipe.stream()) == 0);
-    REQUIRE(start_reading<&Echo::on_read>(pipe) == 0);
+    REQUIRE(start_reading<&EchoServer::on_read>(pipe) == 0);
   }
   void on_read(ssize_t size, const char* bytes) {
     if (size < 0) return owner.reset();
-    CHECK(write<&Echo::on_written>(pipe, std::string(bytes, static_cast<size_t>(size))) == 0);
+    CHECK(write<&EchoServer::on_written>(pipe, std::string(bytes, static_cast<size_t>(size))) == 0);
   }
   void on_written(int status) { written += status == 0 ? 1 : 0; }
 
   Handle<uv_pipe_t> pipe;
-  std::unique_ptr<Echo>& owner;
+  std::unique_ptr<EchoServer>& owner;
   int written = 0;
 };
 
@@ -170,12 +170,12 @@ struct Listener {
   }
   void on_connection(int status) {
     REQUIRE(status == 0);
-    echo = std::make_unique<Echo>(loop, echo, pipe);
+    echo = std::make_unique<EchoServer>(loop, echo, pipe);
   }
 
   Loop& loop;
   Handle<uv_pipe_t> pipe;
-  std::unique_ptr<Echo> echo;
+  std::unique_ptr<EchoServer> echo;
 };
 
 }  // namespace
@@ -195,8 +195,8 @@ TEST_CASE("a stream reads and writes for its owner, which can be destroyed in th
     REQUIRE(::connect(client.get(), reinterpret_cast<const sockaddr*>(&address), size) == 0);
     REQUIRE(::write(client.get(), "hello", 5) == 5);
     REQUIRE(soon(loop, [&] { return listener.echo && listener.echo->written == 1; }));
-    char answer[8];
-    CHECK(::read(client.get(), answer, sizeof answer) == 5);
+    char response[8];
+    CHECK(::read(client.get(), response, sizeof response) == 5);
   }
   CHECK(soon(loop, [&] { return !listener.echo; }));
 }

@@ -39,9 +39,9 @@ TEST_CASE("a new file has its mode, and no old file is overwritten") {
   const mode_t before = umask(077);
   CHECK(create_file(path, "one", 0555).ok());
   umask(before);
-  struct stat facts{};
-  REQUIRE(stat(path.c_str(), &facts) == 0);
-  CHECK((facts.st_mode & 07777) == 0555);
+  struct stat info{};
+  REQUIRE(stat(path.c_str(), &info) == 0);
+  CHECK((info.st_mode & 07777) == 0555);
   CHECK(create_file(path, "two", 0600).error().code == Errc::kIo);
   CHECK(read_small_file(path).value() == "one");
 }
@@ -57,7 +57,7 @@ TEST_CASE("reading a file takes memory for its size, not for the limit") {
 }
 
 TEST_CASE("files without a size are read to the end or to the limit") {
-  const std::string text(10'000, 'x');  // more than two pieces, but less than a pipe can hold
+  const std::string text(10'000, 'x');  // more than two chunks, but less than a pipe can hold
   for (const size_t bound : {text.size(), text.size() - 1}) {
     int ends[2];
     REQUIRE(pipe(ends) == 0);

@@ -111,7 +111,8 @@ TEST_CASE("how paths in a root are resolved, with and without openat2") {
   }
 }
 
-// Only for the step-by-step resolver: the kernel needs no descriptors for the directories in a path.
+// Only for the step-by-step resolver: the kernel needs no descriptors for the directories in a
+// path.
 TEST_CASE("a path that is too deep is refused, and \"..\" reduces the depth") {
   const Root root;
   std::string deep;

@@ -106,19 +106,19 @@ ES_CONTAINER_TEST("a container without a directory is killed before its task sta
 ES_CONTAINER_TEST("the next daemon reports how containers ended without a daemon") {
   Sandbox sandbox;
   auto failing = sandbox.script("while [ ! -e /data/go ]; do sleep 0.01; done; echo end; exit 42");
-  auto unlucky = sandbox.script(
-      "while [ ! -e /data/go ]; do sleep 0.01; done; exec dd if=/dev/zero of=/dev/null bs=64M "
-      "count=1");
-  unlucky.resources.limits.memory_bytes = 16 << 20;
+  auto out_of_memory = sandbox.script(
+      "while [ ! -e /data/go ]; do sleep 0.01; done; "
+      "exec dd if=/dev/zero of=/dev/null bs=64M count=1");
+  out_of_memory.resources.limits.memory_bytes = 16 << 20;
   auto wrong = sandbox.script("true");
   wrong.args = {"/bin/nope"};
-  run_and_kill_daemon(sandbox, {failing, unlucky, wrong}, [&] {
+  run_and_kill_daemon(sandbox, {failing, out_of_memory, wrong}, [&] {
     return has_record(sandbox, failing.task, "started") &&
-           has_record(sandbox, unlucky.task, "started") && has_record(sandbox, wrong.task, "exit");
+           has_record(sandbox, out_of_memory.task, "started") && has_record(sandbox, wrong.task, "exit");
   });
   std::filesystem::create_directory(sandbox.rootfs() + "/data/go");
   REQUIRE(sandbox.wait_until([&] {
-    return has_record(sandbox, failing.task, "exit") && has_record(sandbox, unlucky.task, "exit");
+    return has_record(sandbox, failing.task, "exit") && has_record(sandbox, out_of_memory.task, "exit");
   }));
 
   const auto adopted = sandbox.restart();
@@ -128,7 +128,7 @@ ES_CONTAINER_TEST("the next daemon reports how containers ended without a daemon
   CHECK(exited->exit_code == 42);
   CHECK(exited->at.ns > 0);
   CHECK(sandbox.output(failing.task) == "end\n");
-  const auto* killed = std::get_if<ports::ContainerExited>(&find(adopted, unlucky.task)->last);
+  const auto* killed = std::get_if<ports::ContainerExited>(&find(adopted, out_of_memory.task)->last);
   REQUIRE(killed);
   CHECK(killed->oom_killed);
   const auto* failed = std::get_if<ports::ContainerStartFailed>(&find(adopted, wrong.task)->last);
@@ -139,9 +139,7 @@ ES_CONTAINER_TEST("the next daemon reports how containers ended without a daemon
   CHECK(sandbox.restart().empty());
 }
 
-ES_CONTAINER_TEST(
-    "after a daemon is killed while it starts twenty containers, the state of all twenty is "
-    "known") {
+ES_CONTAINER_TEST("if a daemon is killed while it starts twenty containers, all states are known") {
   Sandbox sandbox;
   std::vector<ports::ContainerConfig> configs;
   for (int i = 0; i < 20; ++i) configs.push_back(sandbox.script("exec sleep 1000"));
@@ -160,7 +158,7 @@ ES_CONTAINER_TEST(
   }
 }
 
-ES_CONTAINER_TEST("a container dies with its monitor, with and without a daemon") {
+ES_CONTAINER_TEST("a container dies with its shim, with and without a daemon") {
   Sandbox sandbox;
   const auto watched = sandbox.script("exec sleep 1000");
   const auto orphaned = sandbox.script("exec sleep 1000");
@@ -181,7 +179,7 @@ ES_CONTAINER_TEST("a container dies with its monitor, with and without a daemon"
   const auto adopted = sandbox.restart();
   REQUIRE(find(adopted, orphaned.task));
   const auto* exited = std::get_if<ports::ContainerExited>(&find(adopted, orphaned.task)->last);
-  if (exited == nullptr) {  // the killed monitor still existed when the next daemon looked
+  if (exited == nullptr) {  // the killed shim still existed when the next daemon looked
     REQUIRE(sandbox.wait_for_exit(orphaned.task));
     exited = sandbox.exited(orphaned.task);
   }

@@ -1,5 +1,5 @@
-// Bind mounts never allow more than the node's own mounts do. Engines differ here, so each case
-// runs with all of them.
+// Bind mounts never allow more than the node's own mounts do. OCI runtimes differ here, so each
+// case runs with all of them.
 
 #include <sys/mount.h>
 
@@ -52,9 +52,9 @@ std::string mounts_seen(Sandbox& sandbox, std::vector<Mount> mounts) {
 }
 
 ES_CONTAINER_TEST("a bind mount keeps the flags of its source") {
-  for (const std::string& engine : installed_engines()) {
-    CAPTURE(engine);
-    Sandbox sandbox(engine);
+  for (const std::string& oci_runtime : installed_oci_runtimes()) {
+    CAPTURE(oci_runtime);
+    Sandbox sandbox(oci_runtime);
     const NodeMount stick(sandbox.directory() + "/stick", MS_NOSUID | MS_NODEV | MS_NOEXEC);
     const NodeMount plain(sandbox.directory() + "/plain");
     const NodeMount locked(sandbox.directory() + "/locked", MS_RDONLY | MS_NODEV);
@@ -68,8 +68,8 @@ ES_CONTAINER_TEST("a bind mount keeps the flags of its source") {
         {bind_mount(locked.path()), "ro,nodev"},
         {bind_volume("one", stick.path(), "bind"), "rw,nosuid,nodev,noexec"},
         {bind_volume("two", locked.path(), "bind,noexec"), "ro,nodev,noexec"}};
-    for (const auto& [asked, flags] : cases)
-      CHECK(mounts_seen(sandbox, {asked}) == "/mnt " + flags + "\n");
+    for (const auto& [requested, flags] : cases)
+      CHECK(mounts_seen(sandbox, {requested}) == "/mnt " + flags + "\n");
     CHECK(mounts_seen(sandbox, {{MountType::kBind, stick.path() + "/file", "/mnt2/file", true},
                                 bind_mount(plain.path())}) ==
           "/mnt rw\n/mnt2/file ro,nosuid,nodev,noexec\n");
@@ -78,9 +78,9 @@ ES_CONTAINER_TEST("a bind mount keeps the flags of its source") {
 
 ES_CONTAINER_TEST("a read-only mount is read-only in its submounts") {
   if (skipped_unless(has_recursive_read_only(), "needs Linux 5.12")) return;
-  for (const std::string& engine : installed_engines()) {
-    CAPTURE(engine);
-    Sandbox sandbox(engine);
+  for (const std::string& oci_runtime : installed_oci_runtimes()) {
+    CAPTURE(oci_runtime);
+    Sandbox sandbox(oci_runtime);
     const NodeMount top(sandbox.directory() + "/top");
     const NodeMount below(top.path() + "/below", MS_NOEXEC);
     const std::string read_only = "/mnt ro\n/mnt/below ro,noexec\n";
@@ -96,9 +96,9 @@ ES_CONTAINER_TEST("a read-only mount is read-only in its submounts") {
 }
 
 ES_CONTAINER_TEST("a volume with o=bind has no submounts") {
-  for (const std::string& engine : installed_engines()) {
-    CAPTURE(engine);
-    Sandbox sandbox(engine);
+  for (const std::string& oci_runtime : installed_oci_runtimes()) {
+    CAPTURE(oci_runtime);
+    Sandbox sandbox(oci_runtime);
     const NodeMount top(sandbox.directory() + "/top");
     const NodeMount below(top.path() + "/below");
     CHECK(mounts_seen(sandbox, {bind_volume("one", top.path(), "bind")}) == "/mnt rw\n");

@@ -87,8 +87,8 @@ ES_CONTAINER_TEST("a container that cannot start gives a clear error") {
 ES_CONTAINER_TEST("environment, working directory, user, groups and host name") {
   Sandbox sandbox;
   auto config = sandbox.script(
-      "echo $GREETING $HOME; pwd; id -u; id -g; id -G; hostname; cat "
-      "/etc/hostname; grep Groups: /proc/self/status");
+      "echo $GREETING $HOME; pwd; id -u; id -g; id -G; hostname; "
+      "cat /etc/hostname; grep Groups: /proc/self/status");
   config.env = {"GREETING=hei \"quoted\" \\ ä"};
   config.dir = "/data";
   config.user = "web";
@@ -123,9 +123,8 @@ ES_CONTAINER_TEST("mounts: bind, read-only bind, tmpfs, volume; and a read-only 
   Sandbox sandbox;
   std::ofstream(sandbox.directory() + "/given") << "from the node\n";
   auto config = sandbox.script(
-      "cat /given; touch /given 2>&1; touch /mnt/scratch/x && echo scratch; touch /mnt/vol/kept && "
-      "echo volume; "
-      "touch /new 2>&1; grep ' /mnt/scratch ' /proc/mounts");
+      "cat /given; touch /given 2>&1; touch /mnt/scratch/x && echo scratch; "
+      "touch /mnt/vol/kept && echo volume; touch /new 2>&1; grep ' /mnt/scratch ' /proc/mounts");
   config.read_only = true;
   config.mounts = {Mount{MountType::kTmpfs, "", "/mnt/scratch", false, MountPropagation::kRprivate,
                          1 << 20, 0700},
@@ -155,8 +154,8 @@ ES_CONTAINER_TEST("Docker's capabilities, masked paths and system call filter") 
   CHECK(sandbox.run(sandbox.script("true"))
             .empty());  // compiles the filter, which the next container uses, too
   const std::string text = sandbox.run(
-      sandbox.script("grep CapEff /proc/self/status; grep Seccomp: /proc/self/status; wc -c < "
-                     "/proc/keys; unshare -m true 2>&1; "
+      sandbox.script("grep CapEff /proc/self/status; grep Seccomp: /proc/self/status; "
+                     "wc -c < /proc/keys; unshare -m true 2>&1; "
                      "echo 1 2>/dev/null > /proc/sys/kernel/pid_max || echo read-only"));
   CHECK(text ==
         "CapEff:\t00000000a80425fb\nSeccomp:\t2\n0\nunshare: unshare(0x20000): Operation not "
@@ -177,9 +176,9 @@ ES_CONTAINER_TEST("ulimits and sysctls reach the container") {
 
 ES_CONTAINER_TEST("all users may listen at low ports and ping, unless the service says otherwise") {
   const std::string show = "cd /proc/sys/net/ipv4; cat ip_unprivileged_port_start ping_group_range";
-  for (const std::string& engine : installed_engines()) {
-    CAPTURE(engine);
-    Sandbox sandbox(engine);
+  for (const std::string& oci_runtime : installed_oci_runtimes()) {
+    CAPTURE(oci_runtime);
+    Sandbox sandbox(oci_runtime);
     CHECK(sandbox.run(sandbox.script(show)) == "0\n0\t2147483647\n");
     auto own = sandbox.script(show);
     own.sysctls = {{"net/ipv4/ip_unprivileged_port_start", "500"},
@@ -190,23 +189,23 @@ ES_CONTAINER_TEST("all users may listen at low ports and ping, unless the servic
 
 ES_CONTAINER_TEST("stop sends the configured signal, and SIGKILL after the grace period") {
   Sandbox sandbox;
-  auto polite =
+  auto graceful =
       sandbox.script("trap 'echo bye; exit 7' USR1; echo ready; while :; do sleep 0.01; done");
-  polite.stop_signal = "SIGUSR1";
-  auto deaf = sandbox.script("trap '' TERM; echo ready; while :; do sleep 0.01; done");
-  deaf.stop_grace_period = milliseconds(100);
-  for (const auto& config : {polite, deaf}) {
+  graceful.stop_signal = "SIGUSR1";
+  auto ignores_signal = sandbox.script("trap '' TERM; echo ready; while :; do sleep 0.01; done");
+  ignores_signal.stop_grace_period = milliseconds(100);
+  for (const auto& config : {graceful, ignores_signal}) {
     sandbox.runtime().start(config);
     REQUIRE(sandbox.wait_until([&] { return sandbox.output(config.task) == "ready\n"; }));
     sandbox.runtime().stop(config.task);
     sandbox.runtime().stop(config.task);  // a second call has no effect
     REQUIRE(sandbox.wait_for_exit(config.task));
   }
-  CHECK(sandbox.exited(polite.task)->exit_code == 7);
-  CHECK(sandbox.output(polite.task) == "ready\nbye\n");
-  CHECK(sandbox.exited(deaf.task)->exit_code == 137);
-  CHECK(sandbox.exited(deaf.task)->signal == 9);
-  CHECK_FALSE(sandbox.exited(deaf.task)->oom_killed);
+  CHECK(sandbox.exited(graceful.task)->exit_code == 7);
+  CHECK(sandbox.output(graceful.task) == "ready\nbye\n");
+  CHECK(sandbox.exited(ignores_signal.task)->exit_code == 137);
+  CHECK(sandbox.exited(ignores_signal.task)->signal == 9);
+  CHECK_FALSE(sandbox.exited(ignores_signal.task)->oom_killed);
 }
 
 ES_CONTAINER_TEST(
@@ -333,7 +332,7 @@ ES_CONTAINER_TEST("twenty containers start at once, run, and leave nothing behin
     CHECK(sandbox.wait_until(
         [&] { return std::filesystem::is_empty(sandbox.options().run_directory + rest); }));
   }
-  for (const std::string& tree : cgroup::detect().trees) {
+  for (const std::string& tree : cgroup::detect().hierarchies) {
     for (const auto& config : configs) {
       const std::string left =
           tree + sandbox.options().cgroup_parent + "/" + config.task.to_string();
@@ -353,7 +352,7 @@ ES_CONTAINER_TEST("an ended container keeps its result and its log, and needs li
     kept.insert(entry.path().filename());
   CHECK(kept == std::set<std::string>{"exit", "started"});
   CHECK_FALSE(os::exists(sandbox.options().run_directory + "/engine/" + config.task.to_string()));
-  for (const std::string& tree : cgroup::detect().trees) {
+  for (const std::string& tree : cgroup::detect().hierarchies) {
     const std::string left = tree + sandbox.options().cgroup_parent + "/" + config.task.to_string();
     CHECK(sandbox.wait_until([&] { return !os::exists(left); }));
   }
@@ -362,7 +361,7 @@ ES_CONTAINER_TEST("an ended container keeps its result and its log, and needs li
   CHECK(std::get<ports::ContainerExited>(adopted[0].last).exit_code == 0);
 }
 
-// A file server that accepts requests and never answers.
+// A file server that accepts requests and never responds.
 class SilentServer {
  public:
   explicit SilentServer(const std::string& directory)
@@ -424,7 +423,7 @@ ES_CONTAINER_TEST("a container that started while the daemon was paused keeps ru
 }
 
 ES_CONTAINER_TEST("runc works as well as crun") {
-  if (skipped_unless(find_engine("/usr/sbin/runc").ok(), "there is no runc on this machine"))
+  if (skipped_unless(find_oci_runtime("/usr/sbin/runc").ok(), "there is no runc on this machine"))
     return;
   Sandbox sandbox("/usr/sbin/runc");
   auto config = sandbox.script(

@@ -136,7 +136,7 @@ TEST_CASE("garbage in a log is skipped, strange files in its directory are not r
   CHECK(texts(LogReader(directory.path).read(0)->lines) == "one|two|");
 }
 
-ES_CONTAINER_TEST("a long line arrives in pieces, without a missing byte") {
+ES_CONTAINER_TEST("a long line arrives in chunks, without a missing byte") {
   Sandbox sandbox;
   const auto config = sandbox.script("head -c 10000 /dev/zero; echo; echo next");
   sandbox.run(config);
@@ -206,10 +206,10 @@ ES_CONTAINER_TEST(
   CHECK(fitting_segment_bytes(run.path, 2, 1 << 20) == 8u << 20 >> 8);
   for (uint64_t task = 1; task <= 3; ++task) run.log_of(task, 1 << 20);
   const auto first_runs = [](TaskId task) { return task == TaskId{{0, 1}}; };
-  make_room_for_logs(run.path, first_runs);
-  CHECK(run.has_log_of(2));  // there is still enough room
+  prune_logs(run.path, first_runs);
+  CHECK(run.has_log_of(2));  // there is still enough space
   for (uint64_t task = 4; task <= 7; ++task) run.log_of(task, 1 << 20);
-  make_room_for_logs(run.path, first_runs);
+  prune_logs(run.path, first_runs);
   CHECK(run.has_log_of(1));
   CHECK_FALSE(run.has_log_of(2));
   CHECK(run.has_log_of(7));

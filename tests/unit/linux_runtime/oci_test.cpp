@@ -1,4 +1,4 @@
-// The parts of an OCI bundle: JSON, capabilities, signals, engines, records.
+// The parts of an OCI bundle: JSON, capabilities, signals, OCI runtimes, records.
 
 #include <cstdlib>
 #include <filesystem>
@@ -8,7 +8,7 @@
 #include "doctest/doctest.h"
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/capabilities.h"
-#include "platform/linux/runtime/engine.h"
+#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/oci_config.h"
 #include "platform/linux/runtime/seccomp_cache.h"
 #include "platform/linux/runtime/task_records.h"
@@ -61,34 +61,34 @@ TEST_CASE("signals by name and number") {
   }
 }
 
-TEST_CASE("an engine's last output becomes one error message") {
-  CHECK(engine_reason("executable file `x` not found in $PATH \n") ==
+TEST_CASE("an OCI runtime's last output becomes one error message") {
+  CHECK(parse_runtime_error("executable file `x` not found in $PATH \n") ==
         "executable file `x` not found in $PATH");
-  CHECK(engine_reason("time=\"2024\" level=warning msg=\"w\" time=\"2024\" level=error msg=\"exec: "
+  CHECK(parse_runtime_error("time=\"2024\" level=warning msg=\"w\" time=\"2024\" level=error msg=\"exec: "
                       "\\\"x\\\": not found\" ") == "exec: \"x\": not found");
-  CHECK(engine_reason("msg=\"cut off").starts_with("cut off"));
-  CHECK(engine_reason("").empty());
+  CHECK(parse_runtime_error("msg=\"cut off").starts_with("cut off"));
+  CHECK(parse_runtime_error("").empty());
 }
 
-TEST_CASE("a directory is not an engine") { CHECK_FALSE(find_engine("/tmp").ok()); }
+TEST_CASE("a directory is not an OCI runtime") { CHECK_FALSE(find_oci_runtime("/tmp").ok()); }
 
-TEST_CASE("an engine's version") {
-  CHECK(version_in("crun version 1.8.1\ncommit: f8a096b\nspec: 1.0.0\n") == "1.8.1");
-  CHECK(version_in("runc version 1.1.5+ds1") == "1.1.5+ds1");
-  CHECK(version_in("usage: engine\n version 3") == "");
-  CHECK(ask_version({Engine::Kind::kCrun, "/bin/false"}) == "");
-  CHECK(ask_version({Engine::Kind::kCrun, "/does/not/exist"}) == "");
-  const auto engine = find_engine("");
-  if (skipped_unless(engine.ok(), "there is no crun and no runc on this machine")) return;
-  CHECK_FALSE(ask_version(*engine).empty());
+TEST_CASE("an OCI runtime's version") {
+  CHECK(parse_version("crun version 1.8.1\ncommit: f8a096b\nspec: 1.0.0\n") == "1.8.1");
+  CHECK(parse_version("runc version 1.1.5+ds1") == "1.1.5+ds1");
+  CHECK(parse_version("usage: engine\n version 3") == "");
+  CHECK(query_version({OciRuntime::Kind::kCrun, "/bin/false"}) == "");
+  CHECK(query_version({OciRuntime::Kind::kCrun, "/does/not/exist"}) == "");
+  const auto oci_runtime = find_oci_runtime("");
+  if (skipped_unless(oci_runtime.ok(), "there is no crun and no runc on this machine")) return;
+  CHECK_FALSE(query_version(*oci_runtime).empty());
 }
 
-TEST_CASE("an engine is found, or its absence explained") {
-  CHECK_FALSE(find_engine("relative/crun").ok());
-  CHECK(find_engine("/does/not/exist/crun").error().message ==
+TEST_CASE("an OCI runtime is found, or its absence explained") {
+  CHECK_FALSE(find_oci_runtime("relative/crun").ok());
+  CHECK(find_oci_runtime("/does/not/exist/crun").error().message ==
         "no container runtime at /does/not/exist/crun");
-  REQUIRE(find_engine("/bin/sh").ok());
-  CHECK(find_engine("/bin/sh")->kind == Engine::Kind::kCrun);
+  REQUIRE(find_oci_runtime("/bin/sh").ok());
+  CHECK(find_oci_runtime("/bin/sh")->kind == OciRuntime::Kind::kCrun);
 }
 
 TEST_CASE("records: lines, strange lines, and the way to stop a task") {
@@ -119,8 +119,8 @@ ports::ContainerConfig small_config() {
   return config;
 }
 
-BundleFacts facts() {
-  BundleFacts result;
+BundleInfo sample_info() {
+  BundleInfo result;
   result.directory = "/run/t";
   result.machine = "aarch64";
   result.cgroup_path = "/edgeswarm/t";
@@ -134,16 +134,16 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
   const auto has = [](const std::string& text, const char* part) {
     return text.find(part) != std::string::npos;
   };
-  const std::string v1 = write_oci_config(config, facts()).value().json;
+  const std::string v1 = write_oci_config(config, sample_info()).value().json;
   CHECK(has(v1, "\"memory\":{\"limit\":67108864,\"swap\":67108864,\"reservation\":33554432}"));
   CHECK(has(v1, "\"cpu\":{\"shares\":256,\"period\":100000,\"quota\":150000}"));
   CHECK(has(v1, "\"pids\":{\"limit\":4096}"));
   CHECK_FALSE(has(v1, "unified"));
   CHECK(has(v1, "SCMP_ARCH_AARCH64"));
 
-  BundleFacts v2_facts = facts();
-  v2_facts.cgroup_v2 = true;
-  const std::string v2 = write_oci_config(config, v2_facts).value().json;
+  BundleInfo v2_info = sample_info();
+  v2_info.cgroup_v2 = true;
+  const std::string v2 = write_oci_config(config, v2_info).value().json;
   CHECK(has(v2, "\"memory\":{\"limit\":67108864,\"swap\":67108864}"));
   CHECK(has(v2, "\"cpu\":{\"period\":100000,\"quota\":150000}"));
   CHECK(has(v2,
@@ -151,7 +151,7 @@ TEST_CASE("limits and reservations for cgroup v1 and v2") {
             "\"33554432\"}"));
   CHECK(has(v2, "{\"type\":\"cgroup\"}"));
 
-  BundleFacts bare = facts();  // as on a Raspberry Pi with its default boot options
+  BundleInfo bare = sample_info();  // as on a Raspberry Pi with its default boot options
   bare.memory_controller = bare.cpu_controller = bare.pids_controller = false;
   const std::string none = write_oci_config(config, bare).value().json;
   for (const char* part : {"\"memory\"", "\"cpu\"", "\"pids\""}) CHECK_FALSE(has(none, part));
@@ -161,7 +161,7 @@ TEST_CASE("how the runtimes express \"no limit\"") {
   auto config = small_config();
   config.ulimits = {{"memlock", 1024, -1}};
   config.resources.limits.pids = int64_t{1} << 40;  // more than the kernel accepts
-  const std::string written = write_oci_config(config, facts()).value().json;
+  const std::string written = write_oci_config(config, sample_info()).value().json;
   CHECK(written.find("{\"type\":\"RLIMIT_MEMLOCK\",\"hard\":18446744073709551615,\"soft\":1024}") !=
         written.npos);
   CHECK(written.find("\"pids\":{\"limit\":-1}") != written.npos);
@@ -172,10 +172,10 @@ TEST_CASE("the network is none, the node's, or a prepared one") {
   const auto has_network = [](const std::string& text) {
     return text.find("{\"type\":\"network\"") != std::string::npos;
   };
-  CHECK(has_network(write_oci_config(config, facts()).value().json));
+  CHECK(has_network(write_oci_config(config, sample_info()).value().json));
   config.network = ports::NetworkMode::kHost;
-  CHECK_FALSE(has_network(write_oci_config(config, facts()).value().json));
-  BundleFacts prepared = facts();
+  CHECK_FALSE(has_network(write_oci_config(config, sample_info()).value().json));
+  BundleInfo prepared = sample_info();
   prepared.network_namespace = "/run/netns/t";
   CHECK(write_oci_config(config, prepared)
             ->json.find("{\"type\":\"network\",\"path\":\"/run/netns/t\"}") != std::string::npos);
@@ -183,7 +183,7 @@ TEST_CASE("the network is none, the node's, or a prepared one") {
 
 TEST_CASE("default sysctls are never set in the node's network") {
   auto config = small_config();
-  BundleFacts machine = facts();
+  BundleInfo machine = sample_info();
   machine.default_network_sysctls = {{"net.a", "1"}};
   const auto has_default = [&] {
     return write_oci_config(config, machine).value().json.find("net.a") != std::string::npos;
@@ -215,7 +215,7 @@ TEST_CASE("default sysctls are left out if the kernel would refuse them") {
 TEST_CASE("a read-only bind mount is recursive only if the kernel can do that") {
   auto config = small_config();
   config.mounts = {Mount{MountType::kBind, "/a", "/b", true}};
-  BundleFacts machine = facts();
+  BundleInfo machine = sample_info();
   for (const bool is_possible : {true, false}) {
     machine.recursive_read_only = is_possible;
     const OciConfig written = write_oci_config(config, machine).value();
@@ -229,7 +229,7 @@ TEST_CASE("a read-only bind mount is recursive only if the kernel can do that") 
 TEST_CASE("outer mounts come first, whatever the order in the service") {
   auto config = small_config();
   config.mounts = {Mount{MountType::kTmpfs, "", "/a/b/c"}, Mount{MountType::kTmpfs, "", "/a"}};
-  const std::string text = write_oci_config(config, facts()).value().json;
+  const std::string text = write_oci_config(config, sample_info()).value().json;
   CHECK(text.find("\"destination\":\"/a\"") < text.find("\"destination\":\"/a/b/c\""));
 }
 

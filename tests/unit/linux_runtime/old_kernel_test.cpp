@@ -60,7 +60,7 @@ bool has_process_with(const std::string& words) {
 
 ES_CONTAINER_TEST("a kernel before 5.3 is refused when the runtime is opened") {
   Sandbox sandbox;
-  const int verdict = in_child([&] {
+  const int exit_code = in_child([&] {
     if (!forbid_pidfd_open(ENOSYS, 0)) return 2;
     const auto opened = ContainerRuntime::open(sandbox.event_loop(), sandbox.options());
     return !opened.ok() && opened.error().message.find("Linux 5.3 or later is required") !=
@@ -68,13 +68,13 @@ ES_CONTAINER_TEST("a kernel before 5.3 is refused when the runtime is opened") {
                ? 0
                : 1;
   });
-  CHECK(verdict == 0);
+  CHECK(exit_code == 0);
 }
 
 ES_CONTAINER_TEST("a container that the daemon cannot watch does not run") {
   Sandbox sandbox;
   const auto config = sandbox.script("sleep 1000");
-  const int verdict = in_child([&] {
+  const int exit_code = in_child([&] {
     if (!forbid_pidfd_open(EMFILE, getpid())) return 2;
     sandbox.runtime().start(config);
     if (!sandbox.wait_until([&] { return sandbox.failed(config.task) != nullptr; })) return 3;
@@ -82,7 +82,7 @@ ES_CONTAINER_TEST("a container that the daemon cannot watch does not run") {
       return 4;
     return sandbox.wait_until([&] { return !has_process_with(config.task.to_string()); }) ? 0 : 5;
   });
-  CHECK(verdict == 0);
+  CHECK(exit_code == 0);
 }
 
 }  // namespace

@@ -22,11 +22,11 @@ namespace {
 constexpr const char* kBusybox = "/bin/busybox";
 
 // Why this machine cannot run containers; empty: it can.
-std::string sandbox_obstacle() {
+std::string skip_reason() {
   const Status privileges = check_privileges(os::read_small_file("/proc/self/status").value_or(""));
   if (!privileges.ok()) return privileges.error().message;
-  const auto engine = find_engine("");
-  if (!engine.ok()) return engine.error().message;
+  const auto oci_runtime = find_oci_runtime("");
+  if (!oci_runtime.ok()) return oci_runtime.error().message;
   return os::exists(kBusybox) ? "" : "no busybox-static";
 }
 
@@ -61,17 +61,17 @@ std::string_view embedded_shim() {
 }
 
 bool can_make_containers() {
-  const std::string obstacle = sandbox_obstacle();
-  return !skipped_unless(obstacle.empty(), obstacle);
+  const std::string reason = skip_reason();
+  return !skipped_unless(reason.empty(), reason);
 }
 
-std::vector<std::string> installed_engines() {
-  std::vector<std::string> paths = {find_engine("").value().path};
-  if (const auto runc = find_engine("/usr/sbin/runc"); runc.ok()) paths.push_back(runc->path);
+std::vector<std::string> installed_oci_runtimes() {
+  std::vector<std::string> paths = {find_oci_runtime("").value().path};
+  if (const auto runc = find_oci_runtime("/usr/sbin/runc"); runc.ok()) paths.push_back(runc->path);
   return paths;
 }
 
-Sandbox::Sandbox(const std::string& engine, Duration start_timeout) {
+Sandbox::Sandbox(const std::string& oci_runtime, Duration start_timeout) {
   char name[] = "/tmp/edgeswarm-runtime-XXXXXX";
   directory_ = mkdtemp(name);
   chmod(directory_.c_str(), 0755);
@@ -79,11 +79,11 @@ Sandbox::Sandbox(const std::string& engine, Duration start_timeout) {
   make_rootfs(rootfs_);
   options_.run_directory = directory_ + "/run";
   options_.volumes_directory = directory_ + "/volumes";
-  options_.engine = engine;
+  options_.oci_runtime = oci_runtime;
   options_.start_timeout = start_timeout;
   options_.cgroup_parent = "/" + directory_.substr(directory_.rfind('/') + 1);
   options_.shim = embedded_shim();
-  options_.log = [this](std::string_view sentence) { said_.emplace_back(sentence); };
+  options_.log = [this](std::string_view message) { log_messages_.emplace_back(message); };
   open_runtime();
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// Sandbox: a real runtime in its own directory, with a root file system from Debian's static busybox.
-// At the end it stops and removes everything that a test started.
+// Sandbox: a real runtime in its own directory, with a root file system from Debian's static
+// busybox. At the end it stops and removes everything that a test started.
 
 #include <functional>
 #include <memory>
@@ -16,8 +16,8 @@ namespace es::runtime {
 // If false, the current test case counts as skipped.
 bool can_make_containers();
 
-// The paths of the default engine, and of runc if this machine has it.
-std::vector<std::string> installed_engines();
+// The paths of the default OCI runtime, and of runc if this machine has it.
+std::vector<std::string> installed_oci_runtimes();
 
 std::string_view embedded_shim();
 
@@ -28,7 +28,7 @@ struct SeenEvent {
 
 class Sandbox {
  public:
-  explicit Sandbox(const std::string& engine = "", Duration start_timeout = seconds(60));
+  explicit Sandbox(const std::string& oci_runtime = "", Duration start_timeout = seconds(60));
   ~Sandbox();
 
   // A new task that runs `text` with busybox's sh -c.
@@ -57,7 +57,7 @@ class Sandbox {
   const std::string& rootfs() const { return rootfs_; }
   const RuntimeOptions& options() const { return options_; }
   const std::vector<SeenEvent>& events() const { return events_; }
-  const std::vector<std::string>& said() const { return said_; }
+  const std::vector<std::string>& log_messages() const { return log_messages_; }
 
  private:
   void open_runtime();
@@ -68,7 +68,7 @@ class Sandbox {
   loop::Loop loop_;
   std::unique_ptr<ContainerRuntime> runtime_;
   std::vector<SeenEvent> events_;
-  std::vector<std::string> said_;
+  std::vector<std::string> log_messages_;
 };
 
 }  // namespace es::runtime

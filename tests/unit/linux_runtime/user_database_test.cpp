@@ -172,8 +172,8 @@ TEST_CASE("whatever replaces /etc/passwd is read or refused at once, with and wi
       CAPTURE(one.name);
       one.make();
       const auto text = read_file_in_root(root.rootfs(), "/etc/passwd", resolver);
-      const std::string said = text.ok() ? *text : text.error().message;
-      CHECK(said.substr(text.ok() ? 0 : said.rfind(':') + 2) == one.outcome);
+      const std::string actual = text.ok() ? *text : text.error().message;
+      CHECK(actual.substr(text.ok() ? 0 : actual.rfind(':') + 2) == one.outcome);
       unlink(passwd.c_str());
     }
     // The device has no driver, so opening it would fail.

@@ -15,7 +15,7 @@ namespace es::store {
 
 namespace {
 
-// Writes entries and facts until it is killed, and reports the number of each acknowledged batch.
+// Writes entries and records until it is killed, and reports the number of each acknowledged batch.
 [[noreturn]] void write_forever(const std::string& dir, int report) {
   OpenStore store(dir);
   uint64_t index = store.loaded.entries.empty() ? 0 : store.loaded.entries.back().index;
@@ -24,7 +24,7 @@ namespace {
   for (;;) {
     ports::Batch batch = entries(index + 1, index + 1, 1);
     ++index;
-    batch.facts["last"] = std::to_string(index);
+    batch.records["last"] = std::to_string(index);
     batch.hard_state = {1, index};
     if (index % 50 == 0) {
       batch.snapshot = ports::StoredSnapshot{index - 10, 1, "c", std::string(70'000, 's')};
@@ -76,7 +76,7 @@ TEST_CASE("slow: acknowledged writes survive kill -9") {
     REQUIRE_FALSE(loaded->entries.empty());
     const uint64_t last = loaded->entries.back().index;
     CHECK(last >= acknowledged);
-    CHECK(loaded->facts.at("last") == std::to_string(last));
+    CHECK(loaded->records.at("last") == std::to_string(last));
     CHECK(loaded->hard_state.vote == last);
     for (const auto& entry : loaded->entries)
       CHECK(entry == entries(entry.index, entry.index, 1).entries[0]);

@@ -1,4 +1,4 @@
-// The same random SQL on our pages, and on a file of stock SQLite. Both must have the same bytes,
+// Runs random SQL on a PageStore and on a file of stock SQLite. Both must have the same bytes,
 // through rollbacks, checkpoints and crashes.
 
 #include <doctest.h>
@@ -34,7 +34,7 @@ class StockSqlite {
   sqlite3* handle_ = nullptr;
 };
 
-std::string draw_statement(Prng& prng) {
+std::string random_statement(Prng& prng) {
   const std::string row = std::to_string(prng.below(200));
   const std::string length = std::to_string(prng.below(prng.chance(1, 10) ? 60'000 : 900));
   const std::string value =
@@ -51,10 +51,10 @@ std::string draw_statement(Prng& prng) {
   }
 }
 
-std::string draw_transaction(Prng& prng) {
+std::string random_transaction(Prng& prng) {
   std::string sql = "BEGIN;";
   for (uint64_t count = 1 + prng.below(8); count > 0; --count) {
-    const std::string statement = draw_statement(prng);
+    const std::string statement = random_statement(prng);
     sql += prng.chance(1, 6) ? "SAVEPOINT s;" + statement + "ROLLBACK TO s;" : statement;
   }
   return sql + (prng.chance(1, 5) ? "ROLLBACK" : "COMMIT");
@@ -81,19 +81,19 @@ TEST_CASE("slow: random SQL leaves the same bytes as in a file of stock SQLite")
     const std::string path = dir.path() + "/stock.db";
     PowerDisk disk;
     Prng prng(alignment);
-    for (int life = 0; life < 10; ++life) {  // each ends with a crash
-      CAPTURE(life);
+    for (int start = 0; start < 10; ++start) {  // each ends with a crash
+      CAPTURE(start);
       disk.trace = {};
       PageStore pages(disk, key(1), {alignment});
-      Rot rot;
-      REQUIRE((life == 0 ? pages.erase() : pages.recover(rot)).ok());
-      REQUIRE_FALSE(rot.found());
+      CorruptionReport corruption;
+      REQUIRE((start == 0 ? pages.erase() : pages.recover(corruption)).ok());
+      REQUIRE_FALSE(corruption.found());
       REQUIRE(first_difference(pages, read_all(path)) == 0);
-      REQUIRE(pages.settle().ok());
+      REQUIRE(pages.make_writable().ok());
       Database ours = Database::open(pages).value();
       StockSqlite stock(path, pages);
       for (int count = 0; count < 40; ++count) {
-        const std::string sql = pages.page_count() > 0 ? draw_transaction(prng)
+        const std::string sql = pages.page_count() > 0 ? random_transaction(prng)
                                                        : "CREATE TABLE t(id INTEGER PRIMARY KEY,"
                                                          "size,data);CREATE INDEX i ON t(size)";
         stock.execute(sql);

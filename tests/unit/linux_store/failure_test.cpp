@@ -24,7 +24,7 @@ TEST_CASE("slow: a failed sync or write is final, and earlier acknowledged write
         Status status;
         for (int number = 0; number < 40 && status.ok(); ++number) {
           model = with_failed;
-          const ports::Batch batch = draw_batch(model, prng);
+          const ports::Batch batch = random_batch(model, prng);
           apply_to(with_failed, batch);
           status = store.write(batch);
         }
@@ -33,7 +33,7 @@ TEST_CASE("slow: a failed sync or write is final, and earlier acknowledged write
         // The disk works again, and this batch fits any log.
         const size_t operations = disk.trace.operations.size();
         ports::Batch valid;
-        valid.facts["after"] = "the failure";
+        valid.records["after"] = "the failure";
         status = store.write(valid);
         REQUIRE_FALSE(status.ok());
         CHECK(status.error().code == Errc::kIo);
@@ -49,7 +49,7 @@ TEST_CASE("slow: a failed sync or write is final, and earlier acknowledged write
   }
 }
 
-TEST_CASE("a full disk is one clear error, and the store opens again when there is room") {
+TEST_CASE("a full disk is one clear error, and the store opens again when there is space") {
   PowerDisk disk;
   StoreOptions options;
   options.disk = &disk;
@@ -94,7 +94,7 @@ TEST_CASE("a failed store can be reopened in place, with all acknowledged writes
     }
     disk.capacity_bytes = 0;
     disk.fail_sync = 0;
-    // Its answer comes after the failures of earlier writes.
+    // The callback of reopen() runs after the failures of earlier writes.
     std::vector<int> order;
     store->write(entries(9, 9, 1), [&](const Status& failed) {
       CHECK_FALSE(failed.ok());
@@ -116,7 +116,7 @@ TEST_CASE("a failed store can be reopened in place, with all acknowledged writes
   }
 }
 
-TEST_CASE("a store that cannot be settled is loaded, and takes writes when there is room") {
+TEST_CASE("a store that cannot be made writable is loaded, and takes writes when there is space") {
   const Sample sample = crashed_sample(5000);
   PowerDisk disk(sample.files);
   disk.capacity_bytes = 1;
@@ -138,14 +138,14 @@ TEST_CASE("the log does not grow on a disk that is nearly full") {
   disk.capacity_bytes = disk.used_bytes() + 200'000;
   for (int number = 0; number < 100; ++number) {
     ports::Batch batch;
-    batch.facts["count"] = std::to_string(number);
+    batch.records["count"] = std::to_string(number);
     REQUIRE(store->commit({&batch}).ok());
     if (store->wants_checkpoint()) REQUIRE(store->checkpoint().ok());
   }
   CHECK(disk.files[kLogFile].size() == CommitLog::kMinBytes);
 }
 
-TEST_CASE("a log that fails to grow gives the room back") {
+TEST_CASE("a log that fails to grow frees the space again") {
   PowerDisk disk;
   CommitLog log(disk, 4096, CommitLog::kMinBytes);
   disk.fail_write = 2;
@@ -153,7 +153,7 @@ TEST_CASE("a log that fails to grow gives the room back") {
   CHECK(disk.used_bytes() == 0);
 }
 
-TEST_CASE("the probe needs room that it can really get, whatever the file system reports") {
+TEST_CASE("the probe needs space that it can really allocate, whatever the file system reports") {
   const TempDir dir;
   DirectoryDisk disk(dir.path());
   rlimit before{};
@@ -211,7 +211,7 @@ TEST_CASE("a disk that fails for a moment, or in more than one unit, loses no co
     for (uint64_t at = 0; at < CommitLog::kMinBytes; at += 4096)
       disk.unreadable.emplace(kLogFile, at);
     disk.fail_reads = fail_reads;
-    disk.fail_probe = fail_reads == 2;  // the moment is not over between the two reads
+    disk.fail_probe = fail_reads == 2;  // the failure lasts between the two reads
     ports::Loaded loaded;
     const auto store = open_on(disk, loaded);
     REQUIRE(store.ok() == (fail_reads == 1));

@@ -59,10 +59,10 @@ void OpenStore::reopen() {
 }
 
 Status OpenStore::write(ports::Batch batch) {
-  std::optional<Status> answer;
-  store->write(std::move(batch), [&](Status status) { answer = std::move(status); });
-  loop.run_until([&] { return answer.has_value(); });
-  return *answer;
+  std::optional<Status> result;
+  store->write(std::move(batch), [&](Status status) { result = std::move(status); });
+  loop.run_until([&] { return result.has_value(); });
+  return *result;
 }
 
 Result<ports::Loaded> try_load(const std::string& dir, StoreOptions options) {

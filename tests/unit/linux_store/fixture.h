@@ -41,7 +41,7 @@ class Loop {
 struct OpenStore {
   explicit OpenStore(const std::string& dir,
                      StoreOptions options = {});  // fails the test if load() fails
-  Status write(ports::Batch batch);               // waits for the answer
+  Status write(ports::Batch batch);               // waits for the result
   void reopen();
   SqliteStore* operator->() { return store.get(); }
 

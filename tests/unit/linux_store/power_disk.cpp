@@ -106,7 +106,7 @@ Outage Trace::cut(size_t upto, Cut how, Prng& prng) const {
       case Operation::Kind::kFailedSync:
         media[operation.name].fail_sync(operation.offset);
         break;
-      case Operation::Kind::kSyncNames:
+      case Operation::Kind::kSyncDirectory:
         std::erase_if(media, [](const auto& named) { return named.second.is_removed; });
         for (auto& [name, medium] : media) medium.is_named = true;
         break;
@@ -195,7 +195,7 @@ Status PowerDisk::do_sync(const std::string& name) {
   }
   if (name == never_synced) return {};
   trace.operations.push_back(
-      {name == "." ? Operation::Kind::kSyncNames : Operation::Kind::kSync, name});
+      {name == "." ? Operation::Kind::kSyncDirectory : Operation::Kind::kSync, name});
   return {};
 }
 

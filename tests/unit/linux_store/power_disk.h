@@ -38,7 +38,7 @@ struct Operation {
     kTruncate,
     kSync,
     kFailedSync,
-    kSyncNames,
+    kSyncDirectory,
     kRemove,
     kBegin,
     kAcknowledged
@@ -90,7 +90,7 @@ class PowerDisk final : public Disk {
   int fail_sync = 0;              // the n-th sync from now fails
   int fail_write = 0;             // the n-th write from now fails
   uint64_t capacity_bytes = 0;    // 0: unlimited
-  std::string never_synced;       // only pretends to sync this file; ".": the names
+  std::string never_synced;       // only pretends to sync this file; ".": the directory
   uint64_t surviving_writes = 0;  // the first n writes before a failed sync reach the medium
   int fail_reads = 0;             // the next n reads of `unreadable` sectors fail; -1: all
   std::set<std::pair<std::string, uint64_t>> unreadable;  // file and offset
@@ -99,7 +99,7 @@ class PowerDisk final : public Disk {
  private:
   Status do_write(const std::string& name, uint64_t offset, std::string_view bytes) override;
   Status do_sync(const std::string& name) override;
-  Status do_sync_names() override { return do_sync("."); }
+  Status do_sync_directory() override { return do_sync("."); }
   Status do_remove(const std::string& name) override;
   Status perform(Operation operation);
 

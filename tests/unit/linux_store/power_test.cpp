@@ -39,14 +39,14 @@ struct Findings {
   int wrong = 0;    // the content never existed
   std::string first;
 
-  void note(int& count, const std::string& what) {
+  void add(int& count, const std::string& what) {
     ++count;
     if (first.empty()) first = what;
   }
   int failures() const { return lost + refused + wrong; }
 };
 
-// Starts the store, commits `count` batches, and ends in order.
+// Starts the store, commits `count` batches, and shuts it down cleanly.
 bool run_workload(PowerDisk& disk, const Experiment& experiment, uint64_t count, Prng& prng,
                   Models& models) {
   disk.never_synced = experiment.never_synced;
@@ -57,7 +57,7 @@ bool run_workload(PowerDisk& disk, const Experiment& experiment, uint64_t count,
   for (uint64_t done = 0; done <= count; ++done) {
     disk.mark(Kind::kBegin, models.size());
     if (done > 0) {
-      const ports::Batch batch = draw_batch(content, prng);
+      const ports::Batch batch = random_batch(content, prng);
       apply_to(content, batch);
       if (!store.commit({&batch}).ok()) return false;
     }
@@ -74,19 +74,19 @@ void check_outage(const Experiment& experiment, const Outage& outage, const Mode
   PowerDisk disk(outage);
   ports::Loaded loaded;
   const auto store = EdgeDb::open(disk, key(1), experiment.geometry(), loaded);
-  if (!store.ok()) return findings.note(findings.refused, store.error().message);
+  if (!store.ok()) return findings.add(findings.refused, store.error().message);
   for (const std::string& notice : (*store)->notices()) {
     if (notice.find("damaged") != notice.npos && !experiment.starts_damaged)
-      return findings.note(findings.refused, notice);
+      return findings.add(findings.refused, notice);
   }
   // Start with the newest, because two batches may have the same result.
   for (uint64_t number = outage.begun + 1; number-- > 0;) {
     if (!same(loaded, models[number])) continue;
     if (number < outage.acknowledged)
-      findings.note(findings.lost, "batch " + std::to_string(outage.acknowledged) + " is lost");
+      findings.add(findings.lost, "batch " + std::to_string(outage.acknowledged) + " is lost");
     return;
   }
-  findings.note(findings.wrong, "what is loaded never was");
+  findings.add(findings.wrong, "the loaded content was never written");
 }
 
 // Recovers on `disk` and writes some more, with a power cut after each of these operations.
@@ -94,7 +94,7 @@ void cut_recovery(const Experiment& experiment, PowerDisk disk, Models models, P
                   Findings& findings) {
   const size_t begin = disk.trace.operations.size();
   if (!run_workload(disk, experiment, 2, prng, models))
-    return findings.note(findings.refused, "the store does not recover");
+    return findings.add(findings.refused, "the store does not recover");
   for (size_t upto = begin; upto <= disk.trace.operations.size(); ++upto)
     check_outage(experiment, disk.trace.cut(upto, experiment.how, prng), models, findings);
 }
@@ -155,7 +155,7 @@ TEST_CASE(
   CHECK(outages >= 10'000);
 }
 
-TEST_CASE("a power cut after any operation of a short life loses nothing") {
+TEST_CASE("a power cut after any operation of a short run loses nothing") {
   const Findings found = cut_everywhere({.how = {Cut::kGarbage, 4096}, .batches = 12});
   CHECK_MESSAGE(found.failures() == 0, found.first);
 }
@@ -199,7 +199,7 @@ TEST_CASE("slow: the alignment is changed, with a power cut after any operation"
 }
 
 TEST_CASE(
-    "slow: rot is removed, with a power cut after any operation, and the loss is still reported") {
+    "slow: a repair with a power cut after any operation still reports the loss") {
   for (const std::string name : {kLogFile, kPagesFile}) {
     CAPTURE(name);
     Sample sample = crashed_sample(5000);

@@ -16,7 +16,7 @@ std::string random_bytes(Prng& prng, uint64_t length) {
 std::vector<ports::Batch> sample_batches(size_t last_bytes) {
   std::vector<ports::Batch> batches{entries(1, 60, 1, 300), {}};
   for (int i = 0; i < 20; ++i)
-    batches[0].facts["task/" + std::to_string(i)] = std::string(150, 'f');
+    batches[0].records["task/" + std::to_string(i)] = std::string(150, 'f');
   batches[0].hard_state = {4, 2};
   batches[1].snapshot = ports::StoredSnapshot{30, 1, "managers", std::string(3000, 's')};
   batches[1].compact_to = 20;
@@ -48,7 +48,7 @@ ports::Batch entries(uint64_t first, uint64_t last, uint64_t term, size_t bytes)
   return batch;
 }
 
-ports::Batch draw_batch(const ports::Loaded& model, Prng& prng) {
+ports::Batch random_batch(const ports::Loaded& model, Prng& prng) {
   ports::Batch batch;
   const uint64_t choice = prng.below(16);
   uint64_t last = last_index(model);
@@ -69,8 +69,8 @@ ports::Batch draw_batch(const ports::Loaded& model, Prng& prng) {
        --count) {
     batch.entries.push_back({++last, term, 0, random_bytes(prng, 40 + prng.below(600))});
   }
-  if (choice > 10) batch.facts["task/" + std::to_string(prng.below(8))] = random_bytes(prng, 200);
-  if (choice == 15) batch.facts["task/" + std::to_string(prng.below(8))] = std::nullopt;
+  if (choice > 10) batch.records["task/" + std::to_string(prng.below(8))] = random_bytes(prng, 200);
+  if (choice == 15) batch.records["task/" + std::to_string(prng.below(8))] = std::nullopt;
   return batch;
 }
 
@@ -88,17 +88,17 @@ void apply_to(ports::Loaded& model, const ports::Batch& batch) {
     model.hard_state = *batch.hard_state;
     model.lost.reset();
   }
-  for (const auto& [name, value] : batch.facts) {
+  for (const auto& [name, value] : batch.records) {
     if (value)
-      model.facts[name] = *value;
+      model.records[name] = *value;
     else
-      model.facts.erase(name);
+      model.records.erase(name);
   }
 }
 
 bool same(const ports::Loaded& a, const ports::Loaded& b) {
   return a.hard_state == b.hard_state && a.snapshot == b.snapshot && a.entries == b.entries &&
-         a.facts == b.facts && a.lost == b.lost;
+         a.records == b.records && a.lost == b.lost;
 }
 
 uint64_t last_index(const ports::Loaded& model) {
@@ -109,7 +109,7 @@ uint64_t last_index(const ports::Loaded& model) {
 Result<std::unique_ptr<EdgeDb>> open_on(Disk& disk, ports::Loaded& loaded,
                                         const Geometry& geometry) {
   ES_TRY(auto edge, EdgeDb::open(disk, key(1), geometry, loaded));
-  ES_CHECK(edge->settle());
+  ES_CHECK(edge->make_writable());
   return edge;
 }
 
@@ -129,7 +129,7 @@ Sample crashed_sample(size_t last_bytes) {
 bool reports_loss(const ports::Loaded& found, const ports::Loaded& was) {
   const ports::StoredEntry& last = was.entries.back();
   if (found.lost != ports::LostEntries{last.index, last.term}) return false;
-  if (found.hard_state != was.hard_state || found.facts != was.facts) return false;
+  if (found.hard_state != was.hard_state || found.records != was.records) return false;
   if (!found.snapshot) return found.entries.empty();
   return found.snapshot == was.snapshot && found.entries.size() < was.entries.size() &&
          std::equal(found.entries.begin(), found.entries.end(), was.entries.begin());

@@ -16,18 +16,18 @@ const crypto::Aead& key(int number);
 ports::Batch entries(uint64_t first, uint64_t last, uint64_t term, size_t bytes = 40);
 
 // A random batch that fits `model`.
-ports::Batch draw_batch(const ports::Loaded& model, Prng& prng);
+ports::Batch random_batch(const ports::Loaded& model, Prng& prng);
 
 // The model: applies a batch as the port describes it.
 void apply_to(ports::Loaded& model, const ports::Batch& batch);
 bool same(const ports::Loaded& a, const ports::Loaded& b);
 uint64_t last_index(const ports::Loaded& model);
 
-// Opens and settles the store, as the daemon does.
+// Opens the store and makes it writable, as the daemon does.
 Result<std::unique_ptr<EdgeDb>> open_on(Disk& disk, ports::Loaded& loaded,
                                         const Geometry& geometry = {});
 
-// A store with all kinds of content: entries 31 to 70, a snapshot, facts and a vote.
+// A store with all kinds of content: entries 31 to 70, a snapshot, records and a vote.
 struct Sample {
   Files files;
   ports::Loaded content;

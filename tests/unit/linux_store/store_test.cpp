@@ -25,26 +25,26 @@ TEST_CASE("written data is loaded") {
     Batch batch;
     batch.hard_state = {3, 7};
     batch.entries = {{1, 1, 0, "one"}, {2, 3, 1, std::string("\0two", 4)}, {3, 3, 0, ""}};
-    batch.facts["node"] = "me";
-    batch.facts["task/a"] = std::string(100'000, 'x');
-    batch.facts["gone"] = std::nullopt;
+    batch.records["node"] = "me";
+    batch.records["task/a"] = std::string(100'000, 'x');
+    batch.records["gone"] = std::nullopt;
     REQUIRE(store.write(batch).ok());
   }
   OpenStore store(dir.path());
   CHECK(store.loaded.hard_state == ports::StoredHardState{3, 7});
   REQUIRE(store.loaded.entries.size() == 3);
   CHECK(store.loaded.entries[1] == StoredEntry{2, 3, 1, std::string("\0two", 4)});
-  CHECK(store.loaded.facts.size() == 2);
-  CHECK(store.loaded.facts["task/a"].size() == 100'000);
+  CHECK(store.loaded.records.size() == 2);
+  CHECK(store.loaded.records["task/a"].size() == 100'000);
   CHECK_FALSE(store.loaded.snapshot);
 }
 
-TEST_CASE("a node that becomes a manager or a worker drops the log and keeps its facts") {
+TEST_CASE("a node that becomes a manager or a worker drops the log and keeps its records") {
   TempDir dir;
   OpenStore store(dir.path());
   Batch before = entries(1, 300, 4);  // more entries than one transaction removes
   before.hard_state = {4, 2};
-  before.facts["membership"] = "here";
+  before.records["membership"] = "here";
   REQUIRE(store.write(before).ok());
   Batch snapshot;
   snapshot.snapshot = ports::StoredSnapshot{100, 4, "managers", "state"};
@@ -58,7 +58,7 @@ TEST_CASE("a node that becomes a manager or a worker drops the log and keeps its
   CHECK(store.loaded.entries.empty());
   CHECK_FALSE(store.loaded.snapshot);
   CHECK(store.loaded.hard_state == ports::StoredHardState{});
-  CHECK(store.loaded.facts.size() == 1);
+  CHECK(store.loaded.records.size() == 1);
 
   // A new log begins at 1, over the rest of the old one. One batch can contain it together with its
   // first snapshot.
@@ -109,8 +109,8 @@ TEST_CASE("compaction removes a few rows in each transaction, and all of them in
   PowerDisk disk;
   const auto rows = [&disk] {
     PageStore pages(disk, key(1), {});
-    Rot rot;
-    REQUIRE(pages.recover(rot).ok());
+    CorruptionReport corruption;
+    REQUIRE(pages.recover(corruption).ok());
     Database database = Database::open(pages).value();
     Statement count = database.prepare("SELECT count(*) FROM log").value();
     REQUIRE(count.step().value());
@@ -180,7 +180,7 @@ TEST_CASE("callbacks run in order, and under load many batches share one sync") 
   CHECK(after.transactions < 250);
 }
 
-TEST_CASE("slow: the start with 10,000 entries, after an orderly end and after a crash") {
+TEST_CASE("slow: the start with 10,000 entries, after a clean shutdown and after a crash") {
   TempDir dir;
   TempDir crashed;
   {
@@ -197,7 +197,7 @@ TEST_CASE("slow: the start with 10,000 entries, after an orderly end and after a
     const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - start;
     REQUIRE(loaded.ok());
     CHECK(loaded->entries.size() == 10'000);
-    MESSAGE(std::string(one == &dir ? "orderly end: " : "crash: ") << took.count() << " ms");
+    MESSAGE(std::string(one == &dir ? "clean shutdown: " : "crash: ") << took.count() << " ms");
   }
 }
 
@@ -206,20 +206,20 @@ TEST_CASE("a store without its log says so, and still has what was written first
   ports::Loaded loaded;
   const auto store = open_on(disk, loaded).value();
   Batch batch;
-  batch.facts["membership"] = "of a swarm";
+  batch.records["membership"] = "of a swarm";
   REQUIRE(store->commit({&batch}).ok());
   REQUIRE(store->wants_checkpoint());
   REQUIRE(store->checkpoint().ok());
   disk.files.erase(kLogFile);
   CHECK(open_on(disk, loaded).value()->notices().at(0) ==
         "the store is damaged: edge.log is gone or cut short, so the last commits may be lost");
-  CHECK(loaded.facts["membership"] == "of a swarm");
+  CHECK(loaded.records["membership"] == "of a swarm");
   disk.files.erase(kPagesFile);
   CHECK(open_on(disk, loaded).error().message == "edge.pages is gone");
 }
 
 TEST_CASE("a store of format 1 is refused, and stays as it is") {
-  for (Files files : {Files{}, Files{{kMadeMark, "made"}}, crashed_sample().files}) {
+  for (Files files : {Files{}, Files{{kCreatedMarkerFile, "made"}}, crashed_sample().files}) {
     files["edge.db"] = "SQLite format 3";
     PowerDisk disk(files);
     ports::Loaded loaded;
@@ -240,7 +240,7 @@ TEST_CASE("a full queue refuses without harm") {
   int refused = 0;
   for (int i = 0; i < 2000; ++i) {
     Batch batch;
-    batch.facts["f"] = std::to_string(i);
+    batch.records["f"] = std::to_string(i);
     store->write(batch, [&](const Status& status) {
       if (status.ok())
         ++accepted;
@@ -253,7 +253,7 @@ TEST_CASE("a full queue refuses without harm") {
   CHECK(refused > 0);
   CHECK(store->counters().rejected == static_cast<uint64_t>(refused));
   Batch batch;
-  batch.facts["last"] = "yes";
+  batch.records["last"] = "yes";
   CHECK(store.write(batch).ok());
 }
 
@@ -267,7 +267,7 @@ TEST_CASE("callbacks run in the order of the calls, even after refusals and fail
   int failed = 0;
   for (int i = 0; i < 400; ++i) {
     Batch batch;
-    batch.facts["f"] = std::to_string(i);
+    batch.records["f"] = std::to_string(i);
     // does not fit the log, so the store fails from here on
     if (i == 200) batch = entries(77, 77, 1);
     store->write(batch, [&, i](const Status& status) {
@@ -289,7 +289,7 @@ TEST_CASE("the store is encrypted: no plain text in its files, and another key d
     OpenStore store(dir.path());
     Batch batch = entries(1, 1, 1);
     batch.entries[0].data = secret;
-    batch.facts["the name of a secret"] = secret;
+    batch.records["the name of a secret"] = secret;
     batch.snapshot = ports::StoredSnapshot{0, 0, secret, secret};
     REQUIRE(store.write(batch).ok());
   }
@@ -307,11 +307,11 @@ TEST_CASE("the store is encrypted: no plain text in its files, and another key d
 TEST_CASE("a missing or empty database gives a clear error") {
   for (const bool gone : {true, false}) {
     TempDir dir;
-    CHECK_FALSE(was_made(dir.path()));
+    CHECK_FALSE(was_created(dir.path()));
     {
       OpenStore store(dir.path());
     }
-    CHECK(was_made(dir.path()));
+    CHECK(was_created(dir.path()));
     for (const char* name : {"/edge.pages", "/edge.log"}) {
       gone ? (void)unlink((dir.path() + name).c_str()) : write_all(dir.path() + name, "");
     }

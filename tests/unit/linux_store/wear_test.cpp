@@ -64,7 +64,7 @@ TEST_CASE("wear counts the units that a write touches") {
   CHECK(disk.wear() == Wear{.written_bytes = 8194, .blocks_4k = 4, .pages_16k = 3, .flushes = 1});
 }
 
-TEST_CASE("the totals of wear survive a crash and an orderly end, except for the last writes") {
+TEST_CASE("the totals of wear survive a crash and a clean shutdown, except for the last writes") {
   for (const bool crashes : {true, false}) {
     PowerDisk disk;
     ports::Loaded loaded;
@@ -87,7 +87,7 @@ TEST_CASE("no nonce is used twice with a key, after torn writes and on copies of
   std::map<std::string, std::string> sealed;  // epoch and nonce -> what follows them
   std::set<std::string> epochs;
   uint64_t term = 0;
-  const auto live = [&](const Files& files) {
+  const auto run_store = [&](const Files& files) {
     PowerDisk disk(files);
     ports::Loaded loaded;
     const auto store = open_on(disk, loaded).value();
@@ -107,12 +107,12 @@ TEST_CASE("no nonce is used twice with a key, after torn writes and on copies of
     for (const std::string& epoch : own_epochs) CHECK(epochs.insert(epoch).second);
     return disk.trace;
   };
-  const Trace first = live(crashed_sample().files);
+  const Trace first = run_store(crashed_sample().files);
   Prng prng(5);
   for (size_t upto = 0; upto <= first.operations.size(); ++upto) {
     const Files card = first.cut(upto, {Cut::kTorn}, prng).files;
-    live(card);
-    live(card);
+    run_store(card);
+    run_store(card);
   }
   CHECK(sealed.size() > 200);
 }

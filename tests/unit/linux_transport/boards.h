@@ -18,11 +18,12 @@
 
 namespace es::transport::test {
 
-// A process in its own network namespace. It waits for go(), and exits with the result of the body.
+// A process in its own network namespace. It waits for start(), and exits with the result of the
+// body.
 class Board {
  public:
-  // The body calls `say` when it reaches the point that the test waits for in said().
-  using Body = std::function<int(const std::function<void()>& say)>;
+  // The body calls `signal_ready` at the point for which the test waits in wait_ready().
+  using Body = std::function<int(const std::function<void()>& signal_ready)>;
 
   explicit Board(const Body& body) {
     std::array<int, 2> ready{}, go{};
@@ -39,8 +40,8 @@ class Board {
     }
     char byte = 0;
     namespaced_ = read(ready[0], &byte, 1) == 1 && byte == 'y';
-    go_ = go[1];
-    said_ = ready[0];
+    start_ = go[1];
+    ready_ = ready[0];
     close(ready[1]);
     close(go[0]);
   }
@@ -49,8 +50,8 @@ class Board {
   ~Board() {
     kill(pid_, SIGKILL);
     waitpid(pid_, nullptr, 0);
-    close(go_);
-    close(said_);
+    close(start_);
+    close(ready_);
   }
 
   bool namespaced() const { return namespaced_; }
@@ -59,10 +60,10 @@ class Board {
     return std::system(
                ("nsenter -t " + pid() + " -n ip " + arguments + " >/dev/null 2>&1").c_str()) == 0;
   }
-  void go() const { REQUIRE(write(go_, "g", 1) == 1); }
-  bool said() const {  // waits; returns false if the board ended without it
+  void start() const { REQUIRE(write(start_, "g", 1) == 1); }
+  bool wait_ready() const {  // false if the board ended first
     char byte = 0;
-    return read(said_, &byte, 1) == 1;
+    return read(ready_, &byte, 1) == 1;
   }
   int result() {
     int status = 0;
@@ -72,8 +73,8 @@ class Board {
 
  private:
   pid_t pid_ = -1;
-  int go_ = -1;
-  int said_ = -1;
+  int start_ = -1;
+  int ready_ = -1;
   bool namespaced_ = false;
 };
 

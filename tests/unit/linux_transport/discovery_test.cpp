@@ -14,8 +14,8 @@ namespace es::transport::test {
 
 namespace {
 
-const crypto::Digest kDigest = crypto::sha256("the authority of this cluster");
-const crypto::Digest kOtherDigest = crypto::sha256("the authority of another cluster");
+const crypto::Digest kDigest = crypto::sha256("the CA of this cluster");
+const crypto::Digest kOtherDigest = crypto::sha256("the CA of another cluster");
 
 int respond(const crypto::Digest& digest, SocketAddress manager) {
   loop::Loop loop;
@@ -26,7 +26,7 @@ int respond(const crypto::Digest& digest, SocketAddress manager) {
 }
 
 // Returns 0 if it found exactly its cluster's manager, and 1 if it found nothing.
-int find(Duration patience) {
+int find(Duration timeout) {
   loop::Loop loop;
   std::vector<SocketAddress> found;
   bool ended = false;
@@ -34,8 +34,8 @@ int find(Duration patience) {
       loop, kDigest,
       [&](std::vector<SocketAddress> some) { found.insert(found.end(), some.begin(), some.end()); },
       [&] { ended = true; });
-  if (!finder.start(loop.now() + patience).ok()) return 96;
-  if (!loop.run_until(loop.now() + patience + seconds(5), [&] { return ended || !found.empty(); }))
+  if (!finder.start(loop.now() + timeout).ok()) return 96;
+  if (!loop.run_until(loop.now() + timeout + seconds(5), [&] { return ended || !found.empty(); }))
     return 95;
   if (found.empty()) return 1;
   return found == std::vector<SocketAddress>{{"10.77.0.1", 2377}} ? 0 : 2;
@@ -48,8 +48,8 @@ TEST_CASE("a board finds the manager of its cluster on a LAN without routes") {
   Board manager([](const auto&) { return respond(kDigest, {"10.77.0.1", 2377}); });
   Board joiner([](const auto&) { return find(seconds(10)); });
   if (!can_connect(manager, joiner)) return;
-  manager.go();
-  joiner.go();
+  manager.start();
+  joiner.start();
   CHECK(joiner.result() == 0);
 }
 
@@ -59,58 +59,58 @@ TEST_CASE("broadcast alone is enough") {
   Board joiner([](const auto&) { return find(seconds(10)); });
   if (!can_connect(manager, joiner)) return;
   REQUIRE(joiner.ip("link set es-lan multicast off"));
-  manager.go();
-  joiner.go();
+  manager.start();
+  joiner.start();
   CHECK(joiner.result() == 0);
 }
 
-TEST_CASE("a manager of another cluster does not answer") {
+TEST_CASE("a manager of another cluster does not reply") {
   if (!can_make_boards()) return;
   Board manager([](const auto&) { return respond(kOtherDigest, {"10.77.0.1", 2377}); });
   Board joiner([](const auto&) { return find(seconds(1)); });
   if (!can_connect(manager, joiner)) return;
-  manager.go();
-  joiner.go();
+  manager.start();
+  joiner.start();
   CHECK(joiner.result() == 1);
 }
 
 TEST_CASE("a board without a network gets an error") {
   if (!can_make_boards()) return;
   Board alone([](const auto&) { return find(seconds(1)); });
-  alone.go();
+  alone.start();
   CHECK(alone.result() == 96);
 }
 
 TEST_CASE("discovery messages: one size, bounded, nothing else understood") {
   const DiscoveryQuery query = make_query(kDigest);
-  const std::string asked = encode_query(query);
-  CHECK(asked.size() == kDiscoverySize);
-  CHECK(decode_query(asked)->nonce == query.nonce);
-  CHECK(crypto::view(kDigest).starts_with(decode_query(asked)->digest_prefix));
+  const std::string encoded_query = encode_query(query);
+  CHECK(encoded_query.size() == kDiscoverySize);
+  CHECK(decode_query(encoded_query)->nonce == query.nonce);
+  CHECK(crypto::view(kDigest).starts_with(decode_query(encoded_query)->digest_prefix));
   CHECK(make_query(kDigest).nonce != query.nonce);
 
-  DiscoveryAnswer answer{query.nonce, std::string(crypto::view(kDigest)), {}};
+  DiscoveryReply reply{query.nonce, std::string(crypto::view(kDigest)), {}};
   for (int i = 0; i < 20; ++i)
-    answer.managers.push_back(
+    reply.managers.push_back(
         {"2001:db8:1111:2222:3333:4444:5555:666" + std::to_string(i % 10), 65'535});
-  const std::string answered = encode_answer(answer);
-  CHECK(answered.size() == kDiscoverySize);
-  CHECK(decode_answer(answered)->managers.size() == kMaxDiscoveryAddresses);
-  CHECK(decode_answer(answered)->digest == crypto::view(kDigest));
+  const std::string replied = encode_reply(reply);
+  CHECK(replied.size() == kDiscoverySize);
+  CHECK(decode_reply(replied)->managers.size() == kMaxDiscoveryAddresses);
+  CHECK(decode_reply(replied)->digest == crypto::view(kDigest));
 
-  CHECK_FALSE(decode_query(answered).has_value());
-  CHECK_FALSE(decode_answer(asked).has_value());
-  for (size_t size = 0; size < asked.size(); size += 31)
-    CHECK_FALSE(decode_query(asked.substr(0, size)).has_value());
-  CHECK_FALSE(decode_query(asked + "x").has_value());
-  CHECK_FALSE(decode_answer(encode_answer({query.nonce, "", {{"evil.example", 1}}})).has_value());
-  CHECK_FALSE(decode_answer(encode_answer({query.nonce, "", {{"10.0.0.1", 0}}})).has_value());
+  CHECK_FALSE(decode_query(replied).has_value());
+  CHECK_FALSE(decode_reply(encoded_query).has_value());
+  for (size_t size = 0; size < encoded_query.size(); size += 31)
+    CHECK_FALSE(decode_query(encoded_query.substr(0, size)).has_value());
+  CHECK_FALSE(decode_query(encoded_query + "x").has_value());
+  CHECK_FALSE(decode_reply(encode_reply({query.nonce, "", {{"evil.example", 1}}})).has_value());
+  CHECK_FALSE(decode_reply(encode_reply({query.nonce, "", {{"10.0.0.1", 0}}})).has_value());
   for (int round = 0; round < 2000; ++round) {
-    std::string changed = round % 2 == 0 ? asked : answered;
+    std::string changed = round % 2 == 0 ? encoded_query : replied;
     crypto::OsRandom random;
     changed[random.next() % 120] = static_cast<char>(random.next());
     (void)decode_query(changed);
-    (void)decode_answer(changed);
+    (void)decode_reply(changed);
   }
 }
 

@@ -20,14 +20,14 @@ crypto::KeyRing ring(const std::vector<std::string>& keys) {
   return crypto::KeyRing::make(keys).value();
 }
 
-struct Speaker {
-  std::vector<std::pair<SocketAddress, std::string>> heard;
+struct GossipNode {
+  std::vector<std::pair<SocketAddress, std::string>> received;
   GossipSocket socket;
   SocketAddress address;
 
-  Speaker(loop::Loop& loop, const std::vector<std::string>& keys)
+  GossipNode(loop::Loop& loop, const std::vector<std::string>& keys)
       : socket(loop, ring(keys), [this](const SocketAddress& from, std::string_view payload) {
-          heard.emplace_back(from, payload);
+          received.emplace_back(from, payload);
         }) {
     address = socket.open({"127.0.0.1", 0}).value();
   }
@@ -37,15 +37,15 @@ struct Speaker {
 
 TEST_CASE("datagrams arrive unchanged, with their sender") {
   loop::Loop loop;
-  Speaker a(loop, {kKey, kOldKey}), b(loop, {kOldKey});
+  GossipNode a(loop, {kKey, kOldKey}), b(loop, {kOldKey});
   CHECK(b.socket.send(a.address, "ping").ok());
   CHECK(b.socket.send(a.address, "").ok());
-  CHECK(b.socket.send(a.address, std::string(GossipSocket::kMaxPayload, 'm')).ok());
-  REQUIRE(soon(loop, [&] { return a.heard.size() == 3; }));
-  CHECK(a.heard[0].first == b.address);
-  CHECK(a.heard[0].second == "ping");
-  CHECK(a.heard[2].second.size() == GossipSocket::kMaxPayload);
-  CHECK(b.socket.send(a.address, std::string(GossipSocket::kMaxPayload + 1, 'm')).error().code ==
+  CHECK(b.socket.send(a.address, std::string(GossipSocket::kMaxPayloadBytes, 'm')).ok());
+  REQUIRE(soon(loop, [&] { return a.received.size() == 3; }));
+  CHECK(a.received[0].first == b.address);
+  CHECK(a.received[0].second == "ping");
+  CHECK(a.received[2].second.size() == GossipSocket::kMaxPayloadBytes);
+  CHECK(b.socket.send(a.address, std::string(GossipSocket::kMaxPayloadBytes + 1, 'm')).error().code ==
         Errc::kLimit);
   CHECK(b.socket.send({"board-7", 7946}, "ping").error().code == Errc::kInvalid);
 
@@ -53,15 +53,15 @@ TEST_CASE("datagrams arrive unchanged, with their sender") {
   REQUIRE(soon(loop, [&] { return b.socket.counters().unreadable == 1; }));
   b.socket.set_keys(ring({kKey, kOldKey}));
   CHECK(a.socket.send(b.address, "again").ok());
-  REQUIRE(soon(loop, [&] { return b.heard.size() == 1; }));
+  REQUIRE(soon(loop, [&] { return b.received.size() == 1; }));
   CHECK(a.socket.counters().sent == 2);
   CHECK(a.socket.counters().received == 3);
 }
 
-TEST_CASE("strangers' datagrams are counted and dropped") {
+TEST_CASE("datagrams without a valid seal are counted and dropped") {
   loop::Loop loop;
-  Speaker a(loop, {kKey}), stranger(loop, {kOtherKey});
-  CHECK(stranger.socket.send(a.address, "let me in").ok());
+  GossipNode a(loop, {kKey}), outsider(loop, {kOtherKey});
+  CHECK(outsider.socket.send(a.address, "ping").ok());
   const int raw = ::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   sockaddr_in to{};
   to.sin_family = AF_INET;
@@ -80,23 +80,23 @@ TEST_CASE("strangers' datagrams are counted and dropped") {
   }
   ::close(raw);
   CHECK(soon(loop, [&] { return a.socket.counters().unreadable == 1 + std::size(inputs); }));
-  CHECK(a.heard.empty());
+  CHECK(a.received.empty());
 }
 
 TEST_CASE("a gossip port that is already in use gives a clear error") {
   loop::Loop loop;
-  Speaker a(loop, {kKey});
+  GossipNode a(loop, {kKey});
   GossipSocket second(loop, ring({kKey}), [](const SocketAddress&, std::string_view) {});
   CHECK(second.open(a.address).error().message.find("already in use") != std::string::npos);
   CHECK(second.send(a.address, "closed").error().code == Errc::kUnavailable);
 }
 
-TEST_CASE("questions over TCP are answered, up to 256 KiB both ways") {
+TEST_CASE("requests over TCP get replies, up to 256 KiB both ways") {
   loop::Loop loop;
   GossipExchange a(loop, {}, ring({kKey}),
-                   [](const SocketAddress& from, std::string_view question) {
+                   [](const SocketAddress& from, std::string_view request) {
                      CHECK(from.ip == "127.0.0.1");
-                     return std::string(question.rbegin(), question.rend());
+                     return std::string(request.rbegin(), request.rend());
                    });
   const SocketAddress address = a.listen({"127.0.0.1", 0}).value();
   GossipExchange b(loop, {}, ring({kKey}),
@@ -104,29 +104,29 @@ TEST_CASE("questions over TCP are answered, up to 256 KiB both ways") {
   std::vector<Result<std::string>> results;
   const auto done = [&](Result<std::string> result) { results.push_back(std::move(result)); };
   const std::string large =
-      crypto::random_bytes(GossipExchange::kMaxMessage - crypto::kSealOverhead);
-  b.ask(address, "abc", done);
+      crypto::random_bytes(GossipExchange::kMaxMessageBytes - crypto::kSealOverhead);
+  b.call(address, "abc", done);
   REQUIRE(soon(loop, [&] { return results.size() == 1; }));
   CHECK(results[0].value() == "cba");
-  b.ask(address, large, done);
+  b.call(address, large, done);
   REQUIRE(soon(loop, [&] { return results.size() == 2; }));
   CHECK(results[1].value() == std::string(large.rbegin(), large.rend()));
-  b.ask(address, large + "x", done);
+  b.call(address, large + "x", done);
   REQUIRE(soon(loop, [&] { return results.size() == 3; }));
   CHECK(results[2].error().code == Errc::kLimit);
-  CHECK(a.counters().answered == 2);
+  CHECK(a.counters().served == 2);
 }
 
-TEST_CASE("a gossip exchange that fails says why, once, and never from inside ask()") {
+TEST_CASE("a gossip exchange that fails says why, once, and never from inside call()") {
   loop::Loop loop;
   GossipExchange::Limits limits;
-  limits.patience = milliseconds(200);
-  limits.asking = 2;
+  limits.timeout = milliseconds(200);
+  limits.max_outbound = 2;
   GossipExchange a(loop, limits, ring({kKey}),
                    [](const SocketAddress&, std::string_view) { return std::string(); });
   GossipExchange other(loop, limits, ring({kOtherKey}),
                        [](const SocketAddress&, std::string_view) { return std::string(); });
-  const SocketAddress stranger = other.listen({"127.0.0.1", 0}).value();
+  const SocketAddress outsider = other.listen({"127.0.0.1", 0}).value();
   SocketAddress nobody;
   {
     GossipExchange gone(loop, limits, ring({kKey}), nullptr);
@@ -146,14 +146,14 @@ TEST_CASE("a gossip exchange that fails says why, once, and never from inside as
     SocketAddress to;
     Errc expected;
   };
-  const Case cases[] = {{"another key", stranger, Errc::kUnavailable},
+  const Case cases[] = {{"another key", outsider, Errc::kUnavailable},
                         {"nobody there", nobody, Errc::kUnavailable},
                         {"a host name", {"board-7", 7946}, Errc::kInvalid},
                         {"silence", {"127.0.0.1", ntohs(any.sin_port)}, Errc::kTimeout}};
   for (const Case& c : cases) {
     CAPTURE(c.name);
     std::optional<Result<std::string>> result;
-    a.ask(c.to, "?", [&](Result<std::string> one) {
+    a.call(c.to, "?", [&](Result<std::string> one) {
       CHECK_FALSE(result.has_value());
       result = std::move(one);
     });
@@ -163,7 +163,7 @@ TEST_CASE("a gossip exchange that fails says why, once, and never from inside as
   }
   int busy = 0, ended = 0;
   for (int i = 0; i < 3; ++i) {
-    a.ask({"127.0.0.1", ntohs(any.sin_port)}, "?", [&](const Result<std::string>& one) {
+    a.call({"127.0.0.1", ntohs(any.sin_port)}, "?", [&](const Result<std::string>& one) {
       busy += one.error().code == Errc::kLimit ? 1 : 0;
       ++ended;
     });
@@ -176,10 +176,10 @@ TEST_CASE("a gossip exchange that fails says why, once, and never from inside as
 TEST_CASE("garbage on the gossip port's TCP side") {
   loop::Loop loop;
   GossipExchange::Limits limits;
-  limits.patience = milliseconds(300);
-  limits.answering = 2;
+  limits.timeout = milliseconds(300);
+  limits.max_inbound = 2;
   GossipExchange a(loop, limits, ring({kKey}),
-                   [](const SocketAddress&, std::string_view) { return std::string("answer"); });
+                   [](const SocketAddress&, std::string_view) { return std::string("reply"); });
   const SocketAddress address = a.listen({"127.0.0.1", 0}).value();
   const auto ended = [&](RawSocket& one) {
     loop::Timer tick(loop, [] {});
@@ -192,16 +192,16 @@ TEST_CASE("garbage on the gossip port's TCP side") {
        {std::string("\xff\xff\xff\xff", 4), std::string("\x00\x00\x00\x05hello", 9),
         std::string("GET /"), std::string("\x00\x00\x00\x00", 4), std::string("\x00", 1)}) {
     CAPTURE(bytes.size());
-    RawSocket stranger(address);
-    stranger.send(bytes);
-    CHECK(ended(stranger));
+    RawSocket outsider(address);
+    outsider.send(bytes);
+    CHECK(ended(outsider));
   }
   RawSocket one(address), two(address), three(address);
   CHECK(ended(three));
-  CHECK(a.counters().turned_away == 1);
+  CHECK(a.counters().rejected == 1);
   CHECK(ended(one));
   CHECK(ended(two));
-  CHECK(a.counters().answered == 0);
+  CHECK(a.counters().served == 0);
 }
 
 }  // namespace es::transport::test

@@ -1,5 +1,5 @@
-// Garbage, lies and silence on the control port: the server closes the connection, counts it, logs
-// one line, and keeps serving all others.
+// Malformed input and silence on the control port: the server closes the connection, counts it,
+// logs one line, and keeps serving all others.
 
 #include <string>
 #include <vector>
@@ -57,10 +57,10 @@ TEST_CASE("bytes that are not TLS end the connection with one log line") {
   uint64_t errors = 0;
   for (const std::string& bytes : inputs) {
     CAPTURE(bytes.substr(0, 16));
-    RawSocket stranger(server.address);
+    RawSocket attacker(server.address);
     REQUIRE(soon_polling(loop, [&] { return server.transport.connection_count() == 1; }));
-    stranger.send(bytes);
-    CHECK(soon_polling(loop, [&] { return stranger.ended(); }));
+    attacker.send(bytes);
+    CHECK(soon_polling(loop, [&] { return attacker.ended(); }));
     CHECK(soon_polling(loop, [&] { return server.transport.connection_count() == 0; }));
     ++errors;
     CHECK(server.transport.counters().protocol_errors + server.transport.counters().refused ==
@@ -71,13 +71,13 @@ TEST_CASE("bytes that are not TLS end the connection with one log line") {
   check_serves(loop, server, cluster);
 }
 
-TEST_CASE("strangers cannot fill the log") {
+TEST_CASE("unauthenticated peers cannot flood the log") {
   loop::Loop loop;
   const Cluster cluster;
   Port server(loop, cluster.member());
   for (int i = 0; i < 50; ++i) {
-    RawSocket stranger(server.address);
-    stranger.send("garbage garbage garbage");
+    RawSocket attacker(server.address);
+    attacker.send("garbage garbage garbage");
     CHECK(soon_polling(loop, [&] {
       return server.transport.counters().protocol_errors == static_cast<uint64_t>(i) + 1;
     }));
@@ -93,42 +93,42 @@ TEST_CASE("the server survives a handshake that is cut anywhere") {
   // Send the client's first messages, cut at many places, and then the end of the stream.
   auto session =
       TlsSession::make(TlsContext::member(identity).value(), TlsSession::Side::kClient, {});
-  REQUIRE(session->shake_hands().ok());
+  REQUIRE(session->handshake().ok());
   const std::string flight = session->output();
   REQUIRE(flight.size() > 100);
   for (size_t cut = 0; cut < flight.size(); cut += 13) {
-    RawSocket stranger(server.address);
-    stranger.send(std::string_view(flight).substr(0, cut));
-    stranger.end();
+    RawSocket attacker(server.address);
+    attacker.send(std::string_view(flight).substr(0, cut));
+    attacker.end();
   }
   CHECK(soon_polling(loop, [&] {
     return server.transport.counters().accepted > flight.size() / 13 &&
            server.transport.connection_count() == 0;
   }));
-  // The same with single bytes changed.
+  // Send them again with single bytes changed.
   for (size_t at = 0; at < flight.size(); at += 5) {
     std::string changed = flight;
     changed[at] = static_cast<char>(changed[at] ^ 0x41);
-    RawSocket stranger(server.address);
-    stranger.send(changed);
-    REQUIRE(soon_polling(loop, [&] { return !stranger.receive().empty() || stranger.ended(); }));
+    RawSocket attacker(server.address);
+    attacker.send(changed);
+    REQUIRE(soon_polling(loop, [&] { return !attacker.receive().empty() || attacker.ended(); }));
   }
   CHECK(soon_polling(loop, [&] { return server.transport.connection_count() == 0; }));
   check_serves(loop, server, cluster);
 }
 
-TEST_CASE("silent connections time out, and do not keep others out") {
+TEST_CASE("silent connections time out, and do not block others") {
   loop::Loop loop;
   const Cluster cluster;
   TlsTransport::Limits limits;
-  limits.connection.handshake = milliseconds(400);
-  limits.handshake_grace = milliseconds(50);
-  limits.handshakes_accepted = 4;
+  limits.connection.handshake_timeout = milliseconds(400);
+  limits.handshake_grace_period = milliseconds(50);
+  limits.max_inbound_handshakes = 4;
   Port server(loop, cluster.member(), limits);
   std::vector<std::unique_ptr<RawSocket>> silent;
   for (int i = 0; i < 6; ++i) silent.push_back(std::make_unique<RawSocket>(server.address));
   CHECK(soon_polling(loop, [&] { return server.transport.counters().accepted == 6; }));
-  CHECK(server.transport.counters().turned_away == 2);
+  CHECK(server.transport.counters().rejected == 2);
   CHECK(server.transport.connection_count() == 4);
   const Instant later = loop.now() + milliseconds(60);
   CHECK(soon_polling(loop, [&] { return loop.now() >= later; }));
@@ -141,7 +141,7 @@ TEST_CASE("a handshake of single bytes works, but only within its time limit") {
   loop::Loop loop;
   const Cluster cluster;
   TlsTransport::Limits limits;
-  limits.connection.handshake = milliseconds(300);
+  limits.connection.handshake_timeout = milliseconds(300);
   Port server(loop, cluster.member(), limits);
   RawSocket loris(server.address);
   const Instant began = loop.now();
@@ -162,11 +162,11 @@ TEST_CASE("a member that breaks the framing is cut off") {
     const char* reason;
   };
   const Case cases[] = {
-      {"no greeting", frame(FrameKind::kMessage, "hi"), "the peer sent no greeting"},
-      {"a greeting that cannot be read", frame(FrameKind::kHello, "\xff\xff\xff"),
-       "the peer sent an invalid greeting"},
-      {"a greeting of version 0", frame(FrameKind::kHello, std::string("\x08\x00", 2)),
-       "the peer sent an invalid greeting"},
+      {"no Hello", frame(FrameKind::kMessage, "hi"), "the peer sent no Hello frame"},
+      {"a Hello that cannot be read", frame(FrameKind::kHello, "\xff\xff\xff"),
+       "the peer sent an invalid Hello frame"},
+      {"a Hello of version 0", frame(FrameKind::kHello, std::string("\x08\x00", 2)),
+       "the peer sent an invalid Hello frame"},
       {"a huge length", hello() + std::string("\xff\xff\xff\xff\x02", 5) + "abc",
        "the limit is 4194304"},
       {"a length one too large", hello() + std::string("\x00\x40\x00\x01\x02", 5),
@@ -197,7 +197,7 @@ TEST_CASE("truncated frames, unknown kinds and sudden ends") {
     for (const char byte : two) member.write({&byte, 1});
     CHECK(soon_polling(loop, [&] { return server.messages.size() == 2; }));
     member.write(std::string("\x00\x00\x10\x00\x02", 5) + "only a part");
-  }  // the connection ends without a goodbye
+  }  // the connection ends without close_notify
   CHECK(soon_polling(loop, [&] { return server.closed.size() == 1; }));
   CHECK(server.messages.size() == 2);
   CHECK(server.closed[0].second.kind == CloseKind::kLost);

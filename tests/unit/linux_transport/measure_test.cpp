@@ -1,5 +1,5 @@
-// Prints measurements and checks nothing: unit_linux_transport --no-skip --test-case="measure*". Client
-// and server share one thread, so a real node is faster.
+// Prints measurements and checks nothing: unit_linux_transport --no-skip --test-case="measure*".
+// Client and server share one thread, so a real node is faster.
 
 #include <malloc.h>
 
@@ -105,8 +105,7 @@ TEST_CASE("measure memory" * doctest::skip()) {
   const size_t allocated = mallinfo2().uordblks;
   connect(400);
   std::printf(
-      "memory of an open connection that has been used: %.1f KiB resident, %.1f KiB allocated an "
-      "end\n",
+      "memory of a used connection, per end: %.1f KiB resident, %.1f KiB allocated\n",
       static_cast<double>(private_kib() - before) / 800,
       static_cast<double>(mallinfo2().uordblks - allocated) / 800 / 1024);
 }

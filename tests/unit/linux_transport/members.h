@@ -1,6 +1,6 @@
 #pragma once
-// Helpers for all tests in this directory: clusters, their nodes, and a control port that records its
-// events.
+// Helpers for all tests in this directory: clusters, their nodes, and a control port that records
+// its events.
 
 #include <doctest.h>
 
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/base/id.h"
-#include "platform/linux/crypto/authority.h"
+#include "platform/linux/crypto/ca.h"
 #include "platform/linux/crypto/calendar.h"
 #include "platform/linux/crypto/node_identity.h"
 #include "platform/linux/crypto/random.h"
@@ -18,10 +18,10 @@
 
 namespace es::transport::test {
 
-inline const WallTime kFounded = crypto::to_wall_time({2026, 11, 20, 0, 0, 0});
+inline const WallTime kCreatedAt = crypto::to_wall_time({2026, 11, 20, 0, 0, 0});
 
 struct Cluster {
-  crypto::Authority authority = crypto::Authority::create(kFounded);
+  crypto::Ca ca = crypto::Ca::create(kCreatedAt);
   ClusterId id;
 
   Cluster() {
@@ -30,25 +30,25 @@ struct Cluster {
   }
 
   crypto::NodeIdentity member(NodeRole role = NodeRole::kWorker,
-                              crypto::Validity validity = {kFounded,
-                                                           kFounded + hours(24 * 90)}) const {
+                              crypto::Validity validity = {kCreatedAt,
+                                                           kCreatedAt + hours(24 * 90)}) const {
     crypto::OsRandom source;
     return member({id, NodeId::draw(source), role}, validity);
   }
   crypto::NodeIdentity member(const PeerIdentity& who, crypto::Validity validity) const {
     crypto::PrivateKey key = crypto::PrivateKey::generate();
-    auto certificate = authority.sign(key.make_request(), who, validity);
+    auto certificate = ca.sign(key.make_csr(), who, validity);
     REQUIRE(certificate.ok());
     auto identity =
-        crypto::NodeIdentity::make(*certificate, std::move(key), {authority.certificate()});
+        crypto::NodeIdentity::make(*certificate, std::move(key), {ca.certificate()});
     REQUIRE(identity.ok());
     return std::move(identity).value();
   }
 };
 
 inline bool soon(loop::Loop& loop, const std::function<bool()>& condition,
-                 Duration patience = seconds(10)) {
-  return loop.run_until(loop.now() + patience, condition);
+                 Duration timeout = seconds(10)) {
+  return loop.run_until(loop.now() + timeout, condition);
 }
 
 struct Port {
@@ -56,7 +56,7 @@ struct Port {
   std::vector<std::pair<ConnectionId, std::string>> messages;
   std::vector<std::pair<ConnectionId, Closed>> closed;
   std::vector<std::string> log;
-  std::function<void(ConnectionId, std::string_view)> answer;
+  std::function<void(ConnectionId, std::string_view)> handler;
   TlsTransport transport;
   SocketAddress address;
 
@@ -66,7 +66,7 @@ struct Port {
                    .on_message =
                        [this](ConnectionId id, std::string_view payload) {
                          messages.emplace_back(id, payload);
-                         if (answer) answer(id, payload);
+                         if (handler) handler(id, payload);
                        },
                    .on_closed = [this](ConnectionId id,
                                        const Closed& why) { closed.emplace_back(id, why); }},

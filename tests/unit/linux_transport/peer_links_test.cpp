@@ -23,7 +23,7 @@ struct Member {
   };
   std::vector<Message> messages;
   std::vector<std::pair<NodeId, Channel>> down;
-  std::vector<std::pair<NodeId, SocketAddress>> met;
+  std::vector<std::pair<NodeId, SocketAddress>> found;
   std::vector<Closed> ends;
   std::vector<std::string> log;
   NodeId id;
@@ -43,11 +43,11 @@ struct Member {
                      down.emplace_back(node, channel);
                      ends.push_back(why);
                    },
-               .on_met = [this](const PeerIdentity& peer,
-                                const SocketAddress& where) { met.emplace_back(peer.node, where); },
-               .on_stranger =
-                   [this](ConnectionId stranger, const SocketAddress&, std::string_view payload) {
-                     CHECK(links.reply(stranger, "you said " + std::string(payload)).ok());
+               .on_member_found = [this](const PeerIdentity& peer,
+                                const SocketAddress& where) { found.emplace_back(peer.node, where); },
+               .on_unauthenticated =
+                   [this](ConnectionId connection, const SocketAddress&, std::string_view payload) {
+                     CHECK(links.reply(connection, "you said " + std::string(payload)).ok());
                    }},
               [this](LogLevel, std::string_view line) { log.emplace_back(line); }) {
     REQUIRE(links.set_identity(identity).ok());
@@ -57,11 +57,11 @@ struct Member {
   }
 };
 
-PeerLinks::Limits impatient() {
+PeerLinks::Limits short_timeouts() {
   PeerLinks::Limits limits;
   limits.min_backoff = milliseconds(20);
   limits.max_backoff = milliseconds(100);
-  limits.spare = milliseconds(100);
+  limits.spare_timeout = milliseconds(100);
   return limits;
 }
 
@@ -91,13 +91,11 @@ TEST_CASE("a link is dialled once and used both ways, separately for each channe
   CHECK(a.links.connected(b.id, Channel::kBulk));
 }
 
-TEST_CASE(
-    "a node that moved is found at its new address, although a dial to the old one is still "
-    "pending") {
+TEST_CASE("a node that moved is found although a dial to its old address is still pending") {
   loop::Loop loop;
   const Cluster cluster;
   const Cluster other;
-  Member a(loop, cluster.member()), b(loop, cluster.member()), stranger(loop, other.member());
+  Member a(loop, cluster.member()), b(loop, cluster.member()), outsider(loop, other.member());
   // Another program has b's old address. It accepts the connection and sends nothing.
   const int silent = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
@@ -109,32 +107,32 @@ TEST_CASE(
   REQUIRE(getsockname(silent, reinterpret_cast<sockaddr*>(&address), &size) == 0);
   REQUIRE(a.links.send(b.id, {"127.0.0.1", ntohs(address.sin_port)}, "in vain").ok());
 
-  a.links.meet(stranger.address);  // a member of another cluster does not count
-  a.links.meet(a.address);         // a itself does not count
-  a.links.meet(b.address);
-  REQUIRE(soon(loop, [&] { return !a.met.empty(); }, seconds(3)));
-  CHECK(a.met == std::vector{std::pair(b.id, b.address)});
+  a.links.dial_unknown(outsider.address);  // a member of another cluster does not count
+  a.links.dial_unknown(a.address);         // a itself does not count
+  a.links.dial_unknown(b.address);
+  REQUIRE(soon(loop, [&] { return !a.found.empty(); }, seconds(3)));
+  CHECK(a.found == std::vector{std::pair(b.id, b.address)});
   REQUIRE(a.links.send(b.id, {}, "here you are").ok());
   REQUIRE(soon(loop, [&] { return b.messages.size() == 1; }, seconds(3)));
   CHECK(b.messages[0].payload == "here you are");
   CHECK(a.down.empty());
   loop.run_until(loop.now() + milliseconds(200), [] { return false; });
-  CHECK(a.met.size() == 1);
+  CHECK(a.found.size() == 1);
   close(silent);
 }
 
-TEST_CASE("a copy of this node is a normal peer, but its end does not count as a lost node") {
+TEST_CASE("a clone of this node is a normal peer, but its end does not count as a lost node") {
   loop::Loop loop;
   const Cluster cluster;
   const auto identity = cluster.member();
-  Member original(loop, identity, impatient());
-  auto copy = std::make_unique<Member>(loop, identity, impatient());
-  REQUIRE(original.links.send(copy->id, copy->address, "who are you?").ok());
-  REQUIRE(soon(loop, [&] { return copy->messages.size() == 1; }));
-  copy->links.send_everywhere(original.id, {}, "you");
+  Member original(loop, identity, short_timeouts());
+  auto cloned = std::make_unique<Member>(loop, identity, short_timeouts());
+  REQUIRE(original.links.send(cloned->id, cloned->address, "who are you?").ok());
+  REQUIRE(soon(loop, [&] { return cloned->messages.size() == 1; }));
+  cloned->links.send_everywhere(original.id, {}, "you");
   REQUIRE(soon(loop, [&] { return original.messages.size() == 1; }));
   CHECK(original.messages[0].payload == "you");
-  copy.reset();
+  cloned.reset();
   REQUIRE(soon(loop, [&] { return original.links.connection_count() == 0; }));
   CHECK(original.down.empty());
 }
@@ -144,23 +142,23 @@ TEST_CASE(
   for (int round = 0; round < 5; ++round) {
     loop::Loop loop;
     const Cluster cluster;
-    Member a(loop, cluster.member(), impatient()), b(loop, cluster.member(), impatient());
+    Member a(loop, cluster.member(), short_timeouts()), b(loop, cluster.member(), short_timeouts());
     REQUIRE(a.links.send(b.id, b.address, "from a").ok());
     REQUIRE(b.links.send(a.id, a.address, "from b").ok());
     REQUIRE(soon(loop, [&] { return a.messages.size() == 1 && b.messages.size() == 1; }));
     REQUIRE(soon(
         loop, [&] { return a.links.connection_count() == 2 && b.links.connection_count() == 2; }));
     size_t sent = 1;
-    loop::Timer talk(loop, [&] {  // both keep sending, with pauses in which the links can switch
+    loop::Timer sender(loop, [&] {  // both keep sending, with gaps in which the links can switch
       REQUIRE(a.links.send(b.id, {}, "more").ok());
       REQUIRE(b.links.send(a.id, {}, "more").ok());
       ++sent;
-      talk.after(milliseconds(30));
+      sender.after(milliseconds(30));
     });
-    talk.after(milliseconds(0));
+    sender.after(milliseconds(0));
     REQUIRE(soon(
         loop, [&] { return a.links.connection_count() == 1 && b.links.connection_count() == 1; }));
-    talk.cancel();
+    sender.cancel();
     REQUIRE(soon(loop, [&] { return a.messages.size() == sent && b.messages.size() == sent; }));
     CHECK(a.down.empty());
     CHECK(b.down.empty());
@@ -170,32 +168,32 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a node that is away: quick answers, growing pauses, and back when it returns") {
+TEST_CASE("an unreachable node: fast failures, backoff, and a new connection when it returns") {
   loop::Loop loop;
   const Cluster cluster;
   const auto identity = cluster.member();
-  Member a(loop, cluster.member(), impatient());
-  auto b = std::make_unique<Member>(loop, identity, impatient());
+  Member a(loop, cluster.member(), short_timeouts());
+  auto b = std::make_unique<Member>(loop, identity, short_timeouts());
   const SocketAddress address = b->address;
   const NodeId id = b->id;
   REQUIRE(a.links.send(id, address, "one").ok());
   REQUIRE(soon(loop, [&] { return b->messages.size() == 1; }));
 
-  b.reset();  // like a killed process, without a goodbye
+  b.reset();  // like a killed process, without close_notify
   REQUIRE(soon(loop, [&] { return a.down.size() == 1; }));
   CHECK(a.ends[0].was_reset());
   CHECK_FALSE(a.links.connected(id));
   REQUIRE(a.links.send(id, {}, "lost").ok());  // queued while the link dials
   REQUIRE(soon(loop, [&] { return a.down.size() == 2; }));
   CHECK(a.ends[1].kind == CloseKind::kUnreachable);
-  const Status refused = a.links.send(id, {}, "in the pause");
+  const Status refused = a.links.send(id, {}, "during the backoff");
   CHECK(refused.error().code == Errc::kUnavailable);
   CHECK(refused.error().message.find("could not be reached") != std::string::npos);
   const uint64_t dialed = a.links.counters().dialed;
-  for (int i = 0; i < 50; ++i) CHECK_FALSE(a.links.send(id, {}, "in the pause").ok());
+  for (int i = 0; i < 50; ++i) CHECK_FALSE(a.links.send(id, {}, "during the backoff").ok());
   CHECK(a.links.counters().dialed == dialed);
 
-  Member again(loop, identity, impatient(), address.port);
+  Member again(loop, identity, short_timeouts(), address.port);
   loop::Timer tick(loop, [] {});
   REQUIRE(soon(loop, [&] {
     tick.after(milliseconds(10));
@@ -206,13 +204,11 @@ TEST_CASE("a node that is away: quick answers, growing pauses, and back when it 
   CHECK(a.links.connected(id));
 }
 
-TEST_CASE(
-    "after a node dials again its new connection is used, and the old one is closed when it is "
-    "silent") {
+TEST_CASE("after a redial the new connection is used, and the old one is closed when idle") {
   loop::Loop loop;
   const Cluster cluster;
   const auto identity = cluster.member();
-  Member a(loop, cluster.member(), impatient());
+  Member a(loop, cluster.member(), short_timeouts());
   Port b(loop, identity);
   const NodeId id = identity.self().node;
   const DialOptions options{.node = a.id};
@@ -231,23 +227,23 @@ TEST_CASE(
   CHECK(a.down.empty());
 }
 
-TEST_CASE("two boards with one identity can both connect; of more connections two stay") {
+TEST_CASE("a node and its clone can both connect; of more connections two stay") {
   loop::Loop loop;
   const Cluster cluster;
   const auto identity = cluster.member();
   Member a(loop, cluster.member());
-  Port original(loop, identity), copy(loop, identity);
+  Port original(loop, identity), cloned(loop, identity);
   const DialOptions options{.node = a.id};
   const ConnectionId first = original.transport.dial(a.address, options);
   CHECK(original.transport.send(first, "one").ok());
   REQUIRE(soon(loop, [&] { return a.messages.size() == 1; }));
-  CHECK(copy.transport.send(copy.transport.dial(a.address, options), "two").ok());
+  CHECK(cloned.transport.send(cloned.transport.dial(a.address, options), "two").ok());
   REQUIRE(soon(loop, [&] { return a.messages.size() == 2; }));
   CHECK(original.transport.send(first, "still here").ok());
   REQUIRE(soon(loop, [&] { return a.messages.size() == 3; }));
   a.links.send_everywhere(identity.self().node, {}, "who are you?");
-  REQUIRE(soon(loop, [&] { return original.messages.size() == 1 && copy.messages.size() == 1; }));
-  for (int i = 0; i < 5; ++i) static_cast<void>(copy.transport.dial(a.address, options));
+  REQUIRE(soon(loop, [&] { return original.messages.size() == 1 && cloned.messages.size() == 1; }));
+  for (int i = 0; i < 5; ++i) static_cast<void>(cloned.transport.dial(a.address, options));
   REQUIRE(soon(loop, [&] { return a.links.counters().opened >= 7; }));
   REQUIRE(soon(loop, [&] { return a.links.connection_count() == 2; }));
   CHECK(a.down.empty());
@@ -257,8 +253,8 @@ TEST_CASE("a wrong node at the address, a promoted node, a removed node") {
   loop::Loop loop;
   const Cluster cluster;
   const auto worker = cluster.member(NodeRole::kWorker);
-  Member a(loop, worker, impatient()), b(loop, cluster.member(), impatient()),
-      c(loop, cluster.member(), impatient());
+  Member a(loop, worker, short_timeouts()), b(loop, cluster.member(), short_timeouts()),
+      c(loop, cluster.member(), short_timeouts());
   REQUIRE(a.links.send(c.id, b.address, "for c").ok());
   REQUIRE(soon(loop, [&] { return a.down.size() == 1; }));
   CHECK(a.ends[0].kind == CloseKind::kRefused);
@@ -267,11 +263,11 @@ TEST_CASE("a wrong node at the address, a promoted node, a removed node") {
   REQUIRE(a.links.send(b.id, b.address, "for b").ok());
   REQUIRE(soon(loop, [&] { return b.messages.size() == 1; }));
   const PeerIdentity promoted{cluster.id, a.id, NodeRole::kManager};
-  REQUIRE(a.links.set_identity(cluster.member(promoted, {kFounded, kFounded + hours(1)})).ok());
+  REQUIRE(a.links.set_identity(cluster.member(promoted, {kCreatedAt, kCreatedAt + hours(1)})).ok());
   REQUIRE(soon(loop, [&] { return b.down.size() == 1; }));
   REQUIRE(a.links.send(b.id, b.address, "as a manager").ok());
   REQUIRE(soon(loop, [&] { return b.messages.size() == 2; }));
-  REQUIRE(a.links.set_identity(cluster.member(promoted, {kFounded, kFounded + hours(9)}))
+  REQUIRE(a.links.set_identity(cluster.member(promoted, {kCreatedAt, kCreatedAt + hours(9)}))
               .ok());  // the same role, renewed
   REQUIRE(a.links.send(b.id, b.address, "on the same connection").ok());
   REQUIRE(soon(loop, [&] { return b.messages.size() == 3; }));
@@ -281,23 +277,23 @@ TEST_CASE("a wrong node at the address, a promoted node, a removed node") {
   REQUIRE(soon(loop, [&] { return !a.links.connected(b.id); }));
 }
 
-TEST_CASE("strangers can send and get answers") {
+TEST_CASE("an unauthenticated peer can send a request and gets the reply") {
   loop::Loop loop;
   const Cluster cluster;
   Member a(loop, cluster.member(NodeRole::kManager));
-  Port newcomer(loop);
+  Port joiner(loop);
   const ConnectionId id =
-      newcomer.transport.dial(a.address, {.authority = cluster.authority.certificate().digest()});
-  CHECK(newcomer.transport.send(id, "join").ok());
-  REQUIRE(soon(loop, [&] { return newcomer.messages.size() == 1; }));
-  CHECK(newcomer.messages[0].second == "you said join");
+      joiner.transport.dial(a.address, {.ca_digest = cluster.ca.certificate().digest()});
+  CHECK(joiner.transport.send(id, "join").ok());
+  REQUIRE(soon(loop, [&] { return joiner.messages.size() == 1; }));
+  CHECK(joiner.messages[0].second == "you said join");
 }
 
 TEST_CASE("idle links are closed, quietly") {
   loop::Loop loop;
   const Cluster cluster;
-  auto limits = impatient();
-  limits.idle = milliseconds(50);
+  auto limits = short_timeouts();
+  limits.idle_timeout = milliseconds(50);
   Member a(loop, cluster.member(), limits), b(loop, cluster.member());
   REQUIRE(a.links.send(b.id, b.address, "one").ok());
   REQUIRE(soon(loop, [&] { return b.messages.size() == 1; }));
@@ -311,8 +307,8 @@ TEST_CASE("idle links are closed, quietly") {
 TEST_CASE("the bound on links") {
   loop::Loop loop;
   const Cluster cluster;
-  auto limits = impatient();
-  limits.links = 2;
+  auto limits = short_timeouts();
+  limits.max_links = 2;
   Member a(loop, cluster.member(), limits), b(loop, cluster.member()), c(loop, cluster.member());
   REQUIRE(a.links.send(b.id, b.address, "1").ok());
   REQUIRE(a.links.send(b.id, b.address, "2", Channel::kBulk).ok());

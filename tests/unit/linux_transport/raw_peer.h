@@ -82,10 +82,10 @@ struct RawMember {
   bool step() {
     const std::string bytes = socket.receive();
     session.feed(bytes);
-    const auto done = session.shake_hands();
+    const auto done = session.handshake();
     REQUIRE(done.ok());
-    std::array<char, 4096> greeting;
-    while (*done && session.read(greeting.data(), greeting.size()).value_or(0) > 0) {
+    std::array<char, 4096> discarded;
+    while (*done && session.read(discarded.data(), discarded.size()).value_or(0) > 0) {
     }
     push();
     return *done;

@@ -12,16 +12,16 @@ TEST_CASE("two members verify each other and exchange messages") {
   const auto manager = cluster.member(NodeRole::kManager);
   const auto worker = cluster.member(NodeRole::kWorker);
   Port server(loop, manager), client(loop, worker);
-  server.answer = [&](ConnectionId id, std::string_view payload) {
-    CHECK(server.transport.send(id, "answer to " + std::string(payload)).ok());
+  server.handler = [&](ConnectionId id, std::string_view payload) {
+    CHECK(server.transport.send(id, "reply to " + std::string(payload)).ok());
   };
   const ConnectionId id = client.transport.dial(
       server.address, {.channel = Channel::kBulk, .node = manager.self().node});
   CHECK(client.transport.send(id, "hello").ok());  // waits until the handshake is done
   CHECK(client.transport.send(id, "").ok());
   REQUIRE(soon(loop, [&] { return client.messages.size() == 2; }));
-  CHECK(client.messages[0].second == "answer to hello");
-  CHECK(client.messages[1].second == "answer to ");
+  CHECK(client.messages[0].second == "reply to hello");
+  CHECK(client.messages[1].second == "reply to ");
   REQUIRE(client.opened.size() == 1);
   CHECK(client.opened[0].peer == manager.self());
   CHECK(client.opened[0].dialed);
@@ -44,24 +44,24 @@ TEST_CASE("a certificate of another cluster is refused, on either side") {
   loop::Loop loop;
   const Cluster cluster, other;
   Port server(loop, cluster.member(NodeRole::kManager)),
-      stranger(loop, other.member(NodeRole::kManager));
-  const ConnectionId id = stranger.transport.dial(server.address, {});
+      outsider(loop, other.member(NodeRole::kManager));
+  const ConnectionId id = outsider.transport.dial(server.address, {});
   REQUIRE(soon(loop, [&] {
-    return stranger.closed.size() == 1 && server.transport.connection_count() == 0;
+    return outsider.closed.size() == 1 && server.transport.connection_count() == 0;
   }));
-  CHECK(stranger.end_of(id).kind == CloseKind::kRefused);
-  CHECK(stranger.opened.empty());
+  CHECK(outsider.end_of(id).kind == CloseKind::kRefused);
+  CHECK(outsider.opened.empty());
   CHECK(server.opened.empty());
 
-  // A peer that also trusts the server's authority, but has a certificate from another one.
+  // A peer that also trusts the server's CA, but has a certificate from another one.
   crypto::PrivateKey key = crypto::PrivateKey::generate();
   crypto::OsRandom source;
-  const auto certificate = other.authority.sign(
-      key.make_request(), {cluster.id, NodeId::draw(source), NodeRole::kManager},
-      {kFounded, kFounded + hours(1)});
+  const auto certificate = other.ca.sign(
+      key.make_csr(), {cluster.id, NodeId::draw(source), NodeRole::kManager},
+      {kCreatedAt, kCreatedAt + hours(1)});
   Port forger(loop, crypto::NodeIdentity::make(
                         *certificate, std::move(key),
-                        {cluster.authority.certificate(), other.authority.certificate()})
+                        {cluster.ca.certificate(), other.ca.certificate()})
                         .value());
   const ConnectionId forged = forger.transport.dial(server.address, {});
   REQUIRE(soon(
@@ -85,50 +85,50 @@ TEST_CASE("a node that is not the expected one is refused") {
   CHECK(client.opened.empty());
 }
 
-TEST_CASE("a newcomer is anonymous, and finds its cluster by the digest alone") {
+TEST_CASE("a joiner is unauthenticated, and finds its cluster by the digest alone") {
   loop::Loop loop;
   const Cluster cluster, other;
   Port server(loop, cluster.member(NodeRole::kManager));
-  Port newcomer(loop);
-  const auto digest = cluster.authority.certificate().digest();
-  const ConnectionId good = newcomer.transport.dial(server.address, {.authority = digest});
-  CHECK(newcomer.transport.send(good, "may I join?").ok());
+  Port joiner(loop);
+  const auto digest = cluster.ca.certificate().digest();
+  const ConnectionId good = joiner.transport.dial(server.address, {.ca_digest = digest});
+  CHECK(joiner.transport.send(good, "may I join?").ok());
   REQUIRE(soon(loop, [&] { return server.messages.size() == 1; }));
   CHECK_FALSE(server.opened[0].peer.has_value());
-  CHECK(newcomer.opened[0].peer->role == NodeRole::kManager);
+  CHECK(joiner.opened[0].peer->role == NodeRole::kManager);
 
-  const ConnectionId bad = newcomer.transport.dial(
-      server.address, {.authority = other.authority.certificate().digest()});
-  REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 1; }));
-  CHECK(newcomer.end_of(bad).kind == CloseKind::kRefused);
-  CHECK(newcomer.end_of(bad).reason.find("join token") != std::string::npos);
-  CHECK(newcomer.opened.size() == 1);
+  const ConnectionId bad = joiner.transport.dial(
+      server.address, {.ca_digest = other.ca.certificate().digest()});
+  REQUIRE(soon(loop, [&] { return joiner.closed.size() == 1; }));
+  CHECK(joiner.end_of(bad).kind == CloseKind::kRefused);
+  CHECK(joiner.end_of(bad).reason.find("join token") != std::string::npos);
+  CHECK(joiner.opened.size() == 1);
 
-  // The digest of the node's own certificate does not identify the authority.
-  const ConnectionId none = newcomer.transport.dial(server.address, {});
-  REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 2; }));
-  CHECK(newcomer.end_of(none).kind == CloseKind::kUnreachable);
+  // The digest of the node's own certificate does not identify the CA.
+  const ConnectionId none = joiner.transport.dial(server.address, {});
+  REQUIRE(soon(loop, [&] { return joiner.closed.size() == 2; }));
+  CHECK(joiner.end_of(none).kind == CloseKind::kUnreachable);
 }
 
-TEST_CASE("a forged certificate is refused even if the right authority's is sent with it") {
+TEST_CASE("a forged certificate is refused even if the right CA certificate is sent with it") {
   loop::Loop loop;
   const Cluster cluster;
-  // Another authority with the same name signs a certificate. The peer sends it together with the
-  // true authority's.
-  const crypto::Authority forger = crypto::Authority::create(kFounded);
+  // Another CA with the same name signs a certificate. The peer sends it together with the true CA
+  // certificate.
+  const crypto::Ca forger = crypto::Ca::create(kCreatedAt);
   crypto::PrivateKey key = crypto::PrivateKey::generate();
   crypto::OsRandom source;
   const auto certificate =
-      forger.sign(key.make_request(), {cluster.id, NodeId::draw(source), NodeRole::kManager},
-                  {kFounded, kFounded + hours(1)});
+      forger.sign(key.make_csr(), {cluster.id, NodeId::draw(source), NodeRole::kManager},
+                  {kCreatedAt, kCreatedAt + hours(1)});
   const auto identity =
       crypto::NodeIdentity::make(*certificate, std::move(key), {forger.certificate()});
   REQUIRE(identity.ok());
-  Port server(loop, *identity), newcomer(loop);
-  const ConnectionId id = newcomer.transport.dial(
-      server.address, {.authority = cluster.authority.certificate().digest()});
-  REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 1; }));
-  CHECK(newcomer.end_of(id).kind == CloseKind::kRefused);
+  Port server(loop, *identity), joiner(loop);
+  const ConnectionId id = joiner.transport.dial(
+      server.address, {.ca_digest = cluster.ca.certificate().digest()});
+  REQUIRE(soon(loop, [&] { return joiner.closed.size() == 1; }));
+  CHECK(joiner.end_of(id).kind == CloseKind::kRefused);
 }
 
 TEST_CASE("a certificate that has expired or is not valid yet is accepted") {
@@ -154,7 +154,7 @@ TEST_CASE("new connections use a new identity") {
   client.transport.dial(server.address, {});
   REQUIRE(soon(loop, [&] { return server.opened.size() == 1; }));
   const PeerIdentity promoted{cluster.id, worker.self().node, NodeRole::kManager};
-  REQUIRE(client.transport.set_identity(cluster.member(promoted, {kFounded, kFounded + hours(1)}))
+  REQUIRE(client.transport.set_identity(cluster.member(promoted, {kCreatedAt, kCreatedAt + hours(1)}))
               .ok());
   client.transport.dial(server.address, {});
   REQUIRE(soon(loop, [&] { return server.opened.size() == 2; }));
@@ -205,94 +205,94 @@ TEST_CASE(
   REQUIRE(soon(loop, [&] { return server.messages.size() == taken + 1; }));
 }
 
-TEST_CASE("a stranger may send small frames only, and stays a short time") {
+TEST_CASE("an unauthenticated peer may send small frames only, and stays a short time") {
   loop::Loop loop;
   const Cluster cluster;
   TlsTransport::Limits limits;
-  limits.connection.anonymous_life = milliseconds(200);
-  limits.anonymous = 2;
-  Port server(loop, cluster.member(NodeRole::kManager), limits), newcomer(loop);
-  const DialOptions options{.authority = cluster.authority.certificate().digest()};
-  const ConnectionId large = newcomer.transport.dial(server.address, options);
-  CHECK(newcomer.transport.send(large, std::string(kMaxAnonymousFrame + 1, 'x')).ok());
-  REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 1; }));
+  limits.connection.reply_timeout = milliseconds(200);
+  limits.max_unauthenticated = 2;
+  Port server(loop, cluster.member(NodeRole::kManager), limits), joiner(loop);
+  const DialOptions options{.ca_digest = cluster.ca.certificate().digest()};
+  const ConnectionId large = joiner.transport.dial(server.address, options);
+  CHECK(joiner.transport.send(large, std::string(kMaxUnauthenticatedFrameBytes + 1, 'x')).ok());
+  REQUIRE(soon(loop, [&] { return joiner.closed.size() == 1; }));
   CHECK(server.messages.empty());
   CHECK(server.transport.counters().protocol_errors == 1);
 
-  newcomer.closed.clear();
-  for (int i = 0; i < 3; ++i) newcomer.transport.dial(server.address, options);
-  REQUIRE(soon(loop, [&] { return server.opened.size() == 4 && newcomer.closed.size() == 1; }));
+  joiner.closed.clear();
+  for (int i = 0; i < 3; ++i) joiner.transport.dial(server.address, options);
+  REQUIRE(soon(loop, [&] { return server.opened.size() == 4 && joiner.closed.size() == 1; }));
   // the server dropped the oldest one
-  CHECK(newcomer.closed[0].first == large + 1);
-  REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 3; }));  // the others time out
+  CHECK(joiner.closed[0].first == large + 1);
+  REQUIRE(soon(loop, [&] { return joiner.closed.size() == 3; }));  // the others time out
   CHECK(server.transport.connection_count() == 0);
 }
 
-TEST_CASE("silent strangers do not keep out one with a request") {
+TEST_CASE("silent unauthenticated peers do not evict one with a request") {
   loop::Loop loop;
   const Cluster cluster;
   TlsTransport::Limits limits;
-  limits.anonymous = 8;
-  limits.anonymous_per_origin = 4;
-  Port server(loop, cluster.member(NodeRole::kManager), limits), crowd(loop), newcomer(loop);
-  const DialOptions options{.authority = cluster.authority.certificate().digest()};
+  limits.max_unauthenticated = 8;
+  limits.max_unauthenticated_per_origin = 4;
+  Port server(loop, cluster.member(NodeRole::kManager), limits), crowd(loop), joiner(loop);
+  const DialOptions options{.ca_digest = cluster.ca.certificate().digest()};
   for (int round = 0; round < 3; ++round) {
     for (int i = 0; i < 20; ++i) crowd.transport.dial(server.address, options);
     REQUIRE(soon(loop, [&] { return crowd.opened.size() == 20; }));
     CHECK(server.transport.connection_count() <= 5);  // the server may not have removed one yet
-    const ConnectionId id = newcomer.transport.dial(server.address, options);
-    CHECK(newcomer.transport.send(id, "may I join?").ok());
+    const ConnectionId id = joiner.transport.dial(server.address, options);
+    CHECK(joiner.transport.send(id, "may I join?").ok());
     REQUIRE(soon(loop, [&] { return server.messages.size() == 1; }));
-    // The newcomer has asked, so later silent connections do not replace it before it gets its
-    // answer.
+    // The joiner has sent its request, so later silent connections do not evict it before the
+    // reply.
     for (int i = 0; i < 10; ++i) crowd.transport.dial(server.address, options);
     REQUIRE(soon(loop, [&] { return crowd.opened.size() == 30; }));
     CHECK(server.transport.send(server.messages[0].first, "welcome").ok());
     server.transport.finish(server.messages[0].first);
-    REQUIRE(soon(loop, [&] { return newcomer.messages.size() == 1; }));
-    CHECK(newcomer.closed.empty());
-    newcomer.transport.close(id);
+    REQUIRE(soon(loop, [&] { return joiner.messages.size() == 1; }));
+    CHECK(joiner.closed.empty());
+    joiner.transport.close(id);
     for (const Opened& one : crowd.opened) crowd.transport.close(one.id);
     REQUIRE(soon(loop, [&] { return server.transport.connection_count() == 0; }));
     server.messages.clear();
-    newcomer.messages.clear();
-    newcomer.closed.clear();
+    joiner.messages.clear();
+    joiner.closed.clear();
     crowd.opened.clear();
   }
 }
 
-TEST_CASE("a stranger must send one request in time, and is disconnected after the answer") {
+TEST_CASE("an unauthenticated peer may send one request in time, and is closed after the reply") {
   loop::Loop loop;
   const Cluster cluster;
   TlsTransport::Limits limits;
-  limits.connection.anonymous_silence = milliseconds(100);
-  limits.connection.farewell = milliseconds(100);
-  Port server(loop, cluster.member(NodeRole::kManager), limits), newcomer(loop);
-  const DialOptions options{.authority = cluster.authority.certificate().digest()};
-  newcomer.transport.dial(server.address, options);
+  limits.connection.request_timeout = milliseconds(100);
+  limits.connection.linger_timeout = milliseconds(100);
+  Port server(loop, cluster.member(NodeRole::kManager), limits), joiner(loop);
+  const DialOptions options{.ca_digest = cluster.ca.certificate().digest()};
+  joiner.transport.dial(server.address, options);
   // closed, because it sent nothing
-  REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 1; }));
+  REQUIRE(soon(loop, [&] { return joiner.closed.size() == 1; }));
 
-  const ConnectionId asks = newcomer.transport.dial(server.address, options);
-  CHECK(newcomer.transport.send(asks, "may I join?").ok());
+  const ConnectionId requester = joiner.transport.dial(server.address, options);
+  CHECK(joiner.transport.send(requester, "may I join?").ok());
   REQUIRE(soon(loop, [&] { return server.messages.size() == 1; }));
-  const Instant asked = loop.now();
-  // The answer takes a while
-  CHECK_FALSE(soon(loop, [&] { return newcomer.closed.size() == 2; }, milliseconds(300)));
+  const Instant requested_at = loop.now();
+  // The reply takes a while.
+  CHECK_FALSE(soon(loop, [&] { return joiner.closed.size() == 2; }, milliseconds(300)));
   CHECK(server.transport.send(server.messages[0].first, "no").ok());
   server.transport.finish(server.messages[0].first);
-  REQUIRE(soon(loop, [&] { return newcomer.messages.size() == 1 && newcomer.closed.size() == 2; }));
-  CHECK(loop.now() - asked < seconds(5));
+  REQUIRE(soon(loop, [&] { return joiner.messages.size() == 1 && joiner.closed.size() == 2; }));
+  CHECK(loop.now() - requested_at < seconds(5));
 
-  const ConnectionId twice = newcomer.transport.dial(server.address, options);
-  CHECK(newcomer.transport.send(twice, "may I join?").ok());
-  CHECK(newcomer.transport.send(twice, "and what about now?").ok());
-  REQUIRE(soon(loop, [&] { return newcomer.closed.size() == 3; }));
+  const ConnectionId twice = joiner.transport.dial(server.address, options);
+  CHECK(joiner.transport.send(twice, "may I join?").ok());
+  CHECK(joiner.transport.send(twice, "and what about now?").ok());
+  REQUIRE(soon(loop, [&] { return joiner.closed.size() == 3; }));
   CHECK(server.messages.size() == 2);
   CHECK(server.transport.connection_count() == 0);
 }
 
-TEST_CASE("a dial without an answer ends with a reason") {
+TEST_CASE("a failed dial ends with a reason") {
   loop::Loop loop;
   const Cluster cluster;
   Port client(loop, cluster.member());
@@ -314,7 +314,7 @@ TEST_CASE("too many dials at once are refused, not lost") {
   loop::Loop loop;
   const Cluster cluster;
   TlsTransport::Limits limits;
-  limits.handshakes_dialed = 4;
+  limits.max_outbound_handshakes = 4;
   Port server(loop, cluster.member()), client(loop, cluster.member(), limits);
   for (int i = 0; i < 6; ++i) client.transport.dial(server.address, {});
   REQUIRE(soon(loop, [&] { return client.opened.size() == 4 && client.closed.size() == 2; }));

@@ -1,4 +1,5 @@
-// A board that loses its power sends no goodbye. A node that sends to it notices within seconds.
+// A board that loses its power sends no close_notify. A node that sends to it notices within
+// seconds.
 
 #include <cstdio>
 
@@ -10,7 +11,7 @@ namespace es::transport::test {
 
 namespace {
 
-int serve(const crypto::NodeIdentity& identity, const std::function<void()>& say) {
+int serve(const crypto::NodeIdentity& identity, const std::function<void()>& signal_ready) {
   loop::Loop loop;
   TlsTransport transport(loop, {},
                          {[](const Opened&) {}, [](ConnectionId, std::string_view) {},
@@ -18,13 +19,13 @@ int serve(const crypto::NodeIdentity& identity, const std::function<void()>& say
                          nullptr);
   if (!transport.set_identity(identity).ok() || !transport.listen({"10.77.0.1", 2377}).ok())
     return 97;
-  say();
+  signal_ready();
   loop.run_until(loop.now() + seconds(25), [] { return false; });
   return 0;
 }
 
 // Returns 0 if the loss was noticed in time.
-int talk(const crypto::NodeIdentity& identity, const std::function<void()>& say) {
+int send_heartbeats(const crypto::NodeIdentity& identity, const std::function<void()>& signal_ready) {
   loop::Loop loop;
   bool lost = false;
   Instant opened_at = kNever;
@@ -33,7 +34,7 @@ int talk(const crypto::NodeIdentity& identity, const std::function<void()>& say)
       {.on_open =
            [&](const Opened&) {
              opened_at = loop.now();
-             say();
+             signal_ready();
            },
        .on_message = [](ConnectionId, std::string_view) {},
        .on_closed = [&](ConnectionId, const Closed& why) { lost = why.kind == CloseKind::kLost; }},
@@ -56,25 +57,25 @@ int talk(const crypto::NodeIdentity& identity, const std::function<void()>& say)
 
 // Returns 0 if both channels noticed the loss in time, although nothing is sent on the bulk
 // channel.
-int talk_on_both(const crypto::NodeIdentity& identity, NodeId server,
-                 const std::function<void()>& say) {
+int send_on_both_channels(const crypto::NodeIdentity& identity, NodeId server,
+                 const std::function<void()>& signal_ready) {
   loop::Loop loop;
   int down = 0;
-  bool said = false;
+  bool is_ready = false;
   const SocketAddress address{"10.77.0.1", 2377};
   PeerLinks links(loop, {},
                   {.on_message = [](const PeerIdentity&, Channel, std::string_view) {},
                    .on_down = [&](NodeId, Channel, const Closed&) { ++down; },
-                   .on_stranger = [](ConnectionId, const SocketAddress&, std::string_view) {}},
+                   .on_unauthenticated = [](ConnectionId, const SocketAddress&, std::string_view) {}},
                   nullptr);
   if (!links.set_identity(identity).ok()) return 96;
   if (!links.send(server, address, "append", Channel::kBulk).ok()) return 95;
   loop::Timer heartbeat(loop, [&] {
     (void)links.send(server, address, "heartbeat").ok();
-    if (!said && links.connected(server, Channel::kControl) &&
+    if (!is_ready && links.connected(server, Channel::kControl) &&
         links.connected(server, Channel::kBulk)) {
-      said = true;
-      say();
+      is_ready = true;
+      signal_ready();
     }
     heartbeat.after(milliseconds(100));
   });
@@ -91,15 +92,15 @@ TEST_CASE("a peer that vanishes is lost on both channels, even on an idle one") 
   if (!can_make_boards()) return;
   const Cluster cluster;
   const auto server_identity = cluster.member(), client_identity = cluster.member();
-  Board server([&](const auto& say) { return serve(server_identity, say); });
-  Board client([&](const auto& say) {
-    return talk_on_both(client_identity, server_identity.self().node, say);
+  Board server([&](const auto& signal_ready) { return serve(server_identity, signal_ready); });
+  Board client([&](const auto& signal_ready) {
+    return send_on_both_channels(client_identity, server_identity.self().node, signal_ready);
   });
   if (!can_connect(server, client)) return;
-  server.go();
-  REQUIRE(server.said());
-  client.go();
-  REQUIRE(client.said());
+  server.start();
+  REQUIRE(server.wait_ready());
+  client.start();
+  REQUIRE(client.wait_ready());
   REQUIRE(server.ip("addr del 10.77.0.1/24 dev es-lan"));
   CHECK(client.result() == 0);
 }
@@ -108,13 +109,13 @@ TEST_CASE("a peer that vanishes is noticed within seconds") {
   if (!can_make_boards()) return;
   const Cluster cluster;
   const auto server_identity = cluster.member(), client_identity = cluster.member();
-  Board server([&](const auto& say) { return serve(server_identity, say); });
-  Board client([&](const auto& say) { return talk(client_identity, say); });
+  Board server([&](const auto& signal_ready) { return serve(server_identity, signal_ready); });
+  Board client([&](const auto& signal_ready) { return send_heartbeats(client_identity, signal_ready); });
   if (!can_connect(server, client)) return;
-  server.go();
-  REQUIRE(server.said());
-  client.go();
-  REQUIRE(client.said());
+  server.start();
+  REQUIRE(server.wait_ready());
+  client.start();
+  REQUIRE(client.wait_ready());
   REQUIRE(server.ip("addr del 10.77.0.1/24 dev es-lan"));  // packets vanish without a refusal
   CHECK(client.result() == 0);
 }

@@ -25,10 +25,10 @@ struct Disk : layers::TempDir {
   Result<Mount> attach(const std::string& target = "/data") const {
     return store.attach({MountType::kVolume, "db", target}, path() + "/root");
   }
-  struct stat facts_of(const std::string& name) const {
-    struct stat facts{};
-    lstat((data + "/" + name).c_str(), &facts);
-    return facts;
+  struct stat stat_of(const std::string& name) const {
+    struct stat info{};
+    lstat((data + "/" + name).c_str(), &info);
+    return info;
   }
 };
 
@@ -49,14 +49,14 @@ TEST_CASE("the copy keeps owners, modes, attributes and links, and leaves out de
   REQUIRE(mknod((disk.image + "/zero").c_str(), S_IFCHR | 0600, makedev(1, 5)) == 0);
   REQUIRE(disk.attach().ok());
   CHECK(read_file(disk.data + "/twin") == "text");
-  CHECK(disk.facts_of(".").st_uid == 70);
-  CHECK(disk.facts_of("twin").st_gid == 34);
-  CHECK(disk.facts_of("twin").st_mode == (S_IFREG | 04750));
-  CHECK(disk.facts_of("twin").st_ino == disk.facts_of("deep/file").st_ino);
+  CHECK(disk.stat_of(".").st_uid == 70);
+  CHECK(disk.stat_of("twin").st_gid == 34);
+  CHECK(disk.stat_of("twin").st_mode == (S_IFREG | 04750));
+  CHECK(disk.stat_of("twin").st_ino == disk.stat_of("deep/file").st_ino);
   CHECK(getxattr((disk.data + "/twin").c_str(), "trusted.note", nullptr, 0) == 3);
-  CHECK(S_ISLNK(disk.facts_of("out").st_mode));
-  CHECK(S_ISFIFO(disk.facts_of("pipe").st_mode));
-  CHECK(disk.facts_of("zero").st_mode == 0);
+  CHECK(S_ISLNK(disk.stat_of("out").st_mode));
+  CHECK(S_ISFIFO(disk.stat_of("pipe").st_mode));
+  CHECK(disk.stat_of("zero").st_mode == 0);
 }
 
 TEST_CASE("a link in the image does not lead to files of the node") {
@@ -100,7 +100,7 @@ TEST_CASE("an anonymous volume that is mounted by its name counts as named") {
   CHECK(disk.store.find("db")->labels.empty());
 }
 
-TEST_CASE("what people do in one volume blocks neither it nor others") {
+TEST_CASE("manual changes in one volume block neither it nor others") {
   if (!layers::is_root()) return;
   const Disk disk;
   REQUIRE(disk.attach().ok());

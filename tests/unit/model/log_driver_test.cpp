@@ -48,7 +48,7 @@ TEST_CASE("the options of a log driver give a number of bytes, or a clear error"
                 -1,
                 "max-file \"2x\" must be a whole number, 1 or more"},
        }) {
-    const auto bytes = wanted_log_bytes(one.driver);
+    const auto bytes = requested_log_bytes(one.driver);
     CAPTURE(one.reason);
     CHECK((bytes.ok() ? *bytes : -1) == one.bytes);
     CHECK((bytes.ok() ? "" : bytes.error().message) == one.reason);

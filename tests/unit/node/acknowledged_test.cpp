@@ -10,30 +10,30 @@ namespace es::sim {
 
 namespace {
 
-using orchestrator::CommandAnswer;
+using orchestrator::CommandResult;
 using orchestrator::CreateService;
 
-// The commands that clients sent, and the answers that they got.
+// The commands that clients sent, and the results that they got.
 struct Clients {
   Cluster& cluster;
   int open = 0;
   std::vector<std::string> acknowledged{};
   std::vector<Error> errors{};
 
-  void ask(Board& board, orchestrator::Command command, const std::string& name) {
+  void submit(Board& board, orchestrator::Command command, const std::string& name) {
     ++open;
-    board.command(std::move(command), [this, name](const Result<CommandAnswer>& answer) {
+    board.command(std::move(command), [this, name](const Result<CommandResult>& result) {
       --open;
-      if (answer.ok())
+      if (result.ok())
         acknowledged.push_back(name);
       else
-        errors.push_back(answer.error());
+        errors.push_back(result.error());
     });
   }
   void create(Board& board, const std::string& name, size_t padding) {
-    ask(board, CreateService{service(name, padding)}, name);
+    submit(board, CreateService{service(name, padding)}, name);
   }
-  bool all_answered(Duration within) {
+  bool all_completed(Duration within) {
     return cluster.run_until(within, [&] { return open == 0; });
   }
   size_t lost() const {
@@ -53,7 +53,7 @@ TEST_CASE("every acknowledged service exists, even if together they are larger t
   // Use all managers: commands from followers take a longer way.
   for (size_t i = 0; i < 40; ++i)
     clients.create(cluster.board(i % 3), "big" + std::to_string(i), 500'000);
-  CHECK(clients.all_answered(seconds(60)));
+  CHECK(clients.all_completed(seconds(60)));
   CHECK(clients.errors.empty());
   CHECK(clients.acknowledged.size() == 40);
   CHECK(clients.lost() == 0);
@@ -70,7 +70,7 @@ TEST_CASE("commands that do not fit into a connection's queue are sent when ther
   cluster.world().network.clog(asked.index(), cluster.leader()->index(), 4'000'000);
   Clients clients{cluster};
   for (int i = 0; i < 30; ++i) clients.create(asked, "big" + std::to_string(i), 500'000);
-  CHECK(clients.all_answered(seconds(60)));
+  CHECK(clients.all_completed(seconds(60)));
   CHECK(clients.errors.empty());
   CHECK(clients.acknowledged.size() == 30);
   CHECK(clients.lost() == 0);
@@ -82,7 +82,7 @@ TEST_CASE("a single manager with a slow disk accepts more than its log holds") {
   form(cluster, 1, 1);
   Clients clients{cluster};
   for (int i = 0; i < 40; ++i) clients.create(cluster.board(0), "big" + std::to_string(i), 500'000);
-  CHECK(clients.all_answered(seconds(60)));
+  CHECK(clients.all_completed(seconds(60)));
   CHECK(clients.acknowledged.size() == 40);
   CHECK(clients.lost() == 0);
   CHECK(cluster.run_until(seconds(5),
@@ -99,18 +99,18 @@ TEST_CASE("an object that can never fit is refused alone, with its name, size an
     const auto huge = update_of(cluster, *cluster.find("w4"), [](NodeSpec& spec) {
       spec.labels["huge"] = std::string(3'000'000, 'h');
     });
-    clients.ask(*asked, huge, "huge");
+    clients.submit(*asked, huge, "huge");
     const auto many = update_of(cluster, *cluster.find("w5"), [](NodeSpec& spec) {
       for (int i = 0; i < 70'000; ++i) spec.labels["l" + std::to_string(i)] = "1";
     });
-    clients.ask(*asked, many, "many");
-    clients.ask(
+    clients.submit(*asked, many, "many");
+    clients.submit(
         *asked,
         update_of(cluster, *cluster.find("w6"), [](NodeSpec& spec) { spec.labels["tiny"] += "1"; }),
         "tiny");
     for (int i = 0; i < 5; ++i)
       clients.create(*asked, "after" + std::to_string(i) + asked->name(), 0);
-    CHECK(clients.all_answered(seconds(20)));
+    CHECK(clients.all_completed(seconds(20)));
     CHECK(clients.acknowledged.size() == 7);
     REQUIRE(clients.errors.size() == 2);
     for (const Error& error : clients.errors) CHECK(error.code == Errc::kInvalid);
@@ -165,7 +165,7 @@ TEST_CASE("agents' reports reach the tables in the end, whatever else is refused
   CHECK(cluster.run_until(seconds(10), [&] { return observed() == 10; }));
 }
 
-TEST_CASE("a replaced leader sends no answers from its tables, neither results nor errors") {
+TEST_CASE("a replaced leader sends no replies from its tables, neither results nor errors") {
   int tried = 0;
   for (uint64_t seed = 1; seed <= 60 && tried < 3; ++seed) {
     CAPTURE(seed);
@@ -186,31 +186,31 @@ TEST_CASE("a replaced leader sends no answers from its tables, neither results n
     bool drained = false;
     fresh->command(update_of(cluster, worker,
                              [](NodeSpec& spec) { spec.availability = NodeAvailability::kDrain; }),
-                   [&](const auto& answer) { drained = answer.ok(); });
+                   [&](const auto& result) { drained = result.ok(); });
     if (!cluster.run_until(milliseconds(300), [&] { return drained; }) || !old.node()->leads())
       continue;
     ++tried;
     Clients clients{cluster};
-    clients.ask(old, orchestrator::RemoveService{ServiceId{{1, 1}}}, "not found");
-    // Ask in a batch of its own, because answers in a batch with a write wait for the log anyway.
+    clients.submit(old, orchestrator::RemoveService{ServiceId{{1, 1}}}, "not found");
+    // Ask in a batch of its own, because replies in a batch with a write wait for the log anyway.
     cluster.run(milliseconds(50));
-    clients.ask(old, orchestrator::UpdateNode{worker.id(), known->meta.version, known->spec},
+    clients.submit(old, orchestrator::UpdateNode{worker.id(), known->meta.version, known->spec},
                 "write");
-    CHECK(clients.all_answered(seconds(20)));
+    CHECK(clients.all_completed(seconds(20)));
     CHECK(clients.acknowledged.empty());
     for (const Error& error : clients.errors) CHECK(error.code == Errc::kUnavailable);
   }
   CHECK(tried == 3);
 }
 
-TEST_CASE("a leader answers commands that write nothing at once, many of them together") {
+TEST_CASE("a leader replies to commands that write nothing at once, many of them together") {
   Cluster cluster({.seed = 3, .network = {}, .sync_time = milliseconds(1)});
   form(cluster, 3, 1);
   Clients clients{cluster};
   const Instant from = cluster.world().schedule.now();
   for (int i = 0; i < 100; ++i)
-    clients.ask(*cluster.leader(), orchestrator::RemoveService{ServiceId{{1, 1}}}, "not found");
-  CHECK(clients.all_answered(seconds(2)));
+    clients.submit(*cluster.leader(), orchestrator::RemoveService{ServiceId{{1, 1}}}, "not found");
+  CHECK(clients.all_completed(seconds(2)));
   CHECK((cluster.world().schedule.now() - from).ms() < 100);
   CHECK(clients.errors.size() == 100);
   for (const Error& error : clients.errors) CHECK(error.code == Errc::kNotFound);

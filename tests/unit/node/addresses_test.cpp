@@ -13,7 +13,7 @@ namespace es::sim {
 
 namespace {
 
-constexpr Duration kHealing = seconds(60);
+constexpr Duration kConvergenceTimeout = seconds(60);
 
 void form_and_settle(Cluster& cluster, size_t managers, size_t workers) {
   form(cluster, managers, workers);
@@ -34,7 +34,7 @@ void move(Cluster& cluster, Board& board) {
 }
 
 // Whether all boards with power are ready and know the address of every manager.
-bool is_whole(Cluster& cluster) {
+bool has_converged(Cluster& cluster) {
   Board* leader = cluster.leader();
   if (leader == nullptr) return false;
   for (size_t i = 0; i < cluster.size(); ++i) {
@@ -75,9 +75,9 @@ TEST_CASE(
     cluster.run(seconds(2));
     cluster.readdress(manager, next_ip());
     cluster.start(manager);
-    CHECK(cluster.run_until(kHealing, [&] { return is_whole(cluster); }));
+    CHECK(cluster.run_until(kConvergenceTimeout, [&] { return has_converged(cluster); }));
     cluster.start(away);  // the only address that it knows is no longer in use
-    CHECK(cluster.run_until(kHealing, [&] { return is_whole(cluster); }));
+    CHECK(cluster.run_until(kConvergenceTimeout, [&] { return has_converged(cluster); }));
     CHECK(cluster.violation().empty());
   }
 }
@@ -90,14 +90,14 @@ TEST_CASE("three managers move one at a time, and a power cut after that finds t
     for (const char* name : {"m1", "m2", "m3"}) {
       CAPTURE(name);
       move(cluster, *cluster.find(name));
-      CHECK(cluster.run_until(kHealing, [&] { return is_whole(cluster); }));
+      CHECK(cluster.run_until(kConvergenceTimeout, [&] { return has_converged(cluster); }));
     }
     cluster.run(seconds(15));
     for (size_t i = 0; i < cluster.size(); ++i) cluster.power_off(cluster.board(i));
     cluster.run(seconds(5));
     for (size_t i = 0; i < cluster.size(); ++i) cluster.start(cluster.board(i));
     // No board moved, so the stored addresses are right and no search is needed.
-    CHECK(cluster.run_until(node::kSeekAfter, [&] { return is_whole(cluster); }));
+    CHECK(cluster.run_until(node::kDiscoveryDelay, [&] { return has_converged(cluster); }));
     CHECK(cluster.violation().empty());
   }
 }
@@ -111,7 +111,7 @@ TEST_CASE("all boards move while all are off") {
       form_and_settle(cluster, 3, 2);
       for (size_t i = 0; i < cluster.size(); ++i) cluster.power_off(cluster.board(i));
       cluster.run(seconds(2));
-      // Some boards also swap addresses, so another board answers at the old one.
+      // Some boards also swap addresses, so another board responds at the old one.
       std::vector<std::string> ips;
       for (size_t i = 0; i < cluster.size(); ++i) ips.push_back(cluster.board(i).address().ip);
       for (size_t i = 0; i < cluster.size(); ++i) {
@@ -121,7 +121,7 @@ TEST_CASE("all boards move while all are off") {
         cluster.start(cluster.board(i));
         cluster.run(seconds(static_cast<int64_t>(seed % 3)));
       }
-      CHECK(cluster.run_until(kHealing, [&] { return is_whole(cluster); }));
+      CHECK(cluster.run_until(kConvergenceTimeout, [&] { return has_converged(cluster); }));
       CHECK(cluster.violation().empty());
     }
   }
@@ -139,7 +139,7 @@ TEST_CASE("the leader moves while workers are off: they are down within the boun
     cluster.power_off(*cluster.find("w5"));
     cluster.readdress(leader, next_ip());
     cluster.start(leader);
-    CHECK(cluster.run_until(node::kSessionSilence + seconds(6), [&] { return is_whole(cluster); }));
+    CHECK(cluster.run_until(node::kSessionTimeout + seconds(6), [&] { return has_converged(cluster); }));
   }
 }
 

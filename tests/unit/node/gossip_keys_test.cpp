@@ -26,7 +26,7 @@ struct Rotation {
     while (keys.next_deadline() <= end) {
       now = std::max(now, keys.next_deadline());
       Step step{now, wall + (now - Instant{0}), NodeId{{1, 1}}, prng, effects, {}};
-      keys.work(step, cluster);
+      keys.advance(step, cluster);
       const bool asked = !effects.list.empty();
       effects.list.clear();
       if (asked) keys.secret_drawn(now, "secret " + std::to_string(++drawn));
@@ -40,22 +40,22 @@ struct Rotation {
 TEST_CASE("a new key is introduced, then used for encryption, and then the old one is dropped") {
   Rotation rotation;
   rotation.cluster.gossip_keys = {"old"};
-  rotation.cluster.gossip_keys_known = true;  // a node was removed
+  rotation.cluster.gossip_keys_compromised = true;  // a node was removed
   GossipKeys keys(rotation.now, rotation.wall, rotation.cluster);
   rotation.run(keys, Instant{0});
   CHECK(rotation.cluster.gossip_keys == std::vector<std::string>{"old", "secret 1"});
-  CHECK_FALSE(rotation.cluster.gossip_keys_known);
-  rotation.run(keys, Instant{0} + kKeySpread - milliseconds(1));
+  CHECK_FALSE(rotation.cluster.gossip_keys_compromised);
+  rotation.run(keys, Instant{0} + kKeyPropagationDelay - milliseconds(1));
   CHECK(rotation.cluster.gossip_keys.front() == "old");
   // A new leader continues where the old one stopped.
   GossipKeys next(rotation.now, rotation.wall, rotation.cluster);
-  rotation.run(next, rotation.now + kKeySpread);
+  rotation.run(next, rotation.now + kKeyPropagationDelay);
   CHECK(rotation.cluster.gossip_keys == std::vector<std::string>{"secret 1", "old"});
   // A node is removed during a rotation. It knows both keys, so another rotation follows.
-  rotation.cluster.gossip_keys_known = true;
-  rotation.run(next, rotation.now + kKeySpread);
+  rotation.cluster.gossip_keys_compromised = true;
+  rotation.run(next, rotation.now + kKeyPropagationDelay);
   CHECK(rotation.cluster.gossip_keys == std::vector<std::string>{"secret 1", "secret 2"});
-  rotation.run(next, rotation.now + kKeySpread * 2);
+  rotation.run(next, rotation.now + kKeyPropagationDelay * 2);
   CHECK(rotation.cluster.gossip_keys == std::vector<std::string>{"secret 2"});
   CHECK(rotation.cluster.gossip_key_step == GossipKeyStep::kSteady);
 }
@@ -66,14 +66,14 @@ TEST_CASE("a key ages by the cluster's time, and a clock at 1970 causes no early
   rotation.cluster.gossip_key_since = rotation.wall;
   rotation.cluster.time_floor = rotation.wall;
   GossipKeys keys(rotation.now, rotation.wall, rotation.cluster);
-  CHECK(keys.next_deadline() == Instant{0} + kKeyAge);
+  CHECK(keys.next_deadline() == Instant{0} + kKeyRotationInterval);
   CHECK(GossipKeys(rotation.now, rotation.wall + hours(24), rotation.cluster).next_deadline() ==
-        Instant{0} + kKeyAge - hours(24));
+        Instant{0} + kKeyRotationInterval - hours(24));
   CHECK(GossipKeys(rotation.now, WallTime{}, rotation.cluster).next_deadline() ==
-        Instant{0} + kKeyAge);
-  rotation.run(keys, Instant{0} + kKeyAge + kKeySpread * 2);
+        Instant{0} + kKeyRotationInterval);
+  rotation.run(keys, Instant{0} + kKeyRotationInterval + kKeyPropagationDelay * 2);
   CHECK(rotation.cluster.gossip_keys == std::vector<std::string>{"secret 1"});
-  CHECK(keys.next_deadline() >= rotation.now + kKeyAge - kKeySpread);
+  CHECK(keys.next_deadline() >= rotation.now + kKeyRotationInterval - kKeyPropagationDelay);
 }
 
 }  // namespace es::node
@@ -81,8 +81,8 @@ TEST_CASE("a key ages by the cluster's time, and a clock at 1970 causes no early
 namespace es::sim {
 
 TEST_CASE(
-    "after a removal the keys are others on every node, nobody was deaf meanwhile, and a leader "
-    "may fall in between") {
+    "after a removal the keys change on every node, gossip is never interrupted, and a leader "
+    "may fail in between") {
   for (const bool leader_falls : {false, true}) {
     CAPTURE(leader_falls);
     Cluster cluster({.seed = 61, .network = {}, .sync_time = milliseconds(1)});

@@ -1,7 +1,7 @@
 #pragma once
 // Lan: a manager, a worker and copies of their data directories, as whole nodes without a driver.
-// As in platform/linux/transport, each board finds its connections by the peer's identity, the newest
-// last. Two boards with the same identity have separate connections.
+// As in platform/linux/transport, each board finds its connections by the peer's identity, the
+// newest last. Two boards with the same identity have separate connections.
 
 #include <doctest.h>
 
@@ -86,14 +86,14 @@ struct Lan {
     machines.push_back(std::make_unique<Machine>(schedule, identity, std::move(ip)));
     return machines.size() - 1;
   }
-  size_t copy(size_t from, const std::string& ip) {
+  size_t clone(size_t from, const std::string& ip) {
     const size_t made = add(at(from).identity, ip);
     const ports::Loaded held = at(from).disk.content();
     ports::Batch batch;
     batch.snapshot = held.snapshot;
     batch.hard_state = held.hard_state;
     batch.entries = held.entries;
-    for (const auto& [name, value] : held.facts) batch.facts[name] = value;
+    for (const auto& [name, value] : held.records) batch.records[name] = value;
     at(made).disk.write_now(batch);
     return made;
   }
@@ -139,7 +139,7 @@ struct Lan {
     const NodeRole role = at(from).identity == kWorkerNode ? NodeRole::kWorker : NodeRole::kManager;
     const PeerIdentity identity{kCluster, at(from).identity, role};
     for (const size_t board :
-         sent.everywhere ? open : std::vector{prefers_oldest ? open.front() : open.back()}) {
+         sent.on_all_connections ? open : std::vector{prefers_oldest ? open.front() : open.back()}) {
       at(board).assignments += std::holds_alternative<wire::Assignments>(sent.message.body);
       at(board).inbox.push_back(PeerMessage{identity, at(from).address, sent.message});
     }

@@ -91,19 +91,19 @@ TEST_CASE(
   job.mode.replicated_job = ReplicatedJobMode{1'000, kJobs};
   job.task.own().placement.constraints = {"node.role==worker"};
   REQUIRE(pair.cluster.command(CreateService{job}).ok());
-  const auto told = [&](TaskState state) {
+  const auto count_reported = [&](TaskState state) {
     uint64_t count = 0;
     for (const auto& [id, task] : pair.cluster.tables()->rows<Task>())
       count += task->status.state == state;
     return count;
   };
-  REQUIRE(pair.cluster.run_until(seconds(60), [&] { return told(TaskState::kComplete) == kJobs; }));
+  REQUIRE(pair.cluster.run_until(seconds(60), [&] { return count_reported(TaskState::kComplete) == kJobs; }));
   pair.create(40, 0);
   REQUIRE(pair.all_run(seconds(20), 40));
   pair.cluster.kill_daemon(pair.worker());
   for (const TaskId task : pair.worker().runtime().running()) pair.worker().runtime().kill(task, 1);
   pair.cluster.start(pair.worker());
-  CHECK(pair.cluster.run_until(seconds(4), [&] { return told(TaskState::kFailed) == 40; }));
+  CHECK(pair.cluster.run_until(seconds(4), [&] { return count_reported(TaskState::kFailed) == 40; }));
 }
 
 TEST_CASE(

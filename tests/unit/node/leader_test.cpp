@@ -49,37 +49,37 @@ ports::Loaded first_disk() {
   return loaded;
 }
 
-struct Alone {
+struct LoneLeader {
   Instant now{0};
   Prng prng{5};
   Effects out;
   WriteQueue writes;
-  std::deque<Message> said;  // messages from the leader to its own node
+  std::deque<Message> sent;  // messages from the leader to its own node
   std::unique_ptr<Replica> replica;
   std::unique_ptr<Leader> leader;
 
-  Alone() {
+  LoneLeader() {
     auto started = Replica::start(1, 7, first_disk());
     REQUIRE(started.ok());
     replica = std::move(started).value();
-    settle();
+    complete_writes();
     REQUIRE(replica->leads());
     NodeLiveness liveness(kSelf);
     for (const NodeId node : {kSelf, kWorker}) liveness.admit(now, node);
-    work([&](Step& step) {
+    in_step([&](Step& step) {
       leader = std::make_unique<Leader>(step, *replica, std::move(liveness), 7946);
     });
-    settle();
+    complete_writes();
   }
 
   template <class Action>
-  void work(Action action) {
+  void in_step(Action action) {
     Step step{now, WallTime{1}, kSelf, prng, out, {}};
     action(step);
-    for (Message& message : step.to_self) said.push_back(std::move(message));
+    for (Message& message : step.to_self) sent.push_back(std::move(message));
   }
   void pump() {
-    work([&](Step& step) {
+    in_step([&](Step& step) {
       replica->tick(now);
       do {
         const ReplicaOutput output = replica->pump(step, writes);
@@ -89,8 +89,8 @@ struct Alone {
       writes.advance(step);
     });
   }
-  // The disk answers at once.
-  void settle() {
+  // Completes all writes at once.
+  void complete_writes() {
     for (bool again = true; again;) {
       pump();
       again = false;
@@ -101,14 +101,14 @@ struct Alone {
           }
           again = true;
         } else if (auto* send = std::get_if<SendMessage>(&effect)) {
-          said.push_back(std::move(send->message));
+          sent.push_back(std::move(send->message));
         }
       }
     }
   }
   void pass(Duration time) {
     now = now + time;
-    settle();
+    complete_writes();
   }
 
   // Changes the worker in the log. The leader does not know this yet when it makes its next batch.
@@ -117,13 +117,13 @@ struct Alone {
     node.spec.labels[label] = "1";
     REQUIRE(replica->propose({{kSelf, 1}, WallTime{2}, {node}}).ok());
   }
-  void ask(uint64_t request, orchestrator::Command command) {
-    work([&](Step& step) { leader->command(step, kSelf, {request, std::move(command)}); });
+  void submit(uint64_t request, orchestrator::Command command) {
+    in_step([&](Step& step) { leader->command(step, kSelf, {request, std::move(command)}); });
   }
   template <class Kind>
   std::vector<Kind> take() {
     std::vector<Kind> found;
-    std::erase_if(said, [&](const Message& message) {
+    std::erase_if(sent, [&](const Message& message) {
       const auto* one = std::get_if<Kind>(&message.body);
       if (one != nullptr) found.push_back(*one);
       return one != nullptr;
@@ -132,7 +132,7 @@ struct Alone {
   }
 };
 
-orchestrator::UpdateNode labelled(const Alone& alone, const std::string& label) {
+orchestrator::UpdateNode labelled(const LoneLeader& alone, const std::string& label) {
   const auto node = alone.replica->tables().node(kWorker);
   NodeSpec spec = node->spec;
   spec.labels[label] = "1";
@@ -142,19 +142,19 @@ orchestrator::UpdateNode labelled(const Alone& alone, const std::string& label) 
 }  // namespace
 
 TEST_CASE("a command in a refused part gets an error and has no effect") {
-  Alone alone;
+  LoneLeader alone;
   alone.write_before_it("first");
-  alone.ask(1, labelled(alone, "second"));
+  alone.submit(1, labelled(alone, "second"));
   // This error comes from a draft that is then refused
-  alone.ask(2, orchestrator::RemoveService{ServiceId{{8, 8}}});
-  alone.settle();
+  alone.submit(2, orchestrator::RemoveService{ServiceId{{8, 8}}});
+  alone.complete_writes();
   const auto replies = alone.take<CommandReply>();
   REQUIRE(replies.size() == 2);
   CHECK(static_cast<Errc>(replies[0].error_code - 1) == Errc::kOutOfSequence);
   CHECK(static_cast<Errc>(replies[1].error_code - 1) == Errc::kUnavailable);
   CHECK_FALSE(alone.replica->tables().node(kWorker)->spec.labels.contains("second"));
-  alone.ask(3, labelled(alone, "third"));
-  alone.pass(kRefusalPause);
+  alone.submit(3, labelled(alone, "third"));
+  alone.pass(kRefusalDelay);
   const auto later = alone.take<CommandReply>();
   REQUIRE(later.size() == 1);
   CHECK(later[0].error_code == 0);
@@ -163,36 +163,36 @@ TEST_CASE("a command in a refused part gets an error and has no effect") {
 TEST_CASE(
     "reports and registrations are kept if their part is refused, because no node would repeat "
     "them") {
-  Alone alone;
+  LoneLeader alone;
   wire::Register registration;
   registration.description.hostname = "renamed";
-  alone.work([&](Step& step) { alone.leader->register_node(step, kWorker, registration); });
+  alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, registration); });
   const auto infos = alone.take<wire::SessionInfo>();
   REQUIRE(infos.size() <= 1);
   alone.write_before_it("first");
-  alone.settle();
+  alone.complete_writes();
   // its change was refused
   CHECK(alone.replica->tables().node(kWorker)->description.hostname == "w");
-  alone.pass(kRefusalPause);
+  alone.pass(kRefusalDelay);
   CHECK(alone.replica->tables().node(kWorker)->description.hostname == "renamed");
-  alone.settle();
+  alone.complete_writes();
 
   const auto sessions = alone.take<wire::SessionInfo>();
   const uint64_t session = infos.empty() ? sessions.front().session : infos.front().session;
   wire::StatusReport report{session, 1, {{TaskId{{3, 1}}, {}}}};
   report.observations[0].status.state = TaskState::kRunning;
   report.observations[0].status.message = std::string(1'000'000, 'm');
-  alone.work([&](Step& step) { alone.leader->report(step, kWorker, report); });
+  alone.in_step([&](Step& step) { alone.leader->report(step, kWorker, report); });
   // It is in one batch with a command whose part is refused.
   alone.write_before_it("second");
-  alone.ask(1, labelled(alone, "third"));
-  alone.settle();
+  alone.submit(1, labelled(alone, "third"));
+  alone.complete_writes();
   CHECK(alone.take<wire::StatusAck>().empty());
   // A second report of the same task arrives. The last one counts, and both are acknowledged.
   report.sequence = 2;
   report.observations[0].status.message = "started";
-  alone.work([&](Step& step) { alone.leader->report(step, kWorker, report); });
-  alone.pass(kRefusalPause);
+  alone.in_step([&](Step& step) { alone.leader->report(step, kWorker, report); });
+  alone.pass(kRefusalDelay);
   const auto acknowledged = alone.take<wire::StatusAck>();
   REQUIRE(acknowledged.size() == 1);
   CHECK(acknowledged[0].sequence == 2);
@@ -202,15 +202,15 @@ TEST_CASE(
 }
 
 TEST_CASE("a report after a missing one is ignored, because its acknowledgement would cover both") {
-  Alone alone;
-  alone.work([&](Step& step) { alone.leader->register_node(step, kWorker, {}); });
-  alone.settle();
+  LoneLeader alone;
+  alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, {}); });
+  alone.complete_writes();
   const auto sessions = alone.take<wire::SessionInfo>();
   REQUIRE(!sessions.empty());
   wire::StatusReport report{sessions.back().session, 2, {{TaskId{{3, 1}}, {}}}};
   report.observations[0].status.state = TaskState::kRunning;
-  alone.work([&](Step& step) { alone.leader->report(step, kWorker, report); });
-  alone.settle();
+  alone.in_step([&](Step& step) { alone.leader->report(step, kWorker, report); });
+  alone.complete_writes();
   CHECK(alone.take<wire::StatusAck>().empty());
   CHECK(alone.replica->tables().task(TaskId{{3, 1}})->status.state < TaskState::kRunning);
   // The agent learns this at once and opens a new session.
@@ -221,88 +221,88 @@ TEST_CASE("a report after a missing one is ignored, because its acknowledgement 
 
 TEST_CASE(
     "assignments wait until the agent knows its session, and it learns of their loss at once or "
-    "with the next answer") {
+    "with the next reply") {
   for (const bool unsent : {false, true}) {
     CAPTURE(unsent);
-    Alone alone;
-    alone.work([&](Step& step) { alone.leader->register_node(step, kWorker, {}); });
-    alone.settle();
+    LoneLeader alone;
+    alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, {}); });
+    alone.complete_writes();
     const auto sessions = alone.take<wire::SessionInfo>();
     REQUIRE_FALSE(sessions.empty());
     const uint64_t session = sessions.back().session;
     CHECK(alone.take<wire::Assignments>().empty());
-    alone.work([&](Step& step) {
-      CHECK_FALSE(alone.leader->assignments_arrived(step, kWorker, {session + 1, 0}));
+    alone.in_step([&](Step& step) {
+      CHECK_FALSE(alone.leader->assignments_acknowledged(step, kWorker, {session + 1, 0}));
     });
-    alone.settle();
+    alone.complete_writes();
     CHECK(alone.take<wire::Assignments>().empty());
-    alone.work(
-        [&](Step& step) { CHECK(alone.leader->assignments_arrived(step, kWorker, {session, 0})); });
-    alone.settle();
+    alone.in_step(
+        [&](Step& step) { CHECK(alone.leader->assignments_acknowledged(step, kWorker, {session, 0})); });
+    alone.complete_writes();
     CHECK(alone.take<wire::Assignments>().size() == 1);
 
-    const auto answer = [&](uint64_t arrived) {
-      alone.work([&](Step& step) {
+    const auto check_session = [&](uint64_t arrived) {
+      alone.in_step([&](Step& step) {
         CHECK(alone.leader->session_check(step, kWorker, NodeRole::kWorker, {session, 0, arrived}));
       });
-      alone.settle();
+      alone.complete_writes();
       const auto states = alone.take<wire::SessionState>();
       REQUIRE(states.size() == 1);
       return states[0].assignment_sequence;
     };
-    CHECK(answer(0) == 0);  // still on its way
+    CHECK(check_session(0) == 0);  // still on its way
     if (unsent)
       alone.leader->assignments_unsent(kWorker);
     else
-      alone.work([&](Step& step) { alone.leader->bulk_lost(step, kWorker); });
-    alone.settle();
+      alone.in_step([&](Step& step) { alone.leader->bulk_lost(step, kWorker); });
+    alone.complete_writes();
     CHECK(alone.take<wire::SessionState>().size() == (unsent ? 0 : 1));
-    CHECK(answer(0) == 1);
-    CHECK(answer(1) == 1);  // it had arrived after all
-    alone.work([&](Step& step) { alone.leader->bulk_lost(step, kWorker); });
-    alone.settle();
+    CHECK(check_session(0) == 1);
+    CHECK(check_session(1) == 1);  // it had arrived after all
+    alone.in_step([&](Step& step) { alone.leader->bulk_lost(step, kWorker); });
+    alone.complete_writes();
     CHECK(alone.take<wire::SessionState>().empty());
   }
 }
 
 TEST_CASE("commands queue up to a bound of bytes") {
-  Alone alone;
+  LoneLeader alone;
   alone.write_before_it("first");
   NodeSpec spec;
   spec.labels["large"] = std::string(1'300'000, 'x');
   const size_t fit = kMaxQueuedCommandBytes / 1'300'000;
-  for (uint64_t i = 0; i < fit + 5; ++i) alone.ask(i, orchestrator::UpdateNode{kWorker, {}, spec});
+  for (uint64_t i = 0; i < fit + 5; ++i) alone.submit(i, orchestrator::UpdateNode{kWorker, {}, spec});
   const auto replies = alone.take<CommandReply>();
   REQUIRE(replies.size() >= 5);
   CHECK(static_cast<Errc>(replies.back().error_code - 1) == Errc::kLimit);
 }
 
-TEST_CASE("new messages for the same state of a task are stored only now and then") {
-  Alone alone;
-  alone.work([&](Step& step) { alone.leader->register_node(step, kWorker, wire::Register{}); });
-  alone.settle();
+TEST_CASE("new messages for the same state of a task are stored at a limited rate") {
+  LoneLeader alone;
+  alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, wire::Register{}); });
+  alone.complete_writes();
   const auto sessions = alone.take<wire::SessionInfo>();
   REQUIRE_FALSE(sessions.empty());
   const TaskId id{{3, 1}};
   wire::StatusReport report{
       sessions.back().session, 0, {{id, alone.replica->tables().task(id)->status}}};
-  const auto reword = [&](const std::string& words) {
+  const auto report_message = [&](const std::string& words) {
     ++report.sequence;
     report.observations[0].status.message = words;
-    alone.work([&](Step& step) { REQUIRE(alone.leader->report(step, kWorker, report)); });
-    alone.settle();
+    alone.in_step([&](Step& step) { REQUIRE(alone.leader->report(step, kWorker, report)); });
+    alone.complete_writes();
     const auto acks = alone.take<wire::StatusAck>();
     CHECK(acks.size() == 1);  // reports are acknowledged even if their new text is dropped
     return alone.replica->tables().task(id)->status.message == words;
   };
   int written = 0;
-  for (int i = 0; i < kRewordingsAtOnce + 100; ++i) written += reword("words " + std::to_string(i));
-  CHECK(written == kRewordingsAtOnce);
-  alone.pass(kRewordingPause);
-  CHECK(reword("after a pause"));
-  CHECK_FALSE(reword("at once"));
+  for (int i = 0; i < kStatusMessageBurst + 100; ++i) written += report_message("words " + std::to_string(i));
+  CHECK(written == kStatusMessageBurst);
+  alone.pass(kStatusMessageInterval);
+  CHECK(report_message("after a delay"));
+  CHECK_FALSE(report_message("at once"));
   report.observations[0].status.state = TaskState::kRunning;
-  CHECK(reword("another state"));
+  CHECK(report_message("another state"));
 }
 
 }  // namespace es::node

@@ -38,15 +38,15 @@ TEST_CASE("slow: after the leader is killed, any manager accepts a write within 
       Board& asked = cluster.board((dead->index() + 1 + static_cast<size_t>(i) % 2) % 3);
       ++open;
       asked.command(orchestrator::CreateService{service("s" + std::to_string(i))},
-                    [&](const Result<orchestrator::CommandAnswer>& answer) {
+                    [&](const Result<orchestrator::CommandResult>& result) {
                       --open;
-                      if (!answer.ok()) return;
+                      if (!result.ok()) return;
                       ++accepted;
                       first_accepted = earlier(first_accepted, cluster.world().schedule.now());
                     });
       cluster.run(milliseconds(20));
     }
-    // Every request gets an answer
+    // Every request completes
     CHECK(cluster.run_until(seconds(2), [&] { return open == 0; }));
     CHECK(accepted > 0);
     CHECK((first_accepted - killed_at).ms() < 1'500);
@@ -65,16 +65,16 @@ TEST_CASE(
     Board& asked = *others(cluster, 3).front();
     full.disk().set_refusing(true);
     full.command(orchestrator::CreateService{service("notices")},
-                 [](const Result<orchestrator::CommandAnswer>&) {});
-    REQUIRE(cluster.run_until(seconds(1), [&] { return full.node()->disk_trouble().has_value(); }));
+                 [](const Result<orchestrator::CommandResult>&) {});
+    REQUIRE(cluster.run_until(seconds(1), [&] { return full.node()->disk_error().has_value(); }));
     // Continue until after the next election.
     int open = 0;
     for (int i = 0; i < 100; ++i, cluster.run(milliseconds(15))) {
       ++open;
       asked.command(orchestrator::CreateService{service("s" + std::to_string(i))},
-                    [&open](const Result<orchestrator::CommandAnswer>& answer) {
+                    [&open](const Result<orchestrator::CommandResult>& result) {
                       --open;
-                      CHECK_MESSAGE(answer.ok(), answer.error().message);
+                      CHECK_MESSAGE(result.ok(), result.error().message);
                     });
     }
     CHECK(cluster.run_until(seconds(5), [&] { return open == 0; }));
@@ -82,7 +82,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("more requests wait for a new leader than it can keep, but all are answered") {
+TEST_CASE("more requests wait for a new leader than it can keep, but all complete") {
   Cluster cluster({.seed = 4, .network = {}, .sync_time = milliseconds(100)});
   form(cluster, 3, 0);
   const std::vector<Board*> left = lose_leader(cluster);
@@ -90,14 +90,14 @@ TEST_CASE("more requests wait for a new leader than it can keep, but all are ans
   int accepted = 0;
   int busy = 0;
   int other = 0;
-  const auto ask = [&](Board& board) {
+  const auto submit = [&](Board& board) {
     board.command(orchestrator::CreateService{service("s" + std::to_string(++asked))},
-                  [&](const Result<orchestrator::CommandAnswer>& answer) {
-                    ++(answer.ok() ? accepted : answer.error().code == Errc::kLimit ? busy : other);
+                  [&](const Result<orchestrator::CommandResult>& result) {
+                    ++(result.ok() ? accepted : result.error().code == Errc::kLimit ? busy : other);
                   });
   };
   for (size_t i = 0; i < node::kMaxEarlyRequests - 10; ++i) {
-    for (Board* board : left) ask(*board);
+    for (Board* board : left) submit(*board);
   }
   const auto elected = [](const Board* board) {
     return board->node()->replica()->leads() && !board->node()->leads();
@@ -106,27 +106,27 @@ TEST_CASE("more requests wait for a new leader than it can keep, but all are ans
                             [&] { return std::any_of(left.begin(), left.end(), elected); }));
   cluster.run(milliseconds(20));  // until all waiting requests have arrived
   REQUIRE(std::any_of(left.begin(), left.end(), elected));
-  for (Board* board : left) ask(*board);
+  for (Board* board : left) submit(*board);
   CHECK(cluster.run_until(seconds(20), [&] { return accepted + busy + other == asked; }));
   CHECK(accepted >= static_cast<int>(node::kMaxEarlyRequests));
   CHECK(busy > 0);
   CHECK(other == 0);
 }
 
-TEST_CASE("more reads wait for a new leader than it accepts, and are only repeated after a pause") {
+TEST_CASE("more reads wait for a new leader than it accepts, and are only repeated after a delay") {
   Cluster cluster({.seed = 4, .network = {}, .sync_time = milliseconds(100)});
   form(cluster, 3, 0);
   const std::vector<Board*> left = lose_leader(cluster);
-  int answered = 0;
+  int succeeded = 0;
   int refused = 0;
   constexpr int kAsked = 1'000;
   for (int i = 0; i < kAsked; ++i) {
     for (Board* board : left) {
-      board->read([&](const Status& status) { ++(status.ok() ? answered : refused); });
+      board->read([&](const Status& status) { ++(status.ok() ? succeeded : refused); });
     }
   }
   const uint64_t before = cluster.world().steps;
-  CHECK(cluster.run_until(seconds(20), [&] { return answered + refused == 2 * kAsked; }));
+  CHECK(cluster.run_until(seconds(20), [&] { return succeeded + refused == 2 * kAsked; }));
   CHECK(refused == 0);
   CHECK(cluster.world().steps - before < 10 * kAsked);
 }
@@ -169,7 +169,7 @@ TEST_CASE(
   Board& leader = *cluster.leader();
   leader.disk().stall(seconds(40));
   leader.command(orchestrator::CreateService{service("meanwhile")},
-                 [](const Result<orchestrator::CommandAnswer>&) {});
+                 [](const Result<orchestrator::CommandResult>&) {});
   cluster.run(seconds(30));
   CHECK(cluster.leader() == &leader);
   cluster.run(seconds(15));

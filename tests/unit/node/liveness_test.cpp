@@ -1,5 +1,5 @@
 // Which nodes count as alive: each row of the table in core/node/node_liveness.h, and whole
-// clusters in which one of the two facts is missing.
+// clusters in which one of the two inputs is missing.
 
 #include <doctest.h>
 
@@ -23,17 +23,17 @@ NodeId node_id(uint64_t number) { return NodeId{{7, number}}; }
 
 struct Row {
   const char* name;
-  GossipFinding gossip;
+  GossipState gossip;
   double gossip_since;  // seconds since the term began; may be negative
-  double heard;         // negative: never
+  double last_contact;         // negative: never
   double now;
   NodeState state;
 };
 
 }  // namespace
 
-TEST_CASE("a node's state follows the table for every pair of facts") {
-  using enum GossipFinding;
+TEST_CASE("a node's state follows the table for every pair of inputs") {
+  using enum GossipState;
   using enum NodeState;
   for (const Row& row : {
            Row{"both confirm", kAlive, -60, 100, 107.9, kReady},
@@ -42,18 +42,18 @@ TEST_CASE("a node's state follows the table for every pair of facts") {
            Row{"alive, no session yet", kAlive, -60, -1, 4.9, kUnknown},
            Row{"alive, no session in the grace", kAlive, -60, -1, 5, kDisconnected},
            Row{"alive, no session at all", kAlive, -60, -1, 12, kDown},
-           Row{"the session alone keeps it ready", kUnheard, 0, 100, 107.9, kReady},
-           Row{"the session alone is late", kUnheard, 0, 100, 108, kDisconnected},
-           Row{"the session alone finds it down", kUnheard, 0, 100, 112, kDown},
-           Row{"nobody has spoken of it yet", kUnheard, 0, -1, 4.9, kUnknown},
-           Row{"nobody has spoken of it", kUnheard, 0, -1, 5, kDown},
+           Row{"the session alone keeps it ready", kNotSeen, 0, 100, 107.9, kReady},
+           Row{"the session alone is late", kNotSeen, 0, 100, 108, kDisconnected},
+           Row{"the session alone finds it down", kNotSeen, 0, 100, 112, kDown},
+           Row{"not seen yet", kNotSeen, 0, -1, 4.9, kUnknown},
+           Row{"never seen", kNotSeen, 0, -1, 5, kDown},
            Row{"gossip found it dead", kDead, 103, 100, 104.4, kDisconnected},
            Row{"gossip found it dead a while ago", kDead, 103, 100, 104.5, kDown},
            Row{"gossip holds it dead, it contradicts", kDead, 90, 100, 107.9, kReady},
            Row{"it contradicted and went silent", kDead, 90, 100, 108, kDisconnected},
            Row{"it contradicted and died again", kDead, 90, 100, 112, kDown},
-           Row{"dead before the term, no hello answered yet", kDead, -60, -1, 2.9, kDisconnected},
-           Row{"dead before the term, hello not answered", kDead, -60, -1, 3, kDown},
+           Row{"dead before the term, no reply to a hello yet", kDead, -60, -1, 2.9, kDisconnected},
+           Row{"dead before the term, no reply to any hello", kDead, -60, -1, 3, kDown},
            Row{"dead in the term, never heard", kDead, 4, -1, 5.4, kDisconnected},
            Row{"dead in the term, never heard, for a while", kDead, 4, -1, 5.5, kDown},
            Row{"left by gossip's word, its session is fresh", kLeft, 101, 100, 107.9, kReady},
@@ -61,23 +61,23 @@ TEST_CASE("a node's state follows the table for every pair of facts") {
            Row{"left by gossip's word, it contradicts", kLeft, 99, 100, 107.9, kReady},
        }) {
     CAPTURE(row.name);
-    LifeFacts facts;
-    facts.known_since = kTermBegan;
-    facts.gossip = row.gossip;
-    facts.gossip_since = at(row.gossip_since);
-    if (row.heard >= 0) facts.heard = facts.session_since = at(row.heard);
-    CHECK(judge(facts, at(row.now)) == row.state);
-    // It is enough to judge at the times that next_judgement() returns.
-    Instant looked = facts.heard ? *facts.heard : kTermBegan;
-    NodeState seen = judge(facts, looked);
-    for (Instant next = next_judgement(facts, looked); next <= at(row.now);
-         next = next_judgement(facts, looked)) {
-      looked = next;
-      seen = judge(facts, looked);
+    LivenessInfo info;
+    info.known_since = kTermBegan;
+    info.gossip = row.gossip;
+    info.gossip_since = at(row.gossip_since);
+    if (row.last_contact >= 0) info.last_contact = info.session_since = at(row.last_contact);
+    CHECK(compute_state(info, at(row.now)) == row.state);
+    // It is enough to compute the state at the times that next_transition() returns.
+    Instant evaluated_at = info.last_contact ? *info.last_contact : kTermBegan;
+    NodeState seen = compute_state(info, evaluated_at);
+    for (Instant next = next_transition(info, evaluated_at); next <= at(row.now);
+         next = next_transition(info, evaluated_at)) {
+      evaluated_at = next;
+      seen = compute_state(info, evaluated_at);
     }
     CHECK(seen == row.state);
-    facts.said_goodbye = true;
-    CHECK(judge(facts, at(row.now)) == kDown);
+    info.has_left = true;
+    CHECK(compute_state(info, at(row.now)) == kDown);
   }
 }
 
@@ -85,8 +85,8 @@ TEST_CASE("with a heartbeat above the default, a dead node keeps its tasks for t
   NodeLiveness liveness(node_id(1));
   liveness.set_heartbeat(seconds(60));
   liveness.admit(kTermBegan, node_id(2));
-  liveness.heard(at(10), node_id(2));
-  liveness.gossip_says(node_id(2), GossipFinding::kDead, at(12));
+  liveness.record_contact(at(10), node_id(2));
+  liveness.set_gossip_state(node_id(2), GossipState::kDead, at(12));
   liveness.refresh(at(189.9));
   CHECK(liveness.states().of(node_id(2)) == NodeState::kDisconnected);
   CHECK(liveness.next_deadline() == at(190));
@@ -94,21 +94,21 @@ TEST_CASE("with a heartbeat above the default, a dead node keeps its tasks for t
   CHECK(liveness.states().of(node_id(2)) == NodeState::kDown);
 }
 
-TEST_CASE("without news every node is down in the end, whatever its state was") {
-  for (const GossipFinding gossip : {GossipFinding::kUnheard, GossipFinding::kAlive,
-                                     GossipFinding::kDead, GossipFinding::kLeft}) {
-    for (const double heard : {-1.0, 0.0, 30.0}) {
+TEST_CASE("without messages every node is down in the end, whatever its state was") {
+  for (const GossipState gossip : {GossipState::kNotSeen, GossipState::kAlive,
+                                     GossipState::kDead, GossipState::kLeft}) {
+    for (const double last_contact : {-1.0, 0.0, 30.0}) {
       CAPTURE(static_cast<int>(gossip));
-      CAPTURE(heard);
+      CAPTURE(last_contact);
       NodeLiveness liveness(node_id(1));
       liveness.admit(kTermBegan, node_id(2));
-      liveness.gossip_says(node_id(2), gossip, at(20));
-      if (heard >= 0) liveness.heard(at(heard), node_id(2));
-      Instant now = at(heard < 0 ? 0 : heard);
+      liveness.set_gossip_state(node_id(2), gossip, at(20));
+      if (last_contact >= 0) liveness.record_contact(at(last_contact), node_id(2));
+      Instant now = at(last_contact < 0 ? 0 : last_contact);
       liveness.refresh(now);
       while (liveness.next_deadline() != kNever) liveness.refresh(now = liveness.next_deadline());
       CHECK(liveness.states().of(node_id(2)) == NodeState::kDown);
-      CHECK(now <= at(30) + kSessionSilence);
+      CHECK(now <= at(30) + kSessionTimeout);
       CHECK(liveness.states().of(node_id(1)) == NodeState::kReady);
     }
   }
@@ -117,42 +117,41 @@ TEST_CASE("without news every node is down in the end, whatever its state was") 
 TEST_CASE("a session without gossip gives one warning, until gossip confirms it") {
   NodeLiveness liveness(node_id(1));
   liveness.admit(kTermBegan, node_id(2));
-  size_t told = 0;
+  size_t warnings = 0;
   const auto listen = [&](double from, double to) {
     for (double second = from; second < to; second += 5) {
-      liveness.heard(at(second), node_id(2));
+      liveness.record_contact(at(second), node_id(2));
       liveness.refresh(at(second));
       CHECK(liveness.states().of(node_id(2)) == NodeState::kReady);
-      told += liveness.take_unconfirmed().size();
+      warnings += liveness.take_unconfirmed().size();
     }
   };
   listen(0, 60);
-  CHECK(told == 1);
-  CHECK(liveness.beliefs().back().doubt == wire::LivenessDoubt::kGossipSilent);
-  CHECK(to_sentence(liveness.beliefs().back().doubt, 7946).find("UDP port 7946") !=
+  CHECK(warnings == 1);
+  CHECK(liveness.node_statuses().back().reason == wire::NodeStatusReason::kGossipSilent);
+  CHECK(reason_text(liveness.node_statuses().back().reason, 7946).find("UDP port 7946") !=
         std::string::npos);
-  liveness.gossip_says(node_id(2), GossipFinding::kAlive, at(60));
+  liveness.set_gossip_state(node_id(2), GossipState::kAlive, at(60));
   listen(60, 90);
-  CHECK(told == 1);
-  CHECK(liveness.beliefs().back().doubt == wire::LivenessDoubt::kNone);
-  liveness.gossip_says(node_id(2), GossipFinding::kDead, at(90));
+  CHECK(warnings == 1);
+  CHECK(liveness.node_statuses().back().reason == wire::NodeStatusReason::kNone);
+  liveness.set_gossip_state(node_id(2), GossipState::kDead, at(90));
   listen(91, 120);
-  CHECK(told == 2);
+  CHECK(warnings == 2);
 }
 
-TEST_CASE(
-    "a leader that was paused does not declare nodes dead whose messages wait in its sockets") {
+TEST_CASE("a leader that stalled does not declare nodes dead whose messages wait in its sockets") {
   NodeLiveness liveness(node_id(1));
   liveness.admit(kTermBegan, node_id(2));
-  liveness.heard(at(0), node_id(2));
+  liveness.record_contact(at(0), node_id(2));
   liveness.refresh(at(0));
-  REQUIRE(liveness.next_deadline() == at(0) + kSessionLate);
+  REQUIRE(liveness.next_deadline() == at(0) + kSessionLateTimeout);
   liveness.refresh(at(60));
   CHECK(liveness.states().of(node_id(2)) == NodeState::kReady);
-  liveness.heard(at(60.1), node_id(2));
+  liveness.record_contact(at(60.1), node_id(2));
   Instant now = at(60.1);
   while (liveness.next_deadline() != kNever) liveness.refresh(now = liveness.next_deadline());
-  CHECK(now == at(60.1) + kSessionSilence);  // and counts as down in time if it sends nothing else
+  CHECK(now == at(60.1) + kSessionTimeout);  // and counts as down in time if it sends nothing else
 }
 
 }  // namespace es::node
@@ -193,7 +192,7 @@ TEST_CASE(
           std::string::npos);
   }
   cluster.power_off(worker);
-  CHECK(cluster.run_until(node::kSessionSilence + seconds(1),
+  CHECK(cluster.run_until(node::kSessionTimeout + seconds(1),
                           [&] { return everybody_sees(cluster, worker, NodeState::kDown); }));
   CHECK(everybody_sees(cluster, *cluster.find("w5"), NodeState::kReady));
   cluster.start(worker);
@@ -214,7 +213,7 @@ TEST_CASE(
   REQUIRE(cluster.run_until(seconds(10),
                             [&] { return everybody_sees(cluster, worker, NodeState::kReady); }));
   cluster.power_off(worker);
-  CHECK(cluster.run_until(node::kSessionSilence + seconds(1),
+  CHECK(cluster.run_until(node::kSessionTimeout + seconds(1),
                           [&] { return everybody_sees(cluster, worker, NodeState::kDown); }));
 }
 
@@ -246,7 +245,7 @@ TEST_CASE("a node that gossips but cannot reach the leader is not ready") {
   // Its gossip still passes through the other worker, but its session does not.
   cluster.world().network.cut(worker.index(), cluster.leader()->index());
   cluster.world().network.cut(cluster.leader()->index(), worker.index());
-  CHECK(cluster.run_until(node::kSessionSilence + seconds(6),
+  CHECK(cluster.run_until(node::kSessionTimeout + seconds(6),
                           [&] { return everybody_sees(cluster, worker, NodeState::kDown); }));
   cluster.run(minutes(1));
   CHECK(everybody_sees(cluster, worker, NodeState::kDown));

@@ -46,17 +46,17 @@ void LoneManager::step(EventBody body) {
       writes.push_back(std::move(*persist));
     } else if (std::holds_alternative<ReopenStore>(effect)) {
       ++reopens;
-    } else if (auto* answer = std::get_if<AnswerCommand>(&effect)) {
-      ++answers;
-      if (answer->outcome.ok()) continue;
+    } else if (auto* result = std::get_if<CompleteCommand>(&effect)) {
+      ++results;
+      if (result->outcome.ok()) continue;
       ++refusals;
-      last_refusal = answer->outcome.error().message;
+      last_refusal = result->outcome.error().message;
     } else if (auto* line = std::get_if<Log>(&effect)) {
       lines.push_back(std::move(line->text));
     } else if (const auto* sign = std::get_if<SignCertificate>(&effect)) {
       to_sign.push_back(sign->request);
-    } else if (const auto* welcome = std::get_if<AnswerStranger>(&effect)) {
-      welcomes.push_back(std::get<wire::JoinReply>(welcome->message.body));
+    } else if (const auto* reply = std::get_if<ReplyToJoiner>(&effect)) {
+      join_replies.push_back(std::get<wire::JoinReply>(reply->message.body));
     }
   }
   for (const uint64_t request : to_sign)
@@ -81,14 +81,14 @@ void LoneManager::fail_write(const std::string& why) {
   writes.clear();
 }
 
-void LoneManager::settle() {
+void LoneManager::complete_writes() {
   while (!writes.empty()) write_one();
 }
 
 void LoneManager::run(Duration time) {
   for (const Instant end = now + time; now < end; now = now + milliseconds(50)) {
     step(Tick{});
-    settle();
+    complete_writes();
   }
 }
 
@@ -101,7 +101,7 @@ void LoneManager::create_service(const std::string& name, size_t padding_bytes) 
   step(ClientCommand{++last_request, orchestrator::CreateService{std::move(spec)}});
 }
 
-void LoneManager::hear(Body body) {
+void LoneManager::receive(Body body) {
   const PeerIdentity from{node->membership().cluster, other, NodeRole::kManager};
   step(PeerMessage{from, {"10.0.0.2", 2377}, {std::move(body)}});
 }

@@ -17,7 +17,7 @@ struct LoneManager {
 
   void step(EventBody body);
   // Completes writes until there are none.
-  void settle();
+  void complete_writes();
   void write_one();
   // Removes the oldest write without making it durable.
   uint64_t take_write();
@@ -27,7 +27,7 @@ struct LoneManager {
 
   void create_service(const std::string& name, size_t padding_bytes = 0);
   // Delivers a message from another manager.
-  void hear(Body body);
+  void receive(Body body);
 
   std::unique_ptr<LocalNode> node;
   NodeId other;
@@ -37,10 +37,10 @@ struct LoneManager {
   std::deque<Persist> writes;         // pending
   std::vector<ports::Batch> batches;  // of the last step
   std::vector<std::string> lines;
-  // Answers to boards that ask to join. All signing requests succeed at once
-  std::vector<wire::JoinReply> welcomes;
+  // Replies to boards that ask to join. All signing requests succeed at once
+  std::vector<wire::JoinReply> join_replies;
   int reopens = 0;  // how often the node asked to reopen the store
-  int answers = 0;
+  int results = 0;
   int refusals = 0;
   std::string last_refusal;
   uint64_t last_request = 0;

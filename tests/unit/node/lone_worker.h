@@ -27,7 +27,7 @@ struct Worker {
   // Starts the node with this membership on its disk, and completes its first writes.
   void start(const wire::Membership& known) {
     ports::Loaded loaded;
-    for (const auto& [name, value] : LocalNode::joined(known).facts) loaded.facts[name] = *value;
+    for (const auto& [name, value] : LocalNode::joined(known).records) loaded.records[name] = *value;
     LocalNodeOptions options;
     options.address = membership.address;
     options.seed = 9;
@@ -35,11 +35,11 @@ struct Worker {
     REQUIRE(started.ok());
     node = std::move(started).value();
     step(Tick{});
-    settle();
+    complete_writes();
   }
 
   // Completes all pending writes.
-  void settle() {
+  void complete_writes() {
     while (!writes.empty()) {
       const uint64_t id = writes.front().id;
       writes.erase(writes.begin());
@@ -62,7 +62,7 @@ struct Worker {
       } else if (auto* persist = std::get_if<Persist>(&effect)) {
         writes.push_back(std::move(*persist));
       } else if (auto* datagram = std::get_if<SendDatagram>(&effect)) {
-        spoken_to.insert(datagram->to);
+        gossiped_to.insert(datagram->to);
       } else if (std::holds_alternative<ReopenStore>(effect)) {
         ++reopens;
       } else if (auto* line = std::get_if<Log>(&effect)) {
@@ -70,7 +70,7 @@ struct Worker {
       }
     }
   }
-  void hear(Body body, uint64_t incarnation = 0) {
+  void receive(Body body, uint64_t incarnation = 0) {
     const PeerIdentity from{membership.cluster, manager.node, NodeRole::kManager};
     step(PeerMessage{from, manager.address, {std::move(body), incarnation}});
   }
@@ -81,14 +81,14 @@ struct Worker {
     info.session = session;
     info.managers = {manager};
     info.gossip_keys = membership.gossip_keys;
-    hear(info);
+    receive(info);
   }
   // Makes the worker a manager, up to the pending write of its new role.
   void promote(uint64_t session) {
     open(session, NodeRole::kManager);
-    settle();
+    complete_writes();
     step(SigningRequestMade{"request"});
-    hear(wire::CertificateReply{NodeRole::kManager, "certificate"});
+    receive(wire::CertificateReply{NodeRole::kManager, "certificate"});
     step(CertificateInstalled{});
     REQUIRE(writes.size() == 1);
   }
@@ -108,7 +108,7 @@ struct Worker {
   std::vector<wire::AssignmentsAck> acks;
   std::vector<Persist> writes;  // pending
   int reopens = 0;
-  std::set<SocketAddress> spoken_to;  // addresses that its gossip sent to
+  std::set<SocketAddress> gossiped_to;  // addresses that its gossip sent to
   std::vector<std::string> lines;
 };
 

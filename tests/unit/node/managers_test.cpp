@@ -20,15 +20,15 @@ TEST_CASE("simultaneous demotions never cost the quorum, whichever manager is do
     CAPTURE(seed);
     Cluster cluster({.seed = seed, .network = {}, .sync_time = milliseconds(5)});
     form(cluster, 5, 0);
-    std::vector<Board*> rest = others(cluster, 5);
-    cluster.power_off(*rest.back());
-    rest.pop_back();
+    std::vector<Board*> followers = others(cluster, 5);
+    cluster.power_off(*followers.back());
+    followers.pop_back();
     cluster.run(seconds(5));
     int accepted = 0;
     int refused = 0;
-    for (Board* board : rest) {
+    for (Board* board : followers) {
       cluster.leader()->command(role_of(cluster, *board, NodeRole::kWorker),
-                                [&](const auto& answer) { answer.ok() ? ++accepted : ++refused; });
+                                [&](const auto& result) { result.ok() ? ++accepted : ++refused; });
     }
     cluster.run(seconds(30));
     // Two of the three demotions: then the leader, one other manager and the one that is down
@@ -42,14 +42,13 @@ TEST_CASE("simultaneous demotions never cost the quorum, whichever manager is do
 }
 
 TEST_CASE(
-    "all managers are demoted at once: the last one stays, and one that does not answer can always "
-    "go") {
+    "all managers are demoted at once: the last one stays, and an inactive one can always go") {
   Cluster cluster({.seed = 17, .network = {}, .sync_time = milliseconds(5)});
   form(cluster, 3, 0);
   int accepted = 0;
   for (size_t i = 0; i < 3; ++i) {
     cluster.leader()->command(role_of(cluster, cluster.board(i), NodeRole::kWorker),
-                              [&](const auto& answer) { accepted += answer.ok(); });
+                              [&](const auto& result) { accepted += result.ok(); });
   }
   CHECK(cluster.run_until(seconds(30), [&] { return accepted == 2 && voters(cluster) == 1; }));
   CHECK(cluster.command(CreateService{service("after")}).ok());
@@ -85,42 +84,42 @@ TEST_CASE(
     "is back") {
   Cluster cluster({.seed = 19, .network = {}, .sync_time = milliseconds(5)});
   form(cluster, 3, 0);
-  const std::vector<Board*> rest = others(cluster, 3);
+  const std::vector<Board*> followers = others(cluster, 3);
   // The other manager goes down between the acceptance and the removal.
   bool accepted = false;
-  cluster.leader()->command(role_of(cluster, *rest[0], NodeRole::kWorker),
-                            [&](const auto& answer) { accepted = answer.ok(); });
-  cluster.power_off(*rest[1]);
+  cluster.leader()->command(role_of(cluster, *followers[0], NodeRole::kWorker),
+                            [&](const auto& result) { accepted = result.ok(); });
+  cluster.power_off(*followers[1]);
   cluster.run(seconds(30));
   if (accepted && voters(cluster) == 3) {
-    cluster.start(*rest[1]);
+    cluster.start(*followers[1]);
     CHECK(cluster.run_until(seconds(20), [&] { return voters(cluster) == 2; }));
   } else {
-    cluster.start(*rest[1]);
+    cluster.start(*followers[1]);
   }
   CHECK(cluster.command(CreateService{service("after")}).ok());
 }
 
 TEST_CASE(
     "a demoted leader stays in Raft while another manager is down: the next leader counts only "
-    "nodes that have answered") {
+    "nodes that have replied") {
   for (uint64_t seed = 80; seed < 84; ++seed) {
     CAPTURE(seed);
     Cluster cluster({.seed = seed, .network = {}, .sync_time = milliseconds(5)});
     form(cluster, 3, 0);
-    const std::vector<Board*> rest = others(cluster, 3);
+    const std::vector<Board*> followers = others(cluster, 3);
     Board& demoted = *cluster.leader();
     bool accepted = false;
     demoted.command(role_of(cluster, demoted, NodeRole::kWorker),
-                    [&](const auto& answer) { accepted = answer.ok(); });
+                    [&](const auto& result) { accepted = result.ok(); });
     const auto is_accepted = [&] { return accepted; };
     while (!is_accepted() && cluster.world().schedule.now() < Instant{0} + minutes(2))
       cluster.run(microseconds(200));
     REQUIRE(accepted);
-    cluster.power_off(*rest[seed % 2]);
+    cluster.power_off(*followers[seed % 2]);
     cluster.run(seconds(20));
     CHECK(cluster.command(CreateService{service("meanwhile")}).ok());
-    cluster.start(*rest[seed % 2]);
+    cluster.start(*followers[seed % 2]);
     CHECK(cluster.run_until(
         seconds(30), [&] { return voters(cluster) == 2 && demoted.node()->tables() == nullptr; }));
     CHECK(cluster.command(CreateService{service("after")}).ok());
@@ -137,7 +136,7 @@ TEST_CASE(
     Board& board = *others(cluster, 3).front();
     bool accepted = false;
     cluster.leader()->command(role_of(cluster, board, NodeRole::kWorker),
-                              [&](const auto& answer) { accepted = answer.ok(); });
+                              [&](const auto& result) { accepted = result.ok(); });
     // The leader has recorded that the node has the certificate, which is still on its way.
     const auto is_written = [&] {
       return cluster.tables()->node(board.id())->certificate_role == NodeRole::kWorker;
@@ -266,17 +265,17 @@ TEST_CASE("only a manager's disk can force a new cluster") {
   ports::Loaded loaded;
   CHECK(node::LocalNode::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
         Errc::kPrecondition);
-  loaded.facts[node::kMembershipFact] = wire::encode(worker);
+  loaded.records[node::kMembershipRecord] = wire::encode(worker);
   CHECK(node::LocalNode::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
         Errc::kPrecondition);
   worker.role = NodeRole::kManager;
-  loaded.facts[node::kMembershipFact] = wire::encode(worker);
+  loaded.records[node::kMembershipRecord] = wire::encode(worker);
   CHECK(node::LocalNode::forced_new_cluster(loaded, {}, WallTime{1}).error().code ==
         Errc::kPrecondition);
 }
 
 // Its log counts the new manager before its tables and its disk contain the name. In seed 96 of the
-// storm it refused the votes that it needed.
+// simulator it refused the votes that it needed.
 TEST_CASE(
     "a leader that loses power while the second manager joins gets that manager's vote "
     "afterwards") {

@@ -1,4 +1,4 @@
-// Replica: it passes the disk's answers to Raft, and Raft's writes to the disk.
+// Replica: it passes the disk's results to Raft, and Raft's writes to the disk.
 
 #include "core/node/replica.h"
 
@@ -59,7 +59,7 @@ TEST_CASE("a manager heals after its store reports damage, and the rest of the l
         std::string::npos);
   REQUIRE(batches.size() == 1);
   CHECK(batches[0].truncate_from == 4);
-  CHECK(batches[0].facts.count(node::kLostFact) == 1);
+  CHECK(batches[0].records.count(node::kLostRecord) == 1);
 
   SUBCASE("without its term, until a later term comes") {
     loaded.lost->term = 0;
@@ -89,7 +89,7 @@ TEST_CASE(
   ports::Loaded loaded;
   loaded.snapshot = first.snapshot;
   loaded.hard_state = *first.hard_state;
-  for (const auto& [name, value] : first.facts) loaded.facts[name] = *value;
+  for (const auto& [name, value] : first.records) loaded.records[name] = *value;
   node::LocalNodeOptions options;
   options.address = self.address;
   const auto started = [&] {
@@ -104,7 +104,7 @@ TEST_CASE(
   // The damaged part of the log may name other managers.
   auto membership = node::LocalNode::membership_on(loaded).value();
   membership->managers.push_back({NodeId{{1, 2}}, 2, {"10.0.0.2", 2377}});
-  loaded.facts[node::kMembershipFact] = wire::encode(*membership);
+  loaded.records[node::kMembershipRecord] = wire::encode(*membership);
   CHECK(started().ok());
 }
 
@@ -122,7 +122,7 @@ TEST_CASE("a leader of two that lost its vote keeps working until the other one 
   const NodeId sender{{1, 1}};
   const SocketAddress address{"10.0.0.1", 2377};
   Writes writes;
-  const auto settle = [&] {
+  const auto complete_writes = [&] {
     for (uint64_t id = 1; replica.raft().has_output(); ++id) {
       writes.of(replica);
       for (const auto& done : writes.queue.done(Instant{0}, id, {})) {
@@ -132,7 +132,7 @@ TEST_CASE("a leader of two that lost its vote keeps working until the other one 
   };
   replica.raft().campaign();
   replica.receive(sender, address, {1, 2, replica.raft().term() + 1, raft::PreVoteReply{}});
-  settle();
+  complete_writes();
   replica.receive(sender, address, {1, 2, replica.raft().term(), raft::VoteReply{}});
   REQUIRE(replica.leads());
   REQUIRE(replica.raft().config().voters == other.voters);

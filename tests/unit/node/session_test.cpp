@@ -21,17 +21,18 @@ TEST_CASE("a closed session never opens again, so its acknowledgements cannot be
 }
 
 TEST_CASE(
-    "a node does not answer each message of a restarted leader, which also answers each one") {
+    "a node does not reply to each message of a restarted leader, which also replies to each "
+    "one") {
   Worker worker;
   wire::SessionInfo info;
   info.session = kSession;
   info.managers = {worker.manager};
   info.gossip_keys = worker.membership.gossip_keys;
-  worker.hear(info, 7);
+  worker.receive(info, 7);
   LeaderHello hello{3, worker.manager};
-  worker.hear(hello, 8);
+  worker.receive(hello, 8);
   worker.messages = 0;
-  for (int i = 0; i < 50; ++i) worker.hear(Removed{}, 8);  // within half a second
+  for (int i = 0; i < 50; ++i) worker.receive(Removed{}, 8);  // within half a second
   CHECK(worker.messages <= 2);
   CHECK_FALSE(worker.node->has_left());
 }
@@ -46,18 +47,18 @@ TEST_CASE(
   worker.open(kSession);  // from a former leader
   CHECK(worker.node->leader() == worker.manager.node);
   worker.step(PeerLost{worker.manager.node});
-  worker.registers_within(kTermPatience - seconds(1));
+  worker.registers_within(kOlderTermTimeout - seconds(1));
   worker.open(kSession);
-  CHECK(worker.registers_within(kMaxRegisterRetry) > 0);
+  CHECK(worker.registers_within(kMaxRegisterBackoff) > 0);
   worker.open(kSession);
   CHECK(worker.registers_within(seconds(2)) == 0);
   CHECK(worker.lines.back().find("the leader's term went back from 90 to 3") == 0);
-  // The same within one term: the worker accepts the same leader or another one as long as it does
-  // not know who leads.
+  // Within one term, the worker accepts the same leader or another one as long as it does not know
+  // who leads.
   worker.step(PeerLost{worker.manager.node});
-  worker.registers_within(kTermPatience + milliseconds(100));
+  worker.registers_within(kOlderTermTimeout + milliseconds(100));
   worker.open(kSession);  // never opens the last session again
-  CHECK(worker.registers_within(kMaxRegisterRetry) > 0);
+  CHECK(worker.registers_within(kMaxRegisterBackoff) > 0);
   worker.open(kSession - 1);
   CHECK(worker.registers_within(seconds(2)) == 0);
 }
@@ -72,15 +73,15 @@ TEST_CASE("an agent acknowledges its session and the assignments that have arriv
   part.sequence = 1;
   part.complete = true;
   part.more = true;
-  worker.hear(part);
+  worker.receive(part);
   CHECK(worker.acks.empty());
   part.session = kSession;
-  worker.hear(part);
+  worker.receive(part);
   CHECK(worker.acks == std::vector{wire::AssignmentsAck{kSession, 1}});
   CHECK(worker.registers_within(seconds(1)) == 0);
   worker.acks.clear();
   part.sequence = 3;
-  worker.hear(part);
+  worker.receive(part);
   CHECK(worker.acks.empty());
   CHECK(worker.registers_within(seconds(1)) > 0);
 }
@@ -95,36 +96,36 @@ TEST_CASE(
   part.sequence = 1;
   part.complete = true;
   part.more = true;
-  worker.hear(part);
+  worker.receive(part);
   for (const uint64_t sequence : {0, 1}) {
-    worker.hear(wire::SessionState{kSession, sequence, false});
+    worker.receive(wire::SessionState{kSession, sequence, false});
     CHECK(worker.registers_within(seconds(1)) == 0);
   }
-  worker.hear(wire::SessionState{kSession, 2, false});
+  worker.receive(wire::SessionState{kSession, 2, false});
   CHECK(worker.registers_within(seconds(1)) > 0);
 }
 
-TEST_CASE("facts about networks are acknowledged when there are many, or when the leader asks") {
+TEST_CASE("network state is acknowledged when there is much of it, or when the leader asks") {
   Worker worker;
   worker.open(kSession);
   wire::Assignments change;
   change.session = kSession;
   change.sequence = 1;
   change.complete = true;
-  worker.hear(change);
+  worker.receive(change);
   change.complete = false;
   worker.acks.clear();
-  const auto remove_facts = [&](size_t count) {
+  const auto remove_network_state = [&](size_t count) {
     ++change.sequence;
-    change.removed_facts.assign(count, wire::FactId{{0, 1}});
-    worker.hear(change);
+    change.removed_network_state.assign(count, wire::NetworkStateId{{0, 1}});
+    worker.receive(change);
   };
-  remove_facts(150);
+  remove_network_state(150);
   CHECK(worker.acks.empty());
-  remove_facts(150);
-  remove_facts(1);
+  remove_network_state(150);
+  remove_network_state(1);
   CHECK(worker.acks == std::vector{wire::AssignmentsAck{kSession, 3}});
-  worker.hear(wire::SessionState{kSession, 4, false});
+  worker.receive(wire::SessionState{kSession, 4, false});
   CHECK(worker.acks.back() == wire::AssignmentsAck{kSession, 4});
 }
 
@@ -133,15 +134,15 @@ TEST_CASE("the role and the log change in one batch") {
   worker.promote(kSession);
   const ports::Batch& batch = worker.writes[0].batch;
   CHECK(batch.reset_log);
-  REQUIRE(batch.facts.contains(kMembershipFact));
-  const auto membership = wire::decode<wire::Membership>(*batch.facts.at(kMembershipFact));
+  REQUIRE(batch.records.contains(kMembershipRecord));
+  const auto membership = wire::decode<wire::Membership>(*batch.records.at(kMembershipRecord));
   REQUIRE(membership.ok());
   CHECK(membership->role == NodeRole::kManager);
   CHECK(membership->raft_id == 5);
 }
 
 TEST_CASE(
-    "the end of a task is reported when it is on the disk, or when the disk does not answer") {
+    "the end of a task is reported when it is on the disk, or when the disk does not respond") {
   for (const bool hangs : {false, true}) {
     CAPTURE(hangs);
     Worker worker;
@@ -155,19 +156,19 @@ TEST_CASE(
     all.sequence = 1;
     all.complete = true;
     all.put = {job};
-    worker.hear(all);
+    worker.receive(all);
     worker.step(TaskPrepared{job.id, agent::Prepared{"/rootfs", {}}});
     worker.step(ContainerChanged{job.id, ports::ContainerStarted{42}});
-    worker.settle();
+    worker.complete_writes();
     REQUIRE_FALSE(worker.reports.empty());
     worker.reports.clear();
     worker.step(ContainerChanged{job.id, ports::ContainerExited{}});
     worker.step(Tick{});
     CHECK(worker.reports.empty());
     if (hangs) {
-      worker.registers_within(kDiskPatience + milliseconds(100));
+      worker.registers_within(kDiskTimeout + milliseconds(100));
     } else {
-      worker.settle();
+      worker.complete_writes();
     }
     REQUIRE(worker.reports.size() == 1);
     CHECK(worker.reports[0].observations.at(0).status.state == TaskState::kComplete);
@@ -180,7 +181,7 @@ TEST_CASE("when a failed disk works again, the missing records are written first
   const uint64_t failed = worker.writes[0].id;
   worker.writes.clear();
   worker.step(Persisted{failed, Error{Errc::kIo, "the data disk fails"}});
-  CHECK(worker.node->disk_trouble() == std::string("the data disk fails"));
+  CHECK(worker.node->disk_error() == std::string("the data disk fails"));
   worker.registers_within(seconds(1));
   REQUIRE(worker.reopens == 1);
   CHECK(worker.writes.empty());
@@ -189,8 +190,8 @@ TEST_CASE("when a failed disk works again, the missing records are written first
   worker.step(StoreReopened{loaded});
   REQUIRE_FALSE(worker.writes.empty());
   CHECK(worker.writes[0].batch.reset_log);
-  CHECK(worker.writes[0].batch.facts.contains(kMembershipFact));
-  CHECK_FALSE(worker.node->disk_trouble());
+  CHECK(worker.writes[0].batch.records.contains(kMembershipRecord));
+  CHECK_FALSE(worker.node->disk_error());
   REQUIRE(worker.node->replica() != nullptr);
   // its log starts empty, whatever was on the disk
   CHECK(worker.node->replica()->raft().term() == 0);
@@ -214,29 +215,29 @@ TEST_CASE("a worker forgets removed nodes and sends them nothing, even after a r
     worker.step(GossipSync{wire::encode(table)});
     return worker.node->gossip().members().contains(gone);
   };
-  const auto speaks_to_it = [&] {
-    worker.spoken_to.clear();
+  const auto gossips_to_it = [&] {
+    worker.gossiped_to.clear();
     worker.registers_within(seconds(120));  // gossip also tries to reach dead members
-    return worker.spoken_to.contains(its_address);
+    return worker.gossiped_to.contains(its_address);
   };
-  worker.hear(info);
+  worker.receive(info);
   REQUIRE(know());
-  REQUIRE(speaks_to_it());
+  REQUIRE(gossips_to_it());
 
   info.removed_nodes = {gone};
   info.session = kSession + 1;  // the first session ended during the silence
-  worker.hear(info);
+  worker.receive(info);
   CHECK_FALSE(worker.node->gossip().members().contains(gone));
   CHECK_FALSE(know());
-  CHECK_FALSE(speaks_to_it());
+  CHECK_FALSE(gossips_to_it());
   worker.start(wire::Membership(worker.node->membership()));
   CHECK_FALSE(know());
-  CHECK_FALSE(speaks_to_it());
+  CHECK_FALSE(gossips_to_it());
 
   // The managers came back with older copies of their disks, in which the node is still a member.
   info.removed_nodes.clear();
   info.session = kSession + 2;
-  worker.hear(info);
+  worker.receive(info);
   CHECK(know());
 }
 

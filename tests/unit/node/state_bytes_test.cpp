@@ -23,7 +23,7 @@ TEST_CASE(
   constexpr int kCount = 30;  // includes two snapshots
   constexpr size_t kBytes = 300'000;
   LoneManager manager;
-  manager.settle();
+  manager.complete_writes();
   for (int i = 0; i < kCount; ++i) {
     manager.create_service("s" + std::to_string(i), kBytes);
     manager.run(milliseconds(100));
@@ -41,7 +41,7 @@ TEST_CASE(
 
 TEST_CASE("the known size of the tables follows updates of services and their tasks") {
   LoneManager manager;
-  manager.settle();
+  manager.complete_writes();
   manager.create_service("web", 300'000);
   manager.run(seconds(1));
   check_is_near(manager);

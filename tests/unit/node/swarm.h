@@ -75,7 +75,7 @@ inline orchestrator::UpdateNode role_of(Cluster& cluster, const Board& board, No
   return update_of(cluster, board, [role](NodeSpec& spec) { spec.role = role; });
 }
 
-inline Result<orchestrator::CommandAnswer> set_role(Cluster& cluster, const Board& board,
+inline Result<orchestrator::CommandResult> set_role(Cluster& cluster, const Board& board,
                                                     NodeRole role) {
   return cluster.command(role_of(cluster, board, role));
 }

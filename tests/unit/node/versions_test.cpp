@@ -1,5 +1,5 @@
 // Managers of different versions in one cluster. The newer version has a higher feature level and
-// one more kind of object, Sample (core/state/sample.h). Only builds with planted bugs have it.
+// one more kind of object, Sample (core/state/sample.h). Only builds with mutants have it.
 #ifdef ES_PLANTED_BUGS
 
 #include <algorithm>
@@ -52,8 +52,8 @@ TEST_CASE("what an older manager cannot read is refused until it was updated") {
   CHECK(level_of(cluster) == kFeatureLevel);
 
   std::optional<Error> refusal;
-  cluster.board(0).command(CreateSample{"too early"}, [&](const auto& answer) {
-    if (!answer.ok()) refusal = answer.error();
+  cluster.board(0).command(CreateSample{"too early"}, [&](const auto& result) {
+    if (!result.ok()) refusal = result.error();
   });
   cluster.run(seconds(1));
   REQUIRE(refusal);
@@ -83,11 +83,11 @@ TEST_CASE("a manager that is downgraded stops before data that it cannot read, a
 
     Board& old = *others(cluster, 3).front();
     install(cluster, old, kFeatureLevel);
-    REQUIRE(cluster.run_until(seconds(20), [&] { return old.node()->trouble().has_value(); }));
-    CHECK(old.node()->trouble()->message == node::kOutdated);
+    REQUIRE(cluster.run_until(seconds(20), [&] { return old.node()->service_error().has_value(); }));
+    CHECK(old.node()->service_error()->message == node::kOutdated);
     std::optional<Error> refusal;
-    old.command(orchestrator::CreateService{service("asked-the-old-one")}, [&](const auto& answer) {
-      if (!answer.ok()) refusal = answer.error();
+    old.command(orchestrator::CreateService{service("asked-the-old-one")}, [&](const auto& result) {
+      if (!result.ok()) refusal = result.error();
     });
     cluster.run(seconds(1));
     CHECK((refusal && refusal->message == node::kOutdated));
@@ -95,7 +95,7 @@ TEST_CASE("a manager that is downgraded stops before data that it cannot read, a
     REQUIRE(cluster.command(CreateSample{"while it was out"}).ok());  // the others still work
     install(cluster, old, kSampleLevel);
     CHECK(everybody_has(cluster, 2));
-    CHECK_FALSE(old.node()->trouble());
+    CHECK_FALSE(old.node()->service_error());
     CHECK_MESSAGE(cluster.violation().empty(), cluster.violation());
   }
 }
@@ -113,9 +113,9 @@ TEST_CASE("a node with an older version can be a worker, but not a manager") {
   const auto node = cluster.tables()->node(worker.id());
   orchestrator::UpdateNode promotion{worker.id(), node->meta.version, node->spec};
   promotion.spec.role = NodeRole::kManager;
-  const auto answer = cluster.command(promotion);
-  REQUIRE_FALSE(answer.ok());
-  CHECK(answer.error().message ==
+  const auto result = cluster.command(promotion);
+  REQUIRE_FALSE(result.ok());
+  CHECK(result.error().message ==
         "node worker runs an older version of edgeswarm; update it before you promote it");
 }
 

@@ -1,4 +1,4 @@
-// The queue between a node and its store: order, joining of writes, bounds, and a store whose queue
+// The queue between a node and its store: order, merging of writes, bounds, and a store whose queue
 // is full.
 
 #include "core/node/write_queue.h"
@@ -30,13 +30,13 @@ struct Bench {
     for (Effect& effect : out.list) persists.push_back(std::move(std::get<Persist>(effect)));
     return persists;
   }
-  // Raft's batches that this answer completes.
+  // Raft's batches that this result completes.
   std::vector<uint64_t> done(uint64_t id, const Status& status = {}) {
-    std::vector<uint64_t> settled;
+    std::vector<uint64_t> completed;
     for (const WriteQueue::Done& one : queue.done(now, id, status)) {
-      settled.insert(settled.end(), one.raft_batches.begin(), one.raft_batches.end());
+      completed.insert(completed.end(), one.raft_batches.begin(), one.raft_batches.end());
     }
-    return settled;
+    return completed;
   }
 
   Prng prng{1};
@@ -48,7 +48,7 @@ using Numbers = std::vector<uint64_t>;
 
 }  // namespace
 
-TEST_CASE("writes leave in order, two at a time, and waiting ones are joined") {
+TEST_CASE("writes leave in order, two at a time, and waiting ones are merged") {
   Bench bench;
   for (uint64_t index = 1; index <= 5; ++index) {
     bench.queue.add(entry(index), index);
@@ -66,7 +66,7 @@ TEST_CASE("writes leave in order, two at a time, and waiting ones are joined") {
   CHECK(bench.queue.waiting_bytes() == 0);
 }
 
-TEST_CASE("batches are only joined if the order of their steps allows it") {
+TEST_CASE("batches are only merged if the order of their steps allows it") {
   const auto with = [](auto change) {
     ports::Batch batch;
     change(batch);
@@ -90,8 +90,8 @@ TEST_CASE("batches are only joined if the order of their steps allows it") {
 }
 
 TEST_CASE("a write that the store refused is repeated with all later ones, in order") {
-  for (const bool answered_first : {false, true}) {
-    CAPTURE(answered_first);
+  for (const bool first_completes_first : {false, true}) {
+    CAPTURE(first_completes_first);
     Bench bench;
     bench.queue.add(entry(1), 1);
     REQUIRE(bench.advance().size() == 1);
@@ -99,12 +99,12 @@ TEST_CASE("a write that the store refused is repeated with all later ones, in or
     REQUIRE(bench.advance().size() == 1);
     bench.queue.add(entry(3), 3);
     // The refusal of the second write may come before the result of the first.
-    if (answered_first) CHECK(bench.done(1) == Numbers{1});
+    if (first_completes_first) CHECK(bench.done(1) == Numbers{1});
     CHECK(bench.done(2, kQueueFull) == Numbers{});
-    if (!answered_first) CHECK(bench.done(1) == Numbers{1});
+    if (!first_completes_first) CHECK(bench.done(1) == Numbers{1});
     CHECK(bench.advance().empty());
-    CHECK(bench.queue.next_deadline() == bench.now + kWriteRetry);
-    bench.now = bench.now + kWriteRetry;
+    CHECK(bench.queue.next_deadline() == bench.now + kWriteRetryDelay);
+    bench.now = bench.now + kWriteRetryDelay;
     const auto again = bench.advance();
     REQUIRE(again.size() == 2);
     CHECK(again[0].batch.entries.at(0).index == 2);
@@ -118,23 +118,23 @@ TEST_CASE("a write that the store refused is repeated with all later ones, in or
 
 TEST_CASE("after a store has refused a second write twice, it gets one at a time") {
   Bench bench;
-  Numbers settled;
+  Numbers completed;
   constexpr uint64_t kCount = 100;
   for (uint64_t index = 1; index <= kCount; ++index) {
     ports::Batch batch = entry(index);
-    batch.truncate_from = index;  // cannot be joined with others
+    batch.truncate_from = index;  // cannot be merged with others
     bench.queue.add(std::move(batch), index);
   }
-  for (int turn = 0; turn < 500 && settled.size() < kCount; ++turn) {
+  for (int turn = 0; turn < 500 && completed.size() < kCount; ++turn) {
     const auto persists = bench.advance();
     if (persists.empty()) bench.now = bench.queue.next_deadline();
     for (size_t i = 0; i < persists.size(); ++i) {
       for (const uint64_t batch : bench.done(persists[i].id, i == 0 ? Status() : kQueueFull))
-        settled.push_back(batch);
+        completed.push_back(batch);
     }
   }
-  REQUIRE(settled.size() == kCount);
-  CHECK(std::is_sorted(settled.begin(), settled.end()));
+  REQUIRE(completed.size() == kCount);
+  CHECK(std::is_sorted(completed.begin(), completed.end()));
   CHECK(bench.queue.counters().retried == 2);
   // After all writes are done, two may be on their way at once again.
   for (const uint64_t index : {kCount + 1, kCount + 2}) {
@@ -151,7 +151,7 @@ TEST_CASE("a write that succeeded after a refused one is repeated after that one
   bench.advance();
   CHECK(bench.done(1, kQueueFull) == Numbers{});
   CHECK(bench.done(2) == Numbers{});
-  bench.now = bench.now + kWriteRetry;
+  bench.now = bench.now + kWriteRetryDelay;
   const auto again = bench.advance();
   REQUIRE(again.size() == 2);
   CHECK(again[0].batch.truncate_from == 1);
@@ -161,8 +161,8 @@ TEST_CASE("a write that succeeded after a refused one is repeated after that one
 TEST_CASE(
     "the queue reports when too much waits, and two pending writes never fill a store's queue") {
   Bench bench;
-  bench.queue.add(entry(1, kWriteBytesUnderWay));
-  bench.queue.add(entry(2, kWriteBytesUnderWay));
+  bench.queue.add(entry(1, kMaxWriteBytesInFlight));
+  bench.queue.add(entry(2, kMaxWriteBytesInFlight));
   CHECK(bench.queue.is_full());
   CHECK(bench.advance().size() == 1);
   CHECK(bench.queue.is_full());
@@ -171,17 +171,17 @@ TEST_CASE(
   CHECK_FALSE(bench.queue.is_full());
   for (uint64_t index = 3; !bench.queue.is_full(); ++index) {
     ports::Batch batch;
-    batch.truncate_from = index;  // cannot be joined with others
+    batch.truncate_from = index;  // cannot be merged with others
     bench.queue.add(std::move(batch));
   }
   CHECK(bench.queue.waiting() == kMaxWaitingWrites);
 }
 
-TEST_CASE("a manager survives a store with a full queue, whatever the order of the answers") {
+TEST_CASE("a manager survives a store with a full queue, whatever the order of the results") {
   for (const bool refusal_overtakes : {false, true}) {
     CAPTURE(refusal_overtakes);
     LoneManager manager;
-    manager.settle();
+    manager.complete_writes();
     REQUIRE(manager.node->leads());
     manager.create_service("a");
     REQUIRE(manager.writes.size() == 1);
@@ -189,7 +189,7 @@ TEST_CASE("a manager survives a store with a full queue, whatever the order of t
     if (refusal_overtakes) {
       const raft::Message vote{7, 1, manager.node->replica()->raft().term() + 5,
                                raft::Vote{1000, 1, true}};
-      manager.hear(vote);
+      manager.receive(vote);
       REQUIRE(manager.writes.size() == 1);
       manager.step(Persisted{manager.take_write(), kQueueFull});
       manager.step(Persisted{one, {}});
@@ -199,25 +199,25 @@ TEST_CASE("a manager survives a store with a full queue, whatever the order of t
     manager.run(seconds(60));
     CHECK_FALSE(manager.node->replica()->raft().has_failed());
     CHECK(manager.node->leads());
-    CHECK(manager.answers == 1);
+    CHECK(manager.results == 1);
     manager.create_service("b");
     manager.run(seconds(1));
-    CHECK(manager.answers == 2);
+    CHECK(manager.results == 2);
     CHECK(manager.node->tables()->service_by_name("b") != nullptr);
   }
 }
 
 TEST_CASE("while too much waits for the disk, commands wait, too, and none is refused or lost") {
   LoneManager manager;
-  manager.settle();
+  manager.complete_writes();
   constexpr int kCount = 20;
   for (int i = 0; i < kCount; ++i) manager.create_service("s" + std::to_string(i), 300'000);
   size_t most = 0;
-  for (int turn = 0; turn < 5'000 && manager.answers < kCount; ++turn) {
+  for (int turn = 0; turn < 5'000 && manager.results < kCount; ++turn) {
     most = std::max(most, manager.node->writes().waiting_bytes());
     manager.write_one();
   }
-  CHECK(manager.answers == kCount);
+  CHECK(manager.results == kCount);
   CHECK(manager.refusals == 0);
   CHECK(most <= kMaxWaitingWriteBytes + (8u << 20));
   for (int i = 0; i < kCount; ++i) {

@@ -22,13 +22,13 @@ struct Bench {
   void apply(std::vector<state::Action> actions) {
     REQUIRE_FALSE(tables.apply(++index, {{}, WallTime{5}, std::move(actions)}).refused);
   }
-  Result<CommandAnswer> run(UpdateCluster command) {
+  Result<CommandResult> run(UpdateCluster command) {
     state::Draft draft(tables);
     size_t state_bytes = 0;
-    auto answer =
+    auto result =
         execute(Command(std::move(command)), draft, {liveness, WallTime{6}, prng, state_bytes});
-    if (answer.ok()) apply(draft.take_actions());
-    return answer;
+    if (result.ok()) apply(draft.take_actions());
+    return result;
   }
   UpdateCluster update(JoinSecrets fresh = {}) const {
     return {tables.cluster()->meta.version, tables.cluster()->spec, std::move(fresh)};

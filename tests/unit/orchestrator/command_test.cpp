@@ -179,10 +179,10 @@ TEST_CASE("an invalid service specification gives one clear error") {
     const uint64_t before = cluster.changes();
     ServiceSpec spec = spec_of("web");
     one.edit(spec);
-    const auto answer = cluster.execute(CreateService{spec});
-    REQUIRE_FALSE(answer.ok());
-    CHECK(answer.error().message == one.message);
-    CHECK(answer.error().code == one.code);
+    const auto result = cluster.execute(CreateService{spec});
+    REQUIRE_FALSE(result.ok());
+    CHECK(result.error().message == one.message);
+    CHECK(result.error().code == one.code);
     CHECK(cluster.changes() == before);
   }
 }
@@ -439,7 +439,7 @@ TEST_CASE("two commands of one draft cannot both be based on the same version") 
       execute(UpdateService{service.id, service.meta.version, service.spec}, draft, context);
   REQUIRE_FALSE(second.ok());
   CHECK(second.error().code == Errc::kOutOfSequence);
-  // The same for a name that an earlier command in the draft has taken.
+  // A name that an earlier command in the draft has taken conflicts, too.
   CHECK(execute(CreateService{spec_of("db")}, draft, context).ok());
   CHECK(execute(CreateService{spec_of("db")}, draft, context).error().code == Errc::kConflict);
 }

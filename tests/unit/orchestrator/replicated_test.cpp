@@ -22,7 +22,7 @@ TEST_CASE("a service gets slots from 1, spread over the nodes, in one change") {
   for (const char* name : {"n1", "n2", "n3"}) CHECK(cluster.running_on("web", name) == 2);
 }
 
-TEST_CASE("scale: up fills the lowest free slot, down levels the nodes, highest slot first") {
+TEST_CASE("scale: up fills the lowest free slot, down balances the nodes, highest slot first") {
   SmallCluster cluster;
   for (const char* name : {"n1", "n2", "n3"}) cluster.add_node(name);
   cluster.create(spec_of("web", 6));
@@ -283,9 +283,7 @@ TEST_CASE("a node down for 24 hours orphans its tasks") {
   CHECK(cluster.tables().task(id)->status.state == TaskState::kOrphaned);
 }
 
-TEST_CASE(
-    "history: five tasks a slot, the current one included; max attempts keep more; negative keeps "
-    "all") {
+TEST_CASE("history: five tasks a slot in all; max attempts keep more; negative keeps all") {
   struct Case {
     int64_t limit;
     uint64_t max_attempts;

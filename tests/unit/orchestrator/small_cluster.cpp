@@ -31,7 +31,7 @@ NodeId SmallCluster::add_node(const std::string& name, int64_t memory_bytes, Lab
   draft.put(node);
   propose(draft);
   liveness_.set(node.id, NodeState::kReady);
-  settle();
+  run_until_idle();
   return node.id;
 }
 
@@ -45,7 +45,7 @@ Node SmallCluster::node(const std::string& name) const { return *find_node(name)
 
 void SmallCluster::set_state(const std::string& name, NodeState state) {
   liveness_.set(find_node(name)->id, state);
-  settle();
+  run_until_idle();
 }
 
 void SmallCluster::set_availability(const std::string& name, NodeAvailability availability) {
@@ -55,35 +55,35 @@ void SmallCluster::set_availability(const std::string& name, NodeAvailability av
 void SmallCluster::change_node(const std::string& name, const std::function<void(Node&)>& edit) {
   Node changed = *find_node(name);
   edit(changed);
-  if (!state::fits(state::offered(changed), {}, state::offered(*find_node(name))))
-    has_less_.insert(changed.id);
+  if (!state::fits(state::allocatable(changed), {}, state::allocatable(*find_node(name))))
+    shrunk_nodes_.insert(changed.id);
   state::Draft draft(tables_);
   draft.put(changed);
   propose(draft);
-  settle();
+  run_until_idle();
 }
 
-Result<CommandAnswer> SmallCluster::execute(const Command& command) {
+Result<CommandResult> SmallCluster::execute(const Command& command) {
   state::Draft draft(tables_);
-  auto answer =
+  auto result =
       orchestrator::execute(command, draft, {liveness_, WallTime{now_.ns}, prng_, state_bytes});
   propose(draft);
-  settle();
-  return answer;
+  run_until_idle();
+  return result;
 }
 
 void SmallCluster::create(const ServiceSpec& spec) {
-  const auto answer = execute(CreateService{spec});
+  const auto result = execute(CreateService{spec});
   CAPTURE(spec.name);
-  REQUIRE_MESSAGE(answer.ok(), answer.error().message);
+  REQUIRE_MESSAGE(result.ok(), result.error().message);
 }
 
 void SmallCluster::update(const std::string& name, const std::function<void(ServiceSpec&)>& edit) {
   const Service before = service(name);
   ServiceSpec spec = before.spec;
   edit(spec);
-  const auto answer = execute(UpdateService{before.id, before.meta.version, spec});
-  REQUIRE_MESSAGE(answer.ok(), answer.error().message);
+  const auto result = execute(UpdateService{before.id, before.meta.version, spec});
+  REQUIRE_MESSAGE(result.ok(), result.error().message);
 }
 
 void SmallCluster::scale(const std::string& name, uint64_t replicas) {
@@ -104,14 +104,14 @@ bool SmallCluster::propose(state::Draft& draft) {
     REQUIRE_MESSAGE(!applied.refused, applied.refused->message);
     changed = changed || !applied.events.empty();
     for (const state::Event& event : applied.events) {
-      loop_->notice(event);
-      scheduler_->notice(event);
+      loop_->on_event(event);
+      scheduler_->on_event(event);
     }
   }
   return changed;
 }
 
-void SmallCluster::settle() {
+void SmallCluster::run_until_idle() {
   const auto run_once = [&] {
     state::Draft draft(tables_);
     wake_ = loop_->run(draft, liveness_, now_, WallTime{now_.ns});
@@ -119,14 +119,14 @@ void SmallCluster::settle() {
     return propose(draft);
   };
   for (int rounds = 0; run_once(); ++rounds) REQUIRE(rounds < 9);
-  // A full review must find no more work than the incremental runs did.
-  loop_->review();
-  scheduler_->review();
+  // A resync must find no more work than the incremental runs did.
+  loop_->resync();
+  scheduler_->resync();
   CHECK_FALSE(run_once());
   // No node is promised more than it has, unless it had more when its tasks were placed.
   for (const auto& [id, one] : tables_.rows<Node>()) {
-    if (!has_less_.contains(id))
-      CHECK(state::fits(state::offered(*one), {}, tables_.use_of(id).reserved));
+    if (!shrunk_nodes_.contains(id))
+      CHECK(state::fits(state::allocatable(*one), {}, tables_.usage_of(id).reserved));
   }
 }
 
@@ -154,7 +154,7 @@ bool SmallCluster::step_agents() {
       continue;
     }
     since_[id] = now_;
-    changed.status = as_recorded(*task, changed.status);
+    changed.status = status_to_record(*task, changed.status);
     draft.put(changed);
   }
   return propose(draft);
@@ -165,25 +165,25 @@ void SmallCluster::run(Duration time) {
   while (now_ < end) {
     now_ = now_ + milliseconds(50);
     const bool changed = step_agents();
-    if (changed || now_ >= wake_) settle();
+    if (changed || now_ >= wake_) run_until_idle();
   }
 }
 
 void SmallCluster::change_leader() {
   loop_ = std::make_unique<ControlLoop>(99 + index_);
   scheduler_ = std::make_unique<scheduler::Scheduler>();
-  settle();
+  run_until_idle();
 }
 
 void SmallCluster::observe(TaskId id, TaskState state) {
   Task changed = *tables_.task(id);
   TaskStatus seen = changed.status;
   seen.state = state;
-  changed.status = as_recorded(changed, seen);
+  changed.status = status_to_record(changed, seen);
   state::Draft draft(tables_);
   draft.put(changed);
   propose(draft);
-  settle();
+  run_until_idle();
 }
 
 void SmallCluster::end_task(const std::string& name, uint64_t slot, TaskState state) {

@@ -30,7 +30,7 @@ class SmallCluster {
   void set_availability(const std::string& name, NodeAvailability availability);
   void change_node(const std::string& name, const std::function<void(Node&)>& edit);
 
-  Result<CommandAnswer> execute(const Command& command);
+  Result<CommandResult> execute(const Command& command);
   size_t state_bytes = 0;  // the size of the tables that the next command sees
   // These functions fail the test if the command is refused.
   void create(const ServiceSpec& spec);
@@ -67,7 +67,7 @@ class SmallCluster {
   uint64_t changes() const { return index_; }
 
  private:
-  void settle();
+  void run_until_idle();
   bool propose(state::Draft& draft);
   bool step_agents();
   state::Ref<Node> find_node(const std::string& name) const;
@@ -81,7 +81,7 @@ class SmallCluster {
   std::unique_ptr<scheduler::Scheduler> scheduler_;
   Instant wake_ = kNever;
   std::map<TaskId, Instant> since_;     // when the task last changed its state
-  std::set<NodeId> has_less_;           // nodes that lost resources since they were added
+  std::set<NodeId> shrunk_nodes_;           // nodes that lost resources since they were added
   std::map<TaskId, Instant> stopping_;  // when the agent began to stop the task
 };
 

@@ -283,7 +283,7 @@ TEST_CASE("update of a global service, node by node") {
   CHECK(cluster.service("agent").update_status->state == UpdateState::kCompleted);
 }
 
-TEST_CASE("update: a full node makes room before the new task is placed") {
+TEST_CASE("update: on a full node the old task stops before the new one is placed") {
   SmallCluster cluster;
   cluster.add_node("n1", 512 * kMiB);
   ServiceSpec spec = spec_of("web", 2);

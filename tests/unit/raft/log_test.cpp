@@ -59,7 +59,7 @@ TEST_CASE("where two logs may still agree") {
   for (const Case& one : kCases) {
     CAPTURE(one.upto);
     CAPTURE(one.term);
-    CHECK(log.agree_at_most(one.upto, one.term) == one.agree);
+    CHECK(log.find_conflict_by_term(one.upto, one.term) == one.agree);
   }
 }
 
@@ -93,7 +93,7 @@ TEST_CASE("which entries the disk still needs") {
     CHECK(unsaved.truncate_from == 2);
     REQUIRE(unsaved.entries.size() == 1);
     CHECK(unsaved.entries[0].data == "z");
-    log.mark_durable(3, 1);  // a late answer for the old write
+    log.mark_durable(3, 1);  // the old write completes late
     CHECK(log.durable_index() == 1);
     log.mark_durable(2, 3);
     CHECK(log.durable_index() == 2);

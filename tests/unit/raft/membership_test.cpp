@@ -18,7 +18,7 @@ TEST_CASE("majorities") {
   for (const Case& one : cases) CHECK(reached_by_majority(one.values) == one.reached);
 }
 
-TEST_CASE("votes are counted as soon as they decide, and strangers do not count") {
+TEST_CASE("votes are counted as soon as they decide, and non-members do not count") {
   CHECK(tally({1, 2, 3}, {{1, true}}) == VoteResult::kPending);
   CHECK(tally({1, 2, 3}, {{1, true}, {3, true}}) == VoteResult::kWon);
   CHECK(tally({1, 2, 3}, {{1, true}, {2, false}}) == VoteResult::kPending);
@@ -49,23 +49,23 @@ TEST_CASE("one change at a time, and only one that fits") {
       {"add twice", {ChangeKind::kAddLearner, 5}, false, {}},
       {"promote a voter", {ChangeKind::kPromote, 1}, false, {}},
       {"demote a learner", {ChangeKind::kDemote, 5}, false, {}},
-      {"remove a stranger", {ChangeKind::kRemove, 9}, false, {}},
+      {"remove a non-member", {ChangeKind::kRemove, 9}, false, {}},
   };
   for (const Case& one : cases) {
     CAPTURE(one.name);
-    const auto after = changed(config, one.change);
+    const auto after = apply_change(config, one.change);
     REQUIRE(after.ok() == one.fits);
     if (one.fits) CHECK(after.value() == one.after);
   }
-  CHECK_FALSE(changed({{1}, {2}}, {ChangeKind::kRemove, 1}).ok());
-  CHECK_FALSE(changed({{1}, {2}}, {ChangeKind::kDemote, 1}).ok());
+  CHECK_FALSE(apply_change({{1}, {2}}, {ChangeKind::kRemove, 1}).ok());
+  CHECK_FALSE(apply_change({{1}, {2}}, {ChangeKind::kDemote, 1}).ok());
 }
 
 TEST_CASE("members are bounded") {
   Configuration config;
   for (PeerId peer = 1; peer <= kMaxMembers; ++peer) config.voters.push_back(peer);
   CHECK(is_valid(config));
-  const auto more = changed(config, {ChangeKind::kAddLearner, kMaxMembers + 1});
+  const auto more = apply_change(config, {ChangeKind::kAddLearner, kMaxMembers + 1});
   REQUIRE_FALSE(more.ok());
   CHECK(more.error().code == es::Errc::kLimit);
 }

@@ -12,14 +12,14 @@ inline Options options_of(PeerId id) {
   return options;
 }
 
-inline Restored first_state(std::vector<PeerId> voters) {
+inline Restored initial_state(std::vector<PeerId> voters) {
   Restored restored;
   restored.snapshot.meta.config.voters = std::move(voters);
   return restored;
 }
 
-// Takes all output, with a disk that answers at once.
-inline Output settle(Raft& raft) {
+// Takes all output, and completes each write at once.
+inline Output drain_output(Raft& raft) {
   Output all;
   while (raft.has_output()) {
     Output one = raft.take_output();
@@ -28,7 +28,7 @@ inline Output settle(Raft& raft) {
     all.reads.insert(all.reads.end(), one.reads.begin(), one.reads.end());
     all.lost.insert(all.lost.end(), one.lost.begin(), one.lost.end());
     all.healed = all.healed || one.healed;
-    if (one.standing) all.standing = one.standing;
+    if (one.soft_state) all.soft_state = one.soft_state;
     if (one.persist) raft.persisted(one.persist->id);
   }
   return all;

@@ -73,7 +73,7 @@ TEST_CASE("a rejection moves the probe back, never below what matches") {
   }
 }
 
-TEST_CASE("entries that a peer lost to rot do not count any more") {
+TEST_CASE("entries that a peer lost to corruption do not count any more") {
   Progress peer(11, 10, 1000);
   peer.match = 10;
   peer.become_replicate();

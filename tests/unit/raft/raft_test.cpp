@@ -17,10 +17,10 @@ Raft started(const Options& options, Restored restored) {
   return std::move(raft).value();
 }
 
-Raft lonely_leader(Options options) {
-  Raft raft = started(options, first_state({options.id}));
+Raft sole_leader(Options options) {
+  Raft raft = started(options, initial_state({options.id}));
   raft.campaign();
-  settle(raft);
+  drain_output(raft);
   REQUIRE(raft.role() == Role::kLeader);
   return raft;
 }
@@ -38,7 +38,7 @@ TEST_CASE("options out of range do not start") {
   const auto refused = [](auto change) {
     Options options = options_of(1);
     change(options);
-    const auto raft = Raft::start(options, first_state({1}));
+    const auto raft = Raft::start(options, initial_state({1}));
     return !raft.ok() && raft.error().code == Errc::kInvalid;
   };
   CHECK(refused([](Options& o) { o.id = 0; }));
@@ -51,7 +51,7 @@ TEST_CASE("options out of range do not start") {
 
 TEST_CASE("a node with an impossible log does not start") {
   const auto refused = [](auto change) {
-    Restored restored = first_state({1});
+    Restored restored = initial_state({1});
     restored.hard_state.term = 3;
     restored.entries = entries_from(1, {1, 2, 3});
     change(restored);
@@ -70,15 +70,15 @@ TEST_CASE("a node with an impossible log does not start") {
 // There are two leaders in one term only if a member voted twice: with a copied disk, or one that
 // forgot its vote.
 TEST_CASE(
-    "two leaders in one term: each one ends it when it hears from the other, and reports it") {
+    "two leaders in one term: each ends it on a message from the other, and reports it") {
   const auto elected = [](PeerId id, PeerId voter) {
-    Raft raft = started(options_of(id), first_state({1, 2, 3}));
+    Raft raft = started(options_of(id), initial_state({1, 2, 3}));
     raft.campaign();
-    settle(raft);
+    drain_output(raft);
     raft.step({voter, id, raft.term() + 1, PreVoteReply{}});
-    settle(raft);
+    drain_output(raft);
     raft.step({voter, id, raft.term(), VoteReply{}});
-    settle(raft);
+    drain_output(raft);
     REQUIRE(raft.role() == Role::kLeader);
     return raft;
   };
@@ -90,38 +90,38 @@ TEST_CASE(
     raft->step({raft == &one ? PeerId{3} : PeerId{1}, raft == &one ? PeerId{1} : PeerId{3}, shared,
                 Heartbeat{}});
     const Output output = raft->take_output();
-    REQUIRE(output.rivals.size() == 1);
-    CHECK(output.rivals.front() == (raft == &one ? 3 : 1));
+    REQUIRE(output.conflicting_leaders.size() == 1);
+    CHECK(output.conflicting_leaders.front() == (raft == &one ? 3 : 1));
     CHECK(raft->role() == Role::kFollower);
     CHECK(raft->term() == shared + 1);  // there is no leader in the shared term any more
   }
 }
 
 TEST_CASE(
-    "a follower that hears two leaders in one term ends it, even after it lost the connection to "
+    "a follower that sees two leaders in one term ends it, even after it lost the connection to "
     "the first") {
-  Raft raft = started(options_of(1), first_state({1, 2, 3}));
+  Raft raft = started(options_of(1), initial_state({1, 2, 3}));
   raft.step({2, 1, 4, Heartbeat{}});
-  settle(raft);
+  drain_output(raft);
   REQUIRE(raft.leader() == 2);
   raft.peer_lost(2);
   raft.step({3, 1, 4, Append{0, 0, 0, {}}});
-  const Output output = settle(raft);
+  const Output output = drain_output(raft);
   CHECK(raft.term() == 5);
-  CHECK(raft.leader() == kNobody);
+  CHECK(raft.leader() == kNoPeer);
   for (const Message& message : output.messages) CHECK(message.term == 5);
 }
 
 TEST_CASE(
-    "a follower does not answer a leader whose log differs from its committed entries, and only "
-    "reports it") {
-  Restored restored = first_state({1, 2, 3});
+    "a follower does not reply to a leader whose log differs from its committed entries, "
+    "and only reports it") {
+  Restored restored = initial_state({1, 2, 3});
   restored.hard_state.term = 5;
   restored.entries = entries_from(1, {5, 5, 5});
   const auto committed = [&] {
     Raft raft = started(options_of(1), restored);
     raft.step({2, 1, 5, Append{3, 5, 3, {}}});
-    settle(raft);
+    drain_output(raft);
     REQUIRE(raft.commit_index() == 3);
     return raft;
   };
@@ -134,7 +134,7 @@ TEST_CASE(
   for (const Case& c :
        {Case{"entries before the commit index", Append{1, 5, 1, entries_from(2, {6, 6, 6})}, 2},
         Case{"the entry before them", Append{2, 6, 2, entries_from(3, {6})}, 2},
-        Case{"what it believes to be acknowledged", Heartbeat{3, 1, 3, 6}, 3},
+        Case{"the acknowledged entry of a heartbeat", Heartbeat{3, 1, 3, 6}, 3},
         Case{"its snapshot", SnapshotChunk{other, 0, "x", true}, 2},
         Case{"an old append of the same log", Append{1, 5, 1, entries_from(2, {5})}, 0},
         Case{"a longer log that agrees", Append{3, 5, 3, entries_from(4, {6})}, 0}}) {
@@ -159,7 +159,7 @@ TEST_CASE(
 
 TEST_CASE("a healing member may vote for candidates that have all its lost entries") {
   for (const bool kept : {false, true}) {
-    Restored restored = first_state({1, 2, 3});
+    Restored restored = initial_state({1, 2, 3});
     restored.hard_state = {
         .term = 5, .vote = 2, .lost_index = 7, .lost_term = 5, .vote_kept = kept};
     struct Case {
@@ -175,7 +175,7 @@ TEST_CASE("a healing member may vote for candidates that have all its lost entri
       for (int i = 0; i < 300; ++i) raft.tick();
       raft.step({3, 1, 6, Vote{c.last_index, c.last_term, false}});
       bool granted = false;
-      for (const Message& message : settle(raft).messages) {
+      for (const Message& message : drain_output(raft).messages) {
         const auto* reply = std::get_if<VoteReply>(&message.body);
         granted = granted || (reply != nullptr && !reply->reject);
       }
@@ -213,7 +213,7 @@ TEST_CASE("every message round-trips through the codec") {
 }
 
 TEST_CASE("invalid messages change nothing") {
-  Restored restored = first_state({1, 2, 3});
+  Restored restored = initial_state({1, 2, 3});
   restored.hard_state.term = 2;
   restored.entries = entries_from(1, {1, 2});
   const auto ignored = [&](const Message& message) {
@@ -237,23 +237,23 @@ TEST_CASE("invalid messages change nothing") {
   CHECK(ignored({2, 1, 2, of_the_future}));
   CHECK(ignored({2, 9, 2, Append{}}));  // for another node
   CHECK(ignored({1, 1, 2, Append{}}));  // from itself
-  CHECK(ignored({kNobody, 1, 2, Append{}}));
+  CHECK(ignored({kNoPeer, 1, 2, Append{}}));
 }
 
-TEST_CASE("a leader ignores replies that promise too much, and strangers") {
-  Raft raft = started(options_of(1), first_state({1, 2, 3}));
+TEST_CASE("a leader ignores replies that are out of range or from non-members") {
+  Raft raft = started(options_of(1), initial_state({1, 2, 3}));
   raft.campaign();
-  settle(raft);
+  drain_output(raft);
   raft.step({2, 1, 1, PreVoteReply{}});
-  settle(raft);
+  drain_output(raft);
   raft.step({2, 1, 1, VoteReply{}});
-  settle(raft);
+  drain_output(raft);
   REQUIRE(raft.role() == Role::kLeader);
   raft.step({2, 1, 1, AppendReply{.index = 99}});
   raft.step({9, 1, 1, AppendReply{.index = 1}});
   raft.step({2, 1, 1, HeartbeatReply{.context = 99}});
   raft.step({2, 1, 1, SnapshotReply{.index = 1, .next_offset_bytes = 99}});
-  settle(raft);
+  drain_output(raft);
   CHECK(raft.role() == Role::kLeader);
   CHECK(raft.commit_index() == 0);
   CHECK(raft.ignored_messages() == 2);
@@ -267,11 +267,11 @@ TEST_CASE("a leader ignores replies that promise too much, and strangers") {
 TEST_CASE("chunks that do not fit are requested again, and extra bytes are dropped") {
   Options options = options_of(1);
   options.max_snapshot_bytes = 8;
-  Raft raft = started(options, first_state({1, 2, 3}));
+  Raft raft = started(options, initial_state({1, 2, 3}));
   const SnapshotMeta meta{5, 2, {{1, 2, 3}, {}}};
   const auto reply_to = [&](const SnapshotChunk& chunk) {
     raft.step({2, 1, 2, chunk});
-    const Output output = settle(raft);
+    const Output output = drain_output(raft);
     REQUIRE(output.messages.size() == 1);
     return std::get<SnapshotReply>(output.messages[0].body).next_offset_bytes;
   };
@@ -284,10 +284,10 @@ TEST_CASE("chunks that do not fit are requested again, and extra bytes are dropp
   CHECK(reply_to({other, 4, "late", false}) == 0);  // from another snapshot
   CHECK(reply_to({meta, 2, "????", false}) == 6);
   raft.step({2, 1, 2, SnapshotChunk{meta, 6, "too many bytes", true}});
-  CHECK(settle(raft).messages.empty());
+  CHECK(drain_output(raft).messages.empty());
   CHECK(raft.snapshot().index == 0);
   raft.step({2, 1, 2, SnapshotChunk{meta, 0, "abcd", true}});
-  settle(raft);
+  drain_output(raft);
   CHECK(raft.snapshot().index == 5);
 }
 
@@ -295,7 +295,7 @@ TEST_CASE("proposals and reads are bounded") {
   Options options = options_of(1);
   options.max_entry_bytes = 10;
   options.max_log_bytes = 200;
-  Raft raft = lonely_leader(options);
+  Raft raft = sole_leader(options);
   auto too_large = raft.propose(std::string(11, 'x'));
   REQUIRE_FALSE(too_large.ok());
   CHECK(too_large.error().code == Errc::kLimit);
@@ -303,25 +303,25 @@ TEST_CASE("proposals and reads are bounded") {
   while (raft.propose("0123456789").ok()) ++accepted;
   CHECK(accepted >= 3);
   CHECK(raft.log().bytes() <= 200 + kEntryOverheadBytes);
-  settle(raft);
+  drain_output(raft);
   REQUIRE(raft.compact(raft.applied_index(), "state").ok());
   CHECK(raft.propose("0123456789").ok());
 
   Options follower_options = options_of(1);
   follower_options.max_pending_reads = 2;
-  Raft follower = started(follower_options, first_state({1, 2, 3}));
+  Raft follower = started(follower_options, initial_state({1, 2, 3}));
   follower.step({2, 1, 1, Heartbeat{}});
   CHECK(follower.read(1).ok());
   CHECK(follower.read(2).ok());
   CHECK(follower.read(3).error().code == Errc::kLimit);
   for (int i = 0; i < 30; ++i) follower.tick();
-  CHECK(settle(follower).reads == std::vector<ReadResult>{{1, false, 0}, {2, false, 0}});
+  CHECK(drain_output(follower).reads == std::vector<ReadResult>{{1, false, 0}, {2, false, 0}});
 }
 
 TEST_CASE("committed entries are returned once, in bounded batches") {
   Options options = options_of(1);
   options.max_apply_bytes = 2 * kEntryOverheadBytes + 2;
-  Raft raft = started(options, first_state({1, 2}));
+  Raft raft = started(options, initial_state({1, 2}));
   raft.step({2, 1, 1, Append{0, 0, 5, entries_from(1, {1, 1, 1, 1, 1})}});
   Index expected = 1;
   while (raft.has_output()) {
@@ -335,10 +335,10 @@ TEST_CASE("committed entries are returned once, in bounded batches") {
 }
 
 TEST_CASE("compaction accepts only applied entries that are not compacted yet") {
-  Raft raft = lonely_leader(options_of(1));
+  Raft raft = sole_leader(options_of(1));
   REQUIRE(raft.propose("a").ok());
   CHECK(raft.compact(2, "").error().code == Errc::kInvalid);
-  settle(raft);
+  drain_output(raft);
   CHECK(raft.compact(2, "state").ok());
   CHECK(raft.compact(2, "state").error().code == Errc::kInvalid);
   CHECK(raft.compact(0, "state").error().code == Errc::kInvalid);
@@ -350,12 +350,12 @@ TEST_CASE(
     CAPTURE(seed);
     Options options = options_of(2);
     options.seed = seed;
-    Raft raft = started(options, first_state({1, 2, 3}));
+    Raft raft = started(options, initial_state({1, 2, 3}));
     raft.step({1, 2, 1, Heartbeat{}});
     raft.peer_lost(3);
     CHECK(raft.leader() == 1);
     raft.peer_lost(1);
-    CHECK(raft.leader() == kNobody);
+    CHECK(raft.leader() == kNoPeer);
     raft.tick();
     raft.tick();
     CHECK(raft.role() == Role::kPreCandidate);
@@ -371,7 +371,7 @@ TEST_CASE("election timeouts are spread over one to two times the option") {
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     Options options = options_of(1);
     options.seed = seed;
-    Raft raft = started(options, first_state({1, 2, 3}));
+    Raft raft = started(options, initial_state({1, 2, 3}));
     int ticks = 0;
     while (raft.role() == Role::kFollower) {
       raft.tick();
@@ -385,7 +385,7 @@ TEST_CASE("election timeouts are spread over one to two times the option") {
 }
 
 TEST_CASE("after a failed write a node is silent for good") {
-  Raft raft = lonely_leader(options_of(1));
+  Raft raft = sole_leader(options_of(1));
   REQUIRE(raft.propose("a").ok());
   const Output output = raft.take_output();
   REQUIRE(output.persist.has_value());
@@ -397,14 +397,14 @@ TEST_CASE("after a failed write a node is silent for good") {
   CHECK(raft.compact(1, "").error().code == Errc::kIo);
   for (int i = 0; i < 100; ++i) raft.tick();
   raft.step({2, 1, 9, Vote{9, 9, true}});
-  raft.persisted(99);  // a late answer
-  const Output after = settle(raft);
+  raft.persisted(99);  // a late completion
+  const Output after = drain_output(raft);
   CHECK(after.messages.empty());
   CHECK(raft.term() == 1);
 }
 
 TEST_CASE("nothing to do means no output") {
-  Raft raft = lonely_leader(options_of(1));
+  Raft raft = sole_leader(options_of(1));
   CHECK_FALSE(raft.has_output());
   for (int i = 0; i < 1000; ++i) {
     raft.tick();

@@ -3,15 +3,15 @@
 #include "tests/scenario/runner.h"
 
 #include "doctest/doctest.h"
-#include "tests/scenario/raft_story.h"
+#include "tests/scenario/raft_scenario.h"
 
 namespace es::scenario {
 
 namespace {
 
 Verdict run(const std::string& text) {
-  RaftStory story;
-  return run_text("f.txt", text, [&](Line& line) { return story.run(line); });
+  RaftScenario scenario;
+  return run_text("f.txt", text, [&](Line& line) { return scenario.run(line); });
 }
 
 }  // namespace

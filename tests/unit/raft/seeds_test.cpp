@@ -1,4 +1,4 @@
-// Many seeds of trouble in a cluster of Raft nodes, and a check that the trouble was real.
+// Simulation runs of a Raft group with injected faults, and a check that the faults occurred.
 
 #include <cstdlib>
 #include <string>
@@ -20,7 +20,7 @@ uint64_t number_from_environment(const char* name, uint64_t otherwise) {
 
 }  // namespace
 
-TEST_CASE("the five properties hold under trouble, and the cluster converges after it") {
+TEST_CASE("the five properties hold under faults, and the cluster converges afterwards") {
   const uint64_t first = number_from_environment("RAFT_SEED", 1);
   const uint64_t count =
       std::getenv("RAFT_SEED") != nullptr ? 1 : number_from_environment("RAFT_SEEDS", 300);
@@ -28,15 +28,15 @@ TEST_CASE("the five properties hold under trouble, and the cluster converges aft
   for (uint64_t seed = first; seed < first + count; ++seed) {
     CAPTURE(seed);
     const RaftSimReport report = RaftSim(raft_sim_options(seed)).run();
-    REQUIRE(report.problem == "");
+    REQUIRE(report.violation == "");
     total += report;
   }
-  MESSAGE("seeds " << count << ", " << total.trouble());
+  MESSAGE("seeds " << count << ", " << total.summary());
   if (count < 100) return;
   CHECK(total.committed > 10 * count);
   CHECK(total.elections > 2 * count);
   CHECK(total.crashes > count);
-  CHECK(total.rot > count / 10);
+  CHECK(total.corruptions > count / 10);
   CHECK(total.lies > count / 30);
   CHECK(total.snapshots_installed > count / 10);
   CHECK(total.changes > count / 2);

@@ -31,7 +31,7 @@ class SlowLink {
       nodes_.push_back(std::move(Raft::start(options, first)).value());
     }
     at(1).campaign();
-    settle(1);
+    drain_output(1);
     deliver();
     REQUIRE(at(1).role() == Role::kLeader);
   }
@@ -40,22 +40,22 @@ class SlowLink {
   void write(int count, size_t bytes = 1) {
     for (int i = 0; i < count; ++i) {
       REQUIRE(at(1).propose(std::string(bytes, 'w')).ok());
-      settle(1);
+      drain_output(1);
       deliver();
     }
   }
   void compact(size_t bytes) {
     const Index index = at(1).applied_index();
     REQUIRE(at(1).compact(index, std::string(bytes, 's')).ok());
-    settle(1);
+    drain_output(1);
     deliver();
   }
   void connect() { cut_ = false; }
-  void lose_what_is_on_the_way() { bulk_.clear(); }
+  void drop_in_flight() { bulk_.clear(); }
   void tick() {
     for (const PeerId id : {1, 2, 3}) {
       at(id).tick();
-      settle(id);
+      drain_output(id);
     }
     deliver();
     credit_ += bytes_per_tick_;
@@ -64,7 +64,7 @@ class SlowLink {
       const Message message = bulk_.front();
       bulk_.pop_front();
       at(3).step(message);
-      settle(3);
+      drain_output(3);
       deliver();
     }
     if (bulk_.empty()) credit_ = 0;
@@ -84,7 +84,7 @@ class SlowLink {
     for (const Entry& entry : std::get<Append>(message.body).entries) bytes += entry.data.size();
     return bytes;
   }
-  void settle(PeerId id) {
+  void drain_output(PeerId id) {
     while (at(id).has_output()) {
       Output output = at(id).take_output();
       if (output.persist) at(id).persisted(output.persist->id);
@@ -103,7 +103,7 @@ class SlowLink {
       const Message message = wire_.front();
       wire_.pop_front();
       at(message.to).step(message);
-      settle(message.to);
+      drain_output(message.to);
     }
   }
 
@@ -128,23 +128,23 @@ Options with_election_ticks(int ticks) {
 TEST_CASE("the timeout follows the measured round trip, doubles, and is bounded") {
   RoundTrip link;
   CHECK(link.timeout_ticks(100) == 1);
-  link.expired();
+  link.back_off();
   CHECK(link.timeout_ticks(100) == 2);
-  link.measured(10, 100);
+  link.add_sample(10, 100);
   CHECK(link.timeout_ticks(100) == 30);  // RFC 6298 §2.2: R + 4 * R/2
   CHECK(link.timeout_ticks(400) == 88);  // four times the bytes: in proportion, with a margin
-  for (int i = 0; i < 40; ++i) link.measured(10, 100);
+  for (int i = 0; i < 40; ++i) link.add_sample(10, 100);
   CHECK(link.timeout_ticks(100) >= 15);
   CHECK(link.timeout_ticks(100) <= 20);
   const int64_t before = link.timeout_ticks(100);
-  link.expired();
+  link.back_off();
   CHECK(link.timeout_ticks(100) == 2 * before);
-  for (int i = 0; i < 100; ++i) link.expired();
+  for (int i = 0; i < 100; ++i) link.back_off();
   CHECK(link.timeout_ticks(100) == RoundTrip::kMaxTicks);
-  link.measured(10, 100);
+  link.add_sample(10, 100);
   CHECK(link.timeout_ticks(100) < 25);
   RoundTrip fast;
-  fast.measured(0, 100);
+  fast.add_sample(0, 100);
   CHECK(fast.timeout_ticks(100) == 1);
 }
 
@@ -160,7 +160,7 @@ TEST_CASE("chunks grow on a fast link and shrink when they are lost") {
     arrived += chunk.count_bytes;
     largest = std::max(largest, chunk.count_bytes);
     done = chunk.done;
-    if (!done) CHECK(transfer.answered(arrived, 1));
+    if (!done) CHECK(transfer.acknowledge(arrived, 1));
   }
   CHECK(arrived == 1u << 20);
   CHECK(largest == 256u << 10);
@@ -170,11 +170,11 @@ TEST_CASE("chunks grow on a fast link and shrink when they are lost") {
   CHECK(transfer.next_chunk(5).offset_bytes == 500'000);
   CHECK_FALSE(transfer.is_overdue(5));
   CHECK(transfer.is_overdue(6));
-  CHECK_FALSE(transfer.answered(500'000, 6));  // the leader already knew this
+  CHECK_FALSE(transfer.acknowledge(500'000, 6));  // the leader already knew this
   transfer.resume(100);
   const auto again = transfer.next_chunk(6);
   CHECK(again.offset_bytes == 100);
-  CHECK(transfer.answered(700'000, 6));  // the peer had these bytes all the time
+  CHECK(transfer.acknowledge(700'000, 6));  // the peer had these bytes all the time
   CHECK(transfer.next_chunk(6).offset_bytes == 700'000);
   transfer.connection_lost();
   CHECK(transfer.is_overdue(6));
@@ -258,14 +258,14 @@ TEST_CASE("a snapshot that is too large for the members is not sent, but a small
   CHECK(link.installed() == link.at(1).snapshot().index);
 }
 
-TEST_CASE("a broken connection loses only the chunks on their way") {
+TEST_CASE("a broken connection loses only the chunks in flight") {
   SlowLink link(25'000, with_election_ticks(5));
   link.write(20);
   link.compact(2u << 20);
   link.connect();
   for (int tick = 0; tick < 200 && link.installed() == 0; ++tick) {
     if (tick == 30 || tick == 60) {
-      link.lose_what_is_on_the_way();
+      link.drop_in_flight();
       link.at(1).peer_lost(3);
     }
     link.tick();
@@ -297,7 +297,7 @@ TEST_CASE("entries on a lost connection are sent again on the next one") {
   link.connect();
   link.write(1, 300u << 10);
   for (int tick = 0; tick < 5; ++tick) link.tick();
-  link.lose_what_is_on_the_way();
+  link.drop_in_flight();
   link.at(1).bulk_lost(3);
   for (int tick = 0; tick < 20 && link.at(3).commit_index() < link.at(1).commit_index(); ++tick)
     link.tick();

@@ -30,7 +30,7 @@ struct Bench {
       const state::Applied applied =
           tables.apply(tables.index() + 1, state::Change{{}, {}, std::move(actions)});
       REQUIRE_FALSE(applied.refused);
-      for (const state::Event& event : applied.events) scheduler.notice(event);
+      for (const state::Event& event : applied.events) scheduler.on_event(event);
     }
   }
   NodeId add(const std::string& name, const std::function<void(Node&)>& change = {}) {
@@ -69,7 +69,7 @@ struct Bench {
     commit(draft);
     scheduler.run(draft, liveness, now, {});
     CHECK(draft.take_actions().empty());
-    scheduler.review();
+    scheduler.resync();
     scheduler.run(draft, liveness, now, {});
     CHECK(draft.take_actions().empty());
   }
@@ -166,8 +166,7 @@ TEST_CASE(
   bench.place(1);
   CHECK(bench.reason() ==
         "no suitable node (insufficient resources on 3 nodes; 2 nodes not available for new tasks; "
-        "scheduling "
-        "constraints not satisfied on 1 node; unsupported platform on 1 node)");
+        "scheduling constraints not satisfied on 1 node; unsupported platform on 1 node)");
 }
 
 TEST_CASE("a node gets only tasks whose networks its kernel supports") {
@@ -237,7 +236,7 @@ TEST_CASE("max replicas per node") {
   CHECK(bench.reason() == "no suitable node (max replicas per node limit exceed)");
 }
 
-TEST_CASE("spread: fewest of the service first, then fewest in all, then the longest member") {
+TEST_CASE("spread: fewest of the service first, then fewest in all, then the oldest member") {
   Bench bench;
   for (const char* name : {"n1", "n2", "n3"}) bench.add(name);
   bench.place(1);
@@ -262,7 +261,7 @@ TEST_CASE("no task moves to a new node, but it gets new tasks") {
 }
 
 TEST_CASE(
-    "preferences: racks are levelled first, then the nodes in them; a missing label is a rack of "
+    "preferences: racks are balanced first, then the nodes in them; a missing label is a rack of "
     "its own") {
   Bench bench;
   const auto in_rack = [](const char* rack) {

@@ -13,9 +13,9 @@ namespace es::sim {
 
 namespace {
 
-ports::Batch fact(const std::string& name) {
+ports::Batch record_batch(const std::string& name) {
   ports::Batch batch;
-  batch.facts[name] = "x";
+  batch.records[name] = "x";
   return batch;
 }
 
@@ -43,75 +43,75 @@ struct Wire {
 TEST_CASE("a crash keeps the first few pending writes, without reporting them") {
   Schedule schedule;
   Disk disk(schedule, milliseconds(5));
-  int told = 0;
-  for (const char* name : {"a", "b", "c"}) disk.write(fact(name), [&](const Status&) { ++told; });
+  int completed = 0;
+  for (const char* name : {"a", "b", "c"}) disk.write(record_batch(name), [&](const Status&) { ++completed; });
   schedule.run_until(Instant{milliseconds(6).ns});
-  CHECK(told == 1);
+  CHECK(completed == 1);
   disk.crash(1);
   schedule.run_until(Instant{seconds(1).ns});
-  CHECK(told == 1);
-  CHECK(disk.content().facts.size() == 2);
-  CHECK_FALSE(disk.content().facts.contains("c"));
+  CHECK(completed == 1);
+  CHECK(disk.content().records.size() == 2);
+  CHECK_FALSE(disk.content().records.contains("c"));
 }
 
 TEST_CASE("a daemon can die at each write, before or after it is durable") {
   for (const bool durable : {false, true}) {
     Schedule schedule;
     Disk disk(schedule, milliseconds(1));
-    int told = 0;
+    int completed = 0;
     bool died = false;
     disk.die_at(2, durable, [&] {
       died = true;
       disk.crash(0);
     });
-    for (const char* name : {"a", "b", "c"}) disk.write(fact(name), [&](const Status&) { ++told; });
+    for (const char* name : {"a", "b", "c"}) disk.write(record_batch(name), [&](const Status&) { ++completed; });
     schedule.run_until(Instant{seconds(1).ns});
     CHECK(died);
-    CHECK(told == 1);
-    CHECK(disk.content().facts.size() == (durable ? 2 : 1));
+    CHECK(completed == 1);
+    CHECK(disk.content().records.size() == (durable ? 2 : 1));
   }
 }
 
 TEST_CASE("a disk that refused a write refuses all until it is reopened and works again") {
   Schedule schedule;
   Disk disk(schedule, milliseconds(1));
-  std::vector<bool> told;
+  std::vector<bool> results;
   const auto write = [&] {
-    disk.write(fact("a"), [&](const Status& status) { told.push_back(status.ok()); });
+    disk.write(record_batch("a"), [&](const Status& status) { results.push_back(status.ok()); });
     schedule.run_until(schedule.now() + milliseconds(5));
   };
   disk.set_refusing(true);
   write();
   disk.set_refusing(false);
   write();
-  CHECK(told == std::vector{false, false});
+  CHECK(results == std::vector{false, false});
   bool reopened = false;
   disk.reopen([&](const Result<ports::Loaded>& loaded) { reopened = loaded.ok(); });
   write();
   CHECK(reopened);
-  CHECK(told.back());
+  CHECK(results.back());
 }
 
 TEST_CASE("a full queue refuses in the order of the calls") {
   Schedule schedule;
   Disk disk(schedule, milliseconds(1), 2);
-  std::vector<std::string> told;
+  std::vector<std::string> results;
   for (const char* name : {"a", "b", "c"}) {
-    disk.write(fact(name), [&told, name](const Status& status) {
-      told.push_back(std::string(name) + (status.ok() ? "" : " refused"));
+    disk.write(record_batch(name), [&results, name](const Status& status) {
+      results.push_back(std::string(name) + (status.ok() ? "" : " refused"));
     });
   }
   schedule.run_until(Instant{seconds(1).ns});
-  CHECK(told == std::vector<std::string>{"a", "b", "c refused"});
+  CHECK(results == std::vector<std::string>{"a", "b", "c refused"});
 }
 
-TEST_CASE("rot ends the readable log and is reported until the log is truncated") {
+TEST_CASE("corruption ends the readable log and is reported until the log is truncated") {
   Schedule schedule;
   Disk disk(schedule, milliseconds(1));
   ports::Batch batch;
   for (uint64_t i = 1; i <= 5; ++i) batch.entries.push_back({i, 2, 0, "x"});
   disk.write_now(batch);
-  REQUIRE(disk.rot(3));
+  REQUIRE(disk.corrupt_log(3));
   CHECK(disk.load().value().entries.size() == 3);
   CHECK(disk.load().value().lost == ports::LostEntries{5, 2});
   ports::Batch truncation;
@@ -144,7 +144,7 @@ TEST_CASE("messages on a cut wire wait in order, and are lost with the connectio
   REQUIRE(wire.send(3).ok());
   wire.run(seconds(1));
   CHECK(wire.arrived == std::vector{1});
-  wire.network.mend(0, 1);
+  wire.network.reconnect(0, 1);
   wire.run(seconds(4));
   CHECK(wire.arrived == std::vector{1, 2, 3});
   CHECK(wire.broken.empty());
@@ -165,7 +165,7 @@ TEST_CASE("later messages do not overtake those that waited for a cut wire") {
   REQUIRE(wire.send(3).ok());
   wire.network.cut(0, 1);
   wire.run(milliseconds(200));  // 2 arrives during the cut, 3 is on its way
-  wire.network.mend(0, 1);
+  wire.network.reconnect(0, 1);
   wire.run(seconds(4));
   CHECK(wire.arrived == std::vector{1, 2, 3});
 }

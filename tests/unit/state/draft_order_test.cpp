@@ -1,5 +1,5 @@
-// The order of a draft's actions. A large draft becomes several changes, so each start of the list
-// must leave the tables sound.
+// The order of a draft's actions. A large draft becomes several changes, so each prefix of the list
+// must leave the tables valid.
 
 #include <doctest.h>
 
@@ -28,7 +28,7 @@ TEST_CASE("a task frees its reservation before another one gets it") {
   for (const uint64_t number : {1, 2}) draft.put(task_of(number, TaskState::kAssigned));
   for (const Action& action : draft.take_actions()) {
     REQUIRE_FALSE(tables.apply(tables.index() + 1, Change{{}, {}, {action}}).refused);
-    CHECK(tables.use_of(NodeId{{7, 7}}).reserved.memory_bytes <= 200);
+    CHECK(tables.usage_of(NodeId{{7, 7}}).reserved.memory_bytes <= 200);
   }
   CHECK(tables.index() == 5);
 }

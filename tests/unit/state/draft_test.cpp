@@ -230,8 +230,8 @@ TEST_CASE(
   Node node;
   node.description.resources = offer;
   node.description.memory_controller = false;
-  CHECK(offered(node).memory_bytes == 0);
-  CHECK(offered(node).cpu_nano == offer.cpu_nano);
+  CHECK(allocatable(node).memory_bytes == 0);
+  CHECK(allocatable(node).cpu_nano == offer.cpu_nano);
 }
 
 }  // namespace es::state

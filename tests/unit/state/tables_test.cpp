@@ -213,17 +213,17 @@ TEST_CASE("the numbers of waiting tasks and used resources match a full count") 
     }
 
     WaitingTasks waiting;
-    std::map<NodeId, NodeUse> uses;
+    std::map<NodeId, NodeUsage> uses;
     for (const auto& [id, task] : f.tables.rows<Task>()) {
       if (needs_node(*task)) waiting[group_of(*task)].insert(id);
       uses[task->node_id].add(*task);
     }
     REQUIRE(f.tables.waiting_tasks() == waiting);
     for (const NodeId node : nodes) {
-      REQUIRE(f.tables.use_of(node).held_count == uses[node].held_count);
-      REQUIRE(f.tables.use_of(node).task_count == uses[node].task_count);
-      REQUIRE(f.tables.use_of(node).service_counts == uses[node].service_counts);
-      REQUIRE(f.tables.use_of(node).reserved == uses[node].reserved);
+      REQUIRE(f.tables.usage_of(node).held_count == uses[node].held_count);
+      REQUIRE(f.tables.usage_of(node).task_count == uses[node].task_count);
+      REQUIRE(f.tables.usage_of(node).service_counts == uses[node].service_counts);
+      REQUIRE(f.tables.usage_of(node).reserved == uses[node].reserved);
     }
   }
 }
@@ -308,7 +308,7 @@ TEST_CASE(
     for (const auto& [id, task] : f.tables.rows<Task>()) CHECK(*restored.task(id) == *task);
   };
   check_restored();
-  // The same for tasks of a removed service.
+  // Tasks of a removed service also share their specs.
   f.apply({Removal{kKind<Service>, ObjectId{web.id.bits}, {}}});
   CHECK(f.tables.snapshot().size() < 3 * 10'500 + 150 * 150);
   check_restored();

@@ -16,7 +16,7 @@ namespace {
 // The allocated bytes now, and their maximum since the last reset. Only for one thread and this
 // program.
 size_t held_bytes = 0;
-size_t most_held = 0;
+size_t peak_held_bytes = 0;
 
 constexpr size_t kHeader = alignof(std::max_align_t);
 
@@ -27,7 +27,7 @@ void* operator new(size_t size) {
   if (block == nullptr) std::abort();
   *reinterpret_cast<size_t*>(block) = size;
   held_bytes += size;
-  if (held_bytes > most_held) most_held = held_bytes;
+  if (held_bytes > peak_held_bytes) peak_held_bytes = held_bytes;
   return block + kHeader;
 }
 void operator delete(void* at) noexcept {
@@ -52,12 +52,12 @@ template <class T>
 Outcome decode_within(std::string_view bytes, size_t budget_bytes) {
   Budget budget(budget_bytes);
   const size_t before = held_bytes;
-  most_held = held_bytes;
+  peak_held_bytes = held_bytes;
   const auto value = decode<T>(bytes, budget);
   Outcome outcome;
   outcome.ok = value.ok();
   if (!value.ok()) outcome.code = value.error().code;
-  outcome.peak_bytes = most_held - before;
+  outcome.peak_bytes = peak_held_bytes - before;
   return outcome;
 }
 
@@ -82,14 +82,15 @@ std::string many_labels(size_t count) {
 
 TEST_CASE(
     "a message takes only a few times its size in memory, however many small elements it has") {
-  // With the limits of core/identity/authorization.cpp: for a stranger, a member and a manager.
+  // With the limits of core/identity/authorization.cpp: for an unauthenticated peer, a member and a
+  // manager.
   struct Case {
     const char* name;
     std::string bytes;
     Outcome (*decode)(std::string_view, size_t);
   };
   const Case cases[] = {
-      {"labels of a stranger", many_labels(6'000), decode_within<Register>},
+      {"labels of an unauthenticated peer", many_labels(6'000), decode_within<Register>},
       {"labels of a member", many_labels(60'000), decode_within<Register>},
       {"empty observations", empty_elements(3, 60'000), decode_within<StatusReport>},
       {"empty tasks", empty_elements(4, 60'000), decode_within<Assignments>},
@@ -128,9 +129,9 @@ TEST_CASE("normal messages fit into the budget") {
   join.description.hostname = "pi-kitchen";
   for (int i = 0; i < 64; ++i)
     join.description.engine_labels["label." + std::to_string(i)] = std::string(100, 'v');
-  const std::string asked = encode(join);
-  CHECK(asked.size() < 16 * 1024);
-  CHECK(decode_within<JoinRequest>(asked, 16 * 1024 + 4 * asked.size()).ok);
+  const std::string request = encode(join);
+  CHECK(request.size() < 16 * 1024);
+  CHECK(decode_within<JoinRequest>(request, 16 * 1024 + 4 * request.size()).ok);
 }
 
 TEST_CASE("strings count, and fields that are decoded twice count twice") {

@@ -101,7 +101,7 @@ TEST_CASE("each kind of field has protobuf's encoding and round-trips") {
     const auto decoded = decode<Everything>(row.encoded);
     REQUIRE(decoded.ok());
     CHECK(*decoded == row.value);
-    CHECK(decode_whole<Everything>(row.encoded, 1).ok());
+    CHECK(decode_strict<Everything>(row.encoded, 1).ok());
     for (size_t size = 1; size < row.encoded.size(); ++size) {
       // A shortened message gives an error or fewer fields, but never reads past its end.
       static_cast<void>(decode<Everything>(std::string_view(row.encoded).substr(0, size)).ok());
@@ -125,13 +125,13 @@ TEST_CASE("unknown data is skipped, or refused where all nodes must read the sam
   const std::string newer = encode(with([](auto& v) { v.either = Newer{true}; }));
   const std::string unknown = bytes({0xf8, 0x01, 5, 0x08, 9});  // field 31, and then Count
   CHECK(decode<Everything>(unknown).value().count == 9);
-  CHECK(decode_whole<Everything>(unknown, 1).error().code == Errc::kUnsupported);
+  CHECK(decode_strict<Everything>(unknown, 1).error().code == Errc::kUnsupported);
   const std::string in_an_entry = bytes({0x62, 7, 0x0a, 1, 'k', 0x10, 0, 0x18, 1});
   CHECK(decode<Everything>(in_an_entry).value().map.size() == 1);
-  CHECK(decode_whole<Everything>(in_an_entry, 1).error().code == Errc::kUnsupported);
+  CHECK(decode_strict<Everything>(in_an_entry, 1).error().code == Errc::kUnsupported);
   for (const std::string& of_level_2 : {late, newer}) {
-    CHECK(decode_whole<Everything>(of_level_2, 2).ok());
-    CHECK(decode_whole<Everything>(of_level_2, 1).error().code == Errc::kUnsupported);
+    CHECK(decode_strict<Everything>(of_level_2, 2).ok());
+    CHECK(decode_strict<Everything>(of_level_2, 1).error().code == Errc::kUnsupported);
   }
   // the third alternative does not exist
   CHECK(decode<Either>(bytes({0x1a, 0})).error().code == Errc::kCorrupt);

@@ -1,5 +1,5 @@
 #pragma once
-// Takes netlink messages and their attributes apart. Any bytes are safe to read.
+// Parses netlink messages and their attributes. Safe for any input.
 
 #include <arpa/inet.h>
 #include <linux/genetlink.h>
@@ -39,7 +39,7 @@ inline std::string_view attribute(std::string_view attributes, uint16_t type) {
   return found;
 }
 
-// What the bytes begin with; zero if they are too few.
+// Reads a T in host byte order; zero if there are too few bytes.
 template <class T>
 T native(std::string_view bytes) {
   T value{};
@@ -48,7 +48,7 @@ T native(std::string_view bytes) {
 }
 
 template <class Body>
-struct Listed {
+struct ParsedMessage {
   uint16_t type;
   Body body;
   std::string_view attributes;
@@ -58,11 +58,11 @@ static_assert(GENL_HDRLEN == sizeof(nfgenmsg));  // so the default also fits gen
 
 // Takes the next message from the front. Returns nothing at the end, or if the rest is cut off.
 template <class Body = nfgenmsg>
-std::optional<Listed<Body>> take_next(std::string_view& messages) {
+std::optional<ParsedMessage<Body>> take_next(std::string_view& messages) {
   constexpr size_t kHeaders = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(Body));
   const auto header = native<nlmsghdr>(messages);
   if (header.nlmsg_len < kHeaders || header.nlmsg_len > messages.size()) return std::nullopt;
-  const Listed<Body> next{header.nlmsg_type, native<Body>(messages.substr(NLMSG_HDRLEN)),
+  const ParsedMessage<Body> next{header.nlmsg_type, native<Body>(messages.substr(NLMSG_HDRLEN)),
                           messages.substr(kHeaders, header.nlmsg_len - kHeaders)};
   messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
   return next;
@@ -73,7 +73,7 @@ inline bool is_number(std::string_view bytes, uint32_t number) {
   return bytes == std::string_view(reinterpret_cast<const char*>(&wanted), sizeof wanted);
 }
 
-// Without the zero at its end
+// Returns a string attribute without its terminating zero.
 inline std::string text_attribute(std::string_view attributes, uint16_t type) {
   const std::string_view text = attribute(attributes, type);
   return std::string(text.substr(0, text.find('\0')));

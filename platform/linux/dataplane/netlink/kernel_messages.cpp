@@ -91,7 +91,7 @@ std::vector<IpRange> route_destinations(std::string_view messages) {
   return ranges;
 }
 
-std::set<int> damaged_devices(std::string_view messages) {
+std::set<int> failed_devices(std::string_view messages) {
   std::set<int> devices;
   for (std::string_view rest = messages; const auto route = take_next<rtmsg>(rest);) {
     if (route->type == RTM_DELROUTE)
@@ -113,7 +113,7 @@ uint64_t counted_packets(std::string_view messages) {
   return read_big_endian(packets.substr(0, sizeof(uint64_t)));
 }
 
-uint16_t family_number(std::string_view messages) {
+uint16_t generic_family_id(std::string_view messages) {
   const auto family = take_next(messages);
   return family ? native<uint16_t>(attribute(family->attributes, CTRL_ATTR_FAMILY_ID)) : 0;
 }
@@ -136,8 +136,8 @@ WireGuardKeys wireguard_keys(std::string_view messages) {
 std::vector<BaseChain> chains_at_hook(std::string_view messages, uint32_t hook) {
   std::vector<BaseChain> chains;
   while (const auto chain = take_next(messages)) {
-    const std::string_view place = attribute(chain->attributes, NFTA_CHAIN_HOOK);
-    if (!is_number(attribute(place, NFTA_HOOK_HOOKNUM), hook)) continue;
+    const std::string_view hook_attributes = attribute(chain->attributes, NFTA_CHAIN_HOOK);
+    if (!is_number(attribute(hook_attributes, NFTA_HOOK_HOOKNUM), hook)) continue;
     chains.push_back({chain->body.nfgen_family, text_attribute(chain->attributes, NFTA_CHAIN_TABLE),
                       text_attribute(chain->attributes, NFTA_CHAIN_NAME),
                       is_number(attribute(chain->attributes, NFTA_CHAIN_POLICY), NF_DROP)});
@@ -147,7 +147,7 @@ std::vector<BaseChain> chains_at_hook(std::string_view messages, uint32_t hook) 
 
 bool has_rule_that_drops_all(std::string_view messages) {
   bool drops = false;
-  const auto look_at = [&](int, std::string_view expression) {
+  const auto inspect = [&](int, std::string_view expression) {
     const std::string name = text_attribute(expression, NFTA_EXPR_NAME);
     const std::string_view verdict = attribute(
         attribute(attribute(expression, NFTA_EXPR_DATA), NFTA_IMMEDIATE_DATA), NFTA_DATA_VERDICT);
@@ -156,23 +156,23 @@ bool has_rule_that_drops_all(std::string_view messages) {
     return name == "counter" || name == "log";  // anything else may be a condition
   };
   while (const auto rule = take_next(messages)) {
-    each_attribute(attribute(rule->attributes, NFTA_RULE_EXPRESSIONS), look_at);
+    each_attribute(attribute(rule->attributes, NFTA_RULE_EXPRESSIONS), inspect);
     if (drops) return true;
   }
   return false;
 }
 
-std::vector<std::string> find_flows(const StaleFlows& stale, std::string_view messages) {
+std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale, std::string_view messages) {
   std::vector<std::string> found;
-  while (const auto flow = take_next(messages)) {
-    // Who replies is where the packets go.
-    const std::string_view reply = attribute(flow->attributes, CTA_TUPLE_REPLY);
+  while (const auto entry = take_next(messages)) {
+    // The source of the reply tuple is the destination after DNAT.
+    const std::string_view reply = attribute(entry->attributes, CTA_TUPLE_REPLY);
     const bool has_reply =
-        (ntohl(native<uint32_t>(attribute(flow->attributes, CTA_STATUS))) & IPS_SEEN_REPLY) != 0;
-    if ((!has_reply && stale.silent.contains(source_of(reply))) ||
+        (ntohl(native<uint32_t>(attribute(entry->attributes, CTA_STATUS))) & IPS_SEEN_REPLY) != 0;
+    if ((!has_reply && stale.unreplied.contains(source_of(reply))) ||
         (is_udp(reply) &&
-         (stale.tasks.contains(source_of(reply)) || stale.ports.contains(source_port_of(reply)))))
-      found.emplace_back(attribute(flow->attributes, CTA_TUPLE_ORIG));
+         (stale.backends.contains(source_of(reply)) || stale.ports.contains(source_port_of(reply)))))
+      found.emplace_back(attribute(entry->attributes, CTA_TUPLE_ORIG));
   }
   return found;
 }

@@ -62,7 +62,7 @@ Status NetlinkSocket::request(Message message, std::string_view what) {
   return request(std::move(messages), what);
 }
 
-// Calls take(answers) as often as the kernel has some.
+// Sends the messages, and calls take(replies) until the socket is empty.
 template <class Take>
 Status NetlinkSocket::exchange(std::vector<Message> messages, std::string_view what, Take take) {
   if (!socket_) socket_ = os::FileHandle(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol_));
@@ -78,24 +78,24 @@ Status NetlinkSocket::exchange(std::vector<Message> messages, std::string_view w
     setsockopt(socket_.get(), SOL_SOCKET, SO_SNDBUFFORCE, &needed, sizeof needed);
   if (::send(socket_.get(), bytes.data(), bytes.size(), 0) < 0)
     return os::os_error(std::string(what));
-  std::array<char, 32 << 10> answers;
+  std::array<char, 32 << 10> replies;
   for (;;) {
-    const ssize_t size = ::recv(socket_.get(), answers.data(), answers.size(), MSG_DONTWAIT);
+    const ssize_t size = ::recv(socket_.get(), replies.data(), replies.size(), MSG_DONTWAIT);
     if (size < 0 && errno == EINTR) continue;
     if (size < 0 && errno == EAGAIN) return {};
     if (size < 0) {
       Error error = os::os_error(std::string(what));
-      socket_ = os::FileHandle();  // the next request must not get the rest of these answers
+      socket_ = os::FileHandle();  // the next request must not get the rest of these replies
       return error;
     }
-    take(std::string_view(answers.data(), static_cast<size_t>(size)));
+    take(std::string_view(replies.data(), static_cast<size_t>(size)));
   }
 }
 
 Status NetlinkSocket::request(std::vector<Message> messages, std::string_view what) {
   int failure = 0;
-  ES_CHECK(exchange(std::move(messages), what, [&](std::string_view answers) {
-    if (failure == 0) failure = first_error(answers);
+  ES_CHECK(exchange(std::move(messages), what, [&](std::string_view replies) {
+    if (failure == 0) failure = first_error(replies);
   }));
   if (failure != 0) return error_of(failure, what);
   return {};
@@ -104,8 +104,8 @@ Status NetlinkSocket::request(std::vector<Message> messages, std::string_view wh
 Result<std::string> NetlinkSocket::list(Message message) {
   constexpr size_t kMaxBytes = 16 << 20;
   std::string all;
-  ES_CHECK(list(std::move(message), [&](std::string_view answers) {
-    if (all.size() < kMaxBytes) all += answers;
+  ES_CHECK(list(std::move(message), [&](std::string_view replies) {
+    if (all.size() < kMaxBytes) all += replies;
   }));
   return all;
 }

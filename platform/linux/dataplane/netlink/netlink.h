@@ -2,8 +2,8 @@
 // Netlink: the kernel's interface for network devices, addresses, routes and packet filters. See
 // netlink(7), rtnetlink(7).
 //
-// The kernel answers a request before sendto() returns, so nothing here waits. It answers only if
-// something fails.
+// The kernel handles a request before sendto() returns, so nothing here waits. Without NLM_F_ACK,
+// it replies to a change only if it fails.
 
 #include <linux/netlink.h>
 
@@ -45,7 +45,7 @@ class Message {
     fill();
     end_nested(start);
   }
-  // The same in two steps; the second one gets the result of the first.
+  // Opens a nested attribute. Pass the result to end_nested().
   size_t begin_nested(uint16_t attribute);
   void end_nested(size_t start);
 
@@ -69,13 +69,14 @@ class NetlinkSocket {
 
   // Errors: kNotFound, kConflict (it exists), kUnsupported, kIo; `what` begins the sentence.
   Status request(Message message, std::string_view what);
-  // Sends all messages at once. Returns the first error. Errors: as request().
+  // Sends all messages at once. Returns the first error. Errors: kNotFound, kConflict,
+  // kUnsupported, kIo.
   Status request(std::vector<Message> messages, std::string_view what);
-  // Returns all answers, at most 16 MiB. Errors: kIo.
+  // Sends a get or dump request, and returns its replies, cut off after about 16 MiB. Errors: kIo.
   Result<std::string> list(Message message);
-  // The same for lists of any length: calls `take` with some whole answers at a time. The
-  // attributes of the request select what is listed.
-  Status list(Message message, const std::function<void(std::string_view answers)>& take);
+  // Sends a dump request of any length, and calls `take` with some complete replies at a time. The
+  // attributes of the request filter the dump. Errors: kIo.
+  Status list(Message message, const std::function<void(std::string_view replies)>& take);
 
  private:
   template <class Take>

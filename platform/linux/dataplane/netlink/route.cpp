@@ -28,7 +28,7 @@ rtmsg route_header(Family family, unsigned char scope) {
   rtmsg route{};
   route.rtm_family = static_cast<unsigned char>(family);
   route.rtm_table = RT_TABLE_MAIN;
-  route.rtm_protocol = kProtocol;
+  route.rtm_protocol = kRouteProtocol;
   route.rtm_scope = scope;
   route.rtm_type = RTN_UNICAST;
   return route;
@@ -81,7 +81,7 @@ Message add_address(int device, const IpAddress& address) {
   ifaddrmsg header{};
   header.ifa_family = static_cast<unsigned char>(address.family);
   header.ifa_prefixlen = address.bits();
-  // Nobody else can have the address, so the kernel need not ask for it first.
+  // The cluster allocates the address, so duplicate address detection is not needed.
   if (address.family == Family::kIpv6) header.ifa_flags = IFA_F_NODAD;
   header.ifa_index = static_cast<uint32_t>(device);
   Message message(RTM_NEWADDR, kReplace, header);
@@ -134,16 +134,16 @@ Message remove_route(const IpAddress& destination) {
   return message;
 }
 
-Message create_tunnel(const Tunnel& tunnel) {
+Message create_vxlan(const VxlanDevice& tunnel) {
   Message message(RTM_NEWLINK, kCreateNew, ifinfomsg{});
   message.add_text(IFLA_IFNAME, tunnel.name);
-  message.add(IFLA_ADDRESS, bytes_of(tunnel.end.mac));
+  message.add(IFLA_ADDRESS, bytes_of(tunnel.vtep.mac));
   message.add_number(IFLA_MTU, tunnel.mtu);
   message.add_nested(IFLA_LINKINFO, [&] {
     message.add_text(IFLA_INFO_KIND, "vxlan");
     message.add_nested(IFLA_INFO_DATA, [&] {
-      message.add_number(IFLA_VXLAN_ID, tunnel.end.number);
-      message.add_number(IFLA_VXLAN_PORT, htons(tunnel.end.port));
+      message.add_number(IFLA_VXLAN_ID, tunnel.vtep.vni);
+      message.add_number(IFLA_VXLAN_PORT, htons(tunnel.vtep.port));
       message.add_number(IFLA_VXLAN_LOCAL, htonl(tunnel.local));
       message.add_number(IFLA_VXLAN_LEARNING, uint8_t{0});
     });
@@ -160,7 +160,7 @@ Message create_wireguard(const std::string& name) {
 
 namespace {
 
-Message tunnel_end(uint16_t type, uint16_t flags, int device, const Mac& mac, uint32_t address) {
+Message fdb_entry(uint16_t type, uint16_t flags, int device, const Mac& mac, uint32_t address) {
   ndmsg header{};
   header.ndm_family = AF_BRIDGE;
   header.ndm_ifindex = device;
@@ -174,12 +174,12 @@ Message tunnel_end(uint16_t type, uint16_t flags, int device, const Mac& mac, ui
 
 }  // namespace
 
-Message add_tunnel_end(int device, const Mac& mac, uint32_t address) {
-  return tunnel_end(RTM_NEWNEIGH, kReplace, device, mac, address);
+Message add_fdb_entry(int device, const Mac& mac, uint32_t address) {
+  return fdb_entry(RTM_NEWNEIGH, kReplace, device, mac, address);
 }
 
-Message remove_tunnel_end(int device, const Mac& mac, uint32_t address) {
-  return tunnel_end(RTM_DELNEIGH, 0, device, mac, address);
+Message remove_fdb_entry(int device, const Mac& mac, uint32_t address) {
+  return fdb_entry(RTM_DELNEIGH, 0, device, mac, address);
 }
 
 Message add_tunnel_route(int device, const IpAddress& destination, const IpAddress& node) {
@@ -213,8 +213,8 @@ Message add_ipv6_loopback(int device) {
   message.add_number(RTA_OIF, device);
   // The route of the loopback device comes first. Two with the same priority would replace each
   // other.
-  constexpr int kLate = 2'048;
-  message.add_number(RTA_PRIORITY, kLate + device);
+  constexpr int kBaseMetric = 2'048;
+  message.add_number(RTA_PRIORITY, kBaseMetric + device);
   return message;
 }
 
@@ -231,8 +231,8 @@ Status change_routes(Message message, std::string_view what) {
 
 std::vector<IpRange> routes_through(const std::string& device) {
   std::vector<IpRange> ranges;
-  const auto take = [&](std::string_view answers) {
-    for (const IpRange& range : route_destinations(answers)) ranges.push_back(range);
+  const auto take = [&](std::string_view replies) {
+    for (const IpRange& range : route_destinations(replies)) ranges.push_back(range);
   };
   const uint32_t index = if_nametoindex(device.c_str());
   NetlinkSocket socket(NETLINK_ROUTE);
@@ -251,7 +251,7 @@ Status prepare_device(const std::string& device, bool has_ipv6) {
   const std::string settings = "/proc/sys/net/";
   const std::string ipv6 = settings + "ipv6/conf/" + device + "/";
   if (os::exists(ipv6)) {
-    // The device has only the addresses that we give it, and believes nobody.
+    // The device has only the addresses that we give it, and ignores router advertisements.
     constexpr const char* kNoAddress = "1";
     ES_CHECK(os::write_small_file(ipv6 + "addr_gen_mode", kNoAddress));
     ES_CHECK(os::write_small_file(ipv6 + "accept_ra", "0"));

@@ -9,7 +9,7 @@
 
 #include "platform/linux/dataplane/ip_address.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
-#include "platform/linux/dataplane/tunnel_end.h"
+#include "platform/linux/dataplane/vtep.h"
 
 namespace es::dataplane {
 
@@ -28,34 +28,34 @@ Message create_veth(const VethPair& pair);
 Message delete_device(const std::string& name);
 Message bring_up(int device);
 Message set_mtu(int device, uint32_t mtu);
-// For this address only, without a range.
+// Adds a host address (/32 or /128).
 Message add_address(int device, const IpAddress& address);
-// The device needs not ask who has the address.
+// A permanent neighbour entry, so that the device needs no ARP or NDP.
 Message add_neighbour(int device, const IpAddress& address, const Mac& mac);
-// To a single address behind the device.
+// A host route through the device.
 Message add_route(int device, const IpAddress& destination);
-// To a range behind the gateway. Packets get this source address, and are not larger than `mtu`.
+// A route to `range` through the gateway. Packets get this source address, and are not larger than
+// `mtu`.
 Message add_route(int device, const IpRange& range, const IpAddress& gateway,
                   const IpAddress& source, uint32_t mtu);
 Message remove_route(const IpAddress& destination);
 
-// A device that sends packets to other nodes in UDP (VXLAN, RFC 7348). It learns nothing: the
-// functions below say where each node is.
-struct Tunnel {
+// A VXLAN device (RFC 7348). Learning is off: add_fdb_entry() says where each node is.
+struct VxlanDevice {
   std::string name;
-  TunnelEnd end;
+  Vtep vtep;
   uint32_t mtu;
   uint32_t local;  // address of this node
 };
-Message create_tunnel(const Tunnel& tunnel);
+Message create_vxlan(const VxlanDevice& tunnel);
 // A device that encrypts packets to other nodes (platform/linux/dataplane/netlink/wireguard.h).
 Message create_wireguard(const std::string& name);
-// The node with this MAC in the tunnel is at `address`.
-Message add_tunnel_end(int device, const Mac& mac, uint32_t address);
-Message remove_tunnel_end(int device, const Mac& mac, uint32_t address);
-// To a single address behind a node in the tunnel.
+// A forwarding database entry: the VTEP with this MAC is at `address`.
+Message add_fdb_entry(int device, const Mac& mac, uint32_t address);
+Message remove_fdb_entry(int device, const Mac& mac, uint32_t address);
+// A host route through a node in the tunnel.
 Message add_tunnel_route(int device, const IpAddress& destination, const IpAddress& node);
-// Of all other packets. There must be a route to the gateway. `source`: the usual source address;
+// The default route. There must be a route to the gateway. `source`: the preferred source address;
 // nothing: the first one of the device.
 Message add_default_route(int device, const IpAddress& gateway,
                           const std::optional<IpAddress>& source = {});
@@ -65,14 +65,14 @@ Message add_default_route(int device, const IpAddress& gateway,
 // ::1.
 Message add_ipv6_loopback(int device);
 
-// Sends the messages of this file to the kernel. Errors: as NetlinkSocket::request().
+// Sends the messages of this file to the kernel. Errors: kNotFound, kConflict, kUnsupported, kIo.
 Status change_routes(std::vector<Message> messages, std::string_view what);
 Status change_routes(Message message, std::string_view what);
 
-// Where the routes through a device lead, in all routing tables. Empty after an error.
+// The destinations of the routes through a device, in all routing tables. Empty after an error.
 std::vector<IpRange> routes_through(const std::string& device);
 
-// Settings for the devices of tasks and of the tunnel, before they are up. Errors: kNotFound, kIo.
+// Sets the sysctls of a task or tunnel device, before it is up. Errors: kNotFound, kIo.
 Status prepare_device(const std::string& device, bool has_ipv6);
 
 }  // namespace es::dataplane

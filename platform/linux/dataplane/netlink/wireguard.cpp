@@ -12,14 +12,14 @@ namespace es::dataplane {
 
 namespace {
 
-// A list in a message has at most 64 KiB.
-constexpr size_t kAddressesAtOnce = 1'000;
+// The list of allowed IPs is one netlink attribute, which must stay below 64 KiB.
+constexpr size_t kMaxAllowedIpsPerMessage = 1'000;
 
 Result<uint16_t> find_family(NetlinkSocket& socket) {
   Message message(GENL_ID_CTRL, 0, genlmsghdr{CTRL_CMD_GETFAMILY, 1, 0});
   message.add_text(CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
-  ES_TRY(const std::string answer, socket.list(std::move(message)));
-  const uint16_t number = family_number(answer);
+  ES_TRY(const std::string reply, socket.list(std::move(message)));
+  const uint16_t number = generic_family_id(reply);
   if (number == 0) return not_found("the kernel has no WireGuard");
   return number;
 }
@@ -74,7 +74,7 @@ Status WireGuard::put(const WireGuardPeer& peer) {
   const std::vector<IpAddress> addresses(peer.addresses.begin(), peer.addresses.end());
   size_t next = 0;
   do {
-    const size_t end = std::min(next + kAddressesAtOnce, addresses.size());
+    const size_t end = std::min(next + kMaxAllowedIpsPerMessage, addresses.size());
     const uint32_t flags = next == 0 ? uint32_t{WGPEER_F_REPLACE_ALLOWEDIPS} : 0;
     ES_CHECK(change_peer(peer.key, flags, [&](Message& change) {
       change.add(WGPEER_A_ENDPOINT, {reinterpret_cast<const char*>(&node), sizeof node});
@@ -91,8 +91,8 @@ Status WireGuard::remove(std::string_view key) {
 }
 
 Result<WireGuardKeys> WireGuard::keys() {
-  ES_TRY(const std::string answer, socket_.list(message(WG_CMD_GET_DEVICE, NLM_F_DUMP)));
-  return wireguard_keys(answer);
+  ES_TRY(const std::string reply, socket_.list(message(WG_CMD_GET_DEVICE, NLM_F_DUMP)));
+  return wireguard_keys(reply);
 }
 
 }  // namespace es::dataplane

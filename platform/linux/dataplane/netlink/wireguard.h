@@ -20,7 +20,7 @@ struct WireGuardPeer {
   std::string key;  // public
   uint32_t ip = 0;  // of its node
   uint16_t port = 0;
-  std::set<IpAddress> addresses;  // to which packets go through it
+  std::set<IpAddress> addresses;  // its allowed IPs
 
   bool operator==(const WireGuardPeer&) const = default;
 };

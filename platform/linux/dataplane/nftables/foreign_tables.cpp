@@ -43,7 +43,7 @@ std::set<std::string> tables_that_drop(uint32_t hook) {
 
 }  // namespace
 
-std::vector<std::string> forwarding_obstacles() {
+std::vector<std::string> forwarding_warnings() {
   std::vector<std::string> sentences;
   for (const std::string& table : tables_that_drop(NF_INET_FORWARD))
     sentences.push_back("the firewall table " + table + " drops forwarded packets; " +

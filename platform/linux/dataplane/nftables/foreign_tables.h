@@ -10,9 +10,9 @@
 namespace es::dataplane {
 
 // One sentence for each table that drops forwarded packets.
-std::vector<std::string> forwarding_obstacles();
+std::vector<std::string> forwarding_warnings();
 
-// Such as "inet filter".
+// The tables that drop incoming packets, such as "inet filter".
 std::set<std::string> tables_that_drop_incoming();
 
 }  // namespace es::dataplane

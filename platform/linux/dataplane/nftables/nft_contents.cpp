@@ -36,27 +36,27 @@ std::string value_of(std::string_view element) {
          text_attribute(verdict, NFTA_VERDICT_CHAIN);
 }
 
-// The map of a rule cannot change, and the digest of the rule covers it.
-bool is_rule_map(std::string_view set) { return set.starts_with("__map"); }
+// An anonymous map cannot change, and the digest of the rule covers it.
+bool is_anonymous_map(std::string_view set) { return set.starts_with("__map"); }
 
 void read_object(Contents& contents, Family family, int type, std::string_view attributes) {
   const auto name = [&](uint16_t which) {
     return Contents::Name{family, text_attribute(attributes, which)};
   };
   if (type == NFT_MSG_NEWTABLE) {
-    contents.frame[{family, {}}] = numbers_in(attributes, {NFTA_TABLE_FLAGS});
+    contents.declarations[{family, {}}] = numbers_in(attributes, {NFTA_TABLE_FLAGS});
   } else if (type == NFT_MSG_NEWOBJ) {
-    contents.frame[name(NFTA_OBJ_NAME)] += numbers_in(attributes, {NFTA_OBJ_TYPE});
-  } else if (type == NFT_MSG_NEWSET && !is_rule_map(name(NFTA_SET_NAME).second)) {
+    contents.declarations[name(NFTA_OBJ_NAME)] += numbers_in(attributes, {NFTA_OBJ_TYPE});
+  } else if (type == NFT_MSG_NEWSET && !is_anonymous_map(name(NFTA_SET_NAME).second)) {
     contents.sets.insert(name(NFTA_SET_NAME));
-    contents.frame[name(NFTA_SET_NAME)] +=
+    contents.declarations[name(NFTA_SET_NAME)] +=
         numbers_in(attributes, {NFTA_SET_FLAGS, NFTA_SET_KEY_TYPE, NFTA_SET_DATA_TYPE});
   } else if (type == NFT_MSG_NEWCHAIN) {
     contents.chains[name(NFTA_CHAIN_NAME)].hook = hook_of(attributes);
   } else if (type == NFT_MSG_NEWRULE) {
     (contents.chains[name(NFTA_RULE_CHAIN)].rules += attribute(attributes, NFTA_RULE_USERDATA)) +=
         ';';
-  } else if (type == NFT_MSG_NEWSETELEM && !is_rule_map(name(NFTA_SET_ELEM_LIST_SET).second)) {
+  } else if (type == NFT_MSG_NEWSETELEM && !is_anonymous_map(name(NFTA_SET_ELEM_LIST_SET).second)) {
     each_attribute(
         attribute(attributes, NFTA_SET_ELEM_LIST_ELEMENTS), [&](int, std::string_view one) {
           const std::string key(attribute(attribute(one, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE));
@@ -69,11 +69,11 @@ void read_object(Contents& contents, Family family, int type, std::string_view a
 // Elements go first, and then rules: the kernel keeps a chain as long as anything leads to it.
 std::vector<Message> removals(const Contents& installed, const Contents& wanted) {
   std::vector<Message> messages;
-  for (const auto& [place, value] : installed.elements) {
-    const auto same = wanted.elements.find(place);
+  for (const auto& [element, value] : installed.elements) {
+    const auto same = wanted.elements.find(element);
     if (same != wanted.elements.end() && same->second == value) continue;
-    const auto& [family, set] = place.first;
-    messages.push_back(std::move(Elements::remove_from(family, set).put(place.second)).take());
+    const auto& [family, set] = element.first;
+    messages.push_back(std::move(Elements::remove_from(family, set).put(element.second)).take());
   }
   std::vector<Contents::Name> gone;
   for (const auto& [name, chain] : installed.chains) {
@@ -81,7 +81,7 @@ std::vector<Message> removals(const Contents& installed, const Contents& wanted)
     const bool stays = same != wanted.chains.end() && same->second.hook == chain.hook;
     if (!stays) gone.push_back(name);
     if (!chain.rules.empty() && (!stays || same->second.rules != chain.rules))
-      messages.push_back(delete_rules(name.first, name.second));
+      messages.push_back(flush_chain(name.first, name.second));
   }
   for (const auto& [family, chain] : gone) messages.push_back(delete_chain(family, chain));
   return messages;
@@ -89,8 +89,8 @@ std::vector<Message> removals(const Contents& installed, const Contents& wanted)
 
 // After removals(). `part`: what one of the messages for `wanted` creates.
 bool is_missing(const Contents& part, const Contents& installed, const Contents& wanted) {
-  for (const auto& [place, value] : part.elements) {
-    const auto same = installed.elements.find(place);
+  for (const auto& [element, value] : part.elements) {
+    const auto same = installed.elements.find(element);
     if (same == installed.elements.end() || same->second != value) return true;
   }
   for (const auto& [name, chain] : part.chains) {
@@ -120,7 +120,7 @@ Contents contents_of(const std::vector<Message>& messages) {
 
 Result<Contents> installed_contents(NetlinkSocket& socket, std::span<const Family> families) {
   Contents contents;
-  const auto take = [&](std::string_view answers) { contents.read(answers); };
+  const auto take = [&](std::string_view replies) { contents.read(replies); };
   for (const Family family : families) {
     for (const uint16_t type :
          {NFT_MSG_GETTABLE, NFT_MSG_GETOBJ, NFT_MSG_GETSET, NFT_MSG_GETCHAIN, NFT_MSG_GETRULE})
@@ -137,13 +137,13 @@ Result<Contents> installed_contents(NetlinkSocket& socket, std::span<const Famil
 std::optional<std::vector<Message>> difference(const Contents& installed,
                                                const std::vector<Message>& wanted) {
   const Contents whole = contents_of(wanted);
-  if (installed.frame != whole.frame) return std::nullopt;
+  if (installed.declarations != whole.declarations) return std::nullopt;
   std::vector<Message> messages = removals(installed, whole);
   size_t first = 0;  // the messages that create the map of a rule belong to this rule
   for (size_t i = 0; i < wanted.size(); ++i) {
     Contents part;
     part.read(wanted[i].bytes());
-    if (part.frame.empty() && part.chains.empty() && part.elements.empty()) continue;
+    if (part.declarations.empty() && part.chains.empty() && part.elements.empty()) continue;
     for (const bool is_needed = is_missing(part, installed, whole); first <= i; ++first) {
       if (is_needed) messages.push_back(wanted[first]);
     }

@@ -27,7 +27,7 @@ struct Contents {
     std::string rules;
   };
 
-  std::map<Name, std::string> frame;  // tables, named sets and counters, with their settings
+  std::map<Name, std::string> declarations;  // tables, named sets and counters, with their settings
   std::set<Name> sets;                // those with a name
   std::map<Name, Chain> chains;
   std::map<std::pair<Name, std::string>, std::string> elements;  // of named sets, by key
@@ -42,7 +42,7 @@ Contents contents_of(const std::vector<Message>& messages);
 Result<Contents> installed_contents(NetlinkSocket& socket, std::span<const Family> families);
 
 // Returns the messages that turn `installed` into what `wanted` creates in an empty kernel: only
-// for the chains and elements that differ. Returns nothing if the frames differ.
+// for the chains and elements that differ. Returns nothing if the declarations differ.
 std::optional<std::vector<Message>> difference(const Contents& installed,
                                                const std::vector<Message>& wanted);
 

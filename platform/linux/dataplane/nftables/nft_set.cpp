@@ -10,7 +10,7 @@ namespace es::dataplane::nft {
 
 namespace {
 
-constexpr uint32_t kPart = 4;  // each part fills whole registers
+constexpr uint32_t kRegisterBytes = 4;  // each part fills whole registers
 
 // The numbers of types in libnftables (include/datatype.h), which `nft list` needs to print the
 // elements
@@ -36,7 +36,7 @@ uint32_t type_of(Family family, Part part) {
 
 uint32_t size_of(Family family, Part part) {
   if (part == Part::kNone || part == Part::kChain) return 0;
-  return part == Part::kAddress && family == Family::kIpv6 ? 4 * kPart : kPart;
+  return part == Part::kAddress && family == Family::kIpv6 ? 4 * kRegisterBytes : kRegisterBytes;
 }
 
 // A type of several parts has six bits for each.
@@ -52,23 +52,23 @@ uint32_t size_of(Family family, const Part (&parts)[2]) {
 template <class Number>
 std::string padded(Number number) {
   std::string bytes(reinterpret_cast<const char*>(&number), sizeof number);
-  bytes.resize(kPart);
+  bytes.resize(kRegisterBytes);
   return bytes;
 }
 
-Message new_set(Family family, const std::string& set, const SetKind& kind, uint32_t flags,
-                uint32_t number) {
-  const bool is_map = kind.value[0] != Part::kNone;
+Message new_set(Family family, const std::string& set, const SetType& type, uint32_t flags,
+                uint32_t id) {
+  const bool is_map = type.value[0] != Part::kNone;
   Message message = new_message(family, NFT_MSG_NEWSET, NFTA_SET_TABLE, NLM_F_CREATE);
   message.add_text(NFTA_SET_NAME, set);
   add_u32(message, NFTA_SET_FLAGS, flags | (is_map ? uint32_t{NFT_SET_MAP} : 0));
-  add_u32(message, NFTA_SET_KEY_TYPE, type_of(family, kind.key));
-  add_u32(message, NFTA_SET_KEY_LEN, size_of(family, kind.key));
+  add_u32(message, NFTA_SET_KEY_TYPE, type_of(family, type.key));
+  add_u32(message, NFTA_SET_KEY_LEN, size_of(family, type.key));
   if (is_map) {
-    add_u32(message, NFTA_SET_DATA_TYPE, type_of(family, kind.value));
-    add_u32(message, NFTA_SET_DATA_LEN, size_of(family, kind.value));
+    add_u32(message, NFTA_SET_DATA_TYPE, type_of(family, type.value));
+    add_u32(message, NFTA_SET_DATA_LEN, size_of(family, type.value));
   }
-  add_u32(message, NFTA_SET_ID, number);
+  add_u32(message, NFTA_SET_ID, id);
   return message;
 }
 
@@ -80,28 +80,28 @@ std::string protocol_bytes(PortProtocol protocol) {
   return padded(static_cast<uint8_t>(protocol == PortProtocol::kTcp ? IPPROTO_TCP : IPPROTO_UDP));
 }
 
-Message new_set(Family family, const std::string& set, const SetKind& kind) {
-  return new_set(family, set, kind, 0, 0);
+Message new_set(Family family, const std::string& set, const SetType& type) {
+  return new_set(family, set, type, 0, 0);
 }
 
-Message new_rule_map(Family family, const SetKind& kind, uint32_t number, size_t size) {
-  Message message = new_set(family, kRuleMap, kind, NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, number);
+Message new_anonymous_map(Family family, const SetType& type, uint32_t id, size_t size) {
+  Message message = new_set(family, kAnonymousMapName, type, NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, id);
   // The kernel then uses a small hash table that cannot grow.
   message.add_nested(NFTA_SET_DESC,
                      [&] { add_u32(message, NFTA_SET_DESC_SIZE, static_cast<uint32_t>(size)); });
   return message;
 }
 
-Elements::Elements(uint16_t type, Family family, const std::string& set, uint32_t number)
-    : message_(new_message(family, type, NFTA_SET_ELEM_LIST_TABLE,
-                           type == NFT_MSG_NEWSETELEM ? NLM_F_CREATE : 0)) {
+Elements::Elements(uint16_t message_type, Family family, const std::string& set, uint32_t id)
+    : message_(new_message(family, message_type, NFTA_SET_ELEM_LIST_TABLE,
+                           message_type == NFT_MSG_NEWSETELEM ? NLM_F_CREATE : 0)) {
   message_.add_text(NFTA_SET_ELEM_LIST_SET, set);
-  if (number != 0) add_u32(message_, NFTA_SET_ELEM_LIST_SET_ID, number);
+  if (id != 0) add_u32(message_, NFTA_SET_ELEM_LIST_SET_ID, id);
   list_ = message_.begin_nested(NFTA_SET_ELEM_LIST_ELEMENTS);
 }
 
-Elements Elements::add_to(Family family, const std::string& set, uint32_t number) {
-  return Elements(NFT_MSG_NEWSETELEM, family, set, number);
+Elements Elements::add_to(Family family, const std::string& set, uint32_t id) {
+  return Elements(NFT_MSG_NEWSETELEM, family, set, id);
 }
 
 Elements Elements::remove_from(Family family, const std::string& set) {

@@ -1,6 +1,5 @@
 #pragma once
-// Sets and maps of nftables: rules look up in them what a packet says. The names are those of
-// nft(8).
+// Sets and maps of nftables, including verdict maps (vmap). The names are those of nft(8).
 
 #include <cstdint>
 #include <string>
@@ -14,33 +13,34 @@ namespace es::dataplane::nft {
 
 enum class Part : uint8_t { kNone, kNumber, kAddress, kLastBits, kProtocol, kPort, kChain };
 
-// What the elements consist of. Their size depends on the family.
-struct SetKind {
+// The types of key and value, each a concatenation of up to two parts. Their size depends on the
+// family.
+struct SetType {
   Part key[2];
   Part value[2];  // kNone: the elements have no values
 };
-constexpr SetKind kAddresses{{Part::kAddress}, {}};
-constexpr SetKind kAddressPairs{{Part::kLastBits, Part::kLastBits}, {}};  // 32 of each
-constexpr SetKind kAddressToChain{{Part::kAddress}, {Part::kChain}};
-constexpr SetKind kPortToChain{{Part::kProtocol, Part::kPort}, {Part::kChain}};
-constexpr SetKind kNumberToTarget{{Part::kNumber}, {Part::kAddress, Part::kPort}};
-constexpr SetKind kNumberToAddress{{Part::kNumber}, {Part::kAddress}};
+constexpr SetType kAddresses{{Part::kAddress}, {}};
+constexpr SetType kAddressPairs{{Part::kLastBits, Part::kLastBits}, {}};  // 32 of each
+constexpr SetType kAddressToChain{{Part::kAddress}, {Part::kChain}};
+constexpr SetType kPortToChain{{Part::kProtocol, Part::kPort}, {Part::kChain}};
+constexpr SetType kNumberToAddressAndPort{{Part::kNumber}, {Part::kAddress, Part::kPort}};
+constexpr SetType kNumberToAddress{{Part::kNumber}, {Part::kAddress}};
 
 // Keys and values, as in the registers of a rule. An address is IpAddress::bytes().
 std::string port_bytes(uint16_t port);
 std::string protocol_bytes(PortProtocol protocol);
 std::string number_bytes(uint32_t number);
 
-Message new_set(Family family, const std::string& set, const SetKind& kind);
-// A map that only one rule of the same batch uses. `number`: not 0, and different in each batch.
-Message new_rule_map(Family family, const SetKind& kind, uint32_t number, size_t size);
-constexpr const char* kRuleMap = "__map%d";  // the name of all such maps
+Message new_set(Family family, const std::string& set, const SetType& type);
+// An anonymous map, for one rule of the same batch. `id`: not 0, and unique within the batch.
+Message new_anonymous_map(Family family, const SetType& type, uint32_t id, size_t size);
+constexpr const char* kAnonymousMapName = "__map%d";  // the name of all such maps
 
-// Adds or removes elements. One message has room for some 1,000 of them.
+// Builds a message that adds or removes elements. About 1,000 fit into one.
 class Elements {
  public:
-  // `number`: of the map of a rule; 0: a set with a name.
-  static Elements add_to(Family family, const std::string& set, uint32_t number = 0);
+  // `id`: of an anonymous map; 0 for a named set.
+  static Elements add_to(Family family, const std::string& set, uint32_t id = 0);
   static Elements remove_from(Family family, const std::string& set);
 
   Elements& put(std::string_view key, std::string_view value = {});
@@ -48,7 +48,7 @@ class Elements {
   Message take() &&;
 
  private:
-  Elements(uint16_t type, Family family, const std::string& set, uint32_t number);
+  Elements(uint16_t message_type, Family family, const std::string& set, uint32_t id);
   template <class Fill>
   Elements& put_with(std::string_view key, Fill fill);
 

@@ -22,12 +22,12 @@ void add_native(Message& message, uint16_t attribute, uint32_t value) {
            std::string_view(reinterpret_cast<const char*>(&value), sizeof value));
 }
 
-// The bits of ct_state for connections that were accepted before, and their relatives.
-constexpr uint32_t kKnownStates = 1u << (IP_CT_ESTABLISHED + 1) | 1u << (IP_CT_RELATED + 1);
+// Bits of ct state.
+constexpr uint32_t kEstablishedOrRelated = 1u << (IP_CT_ESTABLISHED + 1) | 1u << (IP_CT_RELATED + 1);
 constexpr uint32_t kNewState = 1u << (IP_CT_NEW + 1);
 
-uint32_t hook_number(Hook::Place place) {
-  switch (place) {
+uint32_t hook_number(Hook::Point point) {
+  switch (point) {
     case Hook::kInput:
       return NF_INET_LOCAL_IN;
     case Hook::kOutput:
@@ -46,9 +46,9 @@ uint32_t hook_number(Hook::Place place) {
 // destination follows.
 constexpr uint32_t kIpv4Source = 12;
 constexpr uint32_t kIpv6Source = 8;
-// The same in that of UDP (RFC 768), and of VXLAN after it (RFC 7348 §5)
-constexpr uint32_t kVxlanNumber = 8 + 4;
-constexpr uint32_t kVxlanReceiver = 8 + 8;
+// Offsets from the start of the UDP header (RFC 768), which VXLAN follows (RFC 7348 §5).
+constexpr uint32_t kVxlanVni = 8 + 4;
+constexpr uint32_t kVxlanInnerDestinationMac = 8 + 8;
 constexpr uint32_t kTcpChecksum = 16;  // RFC 9293 §3.1
 constexpr uint32_t kUdpChecksum = 6;
 
@@ -57,7 +57,7 @@ std::string_view bytes_of(const Number& number) {
   return {reinterpret_cast<const char*>(&number), sizeof number};
 }
 
-Message boundary(uint16_t type) {
+Message batch_delimiter(uint16_t type) {
   return Message(type, 0, nfgenmsg{AF_UNSPEC, NFNETLINK_V0, htons(NFNL_SUBSYS_NFTABLES)});
 }
 
@@ -97,14 +97,14 @@ Rule& Rule::load_meta(uint32_t key) {
   });
 }
 
-Rule& Rule::load_connection(uint32_t key) {
+Rule& Rule::load_ct(uint32_t key) {
   return add("ct", [&] {
     add_u32(message_, NFTA_CT_DREG, kRegister);
     add_u32(message_, NFTA_CT_KEY, key);
   });
 }
 
-Rule& Rule::load_route(uint32_t result, uint32_t flags) {
+Rule& Rule::load_fib(uint32_t result, uint32_t flags) {
   return add("fib", [&] {
     add_u32(message_, NFTA_FIB_DREG, kRegister);
     add_u32(message_, NFTA_FIB_RESULT, result);
@@ -112,7 +112,7 @@ Rule& Rule::load_route(uint32_t result, uint32_t flags) {
   });
 }
 
-Rule& Rule::load_packet(uint32_t header, uint32_t offset, uint32_t size, uint32_t to) {
+Rule& Rule::load_payload(uint32_t header, uint32_t offset, uint32_t size, uint32_t to) {
   return add("payload", [&] {
     add_u32(message_, NFTA_PAYLOAD_DREG, to);
     add_u32(message_, NFTA_PAYLOAD_BASE, header);
@@ -125,241 +125,241 @@ uint32_t Rule::after_address() const {
   return kRegister + address_size(family_) / sizeof(uint32_t);
 }
 
-Rule& Rule::load_address(AddressPlace place, uint32_t to) {
-  return load_packet(NFT_PAYLOAD_NETWORK_HEADER, offset_of(place), address_size(family_), to);
+Rule& Rule::load_address(AddressField which, uint32_t to) {
+  return load_payload(NFT_PAYLOAD_NETWORK_HEADER, offset_of(which), address_size(family_), to);
 }
 
-uint32_t Rule::offset_of(AddressPlace place) const {
+uint32_t Rule::offset_of(AddressField which) const {
   const uint32_t source = family_ == Family::kIpv6 ? kIpv6Source : kIpv4Source;
-  return place == kSource ? source : source + address_size(family_);
+  return which == kSource ? source : source + address_size(family_);
 }
 
-Rule& Rule::compare_range(AddressPlace place, const IpRange& range, uint32_t how) {
+Rule& Rule::cmp_address(AddressField which, const IpRange& range, uint32_t op) {
   ES_ASSERT(range.first.family == family_);
   const std::string first = range.first.bytes();
   if (range.prefix_bits % 8 == 0) {  // as all of IPv6
     const uint32_t size = range.prefix_bits / 8;
-    return load_packet(NFT_PAYLOAD_NETWORK_HEADER, offset_of(place), size, kRegister)
-        .compare(how, first.substr(0, size));
+    return load_payload(NFT_PAYLOAD_NETWORK_HEADER, offset_of(which), size, kRegister)
+        .cmp(op, first.substr(0, size));
   }
   const Subnet subnet{range.first.last, range.prefix_bits};
-  return load_address(place, kRegister)
-      .keep_bits(htonl(~subnet.host_bits()), 0)
-      .compare(how, first);
+  return load_address(which, kRegister)
+      .bitwise(htonl(~subnet.host_bits()), 0)
+      .cmp(op, first);
 }
 
-Rule& Rule::not_to_range(const IpRange& range) {
-  return compare_range(kDestination, range, NFT_CMP_NEQ);
+Rule& Rule::daddr_not(const IpRange& range) {
+  return cmp_address(kDestination, range, NFT_CMP_NEQ);
 }
 
-Rule& Rule::not_from_range(const IpRange& range) {
-  return compare_range(kSource, range, NFT_CMP_NEQ);
+Rule& Rule::saddr_not(const IpRange& range) {
+  return cmp_address(kSource, range, NFT_CMP_NEQ);
 }
 
-Rule& Rule::from_range(const IpRange& range) { return compare_range(kSource, range, NFT_CMP_EQ); }
+Rule& Rule::saddr(const IpRange& range) { return cmp_address(kSource, range, NFT_CMP_EQ); }
 
-Rule& Rule::to_range(const IpRange& range) {
-  return compare_range(kDestination, range, NFT_CMP_EQ);
+Rule& Rule::daddr(const IpRange& range) {
+  return cmp_address(kDestination, range, NFT_CMP_EQ);
 }
 
-Rule& Rule::to_tunnel(const TunnelEnd& end) {
-  const uint32_t wanted_number = htonl(end.number << 8);  // it has 24 bits
-  return of_protocol(IPPROTO_UDP)
-      .to_port(end.port)
-      .load_packet(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanNumber, 3, kRegister)
-      .compare(NFT_CMP_EQ, bytes_of(wanted_number).substr(0, 3));
+Rule& Rule::vxlan_vni(const Vtep& vtep) {
+  const uint32_t wanted_vni = htonl(vtep.vni << 8);  // it has 24 bits
+  return l4proto(IPPROTO_UDP)
+      .dport(vtep.port)
+      .load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanVni, 3, kRegister)
+      .cmp(NFT_CMP_EQ, bytes_of(wanted_vni).substr(0, 3));
 }
 
-Rule& Rule::to_tunnel_end(const TunnelEnd& end) {
-  return to_tunnel(end)
-      .load_packet(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanReceiver, sizeof end.mac, kRegister)
-      .compare(NFT_CMP_EQ, bytes_of(end.mac));
+Rule& Rule::vxlan_vni_and_mac(const Vtep& vtep) {
+  return vxlan_vni(vtep)
+      .load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanInnerDestinationMac, sizeof vtep.mac, kRegister)
+      .cmp(NFT_CMP_EQ, bytes_of(vtep.mac));
 }
 
-Rule& Rule::of_protocol(uint8_t protocol) {
+Rule& Rule::l4proto(uint8_t protocol) {
   protocol_ = protocol;
-  return load_meta(NFT_META_L4PROTO).compare(NFT_CMP_EQ, bytes_of(protocol));
+  return load_meta(NFT_META_L4PROTO).cmp(NFT_CMP_EQ, bytes_of(protocol));
 }
 
-Rule& Rule::has_port(PortPlace place, uint16_t port) {
+Rule& Rule::has_port(PortField which, uint16_t port) {
   const uint16_t wanted = htons(port);
-  return load_packet(NFT_PAYLOAD_TRANSPORT_HEADER, place, sizeof port, kRegister)
-      .compare(NFT_CMP_EQ, bytes_of(wanted));
+  return load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, which, sizeof port, kRegister)
+      .cmp(NFT_CMP_EQ, bytes_of(wanted));
 }
 
-Rule& Rule::set_port(PortPlace place, uint16_t port) {
+Rule& Rule::set_port(PortField which, uint16_t port) {
   ES_ASSERT(protocol_ == IPPROTO_TCP || protocol_ == IPPROTO_UDP);
   const uint16_t wanted = htons(port);
   const uint32_t checksum = protocol_ == IPPROTO_TCP ? kTcpChecksum : kUdpChecksum;
-  return set_register(bytes_of(wanted)).add("payload", [&] {
+  return immediate(bytes_of(wanted)).add("payload", [&] {
     add_u32(message_, NFTA_PAYLOAD_SREG, kRegister);
     add_u32(message_, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_TRANSPORT_HEADER);
-    add_u32(message_, NFTA_PAYLOAD_OFFSET, place);
+    add_u32(message_, NFTA_PAYLOAD_OFFSET, which);
     add_u32(message_, NFTA_PAYLOAD_LEN, sizeof port);
     add_u32(message_, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
     add_u32(message_, NFTA_PAYLOAD_CSUM_OFFSET, checksum);
   });
 }
 
-Rule& Rule::set_register(std::string_view value) {
+Rule& Rule::immediate(std::string_view value) {
   return add("immediate", [&] {
     add_u32(message_, NFTA_IMMEDIATE_DREG, kRegister);
     add_data(message_, NFTA_IMMEDIATE_DATA, value);
   });
 }
 
-Rule& Rule::untracked() {
+Rule& Rule::notrack() {
   return add("notrack", [] {});
 }
 
-Rule& Rule::compare(uint32_t how, std::string_view value) {
+Rule& Rule::cmp(uint32_t op, std::string_view value) {
   return add("cmp", [&] {
     add_u32(message_, NFTA_CMP_SREG, kRegister);
-    add_u32(message_, NFTA_CMP_OP, how);
+    add_u32(message_, NFTA_CMP_OP, op);
     add_data(message_, NFTA_CMP_DATA, value);
   });
 }
 
-// register = (register & mask) ^ toggled
-Rule& Rule::keep_bits(uint32_t mask, uint32_t toggled) {
+// register = (register & mask) ^ xor_bits
+Rule& Rule::bitwise(uint32_t mask, uint32_t xor_bits) {
   return add("bitwise", [&] {
     add_u32(message_, NFTA_BITWISE_SREG, kRegister);
     add_u32(message_, NFTA_BITWISE_DREG, kRegister);
     add_u32(message_, NFTA_BITWISE_LEN, sizeof mask);
     add_native(message_, NFTA_BITWISE_MASK, mask);
-    add_native(message_, NFTA_BITWISE_XOR, toggled);
+    add_native(message_, NFTA_BITWISE_XOR, xor_bits);
   });
 }
 
-Rule& Rule::from_device(std::string_view prefix) {
-  return load_meta(NFT_META_IIFNAME).compare(NFT_CMP_EQ, prefix);
+Rule& Rule::iifname(std::string_view prefix) {
+  return load_meta(NFT_META_IIFNAME).cmp(NFT_CMP_EQ, prefix);
 }
 
-Rule& Rule::to_device(std::string_view prefix) {
-  return load_meta(NFT_META_OIFNAME).compare(NFT_CMP_EQ, prefix);
+Rule& Rule::oifname(std::string_view prefix) {
+  return load_meta(NFT_META_OIFNAME).cmp(NFT_CMP_EQ, prefix);
 }
 
-Rule& Rule::not_to_device(std::string_view prefix) {
-  return load_meta(NFT_META_OIFNAME).compare(NFT_CMP_NEQ, prefix);
+Rule& Rule::oifname_not(std::string_view prefix) {
+  return load_meta(NFT_META_OIFNAME).cmp(NFT_CMP_NEQ, prefix);
 }
 
 Rule& Rule::has_any(uint32_t bits) {
-  return keep_bits(bits, 0).compare(NFT_CMP_NEQ, bytes_of(uint32_t{0}));
+  return bitwise(bits, 0).cmp(NFT_CMP_NEQ, bytes_of(uint32_t{0}));
 }
 
-Rule& Rule::established() { return load_connection(NFT_CT_STATE).has_any(kKnownStates); }
-Rule& Rule::is_new() { return load_connection(NFT_CT_STATE).has_any(kNewState); }
-Rule& Rule::has_new_destination() { return load_connection(NFT_CT_STATUS).has_any(IPS_DST_NAT); }
-Rule& Rule::has_mark(uint32_t bits) { return load_connection(NFT_CT_MARK).has_any(bits); }
+Rule& Rule::ct_state_established() { return load_ct(NFT_CT_STATE).has_any(kEstablishedOrRelated); }
+Rule& Rule::ct_state_new() { return load_ct(NFT_CT_STATE).has_any(kNewState); }
+Rule& Rule::ct_status_dnat() { return load_ct(NFT_CT_STATUS).has_any(IPS_DST_NAT); }
+Rule& Rule::ct_mark_any(uint32_t bits) { return load_ct(NFT_CT_MARK).has_any(bits); }
 
-Rule& Rule::set_mark(uint32_t bit) {
-  return load_connection(NFT_CT_MARK).keep_bits(~bit, bit).store_mark();
+Rule& Rule::ct_mark_set_bits(uint32_t bit) {
+  return load_ct(NFT_CT_MARK).bitwise(~bit, bit).store_ct_mark();
 }
 
-Rule& Rule::store_mark() {
+Rule& Rule::store_ct_mark() {
   return add("ct", [&] {
     add_u32(message_, NFTA_CT_KEY, NFT_CT_MARK);
     add_u32(message_, NFTA_CT_SREG, kRegister);
   });
 }
 
-Rule& Rule::mark_with_sender(uint32_t bits) {
-  constexpr uint32_t kEndOfSender = 10;  // in an Ethernet header
-  return load_packet(NFT_PAYLOAD_LL_HEADER, kEndOfSender, 2, kRegister)
-      .keep_bits(0xffff, bits)
-      .store_mark();
+Rule& Rule::ct_mark_set_ether_saddr(uint32_t bits) {
+  constexpr uint32_t kSourceMacTail = 10;  // in an Ethernet header
+  return load_payload(NFT_PAYLOAD_LL_HEADER, kSourceMacTail, 2, kRegister)
+      .bitwise(0xffff, bits)
+      .store_ct_mark();
 }
 
-Rule& Rule::store_packet_mark() {
+Rule& Rule::store_meta_mark() {
   return add("meta", [&] {
     add_u32(message_, NFTA_META_KEY, NFT_META_MARK);
     add_u32(message_, NFTA_META_SREG, kRegister);
   });
 }
 
-Rule& Rule::pass_mark() { return load_connection(NFT_CT_MARK).store_packet_mark(); }
-Rule& Rule::clear_packet_mark() {
-  return set_register(std::string_view("\0\0\0\0", 4)).store_packet_mark();
+Rule& Rule::meta_mark_set_ct_mark() { return load_ct(NFT_CT_MARK).store_meta_mark(); }
+Rule& Rule::meta_mark_clear() {
+  return immediate(std::string_view("\0\0\0\0", 4)).store_meta_mark();
 }
 
-Rule& Rule::has_packet_mark(uint32_t bit) { return load_meta(NFT_META_MARK).has_any(bit); }
+Rule& Rule::meta_mark_any(uint32_t bit) { return load_meta(NFT_META_MARK).has_any(bit); }
 
-Rule& Rule::look_up(const std::string& set, uint32_t number, std::optional<uint32_t> value_to) {
+Rule& Rule::lookup(const std::string& set, uint32_t id, std::optional<uint32_t> value_to) {
   return add("lookup", [&] {
     message_.add_text(NFTA_LOOKUP_SET, set);
-    if (number != 0) add_u32(message_, NFTA_LOOKUP_SET_ID, number);
+    if (id != 0) add_u32(message_, NFTA_LOOKUP_SET_ID, id);
     add_u32(message_, NFTA_LOOKUP_SREG, kRegister);
     if (value_to) add_u32(message_, NFTA_LOOKUP_DREG, *value_to);
   });
 }
 
-Rule& Rule::go_by_destination(const std::string& map) {
-  return load_address(kDestination, kRegister).look_up(map, 0, NFT_REG_VERDICT);
+Rule& Rule::vmap_daddr(const std::string& map) {
+  return load_address(kDestination, kRegister).lookup(map, 0, NFT_REG_VERDICT);
 }
 
-Rule& Rule::go_by_own_port(const std::string& map) {
+Rule& Rule::vmap_local_dport(const std::string& map) {
   const uint32_t local = RTN_LOCAL;
-  return load_route(NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR)
-      .compare(NFT_CMP_EQ, bytes_of(local))
+  return load_fib(NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR)
+      .cmp(NFT_CMP_EQ, bytes_of(local))
       .load_meta(NFT_META_L4PROTO)
-      .load_packet(NFT_PAYLOAD_TRANSPORT_HEADER, kDestinationPort, 2, kRegister + 1)
-      .look_up(map, 0, NFT_REG_VERDICT);
+      .load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kDestinationPort, 2, kRegister + 1)
+      .lookup(map, 0, NFT_REG_VERDICT);
 }
 
-Rule& Rule::from_own_address() {
+Rule& Rule::fib_saddr_type_local() {
   const uint32_t local = RTN_LOCAL;
-  return load_route(NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR).compare(NFT_CMP_EQ, bytes_of(local));
+  return load_fib(NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_SADDR).cmp(NFT_CMP_EQ, bytes_of(local));
 }
 
-Rule& Rule::has_foreign_source() {
+Rule& Rule::fib_saddr_oif_missing() {
   const uint32_t none = 0;
-  return load_route(NFT_FIB_RESULT_OIF, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF)
-      .compare(NFT_CMP_EQ, bytes_of(none));
+  return load_fib(NFT_FIB_RESULT_OIF, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF)
+      .cmp(NFT_CMP_EQ, bytes_of(none));
 }
 
-Rule& Rule::from_any(const std::string& addresses) {
-  return load_address(kSource, kRegister).look_up(addresses, 0, std::nullopt);
+Rule& Rule::saddr_in(const std::string& addresses) {
+  return load_address(kSource, kRegister).lookup(addresses, 0, std::nullopt);
 }
 
-Rule& Rule::count(const std::string& counter) {
+Rule& Rule::counter_name(const std::string& counter) {
   return add("objref", [&] {
     add_u32(message_, NFTA_OBJREF_IMM_TYPE, NFT_OBJECT_COUNTER);
     message_.add_text(NFTA_OBJREF_IMM_NAME, counter);
   });
 }
 
-Rule& Rule::is_between_any(const std::string& pairs) {
-  const auto load_last_bits = [this](AddressPlace place, uint32_t to) {
+Rule& Rule::saddr_daddr_in(const std::string& pairs) {
+  const auto load_last_bits = [this](AddressField which, uint32_t to) {
     constexpr uint32_t kSize = 4;
-    const uint32_t offset = offset_of(place) + address_size(family_) - kSize;
-    load_packet(NFT_PAYLOAD_NETWORK_HEADER, offset, kSize, to);
+    const uint32_t offset = offset_of(which) + address_size(family_) - kSize;
+    load_payload(NFT_PAYLOAD_NETWORK_HEADER, offset, kSize, to);
   };
   load_last_bits(kSource, kRegister);
   load_last_bits(kDestination, kRegister + 1);
-  return look_up(pairs, 0, std::nullopt);
+  return lookup(pairs, 0, std::nullopt);
 }
 
-Rule& Rule::send_to_next(const RuleMap& targets) {
+Rule& Rule::dnat_round_robin(const AnonymousMap& backends) {
   add("numgen", [&] {
     add_u32(message_, NFTA_NG_DREG, kRegister);
-    add_u32(message_, NFTA_NG_MODULUS, targets.size);
+    add_u32(message_, NFTA_NG_MODULUS, backends.size);
     add_u32(message_, NFTA_NG_TYPE, NFT_NG_INCREMENTAL);
     add_u32(message_, NFTA_NG_OFFSET, 0);
   });
   const Hash64 before = digest_;
-  look_up(kRuleMap, targets.number, kRegister);
-  digest_ = before;  // the same map has another number in each batch
-  digest_.add(targets.digest);
+  lookup(kAnonymousMapName, backends.id, kRegister);
+  digest_ = before;  // the same map has another ID in each batch
+  digest_.add(backends.digest);
   return add("nat", [&] {
     add_u32(message_, NFTA_NAT_TYPE, NFT_NAT_DNAT);
     add_u32(message_, NFTA_NAT_FAMILY, static_cast<uint32_t>(family_));
     add_u32(message_, NFTA_NAT_REG_ADDR_MIN, kRegister);
-    if (targets.has_ports) add_u32(message_, NFTA_NAT_REG_PROTO_MIN, after_address());
+    if (backends.has_ports) add_u32(message_, NFTA_NAT_REG_PROTO_MIN, after_address());
   });
 }
 
-Rule& Rule::set_source(const IpAddress& address) {
-  return set_register(address.bytes()).add("nat", [&] {
+Rule& Rule::snat(const IpAddress& address) {
+  return immediate(address.bytes()).add("nat", [&] {
     add_u32(message_, NFTA_NAT_TYPE, NFT_NAT_SNAT);
     add_u32(message_, NFTA_NAT_FAMILY, static_cast<uint32_t>(family_));
     add_u32(message_, NFTA_NAT_REG_ADDR_MIN, kRegister);
@@ -426,7 +426,7 @@ Message new_chain(Family family, const std::string& chain, const Hook& hook) {
   message.add_text(NFTA_CHAIN_NAME, chain);
   message.add_text(NFTA_CHAIN_TYPE, hook.type);
   message.add_nested(NFTA_CHAIN_HOOK, [&] {
-    add_u32(message, NFTA_HOOK_HOOKNUM, hook_number(hook.place));
+    add_u32(message, NFTA_HOOK_HOOKNUM, hook_number(hook.point));
     add_u32(message, NFTA_HOOK_PRIORITY, static_cast<uint32_t>(hook.priority));
   });
   return message;
@@ -444,15 +444,15 @@ Message delete_chain(Family family, const std::string& chain) {
   return message;
 }
 
-Message delete_rules(Family family, const std::string& chain) {
+Message flush_chain(Family family, const std::string& chain) {
   Message message = new_message(family, NFT_MSG_DELRULE, NFTA_RULE_TABLE);
   message.add_text(NFTA_RULE_CHAIN, chain);
   return message;
 }
 
 Status commit(NetlinkSocket& socket, std::vector<Message> messages, std::string_view what) {
-  messages.insert(messages.begin(), boundary(NFNL_MSG_BATCH_BEGIN));
-  messages.push_back(boundary(NFNL_MSG_BATCH_END));
+  messages.insert(messages.begin(), batch_delimiter(NFNL_MSG_BATCH_BEGIN));
+  messages.push_back(batch_delimiter(NFNL_MSG_BATCH_END));
   return socket.request(std::move(messages), what);
 }
 

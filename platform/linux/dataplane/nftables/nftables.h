@@ -15,113 +15,116 @@
 #include "core/base/hash.h"
 #include "platform/linux/dataplane/ip_address.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
-#include "platform/linux/dataplane/tunnel_end.h"
+#include "platform/linux/dataplane/vtep.h"
 
 namespace es::dataplane::nft {
 
-// Where packets meet the rules of a chain.
+// Where a base chain is attached.
 struct Hook {
   const char* type;  // "filter" or "nat"
-  enum Place : uint8_t { kPreRouting, kInput, kOutput, kForward, kPostRouting } place;
+  enum Point : uint8_t { kPreRouting, kInput, kOutput, kForward, kPostRouting } point;
   int32_t priority;  // lower ones first
 };
 
-// Chains with this priority see packets before the kernel finds their connection.
-constexpr int32_t kBeforeTracking = -300;
-constexpr int32_t kBeforeRouting = -150;  // nft(8) calls it "mangle"
+// nft(8), "Standard priority names". Raw chains run before conntrack.
+constexpr int32_t kRawPriority = -300;
+constexpr int32_t kManglePriority = -150;
 
-// A map from numbers to targets that new_rule_map() has made.
-struct RuleMap {
-  uint32_t number;  // in its batch
+// A map from numbers to backends, created with new_anonymous_map().
+struct AnonymousMap {
+  uint32_t id;  // in its batch
   uint32_t size;
   bool has_ports;
-  uint64_t digest;  // of the targets, whichever comes first
+  uint64_t digest;  // of the backends, regardless of their rotation
 };
 
-// A rule that is being written. It applies to a packet if all its conditions hold; expressions are
-// evaluated in order.
+// Builds a rule. Expressions are evaluated in order, until a match fails. The comments give the
+// syntax of nft(8), with `ip` standing for either family.
 class Rule {
  public:
   Rule(Family family, const std::string& chain);
 
-  // The name of the device begins with `prefix`.
-  Rule& from_device(std::string_view prefix);
-  Rule& to_device(std::string_view prefix);
-  Rule& not_to_device(std::string_view prefix);
-  Rule& from_own_address();  // of this node
-  // Packets to the source address would leave by another device.
-  Rule& has_foreign_source();
-  Rule& from_range(const IpRange& range);
-  Rule& to_range(const IpRange& range);
-  // A packet with this port and number; or one that also has this MAC.
-  Rule& to_tunnel(const TunnelEnd& end);
-  Rule& to_tunnel_end(const TunnelEnd& end);
-  Rule& of_protocol(uint8_t protocol);  // IPPROTO_TCP or IPPROTO_UDP
-  // After of_protocol():
-  Rule& from_port(uint16_t port) { return has_port(kSourcePort, port); }
-  Rule& to_port(uint16_t port) { return has_port(kDestinationPort, port); }
-  Rule& set_source_port(uint16_t port) { return set_port(kSourcePort, port); }
-  Rule& set_destination_port(uint16_t port) { return set_port(kDestinationPort, port); }
-  // The kernel does not follow the connection.
-  Rule& untracked();
-  // The connection does not go where its client has sent it (send_to_next()).
-  Rule& has_new_destination();
-  // The packet belongs to a known connection.
-  Rule& established();
-  Rule& is_new();                 // it opens one
-  Rule& has_mark(uint32_t bits);  // any of these, of the connection
-  Rule& set_mark(uint32_t bits);
-  // The connection remembers the last two bytes of the MAC that sent the packet, and these bits.
-  Rule& mark_with_sender(uint32_t bits);
-  Rule& pass_mark();                    // from the connection to the packet, for routing
-  Rule& has_packet_mark(uint32_t bit);  // of the packet
-  Rule& clear_packet_mark();
-  Rule& from_any(const std::string& addresses);  // a set (kAddresses)
-  Rule& count(const std::string& counter);       // that new_counter() has made
-  // The source and the destination are a pair in this set (kAddressPairs).
-  Rule& is_between_any(const std::string& pairs);
-  // Goes on with the chain that the map names for the destination (kAddressToChain), or for this
-  // port of the node (kPortToChain).
-  Rule& go_by_destination(const std::string& map);
-  Rule& go_by_own_port(const std::string& map);
-  // Each connection goes to the next target.
-  Rule& send_to_next(const RuleMap& targets);
-  // Tells the sender: by a reset after of_protocol(IPPROTO_TCP), otherwise by ICMP.
+  // iifname "PREFIX*", oifname "PREFIX*", oifname != "PREFIX*"
+  Rule& iifname(std::string_view prefix);
+  Rule& oifname(std::string_view prefix);
+  Rule& oifname_not(std::string_view prefix);
+  // fib saddr type local: the source is an address of this node.
+  Rule& fib_saddr_type_local();
+  // fib saddr . iif oif missing: the packet fails the reverse path check.
+  Rule& fib_saddr_oif_missing();
+  // ip saddr RANGE, ip daddr RANGE, and their negations
+  Rule& saddr(const IpRange& range);
+  Rule& daddr(const IpRange& range);
+  Rule& saddr_not(const IpRange& range);
+  Rule& daddr_not(const IpRange& range);
+  // A VXLAN packet with the port and VNI of `vtep`; or also with its MAC as the inner destination.
+  Rule& vxlan_vni(const Vtep& vtep);
+  Rule& vxlan_vni_and_mac(const Vtep& vtep);
+  Rule& l4proto(uint8_t protocol);  // meta l4proto: IPPROTO_TCP or IPPROTO_UDP
+  // th sport PORT, th dport PORT, and their `set` statements. Pre: l4proto().
+  Rule& sport(uint16_t port) { return has_port(kSourcePort, port); }
+  Rule& dport(uint16_t port) { return has_port(kDestinationPort, port); }
+  Rule& sport_set(uint16_t port) { return set_port(kSourcePort, port); }
+  Rule& dport_set(uint16_t port) { return set_port(kDestinationPort, port); }
+  // notrack: conntrack ignores the packet.
+  Rule& notrack();
+  // ct status dnat
+  Rule& ct_status_dnat();
+  // ct state established,related
+  Rule& ct_state_established();
+  Rule& ct_state_new();  // ct state new
+  Rule& ct_mark_any(uint32_t bits);  // ct mark & BITS != 0
+  Rule& ct_mark_set_bits(uint32_t bits);  // ct mark set ct mark | BITS
+  // Sets ct mark to the last two bytes of ether saddr, and these bits.
+  Rule& ct_mark_set_ether_saddr(uint32_t bits);
+  Rule& meta_mark_set_ct_mark();  // meta mark set ct mark, for policy routing
+  Rule& meta_mark_any(uint32_t bit);  // meta mark & BIT != 0
+  Rule& meta_mark_clear();  // meta mark set 0
+  Rule& saddr_in(const std::string& addresses);  // ip saddr @SET (kAddresses)
+  Rule& counter_name(const std::string& counter);  // counter name COUNTER; see new_counter()
+  // ip saddr . ip daddr @SET (kAddressPairs); compares the last 32 bits of each.
+  Rule& saddr_daddr_in(const std::string& pairs);
+  // ip daddr vmap @MAP (kAddressToChain)
+  Rule& vmap_daddr(const std::string& map);
+  // fib daddr type local meta l4proto . th dport vmap @MAP (kPortToChain)
+  Rule& vmap_local_dport(const std::string& map);
+  // dnat to numgen inc mod SIZE map { BACKENDS }
+  Rule& dnat_round_robin(const AnonymousMap& backends);
+  // With a TCP reset after l4proto(IPPROTO_TCP), otherwise with ICMP port unreachable.
   Rule& reject();
   Rule& accept();
   Rule& drop();
   Rule& masquerade();
-  Rule& set_source(const IpAddress& address);
-  Rule& not_to_range(const IpRange& range);
-  Rule& not_from_range(const IpRange& range);
+  Rule& snat(const IpAddress& address);  // snat to ADDRESS
 
-  // The kernel keeps a digest of the rule with it (platform/linux/dataplane/nftables/nft_contents.h).
+  // Finishes the message. A digest of the rule is stored as its user data, for comparisons
+  // (platform/linux/dataplane/nftables/nft_contents.h).
   Message take() &&;
 
  private:
   // Offsets in the headers of TCP and UDP
-  enum PortPlace : uint8_t { kSourcePort = 0, kDestinationPort = 2 };
-  enum AddressPlace : uint8_t { kSource, kDestination };
+  enum PortField : uint8_t { kSourcePort = 0, kDestinationPort = 2 };
+  enum AddressField : uint8_t { kSource, kDestination };
 
-  Rule& has_port(PortPlace place, uint16_t port);
-  Rule& set_port(PortPlace place, uint16_t port);
+  Rule& has_port(PortField which, uint16_t port);
+  Rule& set_port(PortField which, uint16_t port);
   template <class Fill>
   Rule& add(const char* expression, Fill fill);
   Rule& load_meta(uint32_t key);
-  Rule& load_connection(uint32_t key);
-  Rule& store_mark();         // of the connection
-  Rule& store_packet_mark();  // of the packet
-  Rule& load_route(uint32_t result, uint32_t flags);
-  Rule& load_packet(uint32_t header, uint32_t offset, uint32_t size, uint32_t to);
-  Rule& load_address(AddressPlace place, uint32_t to);
-  Rule& look_up(const std::string& set, uint32_t number, std::optional<uint32_t> value_to);
-  Rule& compare_range(AddressPlace place, const IpRange& range, uint32_t how);
-  uint32_t offset_of(AddressPlace place) const;
+  Rule& load_ct(uint32_t key);
+  Rule& store_ct_mark();
+  Rule& store_meta_mark();
+  Rule& load_fib(uint32_t result, uint32_t flags);
+  Rule& load_payload(uint32_t header, uint32_t offset, uint32_t size, uint32_t to);
+  Rule& load_address(AddressField which, uint32_t to);
+  Rule& lookup(const std::string& set, uint32_t id, std::optional<uint32_t> value_to);
+  Rule& cmp_address(AddressField which, const IpRange& range, uint32_t op);
+  uint32_t offset_of(AddressField which) const;
   // The register after an address
   uint32_t after_address() const;
-  Rule& compare(uint32_t how, std::string_view value);
-  Rule& set_register(std::string_view value);
-  Rule& keep_bits(uint32_t mask, uint32_t toggled);
+  Rule& cmp(uint32_t op, std::string_view value);
+  Rule& immediate(std::string_view value);
+  Rule& bitwise(uint32_t mask, uint32_t xor_bits);
   Rule& has_any(uint32_t bits);  // the register
   Rule& verdict(uint32_t code);
 
@@ -138,11 +141,11 @@ Message new_counter(Family family, const std::string& counter, uint64_t packets)
 // Returns 0 if there is none.
 uint64_t counted_packets(NetlinkSocket& socket, Family family, const std::string& counter);
 Message new_chain(Family family, const std::string& chain, const Hook& hook);
-// For rules that go to it. No effect if it exists.
+// A regular chain, the target of a goto. No effect if it exists.
 Message new_chain(Family family, const std::string& chain);
-// It must be empty.
+// Pre: the chain is empty, and nothing refers to it.
 Message delete_chain(Family family, const std::string& chain);
-Message delete_rules(Family family, const std::string& chain);
+Message flush_chain(Family family, const std::string& chain);
 
 // Sends the messages as one batch. Errors: kIo; `what` begins the sentence.
 // Keep the socket (NETLINK_NETFILTER) open: close() waits some 15 ms until the kernel has freed old

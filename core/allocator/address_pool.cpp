@@ -1,0 +1,51 @@
+#include "core/allocator/address_pool.h"
+
+#include <algorithm>
+#include <type_traits>
+
+#include "core/base/planted_bug.h"
+#include "core/state/addresses.h"
+
+namespace es::allocator {
+
+AddressPool::AddressPool(const state::Draft& draft) : base_(draft.base()) {
+  draft.each_change([&]<class T>(const state::Altered<T>& altered) {
+    if constexpr (std::is_same_v<T, Task> || std::is_same_v<T, Node> ||
+                  std::is_same_v<T, Service>) {
+      if (altered.before)
+        state::each_address(*altered.before,
+                            [&](const auto& one) { released_.insert({one.network, one.address}); });
+      if (altered.after)
+        state::each_address(*altered.after,
+                            [&](const auto& one) { allocated_.insert({one.network, one.address}); });
+    }
+  });
+}
+
+bool AddressPool::is_allocated(const Key& address) const {
+  if (allocated_.contains(address)) return true;
+  if (ES_PLANTED(address_given_twice)) return false;
+  const auto used = base_.addresses().find(address.first);
+  return used != base_.addresses().end() && used->second.contains(address.second) &&
+         !released_.contains(address);
+}
+
+std::optional<uint32_t> AddressPool::allocate(const Network& network, uint32_t last) {
+  const Subnet range = network.spec.ip_range.value_or(network.subnet);
+  const uint32_t first_usable = std::max(range.address, network.subnet.address + 2);
+  const uint32_t last_usable = std::min(range.last(), network.subnet.last() - 1);
+  if (first_usable > last_usable) return std::nullopt;
+  const uint32_t count = last_usable - first_usable + 1;
+  uint32_t next = last < first_usable || last >= last_usable ? first_usable : last + 1;
+  for (uint32_t i = 0; i < count; ++i) {
+    const Key candidate{network.id, next};
+    if (next != network.spec.gateway && !is_allocated(candidate)) {
+      allocated_.insert(candidate);
+      return next;
+    }
+    next = next == last_usable ? first_usable : next + 1;
+  }
+  return std::nullopt;
+}
+
+}  // namespace es::allocator

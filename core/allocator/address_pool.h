@@ -1,0 +1,33 @@
+#pragma once
+// AddressPool: the addresses that are in use, as if the draft had been applied.
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "core/model/network.h"
+#include "core/state/draft.h"
+
+namespace es::allocator {
+
+class AddressPool {
+ public:
+  explicit AddressPool(const state::Draft& draft);
+
+  // Allocates the first free address after `last`, wrapping around to the start of the range.
+  // Returns nothing if none is left. The first two addresses of the subnet, the last one and the
+  // gateway are never allocated.
+  std::optional<uint32_t> allocate(const Network& network, uint32_t last);
+
+ private:
+  using Key = std::pair<NetworkId, uint32_t>;
+
+  bool is_allocated(const Key& address) const;
+
+  const state::Tables& base_;
+  std::set<Key> allocated_;  // by the draft
+  std::set<Key> released_;  // by the draft
+};
+
+}  // namespace es::allocator

@@ -1,0 +1,63 @@
+#pragma once
+// ImageDistribution: brings images to this node, from other nodes and from registries. All
+// functions call `done` once, on the loop's thread, possibly at once.
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "core/base/id.h"
+#include "core/base/result.h"
+#include "core/model/platform.h"
+#include "core/model/registry_login.h"
+
+namespace es::ports {
+
+struct PullRequest {
+  std::string reference;
+  RegistryLogin login;
+  Platform platform;
+};
+
+struct LayerProgress {
+  enum class Step : uint8_t { kExists, kWaiting, kDownloading, kComplete };
+
+  std::string digest;
+  Step step = Step::kWaiting;
+  uint64_t done_bytes = 0;
+  uint64_t total_bytes = 0;
+};
+
+// What a name means in its registry.
+struct RegistryEntry {
+  std::string digest;  // of a manifest or index
+  std::string media_type;
+  uint64_t size_bytes = 0;  // of that document
+  std::vector<Platform> platforms;
+};
+
+class ImageDistribution {
+ public:
+  template <class T>
+  using Done = std::function<void(Result<T>)>;
+  using OnProgress = std::function<void(const LayerProgress&)>;
+
+  virtual ~ImageDistribution() = default;
+
+  // Makes sure that Images::find() knows the image. Tasks with the same request share the work.
+  // `done` gets an error if no node and no registry provides the image.
+  virtual void ensure_image(TaskId task, PullRequest request, Done<void> done) = 0;
+  // Fails the task's ensure_image() at once, if it is still pending.
+  virtual void cancel(TaskId task) = 0;
+
+  // Pulls from the registry; `done` gets the digest. Returns a function that cancels the pull.
+  virtual std::function<void()> pull(PullRequest request, OnProgress on_progress,
+                                     Done<std::string> done) = 0;
+  // Asks the registry what the reference means, without pulling layers.
+  virtual void resolve(PullRequest request, Done<RegistryEntry> done) = 0;
+  // Tests the credentials. Errors: kUnauthorized if the registry does not accept them.
+  virtual void check_login(RegistryLogin login, Done<void> done) = 0;
+};
+
+}  // namespace es::ports

@@ -1,0 +1,23 @@
+#pragma once
+// Secret mounts: the secrets and configs of a container. They are in a file system of their own, in
+// the task's directory, because the run directory may be on a disk.
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "core/ports/runtime.h"
+
+namespace es::runtime {
+
+// Mounts a file system in memory, and writes the files to it. Errors: kIo.
+Status write_secret_mounts(const std::string& task_directory,
+                         const std::vector<ports::ContainerFile>& files);
+// Returns the path on the node of the file with this index: the source of its bind mount.
+std::string secret_mount_source(const std::string& task_directory, size_t index);
+// Unmounts the file system. A container keeps the files that it has mounted. No effect if there are
+// none.
+void remove_secret_mounts(const std::string& task_directory);
+
+}  // namespace es::runtime

@@ -1,0 +1,42 @@
+#pragma once
+// Flags that several commands share.
+
+#include <string>
+#include <vector>
+
+#include "services/cli/args/syntax.h"
+
+namespace es::cli {
+
+struct ListOptions {
+  std::vector<std::string> filters;  // "key=value"
+  std::string format;
+  bool quiet = false;
+  bool no_trunc = false;
+  bool no_resolve = false;
+
+  void declare(Syntax& syntax);            // --filter --format --quiet
+  void declare_for_tasks(Syntax& syntax);  // and --no-trunc --no-resolve
+};
+
+// Checks that `text` is a node availability: active, pause or drain. Errors: kInvalid.
+Status check_availability(const std::string& text);
+
+struct InspectOptions {
+  std::string format;
+  bool pretty = false;
+
+  void declare(Syntax& syntax, bool has_pretty);
+};
+
+struct WaitOptions {
+  bool detach = false;
+  bool quiet = false;
+
+  void declare(Syntax& syntax);
+};
+
+// Declares only --format, for a table without filters.
+void declare_format(Syntax& syntax, std::string& format);
+
+}  // namespace es::cli

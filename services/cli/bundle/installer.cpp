@@ -1,0 +1,203 @@
+#include "services/cli/bundle/installer.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <algorithm>
+#include <map>
+
+#include "core/base/text.h"
+#include "platform/linux/board/board.h"
+#include "platform/linux/layers/layer_store.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/directory.h"
+#include "services/cli/bundle/packing.h"
+#include "services/cli/bundle/program_update.h"
+#include "services/cli/args/cluster_settings.h"
+#include "services/cli/stack/deployment.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
+#include "services/cli/client/image_loading.h"
+#include "services/cli/args/values.h"
+#include "services/images/platform_match.h"
+#include "services/json/json.h"
+
+namespace es::cli::bundle {
+
+namespace {
+
+class Installer {
+ public:
+  Installer(const Console& console, EngineClient& engine, const BundleFile& bundle,
+               InstallOptions options)
+      : console_(console),
+        engine_(engine),
+        bundle_(bundle),
+        manifest_(bundle.header().manifest),
+        options_(options) {}
+
+  Status run();
+
+ private:
+  // "SEQUENCE DIGEST"
+  std::string record() const {
+    return std::to_string(manifest_.sequence) + " " + bundle_.header().digest;
+  }
+  std::string label() const { return "edgeswarm.bundle." + manifest_.name; }
+  Result<bool> needs_apply(const std::string& last_record, const char* owner) const;
+  Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
+  Result<std::string> read_part(const Part& part, size_t max_bytes) const;
+  Status load_images(const Part& part);
+  Status load_all(const std::vector<const Part*>& archives);
+  Status deploy(const Part& part);
+  Status deploy_all(const std::vector<const Part*>& stacks);
+  Status replace_program(const Part& part, const std::string& path);
+
+  const Console& console_;
+  EngineClient& engine_;
+  const BundleFile& bundle_;
+  const Manifest& manifest_;
+  const InstallOptions options_;
+  const Platform platform_ = board::make_board()->host_info().platform;
+};
+
+Result<bool> Installer::needs_apply(const std::string& last_record, const char* owner) const {
+  if (last_record.empty()) return true;
+  if (last_record == record()) return options_.reapply;
+  const uint64_t last = parse_count(cut_at(last_record, ' ').first).value_or(0);
+  if (manifest_.sequence > last) return true;
+  return Error{Errc::kPrecondition,
+               bundle_.path() + " has sequence " + std::to_string(manifest_.sequence) + ", but " +
+                   owner + " already has sequence " + std::to_string(last) + " of bundle \"" +
+                   manifest_.name + "\"; to go back to older stacks, put them into a new bundle"};
+}
+
+// Returns the parts of this kind that can run on this node. The best platform match comes last, so
+// that its images keep their tags.
+Result<std::vector<const Part*>> Installer::matching_parts(PartKind kind) const {
+  std::multimap<int, const Part*> by_fit;
+  std::vector<std::string> others;
+  for (const Part& part : bundle_.parts()) {
+    if (part.kind != kind) continue;
+    std::optional<int> fit = kind == PartKind::kStack ? std::optional(0) : std::nullopt;
+    for (const Platform& platform : part.platforms) {
+      fit = std::max(fit, images::match_platform(platform_, platform));
+      if (std::ranges::count(others, platform_text(platform)) == 0)
+        others.push_back(platform_text(platform));
+    }
+    if (fit) by_fit.emplace(*fit, &part);
+  }
+  if (by_fit.empty() && !others.empty())
+    return invalid(bundle_.path() + " has no " + std::string(to_string(kind)) + " for " +
+                   platform_text(platform_) + ", only for " + joined_with(others, ", "));
+  std::vector<const Part*> parts;
+  for (const auto& [fit, part] : by_fit) parts.push_back(part);
+  return parts;
+}
+
+Result<std::string> Installer::read_part(const Part& part, size_t max_bytes) const {
+  ES_TRY(const auto source, bundle_.read(part));
+  return layers::read_all(*source, max_bytes);
+}
+
+// The daemon keeps nothing of a request that ends with an error.
+Status Installer::load_images(const Part& part) {
+  ES_TRY(const auto source, bundle_.read(part));
+  http::ClientRequest request = load_request(true);
+  request.upload = [&source] { return source->next(); };
+  ES_TRY(const http::Response response, engine_.request(std::move(request)));
+  return print_load_response(console_, response.body, false);
+}
+
+Status Installer::load_all(const std::vector<const Part*>& archives) {
+  for (const Part& part : bundle_.parts()) {
+    if (part.kind == PartKind::kImages && std::ranges::count(archives, &part) == 0)
+      console_.out("Skipping " + one_line(part.name) + ", which has no image for " +
+                   platform_text(platform_) + "\n");
+  }
+  for (const Part* part : archives) ES_CHECK(load_images(*part));
+  return {};
+}
+
+Status Installer::deploy(const Part& part) {
+  ES_TRY(const std::string text, read_part(part, kMaxStackBytes));
+  ES_TRY(const Json list, json::parse(text));
+  std::vector<compose::StackObject> objects;
+  for (const Json& one : list) {
+    const std::string kind = text_at(one, "/Kind");
+    const std::string name = text_at(one, "/Name");
+    objects.push_back({kind, name, kind + " " + name + ": ", value_at(one, "/Spec")});
+  }
+  return deploy_stack(console_, engine_, part.name, objects, {true, false, "never"});
+}
+
+Status Installer::deploy_all(const std::vector<const Part*>& stacks) {
+  for (const Part* part : stacks) ES_CHECK(deploy(*part));
+  const auto set_label = [this](Json& cluster) {
+    cluster["Spec"]["Labels"][label()] = record();
+    return Status();
+  };
+  return update_cluster(engine_, set_label, "");
+}
+
+// An older program may be unable to read the store of this node.
+Status Installer::replace_program(const Part& part, const std::string& path) {
+  ES_TRY(const Json version, engine_.get("/version"));
+  if (part.commit_time < time_at(version, "/BuildTime")) {
+    console_.out("Keeping edgeswarm, which is newer than the one in the bundle\n");
+    return {};
+  }
+  if (layers::digest_of(os::read_file(path, kMaxProgramBytes).value_or("")) == part.digest)
+    return {};
+  ES_TRY(const std::string program, read_part(part, kMaxProgramBytes));
+  return update_program(console_, path, program, options_.may_restart);
+}
+
+Status Installer::run() {
+  ES_TRY(const auto archives, matching_parts(PartKind::kImages));
+  ES_TRY(const auto programs, matching_parts(PartKind::kProgram));
+  ES_TRY(const auto stacks, matching_parts(PartKind::kStack));
+  ES_TRY(const Json info, engine_.get("/info"));
+  // Serializes concurrent installations, which could otherwise both pass the sequence check.
+  ES_TRY(const os::FileHandle lock,
+         os::open_file(text_at(info, "/DockerRootDir"), O_RDONLY | O_DIRECTORY));
+  flock(lock.get(), LOCK_EX);
+  const std::string directory = text_at(info, "/DockerRootDir") + "/bundles";
+  const std::string record_file = directory + "/" + manifest_.name;
+  const auto last_record = os::read_small_file(record_file);
+  if (!last_record.ok() && last_record.error().code != Errc::kNotFound) return last_record.error();
+  ES_TRY(const bool node_needs_apply, needs_apply(last_record.ok() ? *last_record : "", "this node"));
+  const bool is_manager = flag_at(info, "/Swarm/ControlAvailable");
+  bool cluster_needs_apply = false;
+  if (is_manager && !stacks.empty()) {
+    ES_TRY(const Json cluster, engine_.get("/swarm"));
+    ES_TRY(cluster_needs_apply,
+           needs_apply(text_at(cluster, ("/Spec/Labels/" + label()).c_str()), "the cluster"));
+  }
+  ES_CHECK(bundle_.verify());
+
+  if (node_needs_apply) ES_CHECK(load_all(archives));
+  if (cluster_needs_apply) ES_CHECK(deploy_all(stacks));
+  if (node_needs_apply) {
+    if (!programs.empty()) ES_CHECK(replace_program(*programs.back(), text_at(info, "/Program")));
+    ES_CHECK(os::make_directories(directory, 0700));
+    ES_CHECK(os::write_file_atomically(record_file, record(), 0600));
+  }
+  const std::string title =
+      manifest_.name + " (sequence " + std::to_string(manifest_.sequence) + ")";
+  console_.out(node_needs_apply || cluster_needs_apply ? "Applied bundle " + title + ".\n"
+                                                : "Bundle " + title + " is already applied.\n");
+  if (!is_manager && !stacks.empty())
+    console_.out("To deploy its stacks, apply it on a manager.\n");
+  return {};
+}
+
+}  // namespace
+
+Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
+               InstallOptions options) {
+  return Installer(console, engine, bundle, options).run();
+}
+
+}  // namespace es::cli::bundle

@@ -1,0 +1,240 @@
+#include "services/cli/client/engine_client.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <optional>
+
+#include "core/base/utf8.h"
+#include "services/cli/client/document.h"
+#include "services/cli/format/human.h"
+#include "services/cli/args/values.h"
+#include "services/json/response.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr std::string_view kVersionPrefix = "/v1.47";
+// Must exceed the slowest request, a join: it may search the LAN for the cluster, and try several
+// managers for a certificate.
+constexpr int kResponseTimeoutMs = 120'000;
+
+Errc errc_of_status(int status) {
+  switch (status) {
+    case 400:
+      return Errc::kInvalid;
+    case 403:
+      return Errc::kUnauthorized;
+    case 404:
+      return Errc::kNotFound;
+    case 409:
+      return Errc::kConflict;
+    case 501:
+      return Errc::kUnsupported;
+    case 503:
+      return Errc::kUnavailable;
+    default:
+      return Errc::kIo;
+  }
+}
+
+struct Replacement {
+  std::string_view from;
+  std::string_view to;
+};
+
+// "TaskTemplate.ContainerSpec.Mounts[0]: why" -> "--mount: why". Users of the command line do not
+// see the JSON document to which the API's errors refer.
+std::string replace_field_path(const std::string& message, const EngineClient::FlagLookup& flag_of) {
+  const size_t end = message.find(": ");
+  const std::string field_path = message.substr(0, end);
+  const bool is_sentence = field_path.find_first_of(" /~\"'") != std::string::npos;
+  if (end == std::string::npos || is_sentence) return message;
+  // A flag sets whole elements of a list, so the index is dropped.
+  std::string pointer = "/" + field_path.substr(0, field_path.find('['));
+  std::ranges::replace(pointer, '.', '/');
+  if (const std::string flag = flag_of(pointer); !flag.empty()) return flag + message.substr(end);
+  const bool is_field_path = field_path.starts_with("TaskTemplate.") || field_path == "ContainerSpec" ||
+                        field_path == "TaskSpec" || field_path == "meta";
+  return is_field_path ? message.substr(end + 2) : message;
+}
+
+// Replaces terms in the API's messages, which are Docker's: for example, "swarm" with "cluster".
+std::string translate_docker_terms(std::string message) {
+  constexpr std::array kReplacements{
+      Replacement{"docker swarm ", "edgeswarm "},  Replacement{"docker login", "edgeswarm login"},
+      Replacement{"a swarm manager", "a manager"}, Replacement{"to swarm ", "to a cluster "},
+      Replacement{"a swarm", "a cluster"},         Replacement{"he swarm", "he cluster"},
+      Replacement{"this swarm", "this cluster"},   Replacement{"your swarm", "your cluster"}};
+  for (const auto& [from, to] : kReplacements) {
+    for (size_t at = message.find(from); at != std::string::npos;
+         at = message.find(from, at + to.size())) {
+      message.replace(at, from.size(), to);
+    }
+  }
+  message.erase(message.find_last_not_of(' ') + 1);
+  return message;
+}
+
+Error error_with_flag_names(const http::Response& response, const EngineClient::FlagLookup& flag_of) {
+  const auto document = json::parse(response.body);
+  const bool has_message = document.ok() && document->is_object() &&
+                           document->contains("message") && (*document)["message"].is_string();
+  const std::string message =
+      has_message ? (*document)["message"].get<std::string>()
+                  : "the daemon returned HTTP status " + std::to_string(response.status);
+  if (message.find("update out of sequence") != std::string::npos)
+    return {Errc::kOutOfSequence, message};
+  return {errc_of_status(response.status), translate_docker_terms(replace_field_path(one_line(message), flag_of))};
+}
+
+struct InvalidText {
+  std::string pointer;
+  std::string text;
+};
+
+// Finds a text that is not UTF-8, which JSON cannot represent. For an element of a list, returns
+// the pointer of the list.
+std::optional<InvalidText> find_invalid_utf8(const Json& value,
+                                     const Json::json_pointer& field_path = Json::json_pointer()) {
+  if (value.is_string() && !is_utf8(value.get_ref<const std::string&>()))
+    return InvalidText{field_path.to_string(), value.get<std::string>()};
+  if (!value.is_structured()) return std::nullopt;
+  for (const auto& [key, element] : value.items()) {
+    const Json::json_pointer here = value.is_array() ? field_path : field_path / key;
+    if (value.is_object() && !is_utf8(key)) return InvalidText{here.to_string(), key};
+    if (auto bad = find_invalid_utf8(element, here)) return bad;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string query(const std::vector<std::pair<std::string, std::string>>& parameters) {
+  std::string text;
+  for (const auto& [name, value] : parameters) {
+    if (value.empty()) continue;
+    text += (text.empty() ? "?" : "&") + name + "=" + http::percent_encode(value);
+  }
+  return text;
+}
+
+std::string filters_document(const std::vector<std::string>& filters) {
+  if (filters.empty()) return {};
+  Json document = Json::object();
+  for (const std::string& filter : filters) {
+    const KeyValue pair = split_key_value(filter);
+    document[pair.key][pair.value] = true;
+  }
+  return json::print(document);
+}
+
+std::string path_escape(std::string_view text) { return http::percent_encode(text); }
+
+Result<http::Response> EngineClient::request(http::ClientRequest request) {
+  request.target = std::string(kVersionPrefix) + request.target;
+  if (!registry_auth_.empty()) request.headers.push_back({"X-Registry-Auth", registry_auth_});
+  auto response = client_.request(request);
+  if (!response.ok()) return explain_connection_error(response.error());
+  if (response->status / 100 != 2 && response->status != 304) return error_with_flag_names(*response, flag_of_);
+  return response;
+}
+
+// Finds out why the daemon cannot be reached, and adds advice.
+Error EngineClient::explain_connection_error(const Error& error) const {
+  if (error.code != Errc::kUnavailable) return error;
+  const std::string where = "cannot connect to the daemon at unix://" + path_;
+  struct stat file_status{};
+  if (::stat(path_.c_str(), &file_status) != 0) {
+    if (errno == EACCES)
+      return unavailable("permission denied for unix://" + path_ + ": run this command with sudo");
+    return unavailable(where +
+                       ": no such socket; start `edgeswarm daemon`, "
+                       "or select another socket with -H or --run-dir");
+  }
+  if (::access(path_.c_str(), W_OK) != 0) {
+    return unavailable("permission denied for unix://" + path_ +
+                       ": run this command with sudo, or join the group that owns the socket");
+  }
+  if (!S_ISSOCK(file_status.st_mode)) return unavailable(where + ": not a socket");
+  if (error.message.starts_with("cannot reach")) {
+    return unavailable(where + ": the daemon is not running; start `edgeswarm daemon`");
+  }
+  return error;
+}
+
+http::ClientRequest EngineClient::prepare(const char* method, const std::string& target) const {
+  http::ClientRequest outgoing;
+  outgoing.method = method;
+  outgoing.target = target;
+  outgoing.timeout_ms = kResponseTimeoutMs;
+  outgoing.is_cancelled = is_cancelled_;
+  return outgoing;
+}
+
+Result<Json> EngineClient::send_json(const char* method, const std::string& target, std::string body) {
+  http::ClientRequest outgoing = prepare(method, target);
+  if (!body.empty()) outgoing.headers = {{"Content-Type", "application/json"}};
+  outgoing.body = std::move(body);
+  ES_TRY(const http::Response response, request(std::move(outgoing)));
+  return response.body.empty() ? Result<Json>(Json()) : json::parse_response(response.body);
+}
+
+Result<Json> EngineClient::get(const std::string& target) { return send_json("GET", target, {}); }
+Result<Json> EngineClient::post(const std::string& target) { return send_json("POST", target, {}); }
+Result<Json> EngineClient::post(const std::string& target, const Json& body) {
+  if (const auto bad = find_invalid_utf8(body)) {
+    const std::string flag = flag_of_(bad->pointer);
+    return invalid((flag.empty() ? "" : flag + ": ") + "\"" + shortened(bad->text) +
+                   "\": must be UTF-8 text");
+  }
+  return send_json("POST", target, json::print(body));
+}
+Result<Json> EngineClient::remove(const std::string& target) { return send_json("DELETE", target, {}); }
+
+Status EngineClient::for_each(const std::string& target,
+                        const std::function<Status(Json& object)>& handler) {
+  json::ListReader reader(handler);
+  Status read;
+  http::ClientRequest outgoing = prepare("GET", target);
+  outgoing.on_body = [&](std::string_view chunk) {
+    read = reader.feed(chunk);
+    return read.ok();
+  };
+  ES_CHECK(request(std::move(outgoing)));
+  ES_CHECK(std::move(read));
+  return reader.end();
+}
+
+Status EngineClient::follow(const char* method, const std::string& target,
+                      const std::function<Status(const Json& object)>& handler) {
+  const auto handle_line = [&](const std::string& line) -> Status {
+    ES_TRY(const Json object, json::parse(line));
+    const std::string error = text_at(object, "/error");
+    return error.empty() ? handler(object) : Error{Errc::kIo, translate_docker_terms(error)};
+  };
+  Status status;
+  std::string line;
+  http::ClientRequest outgoing = prepare(method, target);
+  outgoing.timeout_ms = -1;
+  outgoing.on_body = [&](std::string_view chunk) {
+    for (const char c : chunk) {
+      line += c;
+      if (status.ok() && (c == '\n' || line.size() > json::kMaxTextBytes))
+        status = handle_line(std::exchange(line, {}));
+    }
+    return status.ok();
+  };
+  ES_CHECK(request(std::move(outgoing)));
+  return status;
+}
+
+Error error_of(const http::Response& response) {
+  return error_with_flag_names(response, [](const std::string&) { return std::string(); });
+}
+
+}  // namespace es::cli

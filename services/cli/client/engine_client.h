@@ -1,0 +1,81 @@
+#pragma once
+// EngineClient: a blocking client of the daemon's Docker Engine API, with JSON in and out. Its
+// errors tell the user what to do.
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/base/result.h"
+#include "services/http/client.h"
+#include "services/json/json_fwd.h"
+
+namespace es::cli {
+
+using json::Json;
+
+// Returns a query string: query({{"force", "1"}}) is "?force=1". Omits pairs with an empty value.
+std::string query(const std::vector<std::pair<std::string, std::string>>& parameters);
+// Converts values of --filter, "key=value", to Docker's format {"key":{"value":true}}. Pre: each
+// contains '='.
+std::string filters_document(const std::vector<std::string>& filters);
+
+class EngineClient {
+ public:
+  explicit EngineClient(const std::string& socket_path) : path_(socket_path), client_(socket_path) {}
+
+  // `target` is a path of Docker's API without its version, with a query. The document is null if
+  // the response has no body. Errors: those of request(); kInvalid if `body` has text that is not
+  // UTF-8.
+  Result<Json> get(const std::string& target);
+  Result<Json> post(const std::string& target);
+  Result<Json> post(const std::string& target, const Json& body);
+  Result<Json> remove(const std::string& target);
+  // Gets a list of any length, and passes the objects to `handler` one by one. `handler` should
+  // keep only small parts: there may be thousands of tasks, each with a whole specification.
+  // Errors: those of get() and `handler`.
+  Status for_each(const std::string& target, const std::function<Status(Json& object)>& handler);
+
+  // Maps a JSON pointer into the body of post() to the flag that set the value; empty if none did.
+  // Errors then name this flag instead of the field.
+  using FlagLookup = std::function<std::string(const std::string& pointer)>;
+  void set_flag_lookup(FlagLookup flag_of) { flag_of_ = std::move(flag_of); }
+
+  // Sets the X-Registry-Auth header of all later requests; empty: no header.
+  void set_registry_auth(std::string encoded) { registry_auth_ = std::move(encoded); }
+
+  // When a signal interrupts get(), post(), remove(), for_each() or follow(), the request is
+  // cancelled if `is_cancelled` returns true.
+  void set_cancelled(std::function<bool()> is_cancelled) {
+    is_cancelled_ = std::move(is_cancelled);
+  }
+
+  // Sends any request, for streamed uploads and responses. Errors: kUnavailable with advice if the
+  // daemon cannot be reached; the daemon's error if the status is neither 2xx nor 304.
+  Result<http::Response> request(http::ClientRequest request);
+  // Streams a response of newline-delimited JSON to `handler`, without a timeout. Errors: kIo for
+  // an object with the member "error"; those of request() and `handler`.
+  Status follow(const char* method, const std::string& target,
+                const std::function<Status(const Json& object)>& handler);
+
+ private:
+  http::ClientRequest prepare(const char* method, const std::string& target) const;
+  Result<Json> send_json(const char* method, const std::string& target, std::string body);
+  Error explain_connection_error(const Error& error) const;
+
+  std::string path_;
+  std::string registry_auth_;
+  http::Client client_;
+  std::function<bool()> is_cancelled_;
+  FlagLookup flag_of_ = [](const std::string&) { return std::string(); };
+};
+
+// Percent-encodes a name, an ID or an ID prefix as one path segment (RFC 3986 section 3.3).
+std::string path_escape(std::string_view text);
+
+// Converts a response whose status is not 2xx to an error.
+Error error_of(const http::Response& response);
+
+}  // namespace es::cli

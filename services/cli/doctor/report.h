@@ -1,0 +1,56 @@
+#pragma once
+// Report: the inputs and findings of one run of `edgeswarm doctor`. It works without a daemon, and
+// then checks what a daemon would need. Checks change nothing; a finding may offer a fix.
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "core/ports/board.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/settings/settings.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+enum class Severity : uint8_t {
+  kOk,
+  kNote,  // possibly fine, or not checked
+  kError,
+};
+
+struct Finding {
+  const char* topic;
+  Severity severity;
+  std::string message;  // for an error: the cause and the remedy
+  std::function<Result<std::string>()> fix = {};  // returns a description of what it did
+};
+
+struct Report {
+  EngineClient engine;
+  Settings settings = {};
+  Json info = {};  // the daemon's /info; null if it does not respond
+  ports::HostInfo host_info = {};
+  BoardDescription board = {};
+  BoardReadings readings = {};
+  bool is_root = false;
+  std::vector<Finding> findings = {};
+
+  void add_note(const char* topic, std::string message);
+  // Adds `error` as a kError finding or, if it is empty, `ok_message` as a kOk finding.
+  void add_result(const char* topic, std::string error, std::string ok_message);
+  // Adds a kError finding for each of `errors` or, if there is none, `ok_message` as a kOk finding.
+  void add_results(const char* topic, const std::vector<std::string>& errors, std::string ok_message);
+  // Returns true for root. Otherwise, adds a note that `topic` was not checked.
+  bool require_root(const char* topic);
+};
+
+// Each function adds its findings to the report.
+void check_system(Report& report);  // cmdline, cgroups, kernel, runtime, clock, power, heat
+void check_storage(Report& report);  // disk, card, sync latency
+void check_network(Report& report);  // ports, firewall, addresses, managers, other nodes
+
+// Returns `file`, the contents of a Raspberry Pi's cmdline.txt, with the memory controller enabled.
+std::string with_memory_controller(std::string_view file);
+
+}  // namespace es::cli

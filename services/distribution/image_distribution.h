@@ -1,0 +1,60 @@
+#pragma once
+// ImageDistribution: implements ports::ImageDistribution. Each image has a job, so the loop never
+// waits.
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <string>
+
+#include "services/distribution/fetch.h"
+
+namespace es::distribution {
+
+struct DistributionOptions {
+  registry::Settings registries;
+  int64_t share_bytes_per_second;
+};
+
+class ImageDistribution final : public ports::ImageDistribution {
+ public:
+  // Threads for tasks, and as many for clients; further jobs wait. Both together must stay below
+  // ImageLocator::kMaxSearches.
+  static constexpr size_t kMaxThreads = 16;
+
+  ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
+              images::LocalImages& images, DistributionOptions options,
+              std::function<void(const std::string&)> log);
+
+  void ensure_image(TaskId task, ports::PullRequest request, Done<void> done) override;
+  void cancel(TaskId task) override;
+  std::function<void()> pull(ports::PullRequest request, OnProgress on_progress,
+                             Done<std::string> done) override;
+  void resolve(ports::PullRequest request, Done<ports::RegistryEntry> done) override;
+  void check_login(RegistryLogin login, Done<void> done) override;
+
+  Exchange& exchange() { return exchange_; }
+  size_t job_count() const { return for_tasks_.count() + for_clients_.count(); }
+  uint64_t evictions() const { return installer_.evictions(); }
+
+ private:
+  struct PendingPull {
+    ports::PullRequest request;
+    uint64_t job = 0;
+    std::multimap<TaskId, Done<void>> tasks;
+  };
+
+  void finish(std::list<PendingPull>::iterator pending, Status fetched);
+
+  images::LocalImages& images_;
+  const DistributionOptions options_;
+  std::function<void(const std::string&)> log_;
+  Exchange exchange_;
+  Installer installer_;
+  const Fetch::Context context_{options_.registries, exchange_, installer_};
+  std::list<PendingPull> pending_pulls_;
+  loop::Jobs for_tasks_;  // last: their threads use all of the above
+  loop::Jobs for_clients_;
+};
+
+}  // namespace es::distribution

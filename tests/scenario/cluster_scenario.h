@@ -1,0 +1,90 @@
+#pragma once
+// ClusterScenario: the cluster grammar of docs/scenarios.md, one method for each command.
+// cluster_scenario.cpp has the commands of users, cluster_members.cpp those about joining and
+// messages, cluster_networks.cpp those about networks, cluster_faults.cpp the faults, and
+// cluster_expect.cpp the checks.
+
+#include "tests/scenario/cluster_world.h"
+#include "tests/scenario/line.h"
+#include "tests/scenario/runner.h"
+
+namespace es::scenario {
+
+class ClusterScenario {
+ public:
+  Status run(Line& line);
+
+ private:
+  Status managers(Line& line);
+  Status node(Line& line);
+  Status service(Line& line);
+  Status update(Line& line);
+  Status network(Line& line);
+  Status remove_network(Line& line);
+  Status scale(Line& line);
+  Status rollback(Line& line);
+  Status remove(Line& line);
+  Status force_update(Line& line);
+  Status set(Line& line);
+  Status remove_node(Line& line);
+  Status cluster(Line& line);
+  Status ask(Line& line);
+  Status join_token(Line& line);
+  Status join(Line& line);
+  Status message(Line& line);
+  Status runtime(Line& line);
+  Status down(Line& line);
+  Status up(Line& line);
+  Status reboot(Line& line);
+  Status cut(Line& line);
+  Status slow(Line& line);
+  Status heal(Line& line);
+  Status readdress(Line& line);
+  Status clock(Line& line);
+  Status gossip_blocked(Line& line);
+  Status restart(Line& line);
+  Status disk(Line& line);
+  Status card(Line& line);
+  Status copy(Line& line);
+  Status force_new_cluster(Line& line);
+  Status kill(Line& line);
+  Status leader_down(Line& line);
+  Status manager_up(Line& line);
+  Status run_time(Line& line);
+  Status mark(Line& line);
+
+  Status expect(Line& line);
+  Status expect_sound(Line& line);
+  Status expect_service(Line& line);
+  Status expect_placement(Line& line);
+  Status expect_spread(Line& line);
+  Status expect_slots(Line& line);
+  Status expect_task(Line& line);
+  Status expect_node(Line& line);
+  Status expect_network(Line& line);
+  Status expect_history(Line& line);
+  Status expect_moved(Line& line);
+  Status expect_answers(Line& line);
+  Status expect_board(Line& line);
+
+  // Whether the line says expect=refused.
+  static Result<bool> take_refusal(Line& line);
+  static Status check_outcome(bool refusal, const Status& outcome);
+  static Status check_join_outcome(bool refusal, const Status& outcome);
+  Result<std::string> take_token(Line& line, NodeRole role);
+  // Takes expect=refused, runs the command and checks that it is accepted or refused as expected.
+  Status submit_command(Line& line, const std::function<Result<orchestrator::Command>()>& make);
+  Status change_service(Line& line, const std::string& name,
+                        const std::function<Status(ServiceSpec&)>& edit);
+
+  ClusterWorld world_;
+  // Set while `ask` runs the line: the board that gets the command without waiting
+  sim::Board* asked_ = nullptr;
+  std::map<std::string, ports::Loaded> cards_;  // saved contents, by name
+  std::map<std::string, std::string> tokens_;   // saved join secrets, by name
+};
+
+// Runs a file of the cluster grammar (docs/scenarios.md) in a new world.
+Verdict run_cluster_file(const std::string& path);
+
+}  // namespace es::scenario

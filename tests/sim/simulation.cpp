@@ -1,0 +1,268 @@
+#include "tests/sim/simulation.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "tests/sim/cluster.h"
+#include "tests/sim/convergence.h"
+#include "tests/sim/faults.h"
+#include "tests/sim/workload.h"
+
+namespace es::sim {
+
+namespace {
+
+// Faults begin within this time. Longer than kMaxLivenessLag, so that nodes go down and return.
+constexpr Duration kFaultPhaseDuration = seconds(35);
+// After the faults. Must exceed the longest wait in the product that a run can meet, such as
+// orchestrator::kOldTaskTimeout.
+constexpr Duration kConvergenceTimeout = minutes(3);
+// Twice the time that a dead node may count as alive, and some time to elect a leader
+constexpr Duration kOutageDuration = seconds(30);
+constexpr Duration kConvergenceCheckInterval = milliseconds(100);
+
+// A quiet run has few requests and faults, so that some of them find Raft quiescent.
+bool is_quiet(uint64_t seed) { return seed % 8 == 5; }
+
+class Simulation {
+ public:
+  explicit Simulation(const SimulationPlan& plan)
+      : plan_(plan),
+        prng_(plan.seed ^ 0x5707),
+        cluster_(options_of(plan.seed)),
+        workload_(cluster_, plan.seed ^ 0x10ad, workload_options_of(plan.seed)),
+        load_time_(plan.load_time.value_or(kFaultPhaseDuration)) {
+    if (plan.trace_lines > 0) {
+      cluster_.world().readable = std::make_unique<Trace>(plan.trace_lines);
+    }
+  }
+
+  SimulationResult run();
+
+ private:
+  static ClusterOptions options_of(uint64_t seed);
+  static WorkloadOptions workload_options_of(uint64_t seed);
+  void form_cluster();
+  std::vector<Fault> select_faults();
+  void run_faults();
+  void stop_background_faults();
+  void power_cycle_one();
+  std::string check_history();
+  template <class Make>
+  std::string check_writes_accepted(Make make);
+  std::string check_writes_accepted();
+  SimulationResult result(std::string violation = {});
+
+  const SimulationPlan plan_;
+  Prng prng_;
+  Cluster cluster_;
+  Workload workload_;
+  Duration load_time_;
+  std::unique_ptr<FaultInjector> faults_;  // its scheduled actions outlast the fault phase
+  std::vector<std::string> drawn_;  // descriptions of all faults
+};
+
+ClusterOptions Simulation::options_of(uint64_t seed) {
+  Prng prng(seed);
+  ClusterOptions options;
+  options.seed = seed;
+  options.network.datagram_loss_per_mille = prng.below(30);
+  options.network.connection_break_per_mille = prng.below(4);
+  if (prng.chance(1, 2)) options.network.datagram_double_per_mille = prng.below(50);
+  if (prng.chance(1, 2)) options.network.datagram_late_per_mille = prng.below(20);
+  if (prng.chance(1, 2)) {
+    const auto size = [&prng](uint64_t least, uint64_t below) {
+      return static_cast<size_t>(least + prng.below(below));
+    };
+    options.bounds = {size(5, 60), size(4'000, 200'000), size(0, 20)};
+  }
+  if (prng.chance(1, 4)) options.max_store_queue = 1 + prng.below(6);
+  if (is_quiet(seed)) options.network = {};
+  options.sync_time = microseconds(static_cast<int64_t>(200 + prng.below(8'000)));
+  return options;
+}
+
+WorkloadOptions Simulation::workload_options_of(uint64_t seed) {
+  Prng prng(seed ^ 0xb19);
+  WorkloadOptions options;
+  if (prng.chance(1, 15)) options.max_big_bytes = 150'000;
+  if (prng.chance(1, 20)) options.burst_clients = 12;
+  options.changes_roles = prng.chance(1, 3);
+  options.removes_nodes = prng.chance(1, 3);
+  if (is_quiet(seed)) {
+    options.clients = 2;
+    options.max_interval = seconds(25);
+  }
+  return options;
+}
+
+void Simulation::form_cluster() {
+  const size_t managers = prng_.chance(1, 3) ? 5 : 3;
+  const size_t workers = 2 + prng_.below(4);
+  NodeDescription description;
+  description.platform = {"arm64", "linux", "v8"};
+  description.resources.cpu_nano = 4'000'000'000;
+  description.resources.memory_bytes = 1'024 << 20;
+  description.resources.generic["gpu"] = 2;
+  for (size_t i = 0; i < managers + workers; ++i) {
+    const bool manager = i < managers;
+    cluster_.add((manager ? "m" : "w") + std::to_string(i), description,
+                 manager ? NodeRole::kManager : NodeRole::kWorker);
+    if (i == 0) cluster_.run(seconds(1));
+  }
+}
+
+// Draws all faults before the first one begins, so that the plan can select some of them.
+std::vector<Fault> Simulation::select_faults() {
+  Prng prng(plan_.seed ^ 0xfa17);
+  const uint64_t count = is_quiet(plan_.seed) ? 3 + prng.below(6) : 6 + prng.below(16);
+  const std::vector<Fault> all = draw_faults(prng, cluster_.size(), kFaultPhaseDuration, count,
+                                             !workload_options_of(plan_.seed).changes_roles);
+  std::vector<Fault> kept;
+  for (size_t i = 0; i < all.size(); ++i) {
+    drawn_.push_back(to_string(all[i], cluster_));
+    const bool is_selected = !plan_.faults || std::find(plan_.faults->begin(), plan_.faults->end(), i) !=
+                                            plan_.faults->end();
+    if (is_selected) kept.push_back(all[i]);
+  }
+  return kept;
+}
+
+void Simulation::run_faults() {
+  faults_ = std::make_unique<FaultInjector>(cluster_, select_faults());
+  faults_->begin();
+  if (load_time_.ns > 0) workload_.start();
+  const Instant began = cluster_.world().schedule.now();
+  while (cluster_.world().schedule.now() - began < kFaultPhaseDuration && cluster_.violation().empty()) {
+    cluster_.run(seconds(1));
+    cluster_.readmit();
+    if (cluster_.world().schedule.now() - began >= load_time_) workload_.stop();
+  }
+  workload_.stop();
+  faults_->end();
+}
+
+void Simulation::stop_background_faults() {
+  NetworkOptions reliable;
+  cluster_.world().network.set_options(reliable);
+  cluster_.world().script.by_image.erase("crash");  // services that crashed before run now
+}
+
+// A board dies while all others are healthy. The leader must notice within the time limit
+// (Invariants::check_liveness).
+void Simulation::power_cycle_one() {
+  if (!prng_.chance(1, 3)) return;
+  Board& board = cluster_.board(prng_.below(cluster_.size()));
+  cluster_.power_off(board);
+  cluster_.run(kOutageDuration);
+  cluster_.start(board);
+}
+
+SimulationResult Simulation::result(std::string violation) {
+  SimulationResult out;
+  out.trace_hash = cluster_.trace_hash();
+  out.steps = cluster_.world().steps;
+  out.violation = std::move(violation);
+  out.virtual_time = cluster_.world().schedule.now() - Instant{0};
+  out.faults = drawn_;
+  out.load_time = load_time_;
+  if (cluster_.world().readable) out.trace = cluster_.world().readable->lines();
+  return out;
+}
+
+// Adds a read of every manager's final state to the history. It must contain the last acknowledged
+// value of every object.
+std::string Simulation::check_history() {
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    Board& board = cluster_.board(i);
+    if (board.node()->tables() == nullptr) continue;
+    std::optional<bool> responded;
+    workload_.read_all(board, [&responded](bool ok) { responded = ok; });
+    cluster_.run_until(seconds(30), [&] { return responded.has_value(); });
+    if (!responded.value_or(false)) return board.name() + " does not respond to a read after healing";
+  }
+  return workload_.check();
+}
+
+// The checker accepts every refusal. So check that managers do not refuse valid commands: now
+// they must accept a command based on the present state. An update may end in between and change
+// the version, so try three times.
+template <class Make>
+std::string Simulation::check_writes_accepted(Make make) {
+  std::string refusal;
+  for (int i = 0; i < 3; ++i) {
+    const std::optional<orchestrator::Command> command = make(*cluster_.tables());
+    if (!command) return {};
+    const auto outcome = cluster_.command(*command);
+    if (outcome.ok()) return {};
+    refusal = "a write after healing is refused: " + outcome.error().message;
+  }
+  return refusal;
+}
+
+std::string Simulation::check_writes_accepted() {
+  using MaybeCommand = std::optional<orchestrator::Command>;
+  const state::Tables before = *cluster_.tables();
+  std::string refusal = check_writes_accepted([](const state::Tables& tables) -> MaybeCommand {
+    return orchestrator::UpdateCluster{tables.cluster()->meta.version, tables.cluster()->spec, {}};
+  });
+  for (const auto& [id, row] : before.rows<es::Node>()) {
+    if (!refusal.empty()) return refusal;
+    refusal = check_writes_accepted([id](const state::Tables& tables) -> MaybeCommand {
+      const auto node = tables.node(id);
+      return node ? MaybeCommand(orchestrator::UpdateNode{id, node->meta.version, node->spec}) : MaybeCommand();
+    });
+  }
+  for (const auto& [id, row] : before.rows<Service>()) {
+    if (!refusal.empty()) return refusal;
+    refusal = check_writes_accepted([id](const state::Tables& tables) -> MaybeCommand {
+      const auto service = tables.service(id);
+      if (!service) return MaybeCommand();
+      ServiceSpec spec = service->spec;
+      ++spec.task.own().force_update;
+      return orchestrator::UpdateService{id, service->meta.version, std::move(spec), false};
+    });
+  }
+  return refusal;
+}
+
+SimulationResult Simulation::run() {
+  Behaviour crash;
+  if (plan_.seed % 4 == 0) {  // it hangs instead
+    crash.health_check = {.test = {"CMD", "check"}, .interval = milliseconds(500), .retries = 1};
+    crash.healthy_until = milliseconds(700);
+  } else {
+    crash.exits_with = 1;
+    crash.exits_after = milliseconds(700);
+  }
+  cluster_.world().script.by_image["crash"] = crash;
+  Behaviour once;
+  once.exits_with = 0;
+  once.exits_after = milliseconds(400);
+  cluster_.world().script.by_image["once"] = once;
+  form_cluster();
+  cluster_.run(seconds(8));
+  run_faults();
+  if (!cluster_.violation().empty()) return result(cluster_.violation());
+  stop_background_faults();
+  power_cycle_one();
+  bool converged = false;
+  const Instant healed_at = cluster_.world().schedule.now();
+  while (!converged && cluster_.violation().empty() &&
+         cluster_.world().schedule.now() - healed_at < kConvergenceTimeout) {
+    cluster_.run(kConvergenceCheckInterval);
+    cluster_.readmit();
+    converged = workload_.clean_up() && not_converged(cluster_).empty();
+  }
+  if (!cluster_.violation().empty()) return result(cluster_.violation());
+  if (!converged) return result("no convergence after healing: " + not_converged(cluster_));
+  if (load_time_.ns == 0) return result();
+  if (std::string violation = check_history(); !violation.empty()) return result(violation);
+  return result(check_writes_accepted());
+}
+
+}  // namespace
+
+SimulationResult run_simulation(const SimulationPlan& plan) { return Simulation(plan).run(); }
+
+}  // namespace es::sim

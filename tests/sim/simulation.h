@@ -1,0 +1,37 @@
+#pragma once
+// Simulation: the run of one seed. A cluster forms, clients change it, boards lose power and links
+// break. Then all faults are repaired, and the cluster must converge to the requested state.
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/base/time.h"
+
+namespace es::sim {
+
+// Selects the parts of a seed's run to execute.
+struct SimulationPlan {
+  uint64_t seed = 1;
+  std::optional<std::vector<size_t>> faults;  // by number; nothing: all
+  // How long clients act; nothing: until the faults end
+  std::optional<Duration> load_time;
+  size_t trace_lines = 0;  // how many of the last trace lines to keep
+};
+
+struct SimulationResult {
+  uint64_t trace_hash = 0;
+  uint64_t steps = 0;     // events that the nodes handled
+  std::string violation;  // empty: all checks passed
+  Duration virtual_time;
+  std::vector<std::string> faults;  // all faults of the seed
+  Duration load_time;               // how long clients acted
+  std::deque<std::string> trace;
+};
+
+// Deterministic: the same plan gives the same result on every machine.
+SimulationResult run_simulation(const SimulationPlan& plan);
+
+}  // namespace es::sim

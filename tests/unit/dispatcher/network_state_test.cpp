@@ -1,0 +1,114 @@
+// The network state that each node gets.
+
+#include <algorithm>
+
+#include "tests/unit/dispatcher/fixture.h"
+
+namespace es::dispatcher {
+
+namespace {
+
+struct NetworkFixture : Fixture {
+  Network network;
+
+  NetworkFixture() {
+    network.id = NetworkId::draw(prng);
+    network.spec.name = "front";
+    network.subnet = {10u << 24, 24};
+    apply({network});
+  }
+  // With an address in the network.
+  Task member(NodeId node, uint32_t address) {
+    Task task = assigned_task(node);
+    task.addresses = {{network.id, network.subnet.address + address, 24}};
+    return task;
+  }
+  static state::Action end_of(const Task& task) {
+    TaskStatus ended;
+    ended.state = TaskState::kComplete;
+    return state::TaskUpdate{task.id, std::nullopt, ended, std::nullopt};
+  }
+  static state::Action removal_of(const Task& task) {
+    return state::Removal{state::kKind<Task>, state::ObjectId{task.id.bits}, {}};
+  }
+  // Applies the pending messages to `known`.
+  void receive(std::set<wire::NetworkStateId>& known) {
+    for (const wire::Assignments& one : sent()) {
+      for (const wire::NetworkStateId id : one.removed_network_state) known.erase(id);
+      for (const wire::NetworkState& item : one.network_state) known.insert(wire::id_of(item));
+    }
+  }
+};
+
+}  // namespace
+
+TEST_CASE("a node gets the tasks in its networks, and forgets them when it leaves") {
+  NetworkFixture f;
+  const Task own = f.member(f.board, 2);
+  const Task other = f.member(NodeId::draw(f.prng), 3);
+  std::set<wire::NetworkStateId> known;
+  f.open();
+  f.apply({other});
+  f.receive(known);
+  CHECK(known.empty());
+  f.apply({own});
+  f.receive(known);
+  CHECK(known == std::set{wire::NetworkStateId{f.network.id.bits}, wire::NetworkStateId{own.id.bits},
+                          wire::NetworkStateId{other.id.bits}});
+  f.apply({NetworkFixture::end_of(own)});
+  f.receive(known);
+  CHECK(known.empty());
+}
+
+TEST_CASE(
+    "a node gets the changes of a network that it left and joined again during a gap") {
+  NetworkFixture f;
+  const Task own = f.member(f.board, 2);
+  const Task other = f.member(NodeId::draw(f.prng), 3);
+  std::set<wire::NetworkStateId> known;
+  f.apply({own, other});
+  f.open();
+  f.receive(known);
+  CHECK(known.contains(wire::NetworkStateId{other.id.bits}));
+  CHECK(f.dispatcher.on_connection_lost(f.board));
+  f.apply({NetworkFixture::end_of(own)});
+  f.receive(known);
+  f.apply({NetworkFixture::removal_of(other)});
+  f.receive(known);
+  f.apply({f.member(f.board, 4)});
+  f.dispatcher.acknowledged(f.now, f.board, 1);
+  f.receive(known);
+  CHECK_FALSE(known.contains(wire::NetworkStateId{other.id.bits}));
+}
+
+TEST_CASE("all nodes get the tasks of a service that publishes a port") {
+  NetworkFixture f;
+  Network ingress = f.network;
+  ingress.id = NetworkId::draw(f.prng);
+  ingress.spec.name = kIngressName;
+  ingress.spec.ingress = true;
+  Service service;
+  service.id = ServiceId::draw(f.prng);
+  service.spec.name = "web";
+  Task task = f.assigned_task(NodeId::draw(f.prng));
+  task.service_id = service.id;
+  task.addresses = {{ingress.id, ingress.subnet.address + 7, 32}};
+  std::set<wire::NetworkStateId> known;
+  f.apply({ingress, service, task});
+  f.open();
+  f.receive(known);
+  CHECK(known.empty());
+
+  service = *f.tables.service(service.id);
+  service.endpoint.ports = {{{}, PortProtocol::kTcp, 80, 8080, PublishMode::kIngress}};
+  f.apply({service});
+  f.receive(known);
+  CHECK(known == std::set{wire::NetworkStateId{ingress.id.bits}, wire::NetworkStateId{service.id.bits},
+                          wire::NetworkStateId{task.id.bits}});
+  f.apply({state::Removal{state::kKind<Service>, state::ObjectId{service.id.bits}, {}},
+           NetworkFixture::removal_of(task)});
+  f.receive(known);
+  CHECK(known.empty());
+}
+
+}  // namespace es::dispatcher

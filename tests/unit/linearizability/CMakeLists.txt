@@ -1,0 +1,1 @@
+es_unit_test(linearizability LIBS es_linearizability es_base)
