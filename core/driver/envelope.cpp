@@ -36,8 +36,8 @@ Result<Envelope> decode_as(identity::MessageKind kind, std::string_view bytes) {
   if (rule == nullptr) return corrupt("message of a kind that this version does not know");
   if (bytes.size() > rule->max_bytes) {
     return Error{Errc::kLimit, std::string(rule->name) + " of " + std::to_string(bytes.size()) +
-                                   " bytes, at most " + std::to_string(rule->max_bytes) +
-                                   " are taken"};
+                                   " bytes; at most " + std::to_string(rule->max_bytes) +
+                                   " are allowed"};
   }
   wire::Budget budget(identity::memory_budget(kind, bytes.size()));
   ES_TRY(Envelope envelope, wire::decode<Envelope>(bytes, budget));

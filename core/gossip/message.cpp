@@ -31,7 +31,7 @@ Status check_body(const Body& body) {
 }  // namespace
 
 Result<Packet> decode_datagram(std::string_view bytes) {
-  if (bytes.size() > kMaxDatagramBytes) return corrupt("datagram larger than any member sends");
+  if (bytes.size() > kMaxDatagramBytes) return corrupt("datagram too large");
   ES_TRY(Packet packet, wire::decode<Packet>(bytes));
   if (packet.from.empty()) return corrupt("datagram without a sender");
   ES_CHECK(check_body(packet.body));
@@ -40,7 +40,7 @@ Result<Packet> decode_datagram(std::string_view bytes) {
 }
 
 Result<TableSync> decode_sync(std::string_view bytes) {
-  if (bytes.size() > kMaxSyncBytes) return corrupt("member table larger than any member sends");
+  if (bytes.size() > kMaxSyncBytes) return corrupt("member table too large");
   ES_TRY(TableSync sync, wire::decode<TableSync>(bytes));
   if (sync.from.empty()) return corrupt("member table without a sender");
   if (sync.members.size() > kMaxMembers) return corrupt("member table with too many members");

@@ -14,9 +14,8 @@ namespace es::node {
 namespace {
 
 constexpr const char* kFencedMessage =
-    "another board uses this node's identity (a copied SD card?): this one stays out of the "
-    "cluster; run "
-    "`edgeswarm leave --force` on it, then join again";
+    "another board uses this node's identity (a copied SD card?): this one is fenced from the "
+    "cluster; run `edgeswarm leave --force` on it, then join again";
 
 // A clone can be a few starts ahead, but never this many.
 constexpr uint64_t kMaxStartsMissed = 1'000'000;
@@ -150,9 +149,8 @@ void LocalNode::announce_fencing(Step& step, const CloneDetector::Fenced& clone)
   const std::string where =
       clone.registration.address.empty() ? "" : " at " + clone.registration.address.to_string();
   step.log("node " + name + ": another board" + where +
-           " uses its identity (a copied SD card?) and is kept out of the cluster; run `edgeswarm "
-           "leave --force` on "
-           "that board, then join it again");
+           " uses its identity (a copied SD card?) and is fenced from the cluster; run "
+           "`edgeswarm leave --force` on that board, then join it again");
   step.send_on_all_connections(clone.node, row ? row->address : SocketAddress{},
                        FenceClone{clone.registration.incarnation, clone.registration.starts});
 }
@@ -172,7 +170,7 @@ void LocalNode::receive_fence_clone(Step& step, NodeId, const FenceClone& messag
 void LocalNode::log_clone_fenced(Step& step, uint64_t incarnation) {
   if (std::exchange(logged_clone_, incarnation) == incarnation) return;
   step.log(
-      "another board uses a copy of this node's identity (a copied SD card?) and is kept out of "
+      "another board uses a copy of this node's identity (a copied SD card?) and is fenced from "
       "the cluster");
 }
 

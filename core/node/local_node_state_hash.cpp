@@ -38,9 +38,8 @@ void LocalNode::resync_from_leader(Step& step, uint64_t index) {
       "this manager's state differs from the leader's, although both applied the log up to entry " +
       std::to_string(index) +
       ": the cluster was split in two, for example because a copied SD card voted while the "
-      "network was cut. This manager "
-      "discards its state and copies the leader's; changes made on this side of the split are "
-      "lost");
+      "network was cut. This manager discards its state and copies the leader's; changes made on "
+      "this side of the split are lost");
   replica_->unquiesce(step);
   const ports::Loaded fresh = replica_->without_log();
   writes_.forget_raft();

@@ -90,8 +90,7 @@ std::string reason_text(wire::NodeStatusReason reason, uint16_t gossip_port) {
     case wire::NodeStatusReason::kGossipSilent:
       return "connected, but silent on UDP port " + port +
              ": if a firewall blocks this port, open it between all nodes; until then, a failure "
-             "of this node is "
-             "noticed only after " +
+             "of this node is noticed only after " +
              std::to_string(kSessionTimeout.ms() / 1'000) + " s";
     case wire::NodeStatusReason::kSessionSilent:
       return "responds on UDP port " + port +

@@ -120,7 +120,6 @@ class RequestForwarder {
 // Swarm's message. Users of the CLI and the API know it.
 constexpr const char* kNoLeader =
     "The swarm does not have a leader. It's possible that too few managers are online. Make sure "
-    "more than half of the managers are "
-    "online.";
+    "more than half of the managers are online.";
 
 }  // namespace es::node

@@ -75,7 +75,7 @@ bool is_valid(const Configuration& config) {
 }
 
 Result<Configuration> apply_change(const Configuration& config, const MemberChange& change) {
-  if (change.peer == kNoPeer) return invalid("raft: peer 0 means nobody");
+  if (change.peer == kNoPeer) return invalid("raft: peer ID 0 is reserved");
   ES_CHECK(check(config, change));
   Configuration next = config;
   erase(next.voters, change.peer);
@@ -101,7 +101,7 @@ Result<Configuration> apply_change(const Configuration& config, const MemberChan
 Result<Configuration> decode_configuration(std::string_view data) {
   ES_TRY(Configuration config, wire::decode<Configuration>(data));
   if (!is_valid(config) || config.voters.empty()) {
-    return corrupt("raft: an entry holds an impossible configuration");
+    return corrupt("raft: an entry holds an invalid configuration");
   }
   return config;
 }

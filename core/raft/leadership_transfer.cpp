@@ -9,7 +9,7 @@ Status Raft::transfer(PeerId to) {
   if (leading() != nullptr && leading()->transferee == to) return {};
   if (leading() != nullptr) leading()->transferee = kNoPeer;  // replace an earlier transfer
   ES_CHECK(check_leading());
-  if (to == options_.id) return Error{Errc::kPrecondition, "raft: this node is the leader already"};
+  if (to == options_.id) return Error{Errc::kPrecondition, "raft: this node is already the leader"};
   if (!is_voter(config(), to)) {
     return Error{Errc::kPrecondition,
                  "raft: peer " + std::to_string(to) + " is not a voter and cannot lead"};

@@ -13,7 +13,7 @@ namespace {
 
 Status check(const Restored& restored) {
   const SnapshotMeta& base = restored.snapshot.meta;
-  if (!is_valid(base.config)) return corrupt("raft: the snapshot's configuration is impossible");
+  if (!is_valid(base.config)) return corrupt("raft: the snapshot's configuration is invalid");
   Index index = base.index;
   Term term = base.term;
   for (const Entry& entry : restored.entries) {
@@ -21,7 +21,7 @@ Status check(const Restored& restored) {
       return corrupt("raft: the log has a gap before entry " + std::to_string(index));
     }
     if (entry.term < term) {
-      return corrupt("raft: the term falls at entry " + std::to_string(index));
+      return corrupt("raft: the term decreases at entry " + std::to_string(index));
     }
     term = entry.term;
     if (entry.type == EntryType::kConfig) ES_CHECK(decode_configuration(entry.data));
@@ -29,11 +29,11 @@ Status check(const Restored& restored) {
   const HardState& hard = restored.hard_state;
   if (hard.term < term) return corrupt("raft: the log is ahead of the term");
   if (hard.term > kMaxTerm || std::max(hard.lost_term, restored.lost_term) > kMaxTerm) {
-    return corrupt("raft: the stored term is impossibly high");
+    return corrupt("raft: the stored term is out of range");
   }
   // A new leader's first entry may go slightly above kMaxIndex.
   if (std::max({index, hard.lost_index, restored.lost_index}) > 2 * kMaxIndex) {
-    return corrupt("raft: the stored index is impossibly high");
+    return corrupt("raft: the stored index is out of range");
   }
   return {};
 }
@@ -331,7 +331,7 @@ void Raft::peer_lost(PeerId peer) {
 Status Raft::check_leading() const {
   if (failed_) return Error{Errc::kIo, "raft: this node's disk failed"};
   if (leading() == nullptr) return unavailable("raft: this node is not the leader");
-  if (leading()->transferee != kNoPeer) return unavailable("raft: leadership is being handed over");
+  if (leading()->transferee != kNoPeer) return unavailable("raft: leadership transfer in progress");
   return {};
 }
 

@@ -18,12 +18,12 @@ constexpr int64_t kTransferTimeoutElections = 20;
 
 Status Raft::compact(Index index, std::string data, size_t trailing_entries) {
   if (failed_) return Error{Errc::kIo, "raft: this node's disk failed"};
-  if (index <= log_.base_index()) return invalid("raft: the log is compacted that far already");
+  if (index <= log_.base_index()) return invalid("raft: the index is already compacted");
   if (index <= snapshot_->meta.index) return {};
-  if (index > applied_) return invalid("raft: only what is applied can be compacted");
+  if (index > applied_) return invalid("raft: only applied entries can be compacted");
   if (configs_.at(index).voters.empty()) {
     return Error{Errc::kPrecondition,
-                 "raft: this node joined lately and does not know the configuration at entry " +
+                 "raft: this node joined recently and does not know the configuration at entry " +
                      std::to_string(index)};
   }
   const Configuration& config =

@@ -171,7 +171,7 @@ class SnapshotReader {
   Status put_task_like(std::string_view bytes) {
     ES_TRY(TaskLike one, wire::decode_strict<TaskLike>(bytes, level_));
     const Ref<Task> first = tables_.task(one.like);
-    if (!first) return corrupt("snapshot with a task that is like one that is not in it");
+    if (!first) return corrupt("snapshot with a task that refers to the spec of a missing task");
     put_with_spec(std::move(one.task), first->spec);
     return {};
   }

@@ -59,7 +59,7 @@ void Writer::end_run(size_t begin) {
 Result<uint64_t> Reader::varint() {
   uint64_t value = 0;
   for (int shift = 0; shift < 64; shift += 7) {
-    if (rest_.empty()) return corrupt("number cut short");
+    if (rest_.empty()) return corrupt("truncated number");
     const uint8_t byte = static_cast<uint8_t>(rest_.front());
     rest_.remove_prefix(1);
     if (shift == 63 && byte > 1) return corrupt("number above 64 bits");
@@ -72,7 +72,7 @@ Result<uint64_t> Reader::varint() {
 Result<Tag> Reader::tag() {
   ES_TRY(const uint64_t raw, varint());
   const uint64_t number = raw >> 3;
-  if (number == 0 || number >= (1u << 29)) return corrupt("field with an impossible number");
+  if (number == 0 || number >= (1u << 29)) return corrupt("invalid field number");
   switch (raw & 7) {
     case 0:
     case 1:
@@ -85,7 +85,7 @@ Result<Tag> Reader::tag() {
 }
 
 Result<uint64_t> Reader::big_endian() {
-  if (rest_.size() < 8) return corrupt("number cut short");
+  if (rest_.size() < 8) return corrupt("truncated number");
   uint64_t value = 0;
   for (int i = 0; i < 8; ++i)
     value = (value << 8) | static_cast<uint8_t>(rest_[static_cast<size_t>(i)]);
@@ -120,7 +120,7 @@ Status Reader::skip(WireType type) {
       length = 4;
       break;
   }
-  if (rest_.size() < length) return corrupt("field cut short");
+  if (rest_.size() < length) return corrupt("truncated field");
   rest_.remove_prefix(length);
   return {};
 }

@@ -232,7 +232,7 @@ Status decode_variant(const VariantLayout& form, Reader& in, void* value, int de
   if (index >= form.alternative_count || form.alternatives[index]->since > in.level())
     return unknown(in, "a kind of data");
   ES_CHECK(decode_value(*form.alternatives[index], in, form.emplace(value, index), depth));
-  return in.done() ? Status() : corrupt("message with two kinds");
+  return in.done() ? Status() : corrupt("variant with two alternatives");
 }
 
 Status decode_text(Reader& in, std::string& text) {
@@ -244,7 +244,7 @@ Status decode_text(Reader& in, std::string& text) {
 Status decode_id(Reader& in, Uint128& id) {
   ES_TRY(id.high, in.big_endian());
   ES_TRY(id.low, in.big_endian());
-  return in.done() ? Status() : corrupt("id of a wrong length");
+  return in.done() ? Status() : corrupt("ID with an invalid length");
 }
 
 Status decode_payload(const Layout& type, Reader& in, void* value, int depth) {

@@ -5,8 +5,8 @@ import shutil
 from .waiting import wait_for
 
 # Log lines about an identity conflict: on the clone, and on a manager.
-FENCED_ON_CLONE = "another board uses this node's identity (a copied SD card?): this one stays out"
-FENCED_ON_MANAGER = "uses its identity (a copied SD card?) and is kept out"
+FENCED_ON_CLONE = "another board uses this node's identity (a copied SD card?): this one is fenced"
+FENCED_ON_MANAGER = "uses its identity (a copied SD card?) and is fenced"
 
 
 def copy_card(lab, original, name):

@@ -52,7 +52,7 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
        &NodeDescription::memory_controller, "memory"},
       {limits.cpu_nano > 0, "CPU limits are not enforced on ", &NodeDescription::cpu_controller,
        "cpu"},
-      {limits.pids > 0, "limits of processes are not enforced on ",
+      {limits.pids > 0, "PID limits are not enforced on ",
        &NodeDescription::pids_controller, "pids"},
   };
   std::vector<std::string> warnings;

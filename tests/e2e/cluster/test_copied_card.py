@@ -21,7 +21,7 @@ def wait_for_conflict_logs(lab, clone, clone_start, original, original_start, ot
     wait_for("a manager to log the conflict",
              lambda: any(FENCED_ON_MANAGER in board.log_tail(200, since=start) for board, start in zip(others, other_starts)), 10)
     wait_for("the original to log the conflict", lambda: CONFLICT_ON_ORIGINAL in original.log_tail(200, since=original_start), 20)
-    assert "this one stays out" not in original.log_tail(200, since=original_start), original.log_tail(9)
+    assert "this one is fenced" not in original.log_tail(200, since=original_start), original.log_tail(9)
 
 
 def start_clone(lab, original, name, observers):
@@ -41,7 +41,7 @@ def test_cloned_worker(lab):
     placed = manager.placement("web")
     assert tasks, ("tasks on w1", placed)
     clone = start_clone(lab, original, "w1copy", [manager])
-    assert "this one stays out" in clone.es("info", "--format", "json")
+    assert "this one is fenced" in clone.es("info", "--format", "json")
     lab.wait_ready([name for name in lab.boards if name != clone.name], 3)
     manager.es("service", "update", "--detach", "--replicas", "10", "web")
     manager.wait_running("web", 10)
@@ -70,7 +70,7 @@ def check_cloned_manager(lab, original, name):
     clone = start_clone(lab, original, name, others)
     assert not clone.task_ids(), "expected no task on the clone"
     result = clone.call("service", "ls")
-    assert result.returncode != 0 and "stays out" in result.stderr + result.stdout
+    assert result.returncode != 0 and "is fenced" in result.stderr + result.stdout
     lab.wait_ready([one for one in lab.boards if one != clone.name], 3)
     others[0].es("service", "create", "--detach", "--name", name, "--replicas", "3", *SLEEPER)
     others[0].wait_running(name, 3)

@@ -39,9 +39,9 @@ def test_clone_is_fenced(lab):
     original.wait_running("new", 4)
     tasks = {name: lab[name].task_ids() for name in MEMBERS}
     took = start_until_fenced(clone, original)
-    assert "this one stays out" not in original.log_tail(200), original.log_tail(9)
+    assert "this one is fenced" not in original.log_tail(200), original.log_tail(9)
     result = clone.call("service", "ls")
-    assert result.returncode != 0 and "stays out" in result.stderr + result.stdout
+    assert result.returncode != 0 and "is fenced" in result.stderr + result.stdout
     lab.wait_ready(MEMBERS, 1)
     assert {name: lab[name].task_ids() for name in MEMBERS} == tasks, (tasks, original.placement("new"))
     # A restart of the original, and then of the clone, changes nothing.

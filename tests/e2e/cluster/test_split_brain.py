@@ -118,7 +118,7 @@ def split_and_heal(lab, where, leading):
     for board in admitted:
         write(board, f"{where}-healed-{board.name}")
     result = fenced.call("service", "ls")
-    assert result.returncode != 0 and "stays out" in result.stderr + result.stdout
+    assert result.returncode != 0 and "is fenced" in result.stderr + result.stdout
     killed = wait_for("a leader", lambda: next((board for board in admitted if board is lab.leader()), None))
     killed.kill_daemon()
     began = time.monotonic()

@@ -252,7 +252,7 @@ TEST_CASE("a service gets warnings about nodes that cannot enforce its limits") 
          task.resources.limits.pids = 20;
        },
        {"CPU limits are not enforced on 1 node (m1): its cpu controller is off",
-        "limits of processes are not enforced on 1 node (m2): its pids controller is off"}},
+        "PID limits are not enforced on 1 node (m2): its pids controller is off"}},
       {"a limit where the controller is on",
        [](TaskSpec& task) {
          task.resources.limits.memory_bytes = 8 * kMiB;
