@@ -35,7 +35,8 @@ void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
     // Probes that succeed are not saved. The log tells whether the task has become healthy.
     if (!is_terminal(local.status.state) && !is_unhealthy(local.status))
       local.status.container.health = HealthState::kHealthy;
-    local.container = is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
+    local.container =
+        is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
     local.is_restored = local.container == ContainerPhase::kNone;
   }
   for (const ports::AdoptedContainer& found : containers) {
@@ -216,8 +217,8 @@ void Agent::prepared(WallTime wall, TaskId id, Result<Prepared> outcome) {
 void Agent::start(WallTime wall, LocalTask& local) {
   const auto prepared = prepared_.find(local.task.id);
   ES_ASSERT(prepared != prepared_.end());
-  auto config =
-      make_container_config(local.task, prepared->second.image, prepared->second.rootfs, node_, files_);
+  auto config = make_container_config(local.task, prepared->second.image, prepared->second.rootfs,
+                                      node_, files_);
   prepared_.erase(prepared);
   update_status(wall, local, TaskState::kStarting, "starting");
   if (!config.ok()) {
@@ -246,7 +247,8 @@ void Agent::forget(TaskId id) {
   if (local.container == ContainerPhase::kExited ||
       (local.container == ContainerPhase::kNone && local.is_restored))
     effects_.push_back(RemoveContainer{id});
-  if (local.container == ContainerPhase::kExited || local.container == ContainerPhase::kPrepared) unmount_image(id);
+  if (local.container == ContainerPhase::kExited || local.container == ContainerPhase::kPrepared)
+    unmount_image(id);
   if (stops || local.container == ContainerPhase::kStopping) {
     // Its reservation is free only when its processes have ended. A daemon that starts in the
     // meantime must know this, too.
@@ -301,7 +303,7 @@ void Agent::stop_all(WallTime wall) {
 
 // The observed state never goes back; the message may change within a state.
 void Agent::update_status(WallTime wall, LocalTask& local, TaskState state, std::string message,
-                    std::string err) {
+                          std::string err) {
   if (local.logged_terminal_status && is_terminal(state)) {
     local.status = *local.logged_terminal_status;
     local.reported = true;

@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "core/agent/effects.h"
-#include "core/agent/network_cache.h"
-#include "core/agent/secret_store.h"
 #include "core/agent/health_checks.h"
 #include "core/agent/local_task.h"
+#include "core/agent/network_cache.h"
+#include "core/agent/secret_store.h"
 #include "core/agent/spec_pool.h"
 #include "core/base/time.h"
 #include "core/model/limits.h"
@@ -142,7 +142,7 @@ class Agent {
   void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
   std::optional<std::string> admission_error(const Task& task) const;
   void update_status(WallTime wall, LocalTask& local, TaskState state, std::string message,
-               std::string err = {});
+                     std::string err = {});
   void save(const LocalTask& local);
 
   NodeDescription node_;
@@ -166,7 +166,7 @@ class Agent {
   SecretStore files_;
   NetworkCache network_;
   uint64_t report_sequence_ = 0;
-  Instant offline_start_ = kNever;   // of the restored tasks
+  Instant offline_start_ = kNever;    // of the restored tasks
   Instant offline_network_ = kNever;  // of the saved network state
   Instant report_due_ = kNever;
 };

@@ -18,8 +18,9 @@ bool holds_resources(const LocalTask& local) {
 
 // The scheduler has already checked this, but the node rejects tasks that would overcommit it.
 std::optional<std::string> Agent::admission_error(const Task& task) const {
-  const auto task_count = std::count_if(tasks_.begin(), tasks_.end(),
-                                  [](const auto& known) { return holds_resources(known.second); });
+  const auto task_count = std::count_if(tasks_.begin(), tasks_.end(), [](const auto& known) {
+    return holds_resources(known.second);
+  });
   if (static_cast<size_t>(task_count) + terminating_.size() >= kMaxTasks) {
     return "the node has reached its limit of " + std::to_string(kMaxTasks) + " tasks";
   }

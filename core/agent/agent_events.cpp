@@ -76,7 +76,8 @@ void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
   effects_.emplace_back(AnnounceHealth{id, *state});
   LocalTask& local = tasks_.at(id);
   if (std::exchange(local.status.container.health, *state) != *state) local.mark_unreported();
-  if (state == HealthState::kHealthy) return update_status(wall, local, TaskState::kRunning, "started");
+  if (state == HealthState::kHealthy)
+    return update_status(wall, local, TaskState::kRunning, "started");
   // The task gets no new connections from now on. It fails only when its processes have ended,
   // because it holds its slot and its reservations until then.
   update_status(wall, local, local.status.state, "stopping the unhealthy container");
@@ -101,11 +102,12 @@ void Agent::on_exited(WallTime wall, LocalTask& local, const ports::ContainerExi
   } else if (was_stopped) {
     // Forgotten, and assigned again before it ended; exit code 0 is no success here
     update_status(wall, local, TaskState::kFailed, "started",
-            "task: stopped by the node, which had no record of it");
+                  "task: stopped by the node, which had no record of it");
   } else if (exit.oom_killed && exit.exit_code != 0) {
     const int64_t limit = local.task.spec->resources.limits.memory_bytes;
     const std::string of = limit == 0 ? "" : " (limit " + std::to_string(limit) + " bytes)";
-    update_status(wall, local, TaskState::kFailed, "started", "task: out of memory" + of + ": " + code);
+    update_status(wall, local, TaskState::kFailed, "started",
+                  "task: out of memory" + of + ": " + code);
   } else if (exit.exit_code != 0) {
     update_status(wall, local, TaskState::kFailed, "started", "task: " + code);
   } else {

@@ -114,18 +114,21 @@ PlaceholderValues placeholder_values(const Task& task, const NodeDescription& no
 }  // namespace
 
 Result<ports::Image> find_usable_image(const ports::Images& images, const std::string& reference,
-                                  const Platform& node) {
+                                       const Platform& node) {
   std::optional<ports::Image> image = images.find(reference);
   if (!image) return not_found("No such image: " + reference);
   const Platform& image_platform = image->platform;
   if (runs(node, image_platform)) return std::move(*image);
-  return invalid("image " + reference + " is for " + image_platform.os + "/" + image_platform.architecture +
-                 image_platform.variant + " and cannot run on this node");
+  return invalid("image " + reference + " is for " + image_platform.os + "/" +
+                 image_platform.architecture + image_platform.variant +
+                 " and cannot run on this node");
 }
 
-Result<ports::ContainerConfig> make_container_config(const Task& task, const ports::ImageConfig& image,
-                                                 std::string rootfs, const NodeDescription& node,
-                                                 const SecretStore& files) {
+Result<ports::ContainerConfig> make_container_config(const Task& task,
+                                                     const ports::ImageConfig& image,
+                                                     std::string rootfs,
+                                                     const NodeDescription& node,
+                                                     const SecretStore& files) {
   ContainerSpec spec = task.spec->container;
   const PlaceholderValues values = placeholder_values(task, node);
   ES_CHECK(replace_placeholders(spec, values));

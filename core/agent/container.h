@@ -15,16 +15,18 @@ namespace es::agent {
 // Returns the image with this name if a node of platform `node` can run it. Errors: kNotFound;
 // kInvalid if it is for another platform.
 Result<ports::Image> find_usable_image(const ports::Images& images, const std::string& reference,
-                                  const Platform& node);
+                                       const Platform& node);
 
 // Follows Docker's rules. Command replaces the image's entrypoint and its command; Args replace
 // only the command. Variables replace those of the image with the same name. The host name is the
 // service's; otherwise, with the node's network, it is the node's, and else the start of the task's
 // id. Placeholders get their values for this task. Errors: kInvalid if there is no command to run,
 // or if a placeholder has no value; those of SecretStore::mounts_for().
-Result<ports::ContainerConfig> make_container_config(const Task& task, const ports::ImageConfig& image,
-                                                 std::string rootfs, const NodeDescription& node,
-                                                 const SecretStore& files = {});
+Result<ports::ContainerConfig> make_container_config(const Task& task,
+                                                     const ports::ImageConfig& image,
+                                                     std::string rootfs,
+                                                     const NodeDescription& node,
+                                                     const SecretStore& files = {});
 
 // The volumes that the task mounts by name, with the values of their placeholders.
 std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node);

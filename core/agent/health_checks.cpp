@@ -9,7 +9,7 @@ namespace es::agent {
 namespace {
 
 constexpr size_t kMaxProbeLogEntries = 5;  // as in Docker
-constexpr int64_t kDefaultRetries = 3;  // as in Docker
+constexpr int64_t kDefaultRetries = 3;     // as in Docker
 
 }  // namespace
 

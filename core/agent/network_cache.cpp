@@ -27,8 +27,10 @@ void NetworkCache::restore(std::vector<NetworkRecord> records) {
 }
 
 // Returns the position of `id` in known_, or where it would be inserted.
-std::vector<std::pair<wire::NetworkStateId, uint64_t>>::iterator NetworkCache::position_of(wire::NetworkStateId id) {
-  return std::ranges::lower_bound(known_, id, {}, &std::pair<wire::NetworkStateId, uint64_t>::first);
+std::vector<std::pair<wire::NetworkStateId, uint64_t>>::iterator NetworkCache::position_of(
+    wire::NetworkStateId id) {
+  return std::ranges::lower_bound(known_, id, {},
+                                  &std::pair<wire::NetworkStateId, uint64_t>::first);
 }
 
 std::optional<UpdateNetwork> NetworkCache::take_restored() {

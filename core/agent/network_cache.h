@@ -39,7 +39,9 @@ class NetworkCache {
   std::optional<UpdateNetwork> take_restored();
   // Returns the restored state for the DNS server only, which cannot wait for a leader. Call it
   // after restore().
-  UpdateNetwork restored_for_dns() const { return {restored_, {}, wire::NetworkStateScope::kDnsOnly}; }
+  UpdateNetwork restored_for_dns() const {
+    return {restored_, {}, wire::NetworkStateScope::kDnsOnly};
+  }
 
   // Returns the update for the data plane, if there is one. A complete set applies when all of it
   // has arrived, and replaces all earlier state.
@@ -58,7 +60,8 @@ class NetworkCache {
  private:
   UpdateNetwork take_complete_set();
   void track_changes(const UpdateNetwork& update);
-  std::vector<std::pair<wire::NetworkStateId, uint64_t>>::iterator position_of(wire::NetworkStateId id);
+  std::vector<std::pair<wire::NetworkStateId, uint64_t>>::iterator position_of(
+      wire::NetworkStateId id);
 
   // Sorted by ID, each with the hash of its record. There may be thousands.
   std::vector<std::pair<wire::NetworkStateId, uint64_t>> known_;

@@ -11,8 +11,9 @@ namespace es::agent {
 namespace {
 
 // As in Swarm, a template reads only variables of the service, and files as they are stored.
-Result<std::string> call_template_function(const std::map<FileId, FileSpec>& files, const ContainerSpec& spec,
-                            std::string_view function, const std::string& argument) {
+Result<std::string> call_template_function(const std::map<FileId, FileSpec>& files,
+                                           const ContainerSpec& spec, std::string_view function,
+                                           const std::string& argument) {
   if (function == "env") {
     for (const std::string& variable : spec.env) {
       if (variable.starts_with(argument + "=")) return variable.substr(argument.size() + 1);
@@ -28,7 +29,7 @@ Result<std::string> call_template_function(const std::map<FileId, FileSpec>& fil
 }
 
 Result<std::string> expand_file(const FileSpec& file, const PlaceholderValues& values,
-                             const TemplateFunction& call) {
+                                const TemplateFunction& call) {
   if (!file.is_template) return file.data;
   auto text = expand_template(file.data, values, call);
   if (text.ok()) return text;
@@ -53,7 +54,8 @@ void SecretStore::apply(const wire::Assignments& assignments, std::vector<Effect
     if (files_.try_emplace(file.id, file.spec).second)
       effects.emplace_back(SaveFile{file.id, wire::encode(file)});
   }
-  if (assignments.complete && !assignments.more) retain(std::exchange(partial_set_ids_, {}), effects);
+  if (assignments.complete && !assignments.more)
+    retain(std::exchange(partial_set_ids_, {}), effects);
 }
 
 void SecretStore::retain(const std::set<FileId>& kept, std::vector<Effect>& effects) {
@@ -81,8 +83,8 @@ Result<std::vector<ports::ContainerFile>> SecretStore::mounts_for(
       return Error{Errc::kLimit, "the expanded templates have more than " +
                                      std::to_string(kMaxFileBytesPerTask) + " bytes"};
     mounts.push_back({use.target.path_of(use.kind), std::move(data),
-                     read_owner_id(use.target.uid).value_or(0),
-                     read_owner_id(use.target.gid).value_or(0), use.target.mode});
+                      read_owner_id(use.target.uid).value_or(0),
+                      read_owner_id(use.target.gid).value_or(0), use.target.mode});
   }
   return mounts;
 }

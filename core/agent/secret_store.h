@@ -28,7 +28,7 @@ class SecretStore {
   // replaced already. Errors: kNotFound if a file is missing, kInvalid if a template fails, kLimit
   // if the result is too large; none of them shows any part of a secret.
   Result<std::vector<ports::ContainerFile>> mounts_for(const ContainerSpec& spec,
-                                                      const PlaceholderValues& values) const;
+                                                       const PlaceholderValues& values) const;
 
   const std::map<FileId, FileSpec>& files() const { return files_; }
 

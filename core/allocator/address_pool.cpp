@@ -16,8 +16,9 @@ AddressPool::AddressPool(const state::Draft& draft) : base_(draft.base()) {
         state::each_address(*altered.before,
                             [&](const auto& one) { released_.insert({one.network, one.address}); });
       if (altered.after)
-        state::each_address(*altered.after,
-                            [&](const auto& one) { allocated_.insert({one.network, one.address}); });
+        state::each_address(*altered.after, [&](const auto& one) {
+          allocated_.insert({one.network, one.address});
+        });
     }
   });
 }

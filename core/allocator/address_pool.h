@@ -27,7 +27,7 @@ class AddressPool {
 
   const state::Tables& base_;
   std::set<Key> allocated_;  // by the draft
-  std::set<Key> released_;  // by the draft
+  std::set<Key> released_;   // by the draft
 };
 
 }  // namespace es::allocator

@@ -79,12 +79,12 @@ bool wants_vips(const Service& service) {
 
 // A service that got no VIP in a full network gets it before its next task gets an address.
 void add_services_without_vip(const Draft& draft, const std::vector<Ref<Task>>& tasks,
-                                  std::vector<Ref<Service>>& services) {
+                              std::vector<Ref<Service>>& services) {
   for (const Ref<Task>& task : tasks) {
     const Ref<Service> service = draft.service(task->service_id);
-    const bool lacks_one = service && wants_vips(*service) &&
-                           service->endpoint.vips.size() <
-                               existing_networks(draft, *service->spec.task).size();
+    const bool lacks_one =
+        service && wants_vips(*service) &&
+        service->endpoint.vips.size() < existing_networks(draft, *service->spec.task).size();
     if (lacks_one &&
         std::ranges::none_of(services, [&](const auto& one) { return one->id == service->id; }))
       services.push_back(service);
@@ -156,7 +156,7 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
 // A service keeps its VIPs. In a network without a free address, it has none, and its name resolves
 // to its tasks.
 ServiceEndpoint Allocator::allocate_endpoint(const Draft& draft, AddressPool& pool,
-                                        const Service& service) {
+                                             const Service& service) {
   ServiceEndpoint endpoint{{}, choose_ports(draft, service)};
   if (!wants_vips(service)) return endpoint;
   for (const Ref<Network>& network : existing_networks(draft, *service.spec.task)) {
@@ -173,7 +173,7 @@ ServiceEndpoint Allocator::allocate_endpoint(const Draft& draft, AddressPool& po
 
 // Returns the first network without a free address, or null on success.
 Ref<Network> Allocator::allocate_addresses(const Draft& draft, AddressPool& pool,
-                                       const Ref<Network>& ingress, Task& task) {
+                                           const Ref<Network>& ingress, Task& task) {
   std::vector<Ref<Network>> networks = existing_networks(draft, *task.spec);
   // Published ports reach the task through the ingress network.
   networks.push_back(ingress);
@@ -186,7 +186,7 @@ Ref<Network> Allocator::allocate_addresses(const Draft& draft, AddressPool& pool
 }
 
 std::optional<uint32_t> Allocator::allocate_address(const Draft& draft, AddressPool& pool,
-                                                const Network& network) {
+                                                    const Network& network) {
   uint32_t& last =
       last_allocated_.try_emplace(network.id, highest_in_use(draft, network)).first->second;
   const auto address = pool.allocate(network, last);

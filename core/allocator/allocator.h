@@ -26,11 +26,11 @@ class Allocator {
 
  private:
   ServiceEndpoint allocate_endpoint(const state::Draft& draft, AddressPool& pool,
-                               const Service& service);
+                                    const Service& service);
   state::Ref<Network> allocate_addresses(const state::Draft& draft, AddressPool& pool,
-                                     const state::Ref<Network>& ingress, Task& task);
+                                         const state::Ref<Network>& ingress, Task& task);
   std::optional<uint32_t> allocate_address(const state::Draft& draft, AddressPool& pool,
-                                       const Network& network);
+                                           const Network& network);
 
   bool has_scanned_all_ = false;  // the first run also checks existing nodes and services
   std::map<NetworkId, uint32_t> last_allocated_;

@@ -86,7 +86,8 @@ uint32_t choose_port(const Draft& draft, const Service& service, const Published
                      IsFree is_free) {
   for (const PublishedPort& kept : service.endpoint.ports) {
     const bool is_same = kept.protocol == port.protocol && kept.target == port.target;
-    if (is_same && kept.published >= kFirstDynamicPort && is_free(key_of(kept))) return kept.published;
+    if (is_same && kept.published >= kFirstDynamicPort && is_free(key_of(kept)))
+      return kept.published;
   }
   for (uint32_t next = kFirstDynamicPort; next <= kLastDynamicPort; ++next) {
     const PortKey key{port.protocol, next};
@@ -128,7 +129,8 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
       return invalid("port '" + number + "' is already in use by service '" + owner->spec.name +
                      "' (" + owner->id.to_string() + ") as " + as + " port");
     };
-    if (const auto owner = ingress_owner_of(draft, key_of(port), id)) return refuse(owner, "an ingress");
+    if (const auto owner = ingress_owner_of(draft, key_of(port), id))
+      return refuse(owner, "an ingress");
     if (port.mode == PublishMode::kIngress) {
       if (const auto owner = host_owner_of(draft, key_of(port), id))
         return refuse(owner, "a host-published");

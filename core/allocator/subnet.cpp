@@ -86,7 +86,7 @@ Status check_unreserved(const Subnet& subnet) {
 
 // Like Docker Swarm, this begins with the second range of the default pool.
 std::optional<Subnet> first_free_subnet(const state::Draft& draft, const NetworkPlan& plan,
-                              const Subnet& pool) {
+                                        const Subnet& pool) {
   const bool is_chosen = !plan.chosen_pools.empty();
   const uint32_t step = 1u << (32 - plan.prefix_bits);
   // find_overlap() looks at all networks, so skip the ranges that they have.
@@ -100,7 +100,8 @@ std::optional<Subnet> first_free_subnet(const state::Draft& draft, const Network
       address = Subnet::around(other->second.last(), plan.prefix_bits).address;
     else if (const auto range = connected_range(draft, candidate))
       address = Subnet::around(range->subnet.last(), plan.prefix_bits).address;
-    else if ((is_chosen || !is_near_node(draft, candidate)) && find_overlap(draft, candidate).empty())
+    else if ((is_chosen || !is_near_node(draft, candidate)) &&
+             find_overlap(draft, candidate).empty())
       return candidate;
   }
   return std::nullopt;
@@ -156,7 +157,8 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
     ES_CHECK(check_unreserved(*requested));
     const std::string conflict = find_overlap(draft, *requested);
     if (conflict.empty()) return *requested;
-    return Error{Errc::kConflict, "subnet " + requested->to_string() + " overlaps with " + conflict};
+    return Error{Errc::kConflict,
+                 "subnet " + requested->to_string() + " overlaps with " + conflict};
   }
   const NetworkPlan plan = network_plan_of(draft);
   for (const Subnet& pool : plan.pools()) {

@@ -20,7 +20,7 @@ CodePoint first_code_point(std::string_view text) {
   constexpr std::array<uint32_t, 5> kMinValue{0, 0, 0x80, 0x800, 0x10000};
   const bool is_surrogate = value >= 0xd800 && value <= 0xdfff;
   return value < kMinValue[size] || value > 0x10ffff || is_surrogate ? CodePoint{}
-                                                                  : CodePoint{value, size};
+                                                                     : CodePoint{value, size};
 }
 
 std::string shortened(std::string_view text, size_t max_bytes) {

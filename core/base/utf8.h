@@ -12,7 +12,7 @@ constexpr uint32_t kInvalidCodePoint = UINT32_MAX;
 
 struct CodePoint {
   uint32_t value = kInvalidCodePoint;  // kInvalidCodePoint: invalid UTF-8
-  size_t size = 1;  // of the encoding, in bytes
+  size_t size = 1;                     // of the encoding, in bytes
 };
 
 // Decodes the first code point (RFC 3629: shortest form only, no surrogates). Pre: `text` is not

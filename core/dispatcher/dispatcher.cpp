@@ -39,7 +39,8 @@ Task with_service_labels(const state::Tables& tables, Task task) {
   return task;
 }
 
-std::vector<TaskId> removed_tasks(const state::Tables& tables, NodeId node, const Session& session) {
+std::vector<TaskId> removed_tasks(const state::Tables& tables, NodeId node,
+                                  const Session& session) {
   std::vector<TaskId> gone;
   for (const auto& [id, desired] : session.sent) {
     const auto task = tables.task(id);
@@ -141,7 +142,8 @@ void Dispatcher::on_event(const state::Event& event) {
 }
 
 void Dispatcher::track(const state::Altered<Network>& network) {
-  network_changes_[wire::NetworkStateId{network.object().id.bits}].networks.insert(network.object().id);
+  network_changes_[wire::NetworkStateId{network.object().id.bits}].networks.insert(
+      network.object().id);
 }
 
 void Dispatcher::track(const state::Altered<Service>& service) {
@@ -222,10 +224,13 @@ void Dispatcher::fan_out_changes(const state::Tables& tables) {
   changed_peers_.clear();
 }
 
-void Dispatcher::fan_out(const state::Tables& tables, wire::NetworkStateId id, const Change& change) {
-  if (publishing_changed_.contains(change.service) || publishes_ingress_port(tables, change.service)) {
+void Dispatcher::fan_out(const state::Tables& tables, wire::NetworkStateId id,
+                         const Change& change) {
+  if (publishing_changed_.contains(change.service) ||
+      publishes_ingress_port(tables, change.service)) {
     // The first published port brings a network to all nodes, and the last one takes it away.
-    std::set<NodeId>& dirty = publishing_changed_.contains(change.service) ? dirty_ : network_dirty_;
+    std::set<NodeId>& dirty =
+        publishing_changed_.contains(change.service) ? dirty_ : network_dirty_;
     for (auto& [node, session] : sessions_) {
       session.changed_network_state.insert(id);
       dirty.insert(node);
@@ -279,19 +284,23 @@ void Dispatcher::update_subscriptions(const state::Tables& tables, NodeId node, 
       session.changed_network_state.merge(state_ids_of(tables, network));
   }
   for (const auto& task : tables.tasks_of_node(node)) {
-    if (!task->host_ports.empty()) session.changed_network_state.insert(wire::NetworkStateId{task->id.bits});
+    if (!task->host_ports.empty())
+      session.changed_network_state.insert(wire::NetworkStateId{task->id.bits});
   }
   const bool left = !std::ranges::includes(networks, session.networks);
-  if (left) session.changed_network_state.insert(session.known_network_state.begin(), session.known_network_state.end());
+  if (left)
+    session.changed_network_state.insert(session.known_network_state.begin(),
+                                         session.known_network_state.end());
   subscribe(node, session, std::move(networks));
 }
 
 // Returns false if the window is full. Removals first, because an address or a port may
 // have a new owner.
 bool Dispatcher::send_network_state(const state::Tables& tables, NodeId node, Session& session,
-                            SessionFlush& flush) {
+                                    SessionFlush& flush) {
   std::vector<wire::NetworkState> items;
-  for (auto it = session.changed_network_state.begin(); it != session.changed_network_state.end();) {
+  for (auto it = session.changed_network_state.begin();
+       it != session.changed_network_state.end();) {
     if (auto item = state_for_node(tables, node, session.networks, *it)) {
       items.push_back(std::move(*item));
       ++it;

@@ -70,7 +70,7 @@ class Dispatcher {
   void update_subscriptions(const state::Tables& tables, NodeId node, Session& session);
   void subscribe(NodeId node, Session& session, std::set<NetworkId> networks);
   static bool send_network_state(const state::Tables& tables, NodeId node, Session& session,
-                         SessionFlush& flush);
+                                 SessionFlush& flush);
   void flush_session(Instant now, const state::Tables& tables, NodeId node, Session& session,
                      std::vector<Outgoing>& out);
 
@@ -84,8 +84,8 @@ class Dispatcher {
   // Services that have started or stopped publishing ports since the last flush
   std::set<ServiceId> publishing_changed_;
   std::set<wire::NetworkStateId> changed_peers_;  // sent to all nodes that have a network
-  std::set<NodeId> dirty_;              // may need new assignments, or can now get those that wait
-  std::set<NodeId> network_dirty_;        // may need new network state only
+  std::set<NodeId> dirty_;          // may need new assignments, or can now get those that wait
+  std::set<NodeId> network_dirty_;  // may need new network state only
   uint64_t last_session_;
 };
 

@@ -28,7 +28,7 @@ std::optional<wire::NetworkState> network_range_of(const state::Ref<Network>& ne
 }
 
 std::optional<wire::NetworkState> service_entry_for(const std::set<NetworkId>& networks,
-                                              std::optional<wire::ServiceEntry> entry) {
+                                                    std::optional<wire::ServiceEntry> entry) {
   if (!entry) return std::nullopt;
   keep_within(networks, entry->vips);
   if (entry->vips.empty() && entry->ports.empty()) return std::nullopt;
@@ -40,8 +40,8 @@ bool lacks_tunnel(const state::Ref<Node>& node) {
 }
 
 std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, NodeId node,
-                                           const std::set<NetworkId>& networks,
-                                           std::optional<wire::Endpoint> endpoint) {
+                                               const std::set<NetworkId>& networks,
+                                               std::optional<wire::Endpoint> endpoint) {
   if (!endpoint) return std::nullopt;
   keep_within(networks, endpoint->addresses);
   const auto host = tables.node(endpoint->node);
@@ -106,11 +106,9 @@ std::optional<wire::ServiceEntry> entry_of(const state::Ref<Service>& service) {
     const auto network = NetworkId::parse(one.target);
     if (!network) continue;
     const auto known = std::ranges::find(vips, *network, &NetworkAddress::network);
-    entry.vips.push_back(
-        {*network, one.aliases, known == vips.end() ? 0 : known->address});
+    entry.vips.push_back({*network, one.aliases, known == vips.end() ? 0 : known->address});
   }
-  return entry.vips.empty() && entry.ports.empty() ? std::nullopt
-                                                     : std::optional(std::move(entry));
+  return entry.vips.empty() && entry.ports.empty() ? std::nullopt : std::optional(std::move(entry));
 }
 
 std::optional<wire::Endpoint> endpoint_of(const state::Ref<Task>& task) {
@@ -127,19 +125,20 @@ std::optional<wire::Endpoint> endpoint_of(const state::Ref<Task>& task) {
 }
 
 std::optional<wire::NetworkState> state_for_node(const state::Tables& tables, NodeId node,
-                                          const std::set<NetworkId>& networks, wire::NetworkStateId id) {
+                                                 const std::set<NetworkId>& networks,
+                                                 wire::NetworkStateId id) {
   if (networks.empty()) return std::nullopt;
   if (const auto known = tables.node(NodeId{id.bits})) {
     const NetworkPlan plan = tables.cluster() ? tables.cluster()->network_plan : NetworkPlan();
     return wire::PeerRecord{known->id,
-                           known->data_ip(),
-                           known->network_address.address,
-                           known->id == node,
-                           known->description.tunnel_key,
-                           known->network_address.ipv6_prefix,
-                           plan.data_port,
-                           plan.tunnel_secret,
-                           known->description.own_addresses};
+                            known->data_ip(),
+                            known->network_address.address,
+                            known->id == node,
+                            known->description.tunnel_key,
+                            known->network_address.ipv6_prefix,
+                            plan.data_port,
+                            plan.tunnel_secret,
+                            known->description.own_addresses};
   }
   if (networks.contains(NetworkId{id.bits}))
     return network_range_of(state::find_row<Network>(tables.rows<Network>(), NetworkId{id.bits}));

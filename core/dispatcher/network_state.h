@@ -24,7 +24,8 @@ std::set<wire::NetworkStateId> state_ids_of(const state::Tables& tables, Network
 // Returns the state of object `id` for a node with tasks in `networks`. Returns nothing if the node
 // does not need it, or if the object is gone.
 std::optional<wire::NetworkState> state_for_node(const state::Tables& tables, NodeId node,
-                                          const std::set<NetworkId>& networks, wire::NetworkStateId id);
+                                                 const std::set<NetworkId>& networks,
+                                                 wire::NetworkStateId id);
 
 // Returns the service's state for all networks; nothing if it has neither networks nor ingress
 // ports, or is null.

@@ -59,8 +59,8 @@ bool SessionFlush::remove(wire::NetworkStateId id) {
 }
 
 bool SessionFlush::put(wire::NetworkState item) {
-  const size_t bytes =
-      kItemOverheadBytes + std::visit([](const auto& one) { return wire::encoded_size(one); }, item);
+  const size_t bytes = kItemOverheadBytes +
+                       std::visit([](const auto& one) { return wire::encoded_size(one); }, item);
   if (!reserve(bytes)) return false;
   session_.known_network_state.insert(wire::id_of(item));
   next_.network_state.push_back(std::move(item));

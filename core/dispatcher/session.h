@@ -55,7 +55,7 @@ struct Session {
   bool is_ready = false;     // the agent knows of the session
   bool is_complete = false;  // all of the complete set was sent
   bool is_blocked = false;   // there is more to send than the window allows
-  bool has_gap = false;     // a message may be lost
+  bool has_gap = false;      // a message may be lost
   // Time of the last acknowledgement, or of the first message after all were acknowledged
   Instant last_progress_at{0};
   std::deque<size_t> in_flight;  // bytes of each message from acknowledged + 1 to sequence

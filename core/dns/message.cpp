@@ -167,14 +167,13 @@ std::variant<Query, Rcode> parse_query(std::string_view message) {
   auto query = read_question(message);
   if (!query) return Rcode::kFormErr;
   if (query->edns_version != 0) return Rcode::kBadVers;
-  if (query->qclass != kClassIn && query->qclass != kClassAny)
-    return Rcode::kRefused;
+  if (query->qclass != kClassIn && query->qclass != kClassAny) return Rcode::kRefused;
   if (query->type >= kTypeIxfr && query->type < kTypeAny) return Rcode::kNotImp;
   return std::move(*query);
 }
 
 std::string make_response(std::string_view message, const Query& query, const Answer& answer,
-                    size_t max_size) {
+                          size_t max_size) {
   std::string response = header_for(message, answer.rcode);
   if (answer.rcode == Rcode::kNoError || answer.rcode == Rcode::kNxDomain)
     response[2] = static_cast<char>(response[2] | kFlagAa);

@@ -32,7 +32,7 @@ enum class Rcode : uint8_t {
 constexpr uint16_t kTypeA = 1;
 constexpr uint16_t kTypePtr = 12;
 constexpr uint16_t kTypeAaaa = 28;  // RFC 3596
-constexpr uint16_t kTypeOpt = 41;  // the pseudo-record of EDNS, RFC 6891 §6.1
+constexpr uint16_t kTypeOpt = 41;   // the pseudo-record of EDNS, RFC 6891 §6.1
 constexpr uint16_t kTypeAny = 255;
 
 // Reads a big-endian number. Pre: the message has both bytes.
@@ -44,9 +44,9 @@ struct Query {
   std::string name;  // in lower case, without the dot at its end
   uint16_t type = 0;
   uint16_t qclass = 0;
-  size_t question_end = 0;  // offset in the message
+  size_t question_end = 0;                      // offset in the message
   size_t udp_payload_size = kMaxPlainUdpBytes;  // bytes that the client can receive
-  bool has_edns = false;  // the query has an OPT record
+  bool has_edns = false;                        // the query has an OPT record
   uint8_t edns_version = 0;
 };
 
@@ -61,14 +61,14 @@ bool is_query(std::string_view message);
 struct Answer {
   Rcode rcode = Rcode::kNoError;
   std::vector<uint32_t> addresses;
-  std::string ptr_name;  // of a PTR record; empty: none
+  std::string ptr_name;      // of a PTR record; empty: none
   uint64_t ipv6_prefix = 0;  // for AAAA records of `addresses`; 0: A records
 };
 
 // Builds the response to `message`, of at most `max_size` bytes (at least kMaxPlainUdpBytes). If
 // not all records fit, sets the TC bit, so that the client retries over TCP. All TTLs are 0.
 std::string make_response(std::string_view message, const Query& query, const Answer& answer,
-                    size_t max_size);
+                          size_t max_size);
 // Builds a response without records. It repeats the question if that can be read: the resolver of
 // Go ignores other responses, and waits until it times out. Pre: is_query.
 std::string error_response(std::string_view message, Rcode rcode);

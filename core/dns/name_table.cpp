@@ -96,7 +96,8 @@ void NameTable::add(wire::ServiceEntry entry) {
 void NameTable::add(const wire::Endpoint& endpoint) {
   remove(wire::NetworkStateId{endpoint.id.bits});
   const wire::Endpoint* const added =
-      endpoints_.insert(lower_bound_of(endpoint.id), std::make_unique<wire::Endpoint>(endpoint))->get();
+      endpoints_.insert(lower_bound_of(endpoint.id), std::make_unique<wire::Endpoint>(endpoint))
+          ->get();
   for (const NetworkAddress& one : added->addresses) {
     const auto position = owner_of(one.address);
     if (position != owners_.end() && position->first == one.address)
@@ -293,7 +294,7 @@ std::optional<Answer> NameTable::find_task(const std::vector<NetworkAddress>& at
 }
 
 std::optional<Answer> NameTable::find_ptr(const std::vector<NetworkAddress>& attachments,
-                                              std::string_view name) {
+                                          std::string_view name) {
   const auto reversed = parse_reverse_name(name);
   if (!reversed) return std::nullopt;
   const uint32_t address = reversed->address;

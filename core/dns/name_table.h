@@ -33,9 +33,10 @@ class NameTable {
   NameTable(const NameTable&) = delete;  // its lists point into its sets
 
   // Applies changes of the network state. Returns the endpoints that were replaced or removed.
-  std::vector<wire::Endpoint> update(const std::vector<wire::NetworkState>& state,
-                                     const std::vector<wire::NetworkStateId>& removed,
-                                     wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges);
+  std::vector<wire::Endpoint> update(
+      const std::vector<wire::NetworkState>& state,
+      const std::vector<wire::NetworkStateId>& removed,
+      wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges);
 
   // Records that gossip reports a node as lost, or as alive again. Returns the services with tasks
   // there; none if nothing has changed.
@@ -84,9 +85,10 @@ class NameTable {
   std::optional<Answer> resolve(TaskId client, const Query& query);
   std::optional<Answer> find(const std::vector<NetworkAddress>& attachments, std::string_view name);
   std::optional<Answer> find_service(NetworkId network, std::string_view name);
-  std::optional<Answer> find_task(const std::vector<NetworkAddress>& attachments, std::string_view name);
+  std::optional<Answer> find_task(const std::vector<NetworkAddress>& attachments,
+                                  std::string_view name);
   std::optional<Answer> find_ptr(const std::vector<NetworkAddress>& attachments,
-                                     std::string_view name);
+                                 std::string_view name);
   std::string name_of(const wire::Endpoint& endpoint) const;
 
   std::map<NetworkId, wire::NetworkRange> ranges_;

@@ -19,8 +19,8 @@ uint32_t u32_at(std::string_view bytes, size_t at) {
 bool is_cacheable(std::string_view response) {
   constexpr char kTcBit = 0x02;
   const int rcode = response[3] & 0xf;
-  return (response[2] & kTcBit) == 0 &&
-         (rcode == static_cast<int>(Rcode::kNoError) || rcode == static_cast<int>(Rcode::kNxDomain));
+  return (response[2] & kTcBit) == 0 && (rcode == static_cast<int>(Rcode::kNoError) ||
+                                         rcode == static_cast<int>(Rcode::kNxDomain));
 }
 
 }  // namespace
@@ -34,8 +34,7 @@ std::optional<std::vector<size_t>> ttl_offsets(std::string_view response) {
     at += 4;
   }
   std::vector<size_t> offsets;
-  for (int i = u16_at(response, 6) + u16_at(response, 8) + u16_at(response, 10); i > 0;
-       --i) {
+  for (int i = u16_at(response, 6) + u16_at(response, 8) + u16_at(response, 10); i > 0; --i) {
     if (!skip_name(response, at) || response.size() - at < kFixedFieldBytes) return std::nullopt;
     // RFC 6891 §6.1.3: the TTL field of an OPT record holds flags.
     if (u16_at(response, at) != kTypeOpt) offsets.push_back(at + 4);
@@ -46,7 +45,7 @@ std::optional<std::vector<size_t>> ttl_offsets(std::string_view response) {
 }
 
 std::optional<std::string> ResponseCache::find(Instant now, const std::string& key,
-                                             std::string_view id) {
+                                               std::string_view id) {
   const auto entry = entries_.find(key);
   if (entry == entries_.end()) return std::nullopt;
   if (now >= entry->second.expires_at) {
@@ -69,12 +68,11 @@ void ResponseCache::insert(Instant now, std::string key, std::string_view respon
   // Without a record there is no TTL (RFC 2308 §5).
   if (!offsets || offsets->empty() || !is_cacheable(response)) return;
   Duration ttl = kMaxCacheTtl;
-  for (const size_t at : *offsets)
-    ttl = std::min(ttl, seconds(1) * int64_t{u32_at(response, at)});
+  for (const size_t at : *offsets) ttl = std::min(ttl, seconds(1) * int64_t{u32_at(response, at)});
   if (ttl <= Duration()) return;
   if (entries_.size() >= kMaxCachedResponses) {
-    entries_.erase(
-        std::ranges::min_element(entries_, {}, [](const auto& entry) { return entry.second.expires_at; }));
+    entries_.erase(std::ranges::min_element(
+        entries_, {}, [](const auto& entry) { return entry.second.expires_at; }));
   }
   entries_.insert_or_assign(std::move(key), Entry{std::string(response), now, now + ttl});
 }

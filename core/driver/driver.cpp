@@ -15,7 +15,7 @@ Result<std::unique_ptr<Driver>> Driver::start(
   options.certificate_role = ports.signer.role();
   auto driver = std::unique_ptr<Driver>(new Driver(ports, seeds.next()));
   ES_TRY(driver->node_, node::LocalNode::start(std::move(options), ports.clock.now(),
-                                              ports.clock.wall(), loaded, containers));
+                                               ports.clock.wall(), loaded, containers));
   return driver;
 }
 
@@ -90,7 +90,8 @@ void Driver::disconnect_due(Instant now) {
 // 1970, and is checked again later.
 void Driver::arm_renewal(WallTime now) {
   const ports::CertificateValidity validity = ports_.signer.validity();
-  const WallTime renew_at = identity::draw_renewal({validity.not_before, validity.not_after}, prng_);
+  const WallTime renew_at =
+      identity::draw_renewal({validity.not_before, validity.not_after}, prng_);
   clock_is_behind_ = now < validity.not_before;
   const Duration wait = clock_is_behind_ ? kClockCheckInterval : renew_at - now;
   renewal_at_ = ports_.clock.now() + (wait < kMinRenewalDelay ? kMinRenewalDelay : wait);
@@ -129,10 +130,8 @@ Status Driver::send_out_of_band(NodeId to, const Envelope& envelope, const Socke
 }
 
 void Driver::log_malformed(NodeId from, const Error& error) {
-  const Instant now = ports_.clock.now();
-  if (now < next_malformed_log_) return;
-  next_malformed_log_ = now + node::kRefusalLogInterval;
-  ports_.host.log("invalid message from node " + from.to_string() + ": " + error.message);
+  ports_.host.log(
+      {LogLevel::kWarn, "transport", "invalid message", {{"node", from}, {"error", error}}});
 }
 
 // The first bytes decide whether the sender may send this message. Only then is the rest read.
@@ -149,10 +148,11 @@ void Driver::on_message(const PeerIdentity& from, std::string_view bytes) {
   ports_.host.received_out_of_band(from.node, std::move(*envelope));
 }
 
-void Driver::on_unauthenticated_message(uint64_t connection, const SocketAddress& from, std::string_view bytes) {
+void Driver::on_unauthenticated_message(uint64_t connection, const SocketAddress& from,
+                                        std::string_view bytes) {
   const auto kind = kind_of(bytes);
-  const bool allowed =
-      kind && identity::authorize(identity::Sender::kUnauthenticated, *kind, identity::Receiver::kWorker);
+  const bool allowed = kind && identity::authorize(identity::Sender::kUnauthenticated, *kind,
+                                                   identity::Receiver::kWorker);
   auto envelope =
       allowed ? decode_as(*kind, bytes)
               : Result<Envelope>(invalid("a board without a certificate may only ask to join"));
@@ -162,7 +162,7 @@ void Driver::on_unauthenticated_message(uint64_t connection, const SocketAddress
     return ports_.transport.reply(connection, encode(Envelope{node::Message{refusal}}));
   }
   handle(node::UnauthenticatedMessage{connection, from.ip,
-                               std::move(std::get<node::Message>(envelope->content))});
+                                      std::move(std::get<node::Message>(envelope->content))});
 }
 
 void Driver::on_peer_lost(NodeId peer, ports::Channel channel) {

@@ -83,7 +83,8 @@ class Driver final : public ports::Transport::Listener {
   Status send_out_of_band(NodeId to, const Envelope& envelope, const SocketAddress& address = {});
 
   void on_message(const PeerIdentity& from, std::string_view bytes) override;
-  void on_unauthenticated_message(uint64_t connection, const SocketAddress& from, std::string_view bytes) override;
+  void on_unauthenticated_message(uint64_t connection, const SocketAddress& from,
+                                  std::string_view bytes) override;
   void on_peer_lost(NodeId peer, ports::Channel channel) override;
   void on_datagram(const SocketAddress& from, std::string_view bytes) override;
   void on_sync(std::string_view bytes) override;
@@ -155,7 +156,6 @@ class Driver final : public ports::Transport::Listener {
   Instant renewal_at_ = kNever;
   bool clock_is_behind_ = false;  // renewal_at_ is then the next check of the clock
   Instant node_wakes_at_ = kNever;
-  Instant next_malformed_log_{0};
   bool serves_discovery_ = false;
   bool ended_ = false;
 };

@@ -109,21 +109,23 @@ void Driver::execute(node::SignCertificate& effect) {
 }
 
 void Driver::execute(node::MakeSigningRequest&) {
-  inbox_.push_back(node::SigningRequestMade{node_->has_stale_trust_bundle() ? ports_.signer.make_request_with_current_key()
-                                                                 : ports_.signer.make_request()});
+  inbox_.push_back(node::SigningRequestMade{node_->has_stale_trust_bundle()
+                                                ? ports_.signer.make_request_with_current_key()
+                                                : ports_.signer.make_request()});
 }
 
 void Driver::execute(node::InstallCertificate& effect) {
-  ports_.signer.install(effect.certificate, effect.role, effect.ca_certificates,
-                        [this, alive = alive_](Status installed) {
-                          if (!*alive) return;
-                          // The certificate is new, whatever this machine's clock says. With a
-                          // clock that is far ahead, the node would request the next one at once,
-                          // forever.
-                          if (installed.ok())
-                            arm_renewal(ports_.signer.validity().not_before + identity::kBackdating);
-                          handle(node::CertificateInstalled{std::move(installed)});
-                        });
+  ports_.signer.install(
+      effect.certificate, effect.role, effect.ca_certificates,
+      [this, alive = alive_](Status installed) {
+        if (!*alive) return;
+        // The certificate is new, whatever this machine's clock says. With a
+        // clock that is far ahead, the node would request the next one at once,
+        // forever.
+        if (installed.ok())
+          arm_renewal(ports_.signer.validity().not_before + identity::kBackdating);
+        handle(node::CertificateInstalled{std::move(installed)});
+      });
 }
 
 // Only the first Disconnect counts. A node that keeps sending is refused repeatedly, which must not
@@ -132,9 +134,7 @@ void Driver::execute(node::Disconnect& effect) {
   to_disconnect_.try_emplace(effect.node, ports_.clock.now() + kDisconnectDelay);
 }
 
-void Driver::execute(node::UseGossipKeys& effect) {
-  ports_.transport.use_gossip_keys(effect.keys);
-}
+void Driver::execute(node::UseGossipKeys& effect) { ports_.transport.use_gossip_keys(effect.keys); }
 
 void Driver::execute(node::ForgetCluster& effect) {
   if (!std::exchange(ended_, true)) ports_.host.ended(std::move(effect.reason));
@@ -149,7 +149,7 @@ void Driver::execute(node::DrawSecret& effect) {
   if (secret.size() == effect.bytes) inbox_.push_back(node::SecretDrawn{std::move(secret)});
 }
 
-void Driver::execute(node::Log& effect) { ports_.host.log(std::move(effect.text)); }
+void Driver::execute(node::Log& effect) { ports_.host.log(std::move(effect.record)); }
 
 void Driver::execute(agent::MountImage& effect) {
   if (ports_.distribution == nullptr) return mount(effect.task, effect.image);

@@ -14,8 +14,8 @@ class Host {
  public:
   virtual ~Host() = default;
 
-  // A line for the operator.
-  virtual void log(std::string line) = 0;
+  // A record for the operator's log.
+  virtual void log(LogRecord record) = 0;
   // Something changed in this manager's tables.
   virtual void changed(const state::Event& change) = 0;
   // The node statuses on this manager, or the leader, may have changed; or this node is no longer a

@@ -11,7 +11,7 @@ namespace es::gossip {
 namespace {
 // Members that get rumours at each spread_interval; the default of memberlist's GossipNodes.
 constexpr size_t kFanout = 3;
-}
+}  // namespace
 
 Gossip::Gossip(Options options, Instant now)
     : options_(std::move(options)),

@@ -89,7 +89,7 @@ struct Counters {
   uint64_t forgotten = 0;    // dropped: from a node removed from the cluster
   uint64_t overflow = 0;     // dropped: a limit was reached
   uint64_t replayed = 0;     // dropped: received before
-  uint64_t challenges = 0;      // implausible rumours or message numbers that needed a challenge
+  uint64_t challenges = 0;   // implausible rumours or message numbers that needed a challenge
 };
 
 class Gossip {
@@ -152,10 +152,10 @@ class Gossip {
     uint64_t sequence = 0;
     NodeId target;
     Instant deadline;
-    bool indirect = false;   // the ping-reqs were sent
-    bool is_challenge = false;   // a missing ack causes no suspicion
-    SocketAddress address;   // of a challenge
-    uint32_t nacks_due = 0;  // ping-reqs sent
+    bool indirect = false;      // the ping-reqs were sent
+    bool is_challenge = false;  // a missing ack causes no suspicion
+    SocketAddress address;      // of a challenge
+    uint32_t nacks_due = 0;     // ping-reqs sent
     uint32_t nacks = 0;
   };
   // A probe on behalf of another node.
@@ -263,9 +263,9 @@ class Gossip {
   Instant next_watch_{0};
   Instant next_spread_;
   Instant next_reconnect_;
-  Instant next_sync_;            // earliest
+  Instant next_sync_;                 // earliest
   Instant next_rejected_sync_reply_;  // earliest
-  Instant next_stale_challenge_;    // earliest
+  Instant next_stale_challenge_;      // earliest
   Output output_;
   Counters counters_;
 };

@@ -20,8 +20,9 @@ const Member* MemberTable::find(NodeId node) const {
 
 Member* MemberTable::insert(MemberRecord record, Instant last_contact) {
   if (members_.size() == kMaxMembers) {
-    const auto evicted = std::find_if(members_.begin(), members_.end(),
-                                   [](const auto& entry) { return !entry.second.record.live(); });
+    const auto evicted = std::find_if(members_.begin(), members_.end(), [](const auto& entry) {
+      return !entry.second.record.live();
+    });
     if (evicted == members_.end()) return nullptr;
     erase(NodeId(evicted->first));
   }

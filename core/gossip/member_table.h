@@ -19,9 +19,9 @@ namespace es::gossip {
 struct Member {
   MemberRecord record;
   Instant last_contact;  // when this node last probed the member, or got a probe from it
-  Instant since;      // when the member entered its current state
+  Instant since;         // when the member entered its current state
   std::optional<Suspicion> suspicion;  // set while record.state is kSuspect
-  bool has_acked = false;               // has ever acked a probe by this node
+  bool has_acked = false;              // has ever acked a probe by this node
   Instant steady_from{0};              // see Gossip::is_steady()
 };
 

@@ -48,8 +48,9 @@ Member* Gossip::next_to_probe() {
 
 // A challenge does not count as a probe: any node can cause one, and a missing ack has no effect.
 bool Gossip::is_being_probed(NodeId node) const {
-  return std::any_of(probes_.begin(), probes_.end(),
-                     [&](const Probe& probe) { return probe.target == node && !probe.is_challenge; });
+  return std::any_of(probes_.begin(), probes_.end(), [&](const Probe& probe) {
+    return probe.target == node && !probe.is_challenge;
+  });
 }
 
 // A suspicion needs confirmation, and only its own probes restore the health of this node.
@@ -120,9 +121,11 @@ uint64_t Gossip::draw_sequence() { return ++sequence_counter_ << 32 | prng_.next
 // Registers a challenge to `node` and returns its sequence. Returns 0, which expects no ack, if
 // `node` or too many other members already have one.
 uint64_t Gossip::register_challenge(Instant now, NodeId node, const SocketAddress& address) {
-  const auto is_pending = [&](const Probe& probe) { return probe.target == node && probe.is_challenge; };
+  const auto is_pending = [&](const Probe& probe) {
+    return probe.target == node && probe.is_challenge;
+  };
   const auto challenges = std::count_if(probes_.begin(), probes_.end(),
-                                       [](const Probe& probe) { return probe.is_challenge; });
+                                        [](const Probe& probe) { return probe.is_challenge; });
   if (challenges == kMaxChallenges || probes_.size() == kMaxProbes ||
       std::any_of(probes_.begin(), probes_.end(), is_pending))
     return 0;

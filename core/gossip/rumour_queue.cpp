@@ -8,7 +8,7 @@ namespace es::gossip {
 namespace {
 // λ of SWIM §4.1. A higher value reaches all members more reliably, and costs more traffic.
 constexpr size_t kRetransmitMultiplier = 3;
-}
+}  // namespace
 
 size_t RumourQueue::retransmit_limit(size_t live_members) {
   return kRetransmitMultiplier * static_cast<size_t>(std::bit_width(live_members));  // ⌈log2(n+1)⌉

@@ -13,12 +13,13 @@ constexpr size_t kMaxConfirmations = 3;
 
 // log(C+1) / log(K+1) of Lifeguard's formula in thousandths, [K][C]. A table, because libm's
 // logarithms differ between machines.
-constexpr std::array<std::array<int64_t, kMaxConfirmations + 1>, kMaxConfirmations + 1> kReductionPerMille = {{
-    {1'000, 1'000, 1'000, 1'000},
-    {0, 1'000, 1'000, 1'000},
-    {0, 631, 1'000, 1'000},
-    {0, 500, 792, 1'000},
-}};
+constexpr std::array<std::array<int64_t, kMaxConfirmations + 1>, kMaxConfirmations + 1>
+    kReductionPerMille = {{
+        {1'000, 1'000, 1'000, 1'000},
+        {0, 1'000, 1'000, 1'000},
+        {0, 631, 1'000, 1'000},
+        {0, 500, 792, 1'000},
+    }};
 
 // K: how many other members must agree before the timeout is at its minimum. This node and the
 // suspect cannot confirm, and one more survivor may be unable to. With only two members, no other
@@ -55,7 +56,8 @@ bool Suspicion::reported_by(NodeId reporter) const {
 }
 
 Instant Suspicion::deadline() const {
-  const int64_t reduction = kReductionPerMille[confirmations_wanted_][std::max<size_t>(reporters_.size(), 1) - 1];
+  const int64_t reduction =
+      kReductionPerMille[confirmations_wanted_][std::max<size_t>(reporters_.size(), 1) - 1];
   return start_ + (max_ - (max_ - min_) * reduction / 1'000);
 }
 

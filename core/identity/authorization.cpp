@@ -33,7 +33,7 @@ constexpr uint8_t kToAll = kToManagers | bit(Receiver::kWorker);
 
 // Values for Rule::max_bytes.
 constexpr size_t kKiB = 1024;
-constexpr size_t kShort = 4 * kKiB;        // a few numbers and addresses
+constexpr size_t kShort = 4 * kKiB;      // a few numbers and addresses
 constexpr size_t kFrame = 4'096 * kKiB;  // the largest message (platform/linux/transport/frame.h)
 
 // A list of small items needs more bytes in memory than on the wire: a reported task three times as
@@ -95,8 +95,7 @@ const Rule* rule_of(MessageKind kind) {
   return nullptr;
 }
 
-Sender sender_of(const std::optional<PeerIdentity>& peer, ClusterId own_cluster,
-                 PeerRole role) {
+Sender sender_of(const std::optional<PeerIdentity>& peer, ClusterId own_cluster, PeerRole role) {
   if (!peer) return Sender::kUnauthenticated;
   if (peer->cluster != own_cluster) return Sender::kForeign;
   if (role == PeerRole::kRemoved) return Sender::kRemoved;
@@ -119,7 +118,8 @@ bool authorize(Sender sender, MessageKind kind, Receiver receiver) {
   if (ES_PLANTED(anybody_may_speak)) return true;
   // A worker replies to an unauthenticated peer only to say that it is the wrong node to ask.
   // Members ask the right one.
-  if (kind == K::kJoinRequest && sender != Sender::kUnauthenticated && receiver == Receiver::kWorker)
+  if (kind == K::kJoinRequest && sender != Sender::kUnauthenticated &&
+      receiver == Receiver::kWorker)
     return false;
   return (rule->senders & bit(sender)) != 0 && (rule->receivers & bit(receiver)) != 0;
 }

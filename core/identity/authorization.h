@@ -59,16 +59,16 @@ enum class MessageKind : uint8_t {
 // How the receiver classifies a sender.
 enum class Sender : uint8_t {
   kUnauthenticated,  // no certificate: a board that wants to join
-  kForeign,   // from another cluster
-  kRemoved,   // was removed, whatever its certificate says
-  kWorker,    // a worker, or a former manager with an old certificate
+  kForeign,          // from another cluster
+  kRemoved,          // was removed, whatever its certificate says
+  kWorker,           // a worker, or a former manager with an old certificate
   // Its certificate says "manager", but the receiver has no confirmation of this yet.
   kUnconfirmed,
   kManager,
   kLeader,  // the manager with which the receiver's session is open, in that session's term
 };
 constexpr Sender kSenders[] = {Sender::kUnauthenticated, Sender::kForeign,     Sender::kRemoved,
-                               Sender::kWorker,   Sender::kUnconfirmed, Sender::kManager,
+                               Sender::kWorker,          Sender::kUnconfirmed, Sender::kManager,
                                Sender::kLeader};
 
 enum class Receiver : uint8_t { kWorker, kManager, kLeader };

@@ -7,8 +7,7 @@
 namespace es::identity {
 
 CertificateDates issue_dates(WallTime now, Duration validity) {
-  return {now + (Duration{} - kBackdating),
-          now + std::clamp(validity, kMinValidity, kMaxDuration)};
+  return {now + (Duration{} - kBackdating), now + std::clamp(validity, kMinValidity, kMaxDuration)};
 }
 
 WallTime draw_renewal(const CertificateDates& dates, Prng& prng) {

@@ -56,7 +56,8 @@ Result<NodeRole> JoinGate::decide(Instant now, const wire::JoinRequest& request,
                                   const JoinSecrets& secrets) {
   const std::string key = key_of(request.remote_ip);
   const auto known = attempts_.find(key);
-  if (known != attempts_.end() && known->second.failures >= kMaxFailures && now < known->second.until) {
+  if (known != attempts_.end() && known->second.failures >= kMaxFailures &&
+      now < known->second.until) {
     return Error{Errc::kLimit, "too many wrong tokens from this address; try again in a minute"};
   }
   const std::optional<NodeRole> role = role_of(request.secret, secrets);

@@ -44,15 +44,17 @@ bool has_control(std::string_view text) {
   return false;
 }
 
-bool is_short_text(std::string_view text) { return text.size() <= kMaxWordBytes && !has_control(text); }
+bool is_short_text(std::string_view text) {
+  return text.size() <= kMaxWordBytes && !has_control(text);
+}
 
 bool is_between(int64_t value, int64_t max) { return value >= 0 && value <= max; }
 
 Status check_resources(const Resources& resources) {
   const bool is_valid = is_between(resources.cpu_nano, kMaxNanoCpus) &&
-                    is_between(resources.memory_bytes, kMaxBytes) &&
-                    is_between(resources.pids, kMaxCount) &&
-                    resources.generic.size() <= kMaxGenericResources;
+                        is_between(resources.memory_bytes, kMaxBytes) &&
+                        is_between(resources.pids, kMaxCount) &&
+                        resources.generic.size() <= kMaxGenericResources;
   if (!is_valid) return invalid("the node reports impossible resources");
   for (const auto& [kind, count] : resources.generic) {
     if (kind.empty() || !is_short_text(kind) || !is_between(count, kMaxCount))
@@ -99,8 +101,8 @@ Status check_hostname(std::string_view hostname) {
 Status check_description(const NodeDescription& description) {
   ES_CHECK(check_hostname(description.hostname));
   const Platform& platform = description.platform;
-  if (!is_short_text(platform.architecture) || !is_short_text(platform.os) || !is_short_text(platform.variant) ||
-      !is_short_text(description.engine_version)) {
+  if (!is_short_text(platform.architecture) || !is_short_text(platform.os) ||
+      !is_short_text(platform.variant) || !is_short_text(description.engine_version)) {
     return invalid("the node reports an invalid platform or version");
   }
   if (!description.tunnel_key.empty() && description.tunnel_key.size() != kTunnelKeyBytes)

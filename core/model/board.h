@@ -53,7 +53,7 @@ struct BoardDescription {
   WatchdogState watchdog = WatchdogState::kNone;
   Card card;
   bool had_undervoltage = false;  // at any time since the last boot
-  bool was_throttled = false;  // at any time since the last boot
+  bool was_throttled = false;     // at any time since the last boot
 
   static constexpr auto fields() {
     using B = BoardDescription;

@@ -21,8 +21,8 @@ namespace es {
 constexpr int64_t kDefaultTaskHistory = 5;
 constexpr Duration kDefaultHeartbeatInterval = seconds(5);
 
-constexpr size_t kUnlockKeyBytes = 32;  // as in Docker Swarm
-constexpr uint32_t kCaRotationLevel = 4;  // the first feature level with CA rotation
+constexpr size_t kUnlockKeyBytes = 32;     // as in Docker Swarm
+constexpr uint32_t kCaRotationLevel = 4;   // the first feature level with CA rotation
 constexpr uint32_t kNetworkPlanLevel = 4;  // the first feature level with NetworkPlan
 
 struct ClusterSpec {
@@ -115,7 +115,7 @@ struct Cluster {
   std::vector<NodeId> removed_nodes;  // at most kMaxRemovedNodes; their certificates are refused
   uint64_t next_raft_id = 1;
   GossipKeyStep gossip_key_step = GossipKeyStep::kSteady;
-  bool gossip_keys_compromised = false;               // a removed node knows the newest key
+  bool gossip_keys_compromised = false;         // a removed node knows the newest key
   WallTime gossip_key_since;                    // when the first key came into use
   uint32_t feature_level = kFirstFeatureLevel;  // the lowest of all managers
   NetworkPlan network_plan;

@@ -58,7 +58,7 @@ constexpr uint32_t kLastHostPort = 40'767;
 using PortKey = std::pair<PortProtocol, uint32_t>;
 inline PortKey key_of(const PublishedPort& port) { return {port.protocol, port.published}; }
 
-constexpr const char* kVipMode = "vip";  // the service's name resolves to its VIP
+constexpr const char* kVipMode = "vip";              // the service's name resolves to its VIP
 constexpr const char* kDnsRoundRobinMode = "dnsrr";  // it resolves to the tasks' addresses
 
 struct EndpointSpec {
@@ -75,7 +75,7 @@ struct EndpointSpec {
 // What the cluster has chosen for a service.
 struct ServiceEndpoint {
   std::vector<NetworkAddress> vips;  // at most one in each network
-  std::vector<PublishedPort> ports;               // none is 0
+  std::vector<PublishedPort> ports;  // none is 0
 
   static constexpr auto fields() {
     using S = ServiceEndpoint;

@@ -106,7 +106,7 @@ std::optional<ImageReference> ImageReference::parse(std::string_view text) {
     parts.path = rest.substr(slash + 1);
   }
   const bool is_valid = rest.size() <= kMaxNameBytes && is_path(parts.path) &&
-                     (parts.domain.empty() || is_domain(parts.domain));
+                        (parts.domain.empty() || is_domain(parts.domain));
   return is_valid ? std::optional(parts) : std::nullopt;
 }
 

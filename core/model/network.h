@@ -15,7 +15,7 @@ namespace es {
 
 // UDP ports of the tunnels between nodes
 constexpr uint16_t kDefaultDataPort = 4789;  // RFC 7348 §5
-constexpr uint16_t kEncryptedPort = 4790;  // WireGuard
+constexpr uint16_t kEncryptedPort = 4790;    // WireGuard
 
 // The network of all nodes, and of all tasks that have a network interface of their own. Nodes pass
 // connections to published ports on to tasks there. Tasks cannot reach one another in it.

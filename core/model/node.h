@@ -76,7 +76,7 @@ struct NodeDescription {
   std::vector<std::string> refused_ports;
   // The networks that it has routes to, such as "192.168.1.0/24" and "2001:db8::/64".
   std::vector<std::string> connected_ranges;
-  std::string data_ip;      // for the traffic of tasks; empty: that of its control port
+  std::string data_ip;             // for the traffic of tasks; empty: that of its control port
   uint64_t trust_bundle_hash = 0;  // of its stored CA certificates (core/model/cluster.h)
   // The addresses of its interfaces. A published port does not keep the address of a client that is
   // a node.

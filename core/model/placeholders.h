@@ -42,7 +42,7 @@ struct PlaceholderValues {
   std::string task_id;            // .Task.ID
   std::string task_name;          // .Task.Name: "web.1.<id>"
   std::string task_slot;          // .Task.Slot; the node's id for tasks of a global service
-  bool allows_any_label = false;     // the service is not known yet; missing labels are empty
+  bool allows_any_label = false;  // the service is not known yet; missing labels are empty
 };
 
 // Expands the placeholders in the container's settings. Errors: kInvalid, in one sentence that

@@ -30,9 +30,10 @@ void CloneDetector::fence(Identity& identity, uint64_t incarnation) {
 }
 
 CloneDetector::Verdict CloneDetector::on_register(Instant now, NodeId node,
-                                          const wire::Register& registration, Prng& prng) {
+                                                  const wire::Register& registration, Prng& prng) {
   const uint64_t incarnation = registration.incarnation;
-  if (incarnation == 0) return incarnations_of(node).accepted == 0 ? Verdict::kAdmit : Verdict::kFence;
+  if (incarnation == 0)
+    return incarnations_of(node).accepted == 0 ? Verdict::kAdmit : Verdict::kFence;
   if (is_fenced(node, incarnation)) return Verdict::kFence;
   Identity& identity = identities_[node];
   const Incarnations& known = identity.known;
@@ -50,12 +51,14 @@ CloneDetector::Verdict CloneDetector::on_register(Instant now, NodeId node,
     return Verdict::kWait;
   }
   const bool is_previous = incarnation == known.previous;
-  const bool is_active = identity.last_contact && now - *identity.last_contact < kAcceptedIdleTimeout;
+  const bool is_active =
+      identity.last_contact && now - *identity.last_contact < kAcceptedIdleTimeout;
   if (!is_previous && (known.accepted == 0 || !is_active || ES_PLANTED(copied_board_let_in))) {
     accept(identity, now, registration);
     return Verdict::kAdmit;
   }
-  conflicts_.emplace(node, Conflict{registration, is_previous, prng.next(), now + kConflictTimeout, now});
+  conflicts_.emplace(node,
+                     Conflict{registration, is_previous, prng.next(), now + kConflictTimeout, now});
   return Verdict::kWait;
 }
 
@@ -85,13 +88,14 @@ void CloneDetector::forget(NodeId node) {
   conflicts_.erase(node);
 }
 
-std::optional<CloneDetector::Fenced> CloneDetector::on_reply(Instant now, NodeId node, uint64_t nonce,
-                                                        uint64_t incarnation) {
+std::optional<CloneDetector::Fenced> CloneDetector::on_reply(Instant now, NodeId node,
+                                                             uint64_t nonce, uint64_t incarnation) {
   const auto at = conflicts_.find(node);
   if (at == conflicts_.end() || at->second.nonce != nonce) return std::nullopt;
   Identity& identity = identities_[node];
   const Conflict& conflict = at->second;
-  const uint64_t older = conflict.is_previous ? conflict.claimant.incarnation : identity.known.accepted;
+  const uint64_t older =
+      conflict.is_previous ? conflict.claimant.incarnation : identity.known.accepted;
   // A reply from the newer board itself proves nothing.
   if (incarnation != older) return std::nullopt;
   Fenced clone{node, conflict.claimant, std::nullopt};

@@ -9,6 +9,7 @@
 
 #include "core/agent/effects.h"
 #include "core/base/id.h"
+#include "core/base/log.h"
 #include "core/base/result.h"
 #include "core/identity/certificate_policy.h"
 #include "core/model/peer_identity.h"
@@ -85,9 +86,9 @@ struct UseGossipKeys {
 struct ForgetCluster {
   std::string reason;
 };
-// A line for the operator.
+// A record for the operator's log. The sink filters by level, and limits the rate.
 struct Log {
-  std::string text;
+  LogRecord record;
 };
 
 // Ask the LAN where the cluster's managers are. Verified managers come back in ManagersFound.
@@ -104,9 +105,10 @@ using Effect =
     std::variant<SendMessage, ReplyToJoiner, SendDatagram, SendSync, Persist, CompleteCommand,
                  CompleteRead, SignCertificate, MakeSigningRequest, InstallCertificate, Disconnect,
                  UseGossipKeys, ForgetCluster, Log, agent::UpdateNetwork, agent::MarkNode,
-                 agent::MountImage, agent::CancelImagePull, agent::UnmountImage, agent::StartContainer,
-                 agent::StopContainer, agent::RemoveContainer, agent::ProbeContainer,
-                 agent::AnnounceHealth, ReopenStore, DiscoverManagers, DrawSecret, CloseTransport>;
+                 agent::MountImage, agent::CancelImagePull, agent::UnmountImage,
+                 agent::StartContainer, agent::StopContainer, agent::RemoveContainer,
+                 agent::ProbeContainer, agent::AnnounceHealth, ReopenStore, DiscoverManagers,
+                 DrawSecret, CloseTransport>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

@@ -135,10 +135,10 @@ struct SecretDrawn {
 struct Tick {};
 
 using EventBody =
-    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, Persisted,
-                 TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
-                 SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested,
-                 Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,
+    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync,
+                 Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead,
+                 CertificateSigned, SigningRequestMade, CertificateRenewalDue, DescriptionChanged,
+                 LeaveRequested, Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,
                  CertificateInstalled, PeerRefused, BulkLost, AssignmentsUnsent, CommandUnsent,
                  ContainerProbed>;
 

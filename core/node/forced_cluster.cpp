@@ -41,7 +41,7 @@ state::Change only_manager(const state::Tables& tables, NodeId self, const Socke
 }  // namespace
 
 Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
-                                                  const SocketAddress& address, WallTime wall) {
+                                                   const SocketAddress& address, WallTime wall) {
   ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
   if (!membership || membership->role != NodeRole::kManager) {
     return Error{

@@ -63,7 +63,8 @@ bool Leader::assignments_acknowledged(Step& step, NodeId from, const wire::Assig
 }
 
 void Leader::bulk_lost(Step& step, NodeId node) {
-  if (dispatcher_.on_connection_lost(node)) step.send(node, {}, dispatcher_.state(step.now, node, {}));
+  if (dispatcher_.on_connection_lost(node))
+    step.send(node, {}, dispatcher_.state(step.now, node, {}));
 }
 
 bool Leader::session_check(Step& step, NodeId from, NodeRole certificate,
@@ -111,8 +112,8 @@ void Leader::update_liveness(Step& step) {
   for (const NodeId id : liveness_.take_unconfirmed()) {
     const auto node = replica_.tables().node(id);
     if (node)
-      step.log("node " + node->description.hostname + " (" + id.to_string() +
-               "): " + reason_text(wire::NodeStatusReason::kGossipSilent, gossip_port_));
+      step.legacy_log("node " + node->description.hostname + " (" + id.to_string() +
+                      "): " + reason_text(wire::NodeStatusReason::kGossipSilent, gossip_port_));
   }
 }
 
@@ -149,7 +150,8 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
       sent_infos_.erase(node->before->id);
       held_registrations_.erase(node->before->id);
       never_started_.erase(node->before->id);
-      for (RateLimiter* one : {&certificate_limiter_, &registration_limiter_, &session_limiter_, &status_message_limiter_})
+      for (RateLimiter<NodeId>* one : {&certificate_limiter_, &registration_limiter_,
+                                       &session_limiter_, &status_message_limiter_})
         one->forget(node->before->id);
       dispatcher_.close(node->before->id);
       step.send(node->before->id, node->before->address, Removed{});
@@ -160,7 +162,7 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
         !batch_->applied(entry.id.sequence, entry.refused))
       continue;
     if (entry.refused) {
-      step.log("a change was refused: " + entry.refused->message);
+      step.legacy_log("a change was refused: " + entry.refused->message);
       on_part_refused(step.now);
     }
   }
@@ -173,7 +175,9 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
 }
 
 // A batch starts only if the log has room for it, so that accepted work can also be written.
-bool Leader::can_begin_batch() const { return !batch_ && delayed_until_ == kNever && replica_.has_room(); }
+bool Leader::can_begin_batch() const {
+  return !batch_ && delayed_until_ == kNever && replica_.has_room();
+}
 
 void Leader::on_part_refused(Instant now) {
   dirty_ = true;
@@ -253,9 +257,9 @@ void Leader::hold_back_surplus_tasks(Step& step, std::vector<state::Action>& act
     return false;
   });
   if (held_back > 0 && !std::exchange(task_limit_logged_, true)) {
-    step.log("the cluster has reached its limit of tasks (" + std::to_string(rows.size()) +
-             ", with history); " + std::to_string(held_back) +
-             " more wait until others are removed");
+    step.legacy_log("the cluster has reached its limit of tasks (" + std::to_string(rows.size()) +
+                    ", with history); " + std::to_string(held_back) +
+                    " more wait until others are removed");
   }
 }
 
@@ -274,7 +278,7 @@ void Leader::propose_parts(Step& step) {
       continue;
     }
     if (proposed.error().code != Errc::kInvalid || !batch_->drop_next(proposed.error())) return;
-    step.log("dropped a change: " + proposed.error().message);
+    step.legacy_log("dropped a change: " + proposed.error().message);
     on_part_refused(step.now);
   }
 }
@@ -299,8 +303,8 @@ Instant Leader::next_deadline() const {
   Instant next = earlier(earlier(liveness_.next_deadline(), next_hello_), delayed_until_);
   if (state_hash_sent_index_ != replica_.tables().index()) next = earlier(next, next_state_hash_);
   return can_begin_batch() ? earlier(earlier(loop_deadline_, held_until_),
-                               earlier(gossip_keys_.next_deadline(), next))
-                     : next;
+                                     earlier(gossip_keys_.next_deadline(), next))
+                           : next;
 }
 
 }  // namespace es::node

@@ -24,9 +24,9 @@
 
 #include "core/agent/agent.h"
 #include "core/allocator/allocator.h"
+#include "core/base/rate_limiter.h"
 #include "core/dispatcher/dispatcher.h"
 #include "core/identity/join_gate.h"
-#include "core/node/rate_limiter.h"
 #include "core/node/batch.h"
 #include "core/node/event.h"
 #include "core/node/gossip_keys.h"
@@ -144,8 +144,8 @@ class Leader {
   struct JoinTicket {
     NodeId via;
     wire::JoinRequest request;
-    Node node;                             // to be put into the tables
-    std::string certificate;               // empty until signed
+    Node node;                                 // to be put into the tables
+    std::string certificate;                   // empty until signed
     std::vector<std::string> ca_certificates;  // at that moment
   };
   struct CertificateTicket {
@@ -228,7 +228,7 @@ class Leader {
   void process_departures(state::Draft& draft);
   void remove_never_started(Step& step, state::Draft& draft);
   void process_command(Step& step, state::Draft& draft, size_t& state_bytes,
-                    const QueuedCommand& command);
+                       const QueuedCommand& command);
   void process_gossip_keys(Step& step, state::Draft& draft);
   template <class Done>
   void defer_reply(Done done, std::vector<state::ObjectId> objects = {}) {
@@ -241,10 +241,11 @@ class Leader {
   bool should_be_member(const Node& node) const;
   void track_peer_activity(Instant now);
   std::optional<Error> quorum_error(Instant now, const state::Draft& draft,
-                                        const orchestrator::Command& command) const;
+                                    const orchestrator::Command& command) const;
   bool keeps_quorum_without(raft::PeerId peer) const;
   void remove_member(Step& step, const std::vector<raft::PeerId>& unwanted);
-  void transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted, const char* reason);
+  void transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted,
+                           const char* reason);
 
   // leader_sessions.cpp
   wire::SessionInfo session_info(NodeId node, uint64_t session) const;
@@ -280,10 +281,10 @@ class Leader {
   // Registrations that wait until the node may have another one written
   std::map<NodeId, wire::Register> held_registrations_;
   Instant held_until_ = kNever;
-  RateLimiter certificate_limiter_{kCertificateBurst, kCertificateInterval};
-  RateLimiter registration_limiter_{kRegistrationBurst, kRegistrationInterval};
-  RateLimiter session_limiter_{kNewSessionBurst, kNewSessionInterval};
-  RateLimiter status_message_limiter_{kStatusMessageBurst, kStatusMessageInterval};
+  RateLimiter<NodeId> certificate_limiter_{kCertificateBurst, kCertificateInterval};
+  RateLimiter<NodeId> registration_limiter_{kRegistrationBurst, kRegistrationInterval};
+  RateLimiter<NodeId> session_limiter_{kNewSessionBurst, kNewSessionInterval};
+  RateLimiter<NodeId> status_message_limiter_{kStatusMessageBurst, kStatusMessageInterval};
   std::set<NodeId> unknown_;               // registered, but are not in the tables
   std::map<NodeId, NodeRole> seen_roles_;  // roles in certificates that differ from the tables
   std::set<NodeId> departures_;
@@ -301,11 +302,11 @@ class Leader {
   std::optional<uint64_t> confirmation_;  // Raft's read that confirms that this node still leads
   Instant delayed_until_ = kNever;  // no batch starts before: a part of the last one was refused
   bool task_limit_logged_ = false;
-  bool infos_dirty_ = false;    // the SessionInfo of some nodes may have changed
+  bool infos_dirty_ = false;     // the SessionInfo of some nodes may have changed
   bool statuses_dirty_ = false;  // only managers need a new SessionInfo
   // Whether a change of Raft's members was pending at the last check
   bool members_changing_ = false;
-  bool transfer_logged_ = false;  // a transfer of leadership was logged
+  bool transfer_logged_ = false;      // a transfer of leadership was logged
   bool removal_wait_logged_ = false;  // it was logged that a member cannot be removed yet
   std::map<raft::PeerId, Instant> last_active_;
   std::map<NodeId, uint64_t> incarnations_;   // of the boards that have the sessions

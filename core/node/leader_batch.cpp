@@ -5,8 +5,8 @@
 
 #include "core/base/planted_bug.h"
 #include "core/node/leader.h"
-#include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/commands/size.h"
+#include "core/orchestrator/enforcer.h"
 #include "core/state/bounds.h"
 
 namespace es::node {
@@ -84,7 +84,8 @@ void Leader::process_registrations(Step& step, state::Draft& draft) {
     }
     if (node == *known) continue;
     if (const Result<size_t> size = orchestrator::checked_size(node); !size.ok()) {
-      step.log("ignoring the description of node " + id.to_string() + ": " + size.error().message);
+      step.legacy_log("ignoring the description of node " + id.to_string() + ": " +
+                      size.error().message);
       continue;
     }
     if (!registration_limiter_.allow(step.now, id)) {
@@ -189,7 +190,7 @@ void Leader::process_gossip_keys(Step& step, state::Draft& draft) {
 }
 
 void Leader::process_command(Step& step, state::Draft& draft, size_t& state_bytes,
-                          const QueuedCommand& command) {
+                             const QueuedCommand& command) {
   CommandReply reply;
   reply.request = command.request.request;
   std::optional<Error> error = quorum_error(step.now, draft, command.request.command);

@@ -61,7 +61,7 @@ bool Leader::is_active(Instant now, raft::PeerId peer) const {
 // voters that the draft still wants as managers count: earlier demotions in this batch, and those
 // that Raft has not carried out yet, are treated as done.
 std::optional<Error> Leader::quorum_error(Instant now, const state::Draft& draft,
-                                              const orchestrator::Command& command) const {
+                                          const orchestrator::Command& command) const {
   const auto* update = std::get_if<orchestrator::UpdateNode>(&command);
   if (update == nullptr || update->spec.role == NodeRole::kManager) return std::nullopt;
   const auto node = draft.node(update->id);
@@ -150,9 +150,9 @@ void Leader::remove_member(Step& step, const std::vector<raft::PeerId>& unwanted
   if (!candidates.empty()) {
     if (std::exchange(removal_wait_logged_, true)) return;
     const auto waiting = replica_.address_of(candidates.front());
-    step.log("manager " +
-             (waiting ? waiting->node.to_string() : std::to_string(candidates.front())) +
-             " remains a Raft member for now: without it, too few managers respond");
+    step.legacy_log("manager " +
+                    (waiting ? waiting->node.to_string() : std::to_string(candidates.front())) +
+                    " remains a Raft member for now: without it, too few managers respond");
     return;
   }
   // Only this node is left to remove. Thesis §4.2.2 allows a leader to remove itself, but it is
@@ -163,7 +163,8 @@ void Leader::remove_member(Step& step, const std::vector<raft::PeerId>& unwanted
 
 // Chooses an active voter that has all committed entries. Any other one would make everybody wait
 // for its log, or could not win.
-void Leader::transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted, const char* reason) {
+void Leader::transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted,
+                                 const char* reason) {
   raft::Raft& raft = replica_.raft();
   for (const raft::PeerId other : raft.config().voters) {
     const auto status = raft.progress(other);
@@ -171,7 +172,7 @@ void Leader::transfer_leadership(Step& step, const std::vector<raft::PeerId>& un
     if (!status || !status->recent_active || !status->caught_up || !raft.transfer(other).ok())
       continue;
     if (!std::exchange(transfer_logged_, true)) {
-      step.log(std::string("handing leadership to another manager: ") + reason);
+      step.legacy_log(std::string("handing leadership to another manager: ") + reason);
     }
     return;
   }

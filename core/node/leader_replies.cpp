@@ -79,7 +79,8 @@ void Leader::finish(Step& step, JoinTicket& done, const Status& outcome) {
 
 void Leader::finish(Step& step, CertificateTicket& done, const Status& outcome) {
   if (outcome.ok())
-    step.send(done.node, {}, wire::CertificateReply{done.role, done.certificate, done.ca_certificates});
+    step.send(done.node, {},
+              wire::CertificateReply{done.role, done.certificate, done.ca_certificates});
   else
     signed_.push_back(std::move(done));
 }

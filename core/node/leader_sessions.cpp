@@ -28,7 +28,8 @@ void Leader::send_hellos(Step& step) {
   const auto self = replica_.address_of(replica_.raft().id());
   ES_ASSERT(self.has_value());
   for (const auto& [id, node] : replica_.tables().rows<Node>()) {
-    if (id == step.self ? hello_sent_to_self_ : liveness_.states().of(id) == NodeState::kReady) continue;
+    if (id == step.self ? hello_sent_to_self_ : liveness_.states().of(id) == NodeState::kReady)
+      continue;
     step.send(id, node->address, LeaderHello{term_, *self});
     if (id != step.self) next_hello_ = step.now + hello_backoff_;
   }
@@ -119,8 +120,8 @@ void Leader::join(Step& step, NodeId via, wire::JoinRequest request) {
   ticket.request = std::move(request);
   if (!role.ok() || signing_.size() >= kMaxQueuedJoins) {
     reply_to_join(step, ticket,
-                role.ok() ? "too many nodes are joining at once; try again in a moment"
-                          : role.error().message);
+                  role.ok() ? "too many nodes are joining at once; try again in a moment"
+                            : role.error().message);
     return;
   }
   // Admit a board only once, even if it asks again through another manager because disks are slow.
@@ -134,14 +135,15 @@ void Leader::join(Step& step, NodeId via, wire::JoinRequest request) {
   }
   // Its packets would never enter the tunnels of the others.
   if (cluster->network_plan != NetworkPlan() && ticket.request.feature_level < kNetworkPlanLevel) {
-    return reply_to_join(step, ticket,
-                       "this node runs an older version of edgeswarm than the one that created the "
-                       "cluster; update it first");
+    return reply_to_join(
+        step, ticket,
+        "this node runs an older version of edgeswarm than the one that created the "
+        "cluster; update it first");
   }
   if (cluster->is_rotating_ca && ticket.request.feature_level < kCaRotationLevel) {
     return reply_to_join(step, ticket,
-                       "the cluster is rotating its CA, which this version of edgeswarm cannot "
-                       "follow; update this node, or join later");
+                         "the cluster is rotating its CA, which this version of edgeswarm cannot "
+                         "follow; update this node, or join later");
   }
   ticket.node.id = NodeId::draw(step.prng);
   ticket.node.spec.role = *role;
@@ -180,7 +182,8 @@ Leader::JoinTicket* Leader::find_join(const std::string& signing_request) {
 void Leader::certificate_request(Step& step, NodeId from, const wire::CertificateRequest& request) {
   const auto node = replica_.tables().node(from);
   // The agent asks again
-  if (!node || signing_.size() >= kMaxQueuedJoins || !certificate_limiter_.allow(step.now, from)) return;
+  if (!node || signing_.size() >= kMaxQueuedJoins || !certificate_limiter_.allow(step.now, from))
+    return;
   const NodeRole role = node->manager ? NodeRole::kManager : NodeRole::kWorker;
   const PeerIdentity subject{replica_.tables().cluster()->id, from, role};
   request_signature(step, request.signing_request, subject, CertificateTicket{from, role, {}});
@@ -213,7 +216,7 @@ void Leader::certificate_signed(Step& step, const CertificateSigned& outcome) {
   if (found.empty()) return;  // from an earlier term
   Ticket& ticket = found.mapped();
   if (!outcome.certificate.ok()) {
-    step.log("cannot sign a certificate: " + outcome.certificate.error().message);
+    step.legacy_log("cannot sign a certificate: " + outcome.certificate.error().message);
     if (const auto* join = std::get_if<JoinTicket>(&ticket)) {
       reply_to_join(step, *join, outcome.certificate.error().message);
     }
@@ -243,7 +246,8 @@ void Leader::reply_to_join(Step& step, const JoinTicket& ticket, const std::stri
     if (node->certificate_role == NodeRole::kManager) reply.unlock_key = cluster->unlock_key;
     reply.certificate = ticket.certificate;
     reply.ca_certificate = ticket.ca_certificates.front();
-    reply.other_ca_certificates.assign(ticket.ca_certificates.begin() + 1, ticket.ca_certificates.end());
+    reply.other_ca_certificates.assign(ticket.ca_certificates.begin() + 1,
+                                       ticket.ca_certificates.end());
   }
   step.send(ticket.via, {}, std::move(reply));
 }

@@ -28,7 +28,9 @@ std::vector<Record> records_on(const ports::Loaded& loaded, std::string_view pre
   return records;
 }
 
-std::string task_record_name(TaskId task) { return std::string(kTaskRecordPrefix) + task.to_string(); }
+std::string task_record_name(TaskId task) {
+  return std::string(kTaskRecordPrefix) + task.to_string();
+}
 
 GossipState gossip_state_of(gossip::MemberState state) {
   switch (state) {
@@ -73,8 +75,8 @@ Status check_can_heal(const Replica& replica, const wire::Membership& membership
 }  // namespace
 
 ports::Batch LocalNode::first_manager(const Cluster& cluster, const es::Node& self, WallTime wall,
-                                     std::string advertise, SocketAddress listen,
-                                     std::string data_path) {
+                                      std::string advertise, SocketAddress listen,
+                                      std::string data_path) {
   ES_ASSERT(self.manager.has_value());
   state::Change change;
   change.id = {self.id, 1};
@@ -123,7 +125,7 @@ Result<LocalNode::Starts> LocalNode::starts_on(const ports::Loaded& loaded) {
 }
 
 LocalNode::LocalNode(LocalNodeOptions options, wire::Membership membership, const Starts& earlier,
-                   Instant now)
+                     Instant now)
     : options_(std::move(options)),
       membership_(std::move(membership)),
       prng_(options_.seed),
@@ -153,7 +155,8 @@ Result<std::unique_ptr<LocalNode>> LocalNode::start(
       node->replica_->add_address(manager);
     ES_CHECK(check_can_heal(*node->replica_, node->membership_));
   }
-  if (node->options_.address != node->membership_.address) node->set_own_address(node->options_.address);
+  if (node->options_.address != node->membership_.address)
+    node->set_own_address(node->options_.address);
   std::vector<agent::TaskRecord> records;
   for (auto row = loaded.records.lower_bound(std::string(kTaskRecordPrefix));
        row != loaded.records.end() && row->first.starts_with(kTaskRecordPrefix); ++row) {
@@ -254,7 +257,7 @@ void LocalNode::update_leader(Step& step) {
   for (const auto& [id, node] : replica_->tables().rows<es::Node>()) liveness.admit(step.now, id);
   for (const auto& [id, member] : gossip_.members())
     liveness.set_gossip_state(id, gossip_state_of(member.record.state), member.since);
-  step.log("this node now leads the cluster (term " + std::to_string(raft.term()) + ")");
+  step.legacy_log("this node now leads the cluster (term " + std::to_string(raft.term()) + ")");
   leader_ = std::make_unique<Leader>(step, *replica_, std::move(liveness), options_.gossip_port);
 }
 
@@ -278,7 +281,8 @@ void LocalNode::pump_gossip(Step& step) {
     step.out.add(SendSync{std::move(sync.to), std::move(sync.bytes)});
   for (const gossip::MemberRecord& record : output.events) {
     update_address_from_gossip(step, record);
-    std::erase_if(unconfirmed_peers_, [&](const UnconfirmedPeer& one) { return one.node == record.node; });
+    std::erase_if(unconfirmed_peers_,
+                  [&](const UnconfirmedPeer& one) { return one.node == record.node; });
     if (leader_) leader_->set_gossip_state(record.node, gossip_state_of(record.state), step.now);
     // Without waiting for the leader, which may be on the lost node.
     step.out.add(agent::MarkNode{record.node, record.state == gossip::MemberState::kDead});
@@ -361,7 +365,8 @@ Instant LocalNode::next_deadline() const {
   if (link_.session() != 0) next = earlier(next, agent_.report_due());
   next = earlier(next, gossip_.next_deadline());
   if (replica_ && !replica_->is_halted()) next = earlier(next, clone_detector_.next_deadline());
-  if (replica_) next = earlier(next, earlier(replica_->next_deadline(), forwarder_.next_deadline()));
+  if (replica_)
+    next = earlier(next, earlier(replica_->next_deadline(), forwarder_.next_deadline()));
   if (leader_ && !replica_->is_backed_up()) next = earlier(next, leader_->next_deadline());
   if (membership_dirty_) next = earlier(next, next_membership_);
   next = earlier(next, discover_at_);

@@ -19,12 +19,12 @@
 #include "core/agent/agent.h"
 #include "core/gossip/gossip.h"
 #include "core/identity/authorization.h"
-#include "core/node/request_forwarder.h"
 #include "core/node/clone_detector.h"
 #include "core/node/event.h"
 #include "core/node/leader.h"
 #include "core/node/leader_link.h"
 #include "core/node/replica.h"
+#include "core/node/request_forwarder.h"
 #include "core/wire/join.h"
 
 namespace es::node {
@@ -160,7 +160,7 @@ class LocalNode {
   static Result<Starts> starts_on(const ports::Loaded& loaded);
 
   LocalNode(LocalNodeOptions options, wire::Membership membership, const Starts& earlier,
-           Instant now);
+            Instant now);
 
   // local_node.cpp
   void run_to_completion(Step& step);
@@ -212,7 +212,7 @@ class LocalNode {
   void receive_fence_clone(Step& step, NodeId from, const FenceClone& message);
   bool is_from_clone(NodeId from, const Message& message);
   bool detect_cloned_leader(Step& step, NodeId from, const raft::Message& message,
-                         uint64_t incarnation);
+                            uint64_t incarnation);
   void resend_fence(Step& step, NodeId from, uint64_t incarnation);
   void log_clone_fenced(Step& step, uint64_t incarnation);
   void fence_self(Step& step);
@@ -229,7 +229,7 @@ class LocalNode {
   // local_node_quiescence.cpp: when Raft needs no heartbeats
   void update_quiescence();
   static void refuse_quiescence(Step& step, NodeId from, const SocketAddress& address,
-                          const raft::Message& message);
+                                const raft::Message& message);
   NodeId followed_leader() const;
   bool all_managers_healthy() const;
 
@@ -320,7 +320,7 @@ class LocalNode {
   Instant unconfirmed_until_ = kNever;
   LeaderLink link_;
   std::vector<wire::NodeStatus> node_statuses_;  // from the leader of the session
-  std::unique_ptr<Replica> replica_;       // managers only
+  std::unique_ptr<Replica> replica_;             // managers only
   RequestForwarder forwarder_;
   std::unique_ptr<Leader> leader_;  // while this node leads
   // Requests that arrived between the election and this leader's first own entry. Other nodes know
@@ -328,8 +328,8 @@ class LocalNode {
   std::deque<std::pair<NodeId, Message>> early_requests_;
   WriteQueue writes_;
   std::optional<std::string> disk_error_;  // the disk's last error
-  bool outdated_ = false;    // the log contains entries that this version cannot read
-  bool disk_hangs_ = false;  // the disk neither finishes nor refuses a write
+  bool outdated_ = false;                  // the log contains entries that this version cannot read
+  bool disk_hangs_ = false;                // the disk neither finishes nor refuses a write
   Instant reopen_at_ = kNever;
   Duration reopen_backoff_ = kMinReopenBackoff;
   // Role in the certificate in use. After a power failure, it may differ from the membership's
@@ -339,7 +339,7 @@ class LocalNode {
   Instant certificate_retry_ = kNever;
   uint64_t wanted_trust_ = 0;           // as in SessionInfo
   bool role_wanted_ = false;            // the leader wants another role than the certificate's
-  bool certificate_requested_ = false;      // and no reply has arrived yet
+  bool certificate_requested_ = false;  // and no reply has arrived yet
   std::optional<NodeRole> installing_;  // the role of the certificate that is being installed
   // The last node that a manager named as leader since the leader last sent all managers
   NodeId hinted_leader_;
@@ -355,9 +355,9 @@ class LocalNode {
   Starts starts_;               // including this one
   const uint64_t incarnation_;  // of this start
   bool starts_saved_ = false;
-  CloneDetector clone_detector_;              // managers only
-  uint64_t clone_detector_term_ = 0;       // Raft term in which clone_detector_ decides
-  uint64_t logged_clone_ = 0;  // the last clone of this node that was logged
+  CloneDetector clone_detector_;      // managers only
+  uint64_t clone_detector_term_ = 0;  // Raft term in which clone_detector_ decides
+  uint64_t logged_clone_ = 0;         // the last clone of this node that was logged
   // The board that first sent messages as leader of the newest term.
   struct LeaderIncarnation {
     uint64_t term = 0;

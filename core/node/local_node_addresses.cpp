@@ -74,8 +74,8 @@ void LocalNode::set_own_address(SocketAddress address) {
 
 void LocalNode::on(Step& step, const AddressChanged& event) {
   if (event.address == options_.address || fence_reason_) return;
-  step.log("the address of this node changed from " + options_.address.to_string() + " to " +
-           event.address.to_string());
+  step.legacy_log("the address of this node changed from " + options_.address.to_string() + " to " +
+                  event.address.to_string());
   set_own_address(event.address);
   gossip_.set_address(step.now, {event.address.ip, options_.gossip_port});
   agent_.session_closed();

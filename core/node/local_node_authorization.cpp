@@ -15,8 +15,8 @@
 
 namespace es::node {
 
-using identity::Sender;
 using identity::PeerRole;
+using identity::Sender;
 
 namespace {
 
@@ -69,9 +69,11 @@ PeerRole LocalNode::peer_role(const PeerIdentity& from, Instant now) const {
                      std::any_of(managers.begin(), managers.end(),
                                  [&](const auto& one) { return one.node == node; }) ||
                      (known && (known->manager || known->spec.role == NodeRole::kManager));
-  const bool is_former = es::is_removed(membership_.former_managers, node) && !has_new_certificate(from);
+  const bool is_former =
+      es::is_removed(membership_.former_managers, node) && !has_new_certificate(from);
   const auto trusts_any_manager = [&] {
-    return is_isolated(now, has_new_certificate(from) ? kNewCertificateIsolationTimeout : kIsolationTimeout) ||
+    return is_isolated(now, has_new_certificate(from) ? kNewCertificateIsolationTimeout
+                                                      : kIsolationTimeout) ||
            (replica_ && has_unidentified_voter(*replica_));
   };
   if (named || (!is_former && trusts_any_manager()))
@@ -86,7 +88,9 @@ bool LocalNode::is_removed(NodeId node) const {
 }
 
 // The leader that has the session, or had it until something was missing in it.
-bool LocalNode::follows(NodeId node) const { return link_.leader() && link_.leader()->node == node; }
+bool LocalNode::follows(NodeId node) const {
+  return link_.leader() && link_.leader()->node == node;
+}
 
 bool LocalNode::is_isolated(Instant now, Duration timeout) const {
   return link_.session() == 0 && now - last_manager_contact_ >= timeout;

@@ -15,7 +15,7 @@ namespace es::node {
 
 void LocalNode::on(Step& step, const Persisted& event) {
   const bool is_late = writes_.oldest_write_age(step.now) >= kDiskTimeout;
-  for (const WriteQueue::Done& done : writes_.done(step.now, event.id, event.status)) {
+  for (const WriteQueue::Completion& done : writes_.done(step.now, event.id, event.status)) {
     for (const uint64_t raft_batch : done.raft_batches) {
       if (replica_ && !replica_->is_halted()) replica_->write_done(raft_batch, done.status);
     }
@@ -30,13 +30,13 @@ void LocalNode::on(Step& step, const Persisted& event) {
     return;
   }
   disk_hangs_ = false;
-  step.log("the data disk is responding again");
+  step.legacy_log("the data disk is responding again");
 }
 
 void LocalNode::disk_failed(Step& step, const Error& error) {
   disk_error_ = error.message;
   disk_hangs_ = false;
-  step.log(
+  step.legacy_log(
       "cannot write to disk: " + error.message +
       (replica_ ? "; this manager is out of service" : "; changes on this node are not recorded") +
       " until the disk works again");
@@ -47,7 +47,7 @@ void LocalNode::disk_failed(Step& step, const Error& error) {
   }
   release_early_requests(step);
   forwarder_.refuse_all(step, {Errc::kIo, error.message},
-                   "The change may have been made: check when the disk works again");
+                        "The change may have been made: check when the disk works again");
   reopen_backoff_ = kMinReopenBackoff;
   reopen_at_ = step.now + reopen_backoff_;
 }
@@ -67,10 +67,11 @@ std::optional<Error> LocalNode::service_error() const {
 // entry that this version understands, so an updated daemon continues from there.
 void LocalNode::halt_outdated(Step& step) {
   outdated_ = true;
-  step.log(kOutdated);
+  step.legacy_log(kOutdated);
   leader_.reset();
   release_early_requests(step);
-  forwarder_.refuse_all(step, *service_error(), "The change may have been made: ask another manager");
+  forwarder_.refuse_all(step, *service_error(),
+                        "The change may have been made: ask another manager");
 }
 
 // New commands are refused at once, waiting ones when their time is over. Reads continue, because
@@ -78,8 +79,8 @@ void LocalNode::halt_outdated(Step& step) {
 void LocalNode::detect_disk_hang(Step& step) {
   if (disk_hangs_ || writes_.oldest_write_age(step.now) < kDiskTimeout) return;
   disk_hangs_ = true;
-  step.log("the data disk has not finished a write for " +
-           std::to_string(kDiskTimeout.ms() / 1'000) + " s");
+  step.legacy_log("the data disk has not finished a write for " +
+                  std::to_string(kDiskTimeout.ms() / 1'000) + " s");
 }
 
 void LocalNode::reopen_store_if_due(Step& step) {
@@ -95,12 +96,12 @@ void LocalNode::on(Step& step, const StoreReopened& event) {
   if (reopened.ok()) {
     disk_error_.reset();
     writes_.resume();
-    step.log("the disk works again");
+    step.legacy_log("the disk works again");
     return;
   }
   // Log the same cause only once, with or without its details.
   if (!disk_error_->starts_with(reopened.error().message)) {
-    step.log("the disk still does not work: " + reopened.error().message);
+    step.legacy_log("the disk still does not work: " + reopened.error().message);
   }
   disk_error_ = reopened.error().message;
   reopen_backoff_ = std::min(reopen_backoff_ * 2, kMaxReopenBackoff);
@@ -110,7 +111,8 @@ void LocalNode::on(Step& step, const StoreReopened& event) {
 Status LocalNode::restart_replica(const ports::Loaded& loaded) {
   ES_TRY(auto replica,
          Replica::start(membership_.raft_id, prng_.next(),
-                        writes_.has_deferred_reset() ? writes_.deferred_log() : loaded, options_.bounds));
+                        writes_.has_deferred_reset() ? writes_.deferred_log() : loaded,
+                        options_.bounds));
   replica_ = std::move(replica);
   if (fence_reason_) replica_->halt();
   for (const wire::ManagerAddress& manager : membership_.managers) replica_->add_address(manager);

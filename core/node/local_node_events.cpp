@@ -28,7 +28,8 @@ void LocalNode::on(Step& step, const PeerMessage& event) {
     if (!validate_registration(step, event.from.node, *registration)) return;
   }
   if (const auto* report = std::get_if<wire::StatusReport>(&event.message.body)) {
-    return receive(step, event.from, event.address, {sanitized(*report), event.message.incarnation});
+    return receive(step, event.from, event.address,
+                   {sanitized(*report), event.message.incarnation});
   }
   receive(step, event.from, event.address, event.message);
 }
@@ -42,7 +43,7 @@ bool LocalNode::validate_registration(Step& step, NodeId node, const wire::Regis
   ++refused_messages_;
   if (step.now >= next_refusal_log_) {
     next_refusal_log_ = step.now + kRefusalLogInterval;
-    step.log("refused node " + node.to_string() + ": " + valid.error().message);
+    step.legacy_log("refused node " + node.to_string() + ": " + valid.error().message);
   }
   return false;
 }
@@ -70,8 +71,8 @@ void LocalNode::on(Step& step, const UnauthenticatedMessage& event) {
   if (!replica_ || error) {
     wire::JoinReply refusal;
     refusal.request = request->request;
-    refusal.error = error ? error->message
-                            : "this node is not a manager; use the address of a manager to join";
+    refusal.error =
+        error ? error->message : "this node is not a manager; use the address of a manager to join";
     refusal.ask_another = true;
     step.out.add(ReplyToJoiner{event.connection, {std::move(refusal)}});
     return;
@@ -132,8 +133,7 @@ void LocalNode::on(Step& step, const ClientCommand& event) {
   if (fence_reason_) return refuse({Errc::kUnavailable, *fence_reason_});
   if (const auto failure = service_error()) return refuse(*failure);
   if (!replica_) return refuse(unavailable("this node is not a manager"));
-  const auto error =
-      version_error(replica_->tables(), replica_->feature_level(), event.command);
+  const auto error = version_error(replica_->tables(), replica_->feature_level(), event.command);
   if (error) return refuse(*error);
   forwarder_.command(step, event.request, event.command);
 }

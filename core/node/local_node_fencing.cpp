@@ -33,7 +33,8 @@ bool LocalNode::arbitrates(NodeId node) const {
 // Decisions from an older term belong to another leader. A board that was fenced then remains
 // fenced by itself.
 void LocalNode::sync_clone_detector_term() {
-  if (std::exchange(clone_detector_term_, replica_->raft().term()) != replica_->raft().term()) clone_detector_ = {};
+  if (std::exchange(clone_detector_term_, replica_->raft().term()) != replica_->raft().term())
+    clone_detector_ = {};
 }
 
 bool LocalNode::admit_registration(Step& step, NodeId from, const wire::Register& registration) {
@@ -50,7 +51,7 @@ bool LocalNode::admit_registration(Step& step, NodeId from, const wire::Register
       return false;
     case CloneDetector::Verdict::kFence:
       step.send_on_all_connections(from, registration.address,
-                           FenceClone{registration.incarnation, registration.starts});
+                                   FenceClone{registration.incarnation, registration.starts});
       return false;
     case CloneDetector::Verdict::kAdmit:
       break;
@@ -58,9 +59,10 @@ bool LocalNode::admit_registration(Step& step, NodeId from, const wire::Register
   // If the power fails before a count is durable, the next start has the same count. So an equal
   // count means nothing.
   if (leader_ && registration.starts != 0 && registration.starts < starts) {
-    step.log("node " + row->description.hostname + " (" + from.to_string() +
-             ") started from an older copy of its data directory: it may have lost data that it "
-             "had acknowledged");
+    step.legacy_log(
+        "node " + row->description.hostname + " (" + from.to_string() +
+        ") started from an older copy of its data directory: it may have lost data that it "
+        "had acknowledged");
   }
   return true;
 }
@@ -92,7 +94,7 @@ bool LocalNode::is_from_clone(NodeId from, const Message& message) {
 // A board that keeps leading in an older term has its own majority of clones. It never learns of
 // the newer term, because the replies go to the other board.
 bool LocalNode::detect_cloned_leader(Step& step, NodeId from, const raft::Message& message,
-                                 uint64_t incarnation) {
+                                     uint64_t incarnation) {
   if (incarnation == 0 || !raft::is_from_leader(message.body)) return false;
   if (message.term < replica_->raft().term()) {
     const bool leads_twice =
@@ -125,11 +127,12 @@ void LocalNode::tick_clone_detector(Step& step) {
   for (const CloneDetector::Challenge& challenge : clone_detector_.take_challenges(step.now)) {
     const auto row = replica_->tables().node(challenge.node);
     step.send_on_all_connections(challenge.node, row ? row->address : SocketAddress{},
-                         IdentityChallenge{challenge.nonce});
+                                 IdentityChallenge{challenge.nonce});
   }
 }
 
-void LocalNode::receive_identity_challenge(Step& step, NodeId from, const IdentityChallenge& message) {
+void LocalNode::receive_identity_challenge(Step& step, NodeId from,
+                                           const IdentityChallenge& message) {
   step.send_on_all_connections(from, {}, IdentityReply{message.nonce, incarnation_, {}, 0});
 }
 
@@ -144,15 +147,16 @@ void LocalNode::receive_identity_reply(Step& step, NodeId from, const IdentityRe
 // Tells both boards, if both are connected. The clone is also told when it registers again.
 void LocalNode::announce_fencing(Step& step, const CloneDetector::Fenced& clone) {
   const auto row = replica_->tables().node(clone.node);
-  const std::string name =
-      row ? row->description.hostname + " (" + clone.node.to_string() + ")" : clone.node.to_string();
+  const std::string name = row ? row->description.hostname + " (" + clone.node.to_string() + ")"
+                               : clone.node.to_string();
   const std::string where =
       clone.registration.address.empty() ? "" : " at " + clone.registration.address.to_string();
-  step.log("node " + name + ": another board" + where +
-           " uses its identity (a copied SD card?) and is fenced from the cluster; run "
-           "`edgeswarm leave --force` on that board, then join it again");
-  step.send_on_all_connections(clone.node, row ? row->address : SocketAddress{},
-                       FenceClone{clone.registration.incarnation, clone.registration.starts});
+  step.legacy_log("node " + name + ": another board" + where +
+                  " uses its identity (a copied SD card?) and is fenced from the cluster; run "
+                  "`edgeswarm leave --force` on that board, then join it again");
+  step.send_on_all_connections(
+      clone.node, row ? row->address : SocketAddress{},
+      FenceClone{clone.registration.incarnation, clone.registration.starts});
 }
 
 void LocalNode::receive_fence_clone(Step& step, NodeId, const FenceClone& message) {
@@ -169,7 +173,7 @@ void LocalNode::receive_fence_clone(Step& step, NodeId, const FenceClone& messag
 
 void LocalNode::log_clone_fenced(Step& step, uint64_t incarnation) {
   if (std::exchange(logged_clone_, incarnation) == incarnation) return;
-  step.log(
+  step.legacy_log(
       "another board uses a copy of this node's identity (a copied SD card?) and is fenced from "
       "the cluster");
 }
@@ -179,7 +183,7 @@ void LocalNode::log_clone_fenced(Step& step, uint64_t incarnation) {
 void LocalNode::fence_self(Step& step) {
   if (fence_reason_) return;
   fence_reason_ = kFencedMessage;
-  step.log(*fence_reason_);
+  step.legacy_log(*fence_reason_);
   agent_.stop_all(step.wall);
   leader_.reset();
   if (replica_) replica_->halt();

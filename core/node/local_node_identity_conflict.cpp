@@ -50,7 +50,8 @@ bool LocalNode::check_leader_incarnation(Step& step, NodeId from, const Message&
     }
   }
   // Use all connections: a board that dials may have replaced the connection of the other one.
-  if (leader_clone_address_ && is_time) step.send_on_all_connections(from, {}, IdentityConflict{*leader_clone_address_});
+  if (leader_clone_address_ && is_time)
+    step.send_on_all_connections(from, {}, IdentityConflict{*leader_clone_address_});
   if (!is_another) leader_clone_address_.reset();
   return !is_another;
 }

@@ -87,7 +87,7 @@ void LocalNode::request_certificate(Step& step) {
 // Accepts a certificate only if this node requested it. The role changes when the certificate is in
 // use. One that cannot be read changes nothing, and is requested again.
 void LocalNode::receive_certificate_reply(Step& step, NodeId from,
-                                         const wire::CertificateReply& message) {
+                                          const wire::CertificateReply& message) {
   if (!follows(from) || !certificate_requested_ || installing_ || message.role > NodeRole::kManager)
     return;
   certificate_requested_ = false;
@@ -99,7 +99,7 @@ void LocalNode::certificate_installed(Step& step, const Status& status) {
   if (!installing_) return;
   const NodeRole role = *std::exchange(installing_, std::nullopt);
   if (!status.ok()) {
-    step.log("cannot install the new certificate: " + status.error().message);
+    step.legacy_log("cannot install the new certificate: " + status.error().message);
     if (certificate_retry_ == kNever) certificate_retry_ = step.now + kCertificateRetryInterval;
     return;
   }
@@ -117,7 +117,7 @@ void LocalNode::certificate_installed(Step& step, const Status& status) {
 void LocalNode::become_manager(Step& step) {
   if (wanted_raft_id_ == 0) return;  // promotion revoked; a SessionInfo follows
   start_replica(std::exchange(wanted_raft_id_, 0));
-  step.log("this node is now a manager");
+  step.legacy_log("this node is now a manager");
 }
 
 // A new member of Raft starts with an empty log.
@@ -143,7 +143,7 @@ void LocalNode::become_worker(Step& step) {
   forwarder_.close(step);
   step.out.node_statuses_changed = true;
   write_fresh_membership();
-  step.log("this node is now a worker");
+  step.legacy_log("this node is now a worker");
 }
 
 // Deletes the log in the same transaction that changes the role. A power failure between the two

@@ -20,7 +20,7 @@ bool same_nodes(const std::vector<wire::ManagerAddress>& a,
 }  // namespace
 
 void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddress& address,
-                       const Message& whole) {
+                        const Message& whole) {
   const NodeId sender = from.node;
   std::visit(
       Overloaded{
@@ -46,7 +46,8 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
           },
           [&](const wire::Assignments& message) { receive_assignments(step, sender, message); },
           [&](const wire::StatusReport& message) {
-            if (leader_ && leader_->report(step, sender, message)) clone_detector_.record_contact(step.now, sender);
+            if (leader_ && leader_->report(step, sender, message))
+              clone_detector_.record_contact(step.now, sender);
           },
           [&](const wire::StatusAck& message) {
             if (follows(sender)) agent_.acknowledged(message);
@@ -86,7 +87,7 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
 // leader sends them again. Votes and heartbeats are accepted, because a slow disk is no reason for
 // an election.
 void LocalNode::receive_raft(Step& step, NodeId from, const SocketAddress& address,
-                            const raft::Message& message, uint64_t incarnation) {
+                             const raft::Message& message, uint64_t incarnation) {
   if (!replica_) return;
   if (replica_->is_halted()) return refuse_quiescence(step, from, address, message);
   if (detect_cloned_leader(step, from, message, incarnation)) return;
@@ -156,7 +157,7 @@ void LocalNode::receive_register(Step& step, NodeId from, const wire::Register& 
 }
 
 void LocalNode::receive_session_info(Step& step, NodeId from, const wire::SessionInfo& message,
-                                    uint64_t incarnation) {
+                                     uint64_t incarnation) {
   if (message.role > NodeRole::kManager) return;
   // For another board with this identity
   if (message.incarnation != 0 && message.incarnation != incarnation_) return;
@@ -169,9 +170,9 @@ void LocalNode::receive_session_info(Step& step, NodeId from, const wire::Sessio
     const uint64_t last_term = link_.term();
     if (!link_.opened(step.now, message.session, leader)) return;
     if (link_.term() < last_term) {
-      step.log("the leader's term went back from " + std::to_string(last_term) + " to " +
-               std::to_string(link_.term()) +
-               ": the managers were restored from older copies of their disks");
+      step.legacy_log("the leader's term went back from " + std::to_string(last_term) + " to " +
+                      std::to_string(link_.term()) +
+                      ": the managers were restored from older copies of their disks");
     }
     agent_.session_opened(message.session);
     step.send(leader, agent_.assignments_ack());
@@ -182,7 +183,8 @@ void LocalNode::receive_session_info(Step& step, NodeId from, const wire::Sessio
   } else if (!follows(from)) {
     return;
   }
-  step.out.node_statuses_changed = step.out.node_statuses_changed || node_statuses_ != message.node_statuses;
+  step.out.node_statuses_changed =
+      step.out.node_statuses_changed || node_statuses_ != message.node_statuses;
   node_statuses_ = message.node_statuses;
   const wire::Membership before = membership_;
   membership_.time_floor = std::max(membership_.time_floor, message.time_floor);
@@ -219,7 +221,7 @@ void LocalNode::receive_assignments(Step& step, NodeId from, const wire::Assignm
 }
 
 void LocalNode::receive_session_check(Step& step, const PeerIdentity& from,
-                                     const wire::SessionCheck& message) {
+                                      const wire::SessionCheck& message) {
   if (leader_) {
     if (leader_->session_check(step, from.node, from.role, message))
       clone_detector_.record_contact(step.now, from.node);

@@ -23,7 +23,7 @@ void LocalNode::update_quiescence() {
 // A halted replica is silent, and the leader would take that for consent. This reply acknowledges
 // nothing.
 void LocalNode::refuse_quiescence(Step& step, NodeId from, const SocketAddress& address,
-                           const raft::Message& message) {
+                                  const raft::Message& message) {
   const auto* heartbeat = std::get_if<raft::Heartbeat>(&message.body);
   if (heartbeat == nullptr || !heartbeat->quiesce) return;
   step.send(from, address,

@@ -11,7 +11,8 @@ namespace es::node {
 
 // Accepts the check only from the board that this manager follows. Another board with the same
 // identity may lead elsewhere.
-void LocalNode::receive_state_hash_check(NodeId from, const StateHashCheck& message, uint64_t incarnation) {
+void LocalNode::receive_state_hash_check(NodeId from, const StateHashCheck& message,
+                                         uint64_t incarnation) {
   if (!replica_ || replica_->is_halted() || replica_->leads()) return;
   const LeaderIncarnation& leader = leader_incarnation_;
   const bool is_from_leader =
@@ -30,11 +31,13 @@ raft::Index LocalNode::compare_state_hashes() {
   if (comparison == StateHashLog::Comparison::kNotYet) return 0;
   const uint64_t index = leader_state_hash_->index;
   leader_state_hash_.reset();
-  return comparison == StateHashLog::Comparison::kDiffers && !ES_PLANTED(histories_not_compared) ? index : 0;
+  return comparison == StateHashLog::Comparison::kDiffers && !ES_PLANTED(histories_not_compared)
+             ? index
+             : 0;
 }
 
 void LocalNode::resync_from_leader(Step& step, uint64_t index) {
-  step.log(
+  step.legacy_log(
       "this manager's state differs from the leader's, although both applied the log up to entry " +
       std::to_string(index) +
       ": the cluster was split in two, for example because a copied SD card voted while the "

@@ -23,7 +23,8 @@ constexpr Duration kUnconfirmedPeerTimeout = kUnknownGracePeriod + seconds(10);
 }  // namespace
 
 void LocalNode::add_unconfirmed_peers(Step& step, const agent::UpdateNetwork& update) {
-  if (update.scope == wire::NetworkStateScope::kComplete) unconfirmed_until_ = step.now + kUnconfirmedPeerTimeout;
+  if (update.scope == wire::NetworkStateScope::kComplete)
+    unconfirmed_until_ = step.now + kUnconfirmedPeerTimeout;
   if (update.scope != wire::NetworkStateScope::kRestored) return;
   for (const wire::NetworkState& state : update.put) {
     const auto* peer = std::get_if<wire::PeerRecord>(&state);
@@ -40,7 +41,8 @@ void LocalNode::add_unconfirmed_peers(Step& step, const agent::UpdateNetwork& up
 void LocalNode::contact_unconfirmed_peers(Step& step) {
   for (size_t i = 0; i < std::min(unconfirmed_peers_.size(), gossip::kMaxSeeds); ++i) {
     gossip_.request_members(step.now, unconfirmed_peers_.front().address);
-    std::rotate(unconfirmed_peers_.begin(), unconfirmed_peers_.begin() + 1, unconfirmed_peers_.end());
+    std::rotate(unconfirmed_peers_.begin(), unconfirmed_peers_.begin() + 1,
+                unconfirmed_peers_.end());
   }
   pump_gossip(step);
 }

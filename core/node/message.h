@@ -120,8 +120,7 @@ struct IdentityReply {
   static constexpr auto fields() {
     return field_list(field(1, "Question", &IdentityReply::nonce),
                       field(2, "Incarnation", &IdentityReply::incarnation),
-                      field(3, "Age", &IdentityReply::age),
-                      field(4, "Term", &IdentityReply::term));
+                      field(3, "Age", &IdentityReply::age), field(4, "Term", &IdentityReply::term));
   }
   bool operator==(const IdentityReply&) const = default;
 };
@@ -146,7 +145,8 @@ struct StateHashCheck {
   uint64_t state_hash = 0;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Term", &StateHashCheck::term), field(2, "Index", &StateHashCheck::index),
+    return field_list(field(1, "Term", &StateHashCheck::term),
+                      field(2, "Index", &StateHashCheck::index),
                       field(3, "History", &StateHashCheck::state_hash));
   }
   bool operator==(const StateHashCheck&) const = default;
@@ -157,7 +157,9 @@ struct StateHashCheck {
 struct IdentityConflict {
   SocketAddress address;
 
-  static constexpr auto fields() { return field_list(field(1, "Address", &IdentityConflict::address)); }
+  static constexpr auto fields() {
+    return field_list(field(1, "Address", &IdentityConflict::address));
+  }
   bool operator==(const IdentityConflict&) const = default;
 };
 

@@ -75,7 +75,7 @@ wire::NodeStatusReason compute_reason(const LivenessInfo& info, Instant now) {
     const Instant timeout_at =
         std::max(info.session_since, info.gossip_since) + kGossipConfirmationTimeout;
     return is_alive(info) || now < timeout_at ? wire::NodeStatusReason::kNone
-                                                  : wire::NodeStatusReason::kGossipSilent;
+                                              : wire::NodeStatusReason::kGossipSilent;
   }
   return is_alive(info) && state != NodeState::kUnknown && !info.has_left
              ? wire::NodeStatusReason::kSessionSilent
@@ -148,7 +148,8 @@ void NodeLiveness::record_leave(NodeId node) {
 // Moves everything that was due while this leader stalled to a little after the stall.
 void NodeLiveness::compensate_stall(Instant now, Duration late) {
   for (auto& [node, info] : nodes_) {
-    if (info.last_contact) info.last_contact = std::min(now, *info.last_contact + late + kStallGracePeriod);
+    if (info.last_contact)
+      info.last_contact = std::min(now, *info.last_contact + late + kStallGracePeriod);
     info.known_since = std::min(now, info.known_since + late + kStallGracePeriod);
   }
 }
@@ -185,7 +186,8 @@ bool NodeLiveness::refresh(Instant now) {
       to_report_.push_back(node);
   }
   // Usually, a session check has moved the deadline by then.
-  next_refresh_ = now + kTimerSlack < next_deadline_ ? next_deadline_ - kTimerSlack : next_deadline_;
+  next_refresh_ =
+      now + kTimerSlack < next_deadline_ ? next_deadline_ - kTimerSlack : next_deadline_;
   statuses_changed_ = statuses_changed_ || node_statuses_ != before;
   return changed;
 }

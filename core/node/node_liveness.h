@@ -70,8 +70,8 @@ struct LivenessInfo {
   GossipState gossip = GossipState::kNotSeen;
   Instant gossip_since;
   std::optional<Instant> last_contact;  // last message on a session of this term
-  Instant session_since;         // first message since the last gap
-  bool has_left = false;     // and has sent nothing since
+  Instant session_since;                // first message since the last gap
+  bool has_left = false;                // and has sent nothing since
 };
 
 // Implements the table above.

@@ -260,18 +260,19 @@ void Replica::log_raft_anomalies(Step& step, const raft::Output& raft_out) const
         "it cannot lead until a leader has sent the entries again";
     const auto manager = address_of(lost.peer);
     if (lost.peer == raft_.id())
-      step.log("this manager" + what);
+      step.legacy_log("this manager" + what);
     else
-      step.log("manager " + (manager ? manager->node.to_string() : std::to_string(lost.peer)) +
-               what);
+      step.legacy_log("manager " +
+                      (manager ? manager->node.to_string() : std::to_string(lost.peer)) + what);
   }
   for (const raft::PeerId rival : raft_out.conflicting_leaders) {
     const auto manager = address_of(rival);
-    step.log("manager " + (manager ? manager->node.to_string() : std::to_string(rival)) +
-             " leads in a term that already has a leader: two managers share one identity (a "
-             "copied SD card?); both step down");
+    step.legacy_log(
+        "manager " + (manager ? manager->node.to_string() : std::to_string(rival)) +
+        " leads in a term that already has a leader: two managers share one identity (a "
+        "copied SD card?); both step down");
   }
-  if (raft_out.healed) step.log("this manager's log is complete again; it votes again");
+  if (raft_out.healed) step.legacy_log("this manager's log is complete again; it votes again");
 }
 
 ports::Loaded Replica::without_log() const {
@@ -372,9 +373,9 @@ void Replica::compact_if_long(Step& step, const WriteQueue& writes) {
   std::string state = tables_.snapshot();
   reset_snapshot_counters(state.size());
   if (state.size() > kMaxSnapshotBytes) {
-    step.log("the cluster's state has " + std::to_string(state.size()) +
-             " bytes, but a new manager can receive at most " + std::to_string(kMaxSnapshotBytes) +
-             ": remove services that you do not need");
+    step.legacy_log("the cluster's state has " + std::to_string(state.size()) +
+                    " bytes, but a new manager can receive at most " +
+                    std::to_string(kMaxSnapshotBytes) + ": remove services that you do not need");
   }
   // Raft refuses this while this node has not reached the entry that made it a member. The next
   // snapshot is another chance.

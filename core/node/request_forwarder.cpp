@@ -37,13 +37,16 @@ std::map<uint64_t, RequestForwarder::Waiting>::iterator RequestForwarder::remove
   return waiting_.erase(waiting);
 }
 
-void RequestForwarder::read(Step& step, uint64_t client_request) { enqueue(step, PendingRead{client_request}); }
+void RequestForwarder::read(Step& step, uint64_t client_request) {
+  enqueue(step, PendingRead{client_request});
+}
 
 void RequestForwarder::join(Step& step, uint64_t connection, wire::JoinRequest request) {
   enqueue(step, PendingJoin{connection, std::move(request)});
 }
 
-void RequestForwarder::enqueue(Step& step, std::variant<PendingCommand, PendingRead, PendingJoin> what) {
+void RequestForwarder::enqueue(Step& step,
+                               std::variant<PendingCommand, PendingRead, PendingJoin> what) {
   Waiting waiting;
   waiting.what = std::move(what);
   waiting.leader_deadline = step.now + kLeaderWaitTimeout;
@@ -116,7 +119,8 @@ void RequestForwarder::read_results(Instant now, const std::vector<raft::ReadRes
 }
 
 // Returns the first request that advance() must look at, and records what it has seen.
-std::map<uint64_t, RequestForwarder::Waiting>::iterator RequestForwarder::begin_scan(Instant now, const Replica& replica) {
+std::map<uint64_t, RequestForwarder::Waiting>::iterator RequestForwarder::begin_scan(
+    Instant now, const Replica& replica) {
   const uint64_t seen = std::exchange(seen_request_, last_request_);
   const bool is_same =
       seen_index_ == replica.applied_index() && seen_term_ == replica.raft().term();
@@ -129,7 +133,8 @@ std::map<uint64_t, RequestForwarder::Waiting>::iterator RequestForwarder::begin_
   return waiting_.begin();
 }
 
-void RequestForwarder::advance(Step& step, Replica& replica, const std::optional<Error>& service_error) {
+void RequestForwarder::advance(Step& step, Replica& replica,
+                               const std::optional<Error>& service_error) {
   for (auto entry = begin_scan(step.now, replica); entry != waiting_.end();) {
     Waiting& waiting = entry->second;
     if (waiting.ready_at_index && replica.applied_index() >= *waiting.ready_at_index) {
@@ -146,10 +151,10 @@ void RequestForwarder::advance(Step& step, Replica& replica, const std::optional
     if (leaderless || deposed || step.now >= waiting.deadline) {
       const bool was_sent = !is_read && !waiting.sent_to.empty();
       abandon(step, waiting,
-              deposed     ? kLeaderLost
-              : service_error   ? *service_error
-              : was_sent ? kLeaderTimedOut
-                          : unavailable(kNoLeader));
+              deposed         ? kLeaderLost
+              : service_error ? *service_error
+              : was_sent      ? kLeaderTimedOut
+                              : unavailable(kNoLeader));
       entry = remove(entry);
       continue;
     }
@@ -184,7 +189,8 @@ void RequestForwarder::forward(Step& step, Replica& replica, uint64_t id, Waitin
 }
 
 // A command that was sent may have been executed, or may still be.
-void RequestForwarder::abandon(Step& step, const Waiting& waiting, Error reason, const char* advice) {
+void RequestForwarder::abandon(Step& step, const Waiting& waiting, Error reason,
+                               const char* advice) {
   if (std::holds_alternative<PendingCommand>(waiting.what) && !waiting.sent_to.empty())
     reason.message += std::string(". ") + advice;
   fail(step, waiting, reason);
@@ -205,10 +211,13 @@ void RequestForwarder::fail(Step& step, const Waiting& waiting, const Error& err
   }
 }
 
-void RequestForwarder::close(Step& step) { refuse_all(step, unavailable("this node is no longer a manager")); }
+void RequestForwarder::close(Step& step) {
+  refuse_all(step, unavailable("this node is no longer a manager"));
+}
 
 void RequestForwarder::refuse_all(Step& step, const Error& reason, const char* advice) {
-  for (const auto& [id, waiting] : std::exchange(waiting_, {})) abandon(step, waiting, reason, advice);
+  for (const auto& [id, waiting] : std::exchange(waiting_, {}))
+    abandon(step, waiting, reason, advice);
   command_bytes_ = 0;
   next_deadline_ = kNever;
 }

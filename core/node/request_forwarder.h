@@ -88,7 +88,7 @@ class RequestForwarder {
     Instant deadline;
     NodeId sent_to;          // empty: not sent
     uint64_t sent_term = 0;  // when it was last sent
-    NodeId rejected_by;   // the leader of that term, if it has stopped leading
+    NodeId rejected_by;      // the leader of that term, if it has stopped leading
     // For requests that were refused or not sent. Raft's ticks wake this node soon enough.
     Instant retry_at{0};
     // Set when the reply has arrived. The request waits until this node's tables reach this index.
@@ -100,7 +100,8 @@ class RequestForwarder {
   void enqueue(Step& step, std::variant<PendingCommand, PendingRead, PendingJoin> what);
   std::map<uint64_t, Waiting>::iterator begin_scan(Instant now, const Replica& replica);
   void forward(Step& step, Replica& replica, uint64_t id, Waiting& waiting);
-  void abandon(Step& step, const Waiting& waiting, Error reason, const char* advice = kCheckOutcomeAdvice);
+  void abandon(Step& step, const Waiting& waiting, Error reason,
+               const char* advice = kCheckOutcomeAdvice);
   void fail(Step& step, const Waiting& waiting, const Error& error);
   void succeed(Step& step, const Waiting& waiting);
   std::map<uint64_t, Waiting>::iterator remove(std::map<uint64_t, Waiting>::iterator waiting);

@@ -17,6 +17,10 @@ void Step::send_on_all_connections(NodeId to, const SocketAddress& address, Body
   out.add(SendMessage{to, address, {std::move(body), incarnation}, true});
 }
 
-void Step::log(std::string text) { out.add(Log{std::move(text)}); }
+Logger Step::log(Literal component) {
+  return {[this](LogRecord record) { out.add(Log{std::move(record)}); }, component};
+}
+
+void Step::legacy_log(std::string text) { log("node").info("legacy", {{"text", text}}); }
 
 }  // namespace es::node

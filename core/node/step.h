@@ -25,7 +25,9 @@ struct Step {
   // `address` if there is none. If `to` is this node, only other boards with its identity get the
   // message.
   void send_on_all_connections(NodeId to, const SocketAddress& address, Body body);
-  void log(std::string text);
+  // Returns a logger whose records become Log effects. It is valid during this step.
+  Logger log(Literal component);
+  void legacy_log(std::string text);
 };
 
 }  // namespace es::node

@@ -39,7 +39,7 @@ uint32_t level_of(const orchestrator::Command& command) {
 }  // namespace
 
 std::optional<Error> version_error(const state::Tables& tables, uint32_t own_level,
-                                       const orchestrator::Command& command) {
+                                   const orchestrator::Command& command) {
   const auto cluster = tables.cluster();
   if (!cluster) return std::nullopt;
   if (const auto* update = std::get_if<orchestrator::UpdateNode>(&command);

@@ -21,7 +21,7 @@ constexpr const char* kTooOldToJoin =
 // Returns why a command must wait until a node is updated; nothing if it need not wait.
 // `own_level`: of the manager that received the command.
 std::optional<Error> version_error(const state::Tables& tables, uint32_t own_level,
-                                       const orchestrator::Command& command);
+                                   const orchestrator::Command& command);
 
 // Raises the cluster's feature level to the lowest level of its managers. It never decreases.
 void raise_feature_level(state::Draft& draft, uint32_t own_level);

@@ -16,7 +16,8 @@ size_t size_bytes(const ports::Batch& batch) {
   size_t bytes = 0;
   if (batch.snapshot) bytes += batch.snapshot->configuration.size() + batch.snapshot->data.size();
   for (const ports::StoredEntry& entry : batch.entries) bytes += entry.data.size();
-  for (const auto& [name, value] : batch.records) bytes += name.size() + (value ? value->size() : 0);
+  for (const auto& [name, value] : batch.records)
+    bytes += name.size() + (value ? value->size() : 0);
   return bytes;
 }
 
@@ -69,7 +70,8 @@ void WriteQueue::defer(ports::Batch& batch) {
   if (batch.reset_log) deferred_.hard_state = batch.hard_state;
   deferred_.reset_log = deferred_.reset_log || batch.reset_log;
   for (auto& [name, value] : batch.records) {
-    if (!name.starts_with(kRaftRecordPrefix) || batch.reset_log) deferred_.records[name] = std::move(value);
+    if (!name.starts_with(kRaftRecordPrefix) || batch.reset_log)
+      deferred_.records[name] = std::move(value);
   }
 }
 
@@ -108,7 +110,7 @@ void WriteQueue::advance(Step& step) {
   if (waiting_.empty()) refusals_ = 0;
 }
 
-std::vector<WriteQueue::Done> WriteQueue::done(Instant now, uint64_t id, const Status& status) {
+std::vector<WriteQueue::Completion> WriteQueue::done(Instant now, uint64_t id, const Status& status) {
   const auto refused = [](const Write& write) {
     return !write.result->ok() && write.result->error().code == Errc::kLimit;
   };
@@ -121,7 +123,7 @@ std::vector<WriteQueue::Done> WriteQueue::done(Instant now, uint64_t id, const S
     write.result = status;
     follows_timely_result = now - write.submitted_at < kDiskTimeout;
   }
-  std::vector<Done> done;
+  std::vector<Completion> done;
   const auto failed = [](const Write& write) { return write.result && is_final(*write.result); };
   if (std::any_of(in_flight_.begin(), in_flight_.end(), failed)) {
     while (in_flight_.front().result && in_flight_.front().result->ok()) {

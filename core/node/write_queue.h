@@ -50,7 +50,7 @@ class WriteQueue {
  public:
   // Results of the store, in the order of the writes. `raft_batches` are durable, or failed with
   // `status`.
-  struct Done {
+  struct Completion {
     std::vector<uint64_t> raft_batches;
     Status status;
   };
@@ -70,7 +70,7 @@ class WriteQueue {
   // Gives waiting writes to the store, as far as its limits allow.
   void advance(Step& step);
   // The store has finished the write `id`. Unknown numbers are ignored.
-  std::vector<Done> done(Instant now, uint64_t id, const Status& status);
+  std::vector<Completion> done(Instant now, uint64_t id, const Status& status);
 
   Instant next_deadline() const { return waiting_.empty() ? kNever : retry_at_; }
   // Returns true if the latest write of this record is not durable yet.

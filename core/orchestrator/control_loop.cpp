@@ -4,7 +4,6 @@
 #include <variant>
 
 #include "core/base/planted_bug.h"
-#include "core/orchestrator/work_queue.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/orphans.h"
 #include "core/orchestrator/reaper.h"
@@ -12,6 +11,7 @@
 #include "core/orchestrator/restart.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/updater.h"
+#include "core/orchestrator/work_queue.h"
 
 namespace es::orchestrator {
 
@@ -33,7 +33,7 @@ struct ControlLoop::Impl {
 
   void track(const state::Altered<Cluster>& cluster) {
     needs_resync = needs_resync || cluster.created() || cluster.removed() ||
-             cluster.before->spec.task_history != cluster.after->spec.task_history;
+                   cluster.before->spec.task_history != cluster.after->spec.task_history;
   }
   void track(const state::Altered<Node>& node) { nodes.add(node.object().id); }
   void track(const state::Altered<Service>& service) { services.add(service.object().id); }
@@ -115,7 +115,8 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
        liveness.changed_since(std::exchange(impl.seen_liveness_changes, liveness.changes())))
     impl.nodes.add(id);
   const bool above_high_water = draft.base().rows<Task>().size() > kHighWaterTasks;
-  if (std::exchange(impl.above_high_water, above_high_water) != above_high_water) impl.needs_resync = true;
+  if (std::exchange(impl.above_high_water, above_high_water) != above_high_water)
+    impl.needs_resync = true;
   if (std::exchange(impl.needs_resync, false)) impl.add_everything(draft);
 
   // Nodes first, so that the services see their orphaned and evicted tasks.

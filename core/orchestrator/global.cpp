@@ -38,7 +38,8 @@ void restart_on_nodes(Round& round, RestartSupervisor& restarts, const Service& 
 
 }  // namespace
 
-void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id) {
+void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates,
+                      ServiceId id) {
   updates.monitor_failures(round, *round.draft.service(id));
   const Ref<Service> service = round.draft.service(id);
   restart_on_nodes(round, restarts, *service);

@@ -28,7 +28,8 @@ bool has_completed(const Slot& slot) {
 // Restarts failed tasks. Shuts down only tasks that would do the work twice: the slot has
 // completed, maybe on a node that was drained or cut off, or a later task continues it (a leader
 // was lost before it had written all of a large change).
-void reconcile_job_slot(Round& round, RestartSupervisor& restarts, const Service& service, const Slot& slot) {
+void reconcile_job_slot(Round& round, RestartSupervisor& restarts, const Service& service,
+                        const Slot& slot) {
   const Task& last = *slot.tasks.back();
   for (const Ref<Task>& task : slot.tasks) {
     if (!may_still_complete(*task)) continue;
@@ -47,7 +48,8 @@ void reconcile_job_slot(Round& round, RestartSupervisor& restarts, const Service
 }
 
 // Reconciles the slots of this iteration and returns them. Removes the tasks of earlier iterations.
-std::vector<Slot> reconcile_job_slots(Round& round, RestartSupervisor& restarts, const Service& service) {
+std::vector<Slot> reconcile_job_slots(Round& round, RestartSupervisor& restarts,
+                                      const Service& service) {
   const auto slots_now = [&] {
     std::vector<Ref<Task>> tasks = round.draft.tasks_of_service(service.id);
     std::erase_if(tasks, [&](const Ref<Task>& task) {
@@ -71,7 +73,8 @@ bool is_in_progress(const Slot& slot) {
 // A slot is tried again until it has completed or its last task has failed for good. Earlier
 // failures do not matter, because the task that followed may have ended with a node that was
 // drained or down.
-bool is_free(const Round& round, RestartSupervisor& restarts, const Service& service, const Slot& slot) {
+bool is_free(const Round& round, RestartSupervisor& restarts, const Service& service,
+             const Slot& slot) {
   if (is_in_progress(slot) || has_completed(slot)) return false;
   const Task& last = *slot.tasks.back();
   const bool failed =

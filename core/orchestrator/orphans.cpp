@@ -7,8 +7,7 @@ void OrphanTracker::orphan(Round& round, NodeId id) {
   if (is_gone || round.liveness.of(id) != NodeState::kDown) down_since_.erase(id);
   if (!is_gone) {
     if (round.liveness.of(id) != NodeState::kDown) return;
-    const Instant deadline =
-        down_since_.emplace(id, round.now).first->second + kNodeDownTimeout;
+    const Instant deadline = down_since_.emplace(id, round.now).first->second + kNodeDownTimeout;
     if (round.now < deadline) return round.wake_at(deadline);
   }
   for (const state::Ref<Task>& task : round.draft.tasks_of_node(id)) {

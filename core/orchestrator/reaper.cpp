@@ -33,7 +33,8 @@ void finalize_task(Round& round, const Task& task, bool service_is_gone) {
 // Returns nothing if all tasks are kept.
 std::optional<uint64_t> history_limit(const Cluster& cluster, const Service& service,
                                       bool above_high_water) {
-  const uint64_t bound = above_high_water ? kDefaultTaskHistory : std::numeric_limits<uint64_t>::max();
+  const uint64_t bound =
+      above_high_water ? kDefaultTaskHistory : std::numeric_limits<uint64_t>::max();
   if (cluster.spec.task_history < 0) return above_high_water ? std::optional(bound) : std::nullopt;
   // Keep the first task and all its restarts, so that people can see them.
   const uint64_t attempts = service.spec.task->restart.max_attempts;
@@ -64,7 +65,8 @@ void trim_history(Round& round, const Slot& slot, uint64_t limit, bool keeps_las
 
 void reap(Round& round, ServiceId id, bool above_high_water) {
   const Ref<Service> service = round.draft.service(id);
-  for (const Ref<Task>& task : round.draft.tasks_of_service(id)) finalize_task(round, *task, !service);
+  for (const Ref<Task>& task : round.draft.tasks_of_service(id))
+    finalize_task(round, *task, !service);
   const Ref<Cluster> cluster = round.draft.cluster();
   if (!cluster || !service) return;
   const std::optional<uint64_t> limit = history_limit(*cluster, *service, above_high_water);

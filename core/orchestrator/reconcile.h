@@ -9,11 +9,13 @@
 namespace es::orchestrator {
 
 // Keeps one task in each slot. Slots are numbered from 1; the lowest free one is filled first.
-void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id);
+void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates,
+                          ServiceId id);
 
 // Keeps one task on every node that satisfies the constraints and is neither drained nor down.
 // Paused nodes are left as they are.
-void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id);
+void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates,
+                      ServiceId id);
 
 // Runs a task to completion in each slot. Slots are numbered from 0.
 void reconcile_replicated_job(Round& round, RestartSupervisor& restarts, ServiceId id);

@@ -85,7 +85,8 @@ std::set<uint64_t> fill_free_slots(Round& round, const Service& service,
 
 }  // namespace
 
-void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates, ServiceId id) {
+void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates,
+                          ServiceId id) {
   updates.monitor_failures(round, *round.draft.service(id));
   const Ref<Service> service = round.draft.service(id);
   restart_in_slots(round, restarts, *service);

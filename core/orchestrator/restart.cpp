@@ -82,13 +82,15 @@ void RestartSupervisor::record(const Service& service, const Task& successor, In
   if (times.size() > kMaxCountedRestarts) times.pop_front();
 }
 
-bool RestartSupervisor::should_restart(const Round& round, const Service& service, const Task& task) {
+bool RestartSupervisor::should_restart(const Round& round, const Service& service,
+                                       const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
   const RestartCondition condition = condition_of(service, task);
   if (condition == RestartCondition::kNone) return false;
   if (condition == RestartCondition::kOnFailure && task.status.state == TaskState::kComplete)
     return false;
-  if (policy.max_attempts == 0 || is_being_drained(round, task) || ES_PLANTED(restart_ignores_max_attempts))
+  if (policy.max_attempts == 0 || is_being_drained(round, task) ||
+      ES_PLANTED(restart_ignores_max_attempts))
     return true;
   const Duration window = window_of(policy);
   if (window.ns == 0) return task.attempt < policy.max_attempts;
@@ -128,8 +130,9 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   round.draft.put(std::move(successor));
 }
 
-std::vector<state::Ref<Task>> RestartSupervisor::updatable_tasks(const Round& round, const Service& service,
-                                                 const Slot& slot) {
+std::vector<state::Ref<Task>> RestartSupervisor::updatable_tasks(const Round& round,
+                                                                 const Service& service,
+                                                                 const Slot& slot) {
   std::vector<state::Ref<Task>> working;
   for (const state::Ref<Task>& task : slot.tasks) {
     if (task->desired_state <= working_state(service)) working.push_back(task);
@@ -166,7 +169,8 @@ bool RestartSupervisor::may_start(Round& round, const Slot& slot, const Task& ta
   return false;
 }
 
-void RestartSupervisor::start_ready(Round& round, const Service& service, const std::vector<Slot>& slots) {
+void RestartSupervisor::start_ready(Round& round, const Service& service,
+                                    const std::vector<Slot>& slots) {
   for (const Slot& slot : slots) {
     for (const state::Ref<Task>& task : slot.tasks) {
       if (task->desired_state != TaskState::kReady || is_terminal(task->status.state)) continue;

@@ -48,7 +48,7 @@ class RestartSupervisor {
   // Returns the tasks that represent the slot: those that should work, or the last one if it ended
   // and is not replaced. Empty: the slot is free (SwarmKit: restart.go, UpdatableTasksInSlot).
   std::vector<state::Ref<Task>> updatable_tasks(const Round& round, const Service& service,
-                                         const Slot& slot);
+                                                const Slot& slot);
 
   // Starts those ready tasks of the service that may start.
   void start_ready(Round& round, const Service& service, const std::vector<Slot>& slots);

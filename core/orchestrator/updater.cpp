@@ -86,7 +86,8 @@ const UpdateConfig& UpdateSupervisor::config_of(const Service& service) {
 }
 
 // If a new task was stopped, the next one in its slot shows whether the new spec works.
-void UpdateSupervisor::refresh_monitored(const Round& round, const Service& service, Progress& progress) {
+void UpdateSupervisor::refresh_monitored(const Round& round, const Service& service,
+                                         Progress& progress) {
   for (const Slot& slot : slots_of(service, round.draft.tasks_of_service(service.id))) {
     const auto it = progress.monitored.find(slot.key);
     if (it == progress.monitored.end()) continue;
@@ -136,7 +137,8 @@ void UpdateSupervisor::monitor_failures(Round& round, const Service& service) {
 void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_task) {
   const bool rolling_back = is_in_state(service, UpdateState::kRollbackStarted);
   const bool roll_back = config_of(service).failure_action == FailureAction::kRollback;
-  const std::string because = " due to failure or early termination of task " + failed_task.to_string();
+  const std::string because =
+      " due to failure or early termination of task " + failed_task.to_string();
   Service changed = service;
   UpdateStatus& status =
       changed.update_status ? *changed.update_status : changed.update_status.emplace();
@@ -159,7 +161,7 @@ void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_
 // Finds slots that are out of date, and slots that an earlier leader has updated. It is unknown how
 // long that leader has monitored them.
 UpdateSupervisor::Progress UpdateSupervisor::scan_slots(const Round& round, const Service& service,
-                                  const std::vector<Slot>& slots) {
+                                                        const std::vector<Slot>& slots) {
   Progress progress;
   progress.spec_version = service.spec_version;
   std::vector<SlotKey> to_wait_for;  // last, because tasks that are out of date may do harm
@@ -174,7 +176,8 @@ UpdateSupervisor::Progress UpdateSupervisor::scan_slots(const Round& round, cons
       progress.idle.push_back(slot.key);
     else if (is_old)
       progress.queue.push_back(slot.key);
-    else if (is_new && !runs && state::holds_reservation(last) && !is_node_lost(round, last.node_id))
+    else if (is_new && !runs && state::holds_reservation(last) &&
+             !is_node_lost(round, last.node_id))
       progress.active[slot.key] = {last.id, {}, {}};
     else if (is_new && !runs)
       to_wait_for.push_back(slot.key);
@@ -208,7 +211,8 @@ void UpdateSupervisor::complete(Round& round, const Service& service) {
   round.draft.put(std::move(changed));
 }
 
-void UpdateSupervisor::advance(Round& round, const Service& service, const std::vector<Slot>& slots) {
+void UpdateSupervisor::advance(Round& round, const Service& service,
+                               const std::vector<Slot>& slots) {
   auto it = progress_.find(service.id);
   const bool paused = is_update_paused(service);
   // Failures are then counted from 0 again
@@ -237,7 +241,8 @@ void UpdateSupervisor::advance(Round& round, const Service& service, const std::
 
   // Monitor once more after the last slot.
   if (!progress.monitor_until) {
-    progress.monitor_until = round.now + config_of(*current).monitor.value_or(kDefaultMonitorPeriod);
+    progress.monitor_until =
+        round.now + config_of(*current).monitor.value_or(kDefaultMonitorPeriod);
   }
   if (round.now >= *progress.monitor_until) {
     complete(round, *current);
@@ -247,7 +252,7 @@ void UpdateSupervisor::advance(Round& round, const Service& service, const std::
 }
 
 void UpdateSupervisor::run_workers(Round& round, const Service& service, Progress& progress,
-                   const std::vector<Slot>& slots, bool paused) {
+                                   const std::vector<Slot>& slots, bool paused) {
   const UpdateConfig& config = config_of(service);
   const uint64_t workers = config.parallelism == 0 ? progress.slot_count : config.parallelism;
   const bool spec_works = std::any_of(slots.begin(), slots.end(), [&](const Slot& slot) {
@@ -256,7 +261,8 @@ void UpdateSupervisor::run_workers(Round& round, const Service& service, Progres
   while (true) {
     // A slot that is done frees its worker for the next one at once.
     for (auto it = progress.active.begin(); it != progress.active.end();) {
-      const bool done = is_done(round, service, find_slot(slots, it->first), it->second, spec_works);
+      const bool done =
+          is_done(round, service, find_slot(slots, it->first), it->second, spec_works);
       it = done ? progress.active.erase(it) : std::next(it);
     }
     std::deque<SlotKey>& from = progress.queue.empty() ? progress.idle : progress.queue;
@@ -282,12 +288,14 @@ void UpdateSupervisor::run_workers(Round& round, const Service& service, Progres
 // The worker does not wait for a task that finds no node if the node of the old task is lost, or if
 // the slot was empty and the new spec works on another node (`spec_works`). Such a slot says
 // nothing about the new spec.
-bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot* slot, Worker& worker,
-                      bool spec_works) const {
+bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot* slot,
+                               Worker& worker, bool spec_works) const {
   if (!worker.delay_until) {
     if (!finish_slot(round, service, slot, worker)) {
-      const bool is_old_node_lost = !worker.old_node.empty() && is_node_lost(round, worker.old_node);
-      return is_unschedulable(round, worker.updated) && (is_old_node_lost || (worker.old_node.empty() && spec_works));
+      const bool is_old_node_lost =
+          !worker.old_node.empty() && is_node_lost(round, worker.old_node);
+      return is_unschedulable(round, worker.updated) &&
+             (is_old_node_lost || (worker.old_node.empty() && spec_works));
     }
     worker.delay_until = round.now + config_of(service).delay;
   }
@@ -297,7 +305,7 @@ bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot*
 }
 
 void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress& progress,
-                         const Slot& slot) {
+                                  const Slot& slot) {
   const bool start_first = config_of(service).order == UpdateOrder::kStartFirst;
   Worker& worker = progress.active[slot.key];
   // Use a task that is already up to date, if there is one (from an earlier leader or a restart).
@@ -322,7 +330,8 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
   worker.updated = updated.id;
   for (const Ref<Task>& task : slot.tasks) {
     if (task->status.state == TaskState::kRunning) worker.old_node = task->node_id;
-    const bool has_reservation = state::holds_reservation(*task) && !is_node_lost(round, task->node_id);
+    const bool has_reservation =
+        state::holds_reservation(*task) && !is_node_lost(round, task->node_id);
     if (has_reservation || successors_.contains({service.id, task->id}))
       successors_.insert({service.id, updated.id});
   }
@@ -334,7 +343,7 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
 // Returns true if the slot needs no more waiting: its new task runs, or never will. With
 // start-first, the old tasks are stopped now.
 bool UpdateSupervisor::finish_slot(Round& round, const Service& service, const Slot* slot,
-                          const Worker& worker) const {
+                                   const Worker& worker) const {
   const Ref<Task> updated = round.draft.task(worker.updated);
   if (!slot || !updated || updated->desired_state > working_state(service)) return true;
   if (may_serve_later(*updated)) return false;

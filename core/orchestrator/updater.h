@@ -48,7 +48,7 @@ class UpdateSupervisor {
   struct Worker {
     TaskId updated;                      // the new task; the worker waits until it runs
     std::optional<Instant> delay_until;  // set when the slot is done
-    NodeId old_node;                         // of the running task that it replaces; empty: none
+    NodeId old_node;                     // of the running task that it replaces; empty: none
   };
   // A new task that has not failed yet, but may still do so.
   struct Monitored {
@@ -71,15 +71,16 @@ class UpdateSupervisor {
 
   static const UpdateConfig& config_of(const Service& service);
   static Progress scan_slots(const Round& round, const Service& service,
-                         const std::vector<Slot>& slots);
+                             const std::vector<Slot>& slots);
   static void refresh_monitored(const Round& round, const Service& service, Progress& progress);
   static void mark_updating(Round& round, const Service& service);
   void run_workers(Round& round, const Service& service, Progress& progress,
-            const std::vector<Slot>& slots, bool paused);
+                   const std::vector<Slot>& slots, bool paused);
   void begin_slot(Round& round, const Service& service, Progress& progress, const Slot& slot);
   bool is_done(Round& round, const Service& service, const Slot* slot, Worker& worker,
                bool spec_works) const;
-  bool finish_slot(Round& round, const Service& service, const Slot* slot, const Worker& worker) const;
+  bool finish_slot(Round& round, const Service& service, const Slot* slot,
+                   const Worker& worker) const;
   void fail(Round& round, const Service& service, TaskId failed_task);
   void complete(Round& round, const Service& service);
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/done.h"
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/model/platform.h"
@@ -39,8 +40,6 @@ struct RegistryEntry {
 
 class ImageDistribution {
  public:
-  template <class T>
-  using Done = std::function<void(Result<T>)>;
   using OnProgress = std::function<void(const LayerProgress&)>;
 
   virtual ~ImageDistribution() = default;

@@ -115,7 +115,8 @@ class Runtime {
   // Containers with a network of their own reach others according to this network state. The state
   // of an earlier daemon stays in effect until the first call.
   virtual void update_network(const std::vector<wire::NetworkState>& state,
-                              const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) = 0;
+                              const std::vector<wire::NetworkStateId>& removed,
+                              wire::NetworkStateScope scope) = 0;
   // Containers on this node no longer connect to those on a lost node, if there are others.
   virtual void mark_node(NodeId node, bool is_lost) = 0;
 };

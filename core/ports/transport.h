@@ -31,7 +31,7 @@ class Transport {
     virtual void on_message(const PeerIdentity& from, std::string_view bytes) = 0;
     // From a peer without a certificate, which may only ask to join.
     virtual void on_unauthenticated_message(uint64_t connection, const SocketAddress& from,
-                             std::string_view bytes) = 0;
+                                            std::string_view bytes) = 0;
     // The last connection of the channel ended, or a new one could not be opened; not called after
     // disconnect().
     virtual void on_peer_lost(NodeId peer, Channel channel) = 0;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/done.h"
 #include "core/base/result.h"
 #include "core/model/volume.h"
 
@@ -15,9 +16,6 @@ namespace es::ports {
 
 class Volumes {
  public:
-  template <class T>
-  using Done = std::function<void(Result<T>)>;
-
   virtual ~Volumes() = default;
 
   virtual void list(Done<std::vector<Volume>> done) = 0;  // by name

@@ -53,7 +53,8 @@ Status check(const Configuration& config, const MemberChange& change) {
       if (!voter && !learner) return invalid_change(peer, "is not a member");
       break;
   }
-  const bool removes_voter = change.kind == ChangeKind::kDemote || change.kind == ChangeKind::kRemove;
+  const bool removes_voter =
+      change.kind == ChangeKind::kDemote || change.kind == ChangeKind::kRemove;
   if (voter && removes_voter && config.voters.size() == 1)
     return invalid_change(peer, "is the last voter");
   return {};

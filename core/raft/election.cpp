@@ -90,7 +90,8 @@ bool Raft::may_vote_for(Index last_index, Term last_term) const {
 // leader heals this node. If they cannot (one of two managers, or one of three with another one
 // down), the group would never have a leader without this vote.
 bool Raft::may_vote_while_healing() const {
-  return hard_.vote_kept && now_ticks_ - leader_contact_tick_ >= kHealingVoteDelayElections * options_.election_ticks;
+  return hard_.vote_kept &&
+         now_ticks_ - leader_contact_tick_ >= kHealingVoteDelayElections * options_.election_ticks;
 }
 
 void Raft::become_leader() {

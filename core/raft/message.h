@@ -117,7 +117,7 @@ struct HeartbeatReply {
   Index snapshot_index = 0;            // of the snapshot in transfer; 0: none
   uint64_t snapshot_offset_bytes = 0;  // received part of that snapshot
   bool healing = false;                // the follower lost acknowledged entries
-  Index lost_index = 0;   // the heartbeat's acknowledged_index if this node lost that entry
+  Index lost_index = 0;      // the heartbeat's acknowledged_index if this node lost that entry
   bool may_quiesce = false;  // the follower agrees to quiesce; older versions never do
 
   static constexpr auto fields() {

@@ -62,7 +62,7 @@ struct Output {
   std::vector<Entry> committed;
   std::vector<ReadResult> reads;
   std::optional<SoftState> soft_state;  // set if it changed
-  std::vector<LostEntries> lost;     // for the owner to log
+  std::vector<LostEntries> lost;        // for the owner to log
   // Peers that sent messages as leader of a term that already had another leader. That term has
   // ended.
   std::vector<PeerId> conflicting_leaders;

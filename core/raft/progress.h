@@ -53,13 +53,13 @@ struct Progress {
   // The peer replied since the last quorum check, or was added since then.
   bool recent_active = false;
   bool has_replied = false;  // in this term, and since the last quiescence
-  bool may_quiesce = false;      // from its last heartbeat reply
-  uint64_t read_round = 0;    // the newest round of reads that the peer confirmed
+  bool may_quiesce = false;  // from its last heartbeat reply
+  uint64_t read_round = 0;   // the newest round of reads that the peer confirmed
   Inflight inflight;
 
-  int64_t last_reply_tick = 0;   // of the last reply
-  int64_t asked_tick = -1;  // of the last heartbeat that checked acknowledged entries
-  Index reported_lost = 0;  // the last lost entry that was reported to the owner
+  int64_t last_reply_tick = 0;  // of the last reply
+  int64_t asked_tick = -1;      // of the last heartbeat that checked acknowledged entries
+  Index reported_lost = 0;      // the last lost entry that was reported to the owner
 
   SnapshotTransfer transfer;  // kSnapshot
   // The part of a snapshot that the peer says it has, from any transfer.

@@ -43,8 +43,8 @@ bool Raft::is_quiescent() const {
 
 // Whether this member has nothing to write, to commit or to wait for.
 bool Raft::may_quiesce() const {
-  return quiescence_allowed_ && commit_ == log_.last_index() && !has_unsaved() && batches_.empty() &&
-         !is_healing() && !incoming_ && forwarded_reads_.empty();
+  return quiescence_allowed_ && commit_ == log_.last_index() && !has_unsaved() &&
+         batches_.empty() && !is_healing() && !incoming_ && forwarded_reads_.empty();
 }
 
 // Called before each heartbeat of the leader's timer.
@@ -60,7 +60,7 @@ void Raft::maybe_quiesce() {
   lead.idle_heartbeats = is_idle ? lead.idle_heartbeats + 1 : 0;
   // The owner reads recent_active during the whole quiescence.
   lead.quiescent = lead.idle_heartbeats > options_.heartbeats_before_quiescence &&
-                 every_peer([](const Progress& peer) { return peer.recent_active; });
+                   every_peer([](const Progress& peer) { return peer.recent_active; });
 }
 
 // Returns false if this follower does not quiesce, and must reply.

@@ -42,7 +42,8 @@ Error Raft::too_many_reads() const {
 }
 
 void Raft::on(const Message& message, const ReadIndex& read_index) {
-  const bool taken = leading() != nullptr && start_leader_read(message.from, read_index.context).ok();
+  const bool taken =
+      leading() != nullptr && start_leader_read(message.from, read_index.context).ok();
   if (!taken) send(message.from, ReadIndexReply{.context = read_index.context, .reject = true});
 }
 

@@ -25,7 +25,9 @@ void RoundTrip::add_sample(int64_t ticks, uint64_t bytes) {
   variation_by_4_ += std::abs(error) - variation_by_4_ / 4;
 }
 
-void RoundTrip::back_off() { backoff_exponent_ = std::min(backoff_exponent_ + 1, kMaxBackoffExponent); }
+void RoundTrip::back_off() {
+  backoff_exponent_ = std::min(backoff_exponent_ + 1, kMaxBackoffExponent);
+}
 
 int64_t RoundTrip::timeout_ticks(uint64_t bytes) const {
   const int64_t smoothed = smoothed_by_8_ / 8;

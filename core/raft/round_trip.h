@@ -26,8 +26,8 @@ class RoundTrip {
 
  private:
   uint64_t measured_bytes_ = 0;  // of the largest acknowledged chunk; 0: none yet
-  int64_t smoothed_by_8_ = 0;  // SRTT * 8
-  int64_t variation_by_4_ = 0;  // RTTVAR * 4
+  int64_t smoothed_by_8_ = 0;    // SRTT * 8
+  int64_t variation_by_4_ = 0;   // RTTVAR * 4
   int backoff_exponent_ = 0;
 };
 

@@ -101,7 +101,8 @@ void Raft::on(const Message& message, const SnapshotReply& reply) {
   if (reply.next_offset_bytes > peer.transfer.size_bytes()) return ignore();
   // A lower offset may come from a duplicate or late reply. If the leader sent a chunk for each of
   // them, two streams of chunks would run in parallel for ever. So only a timeout repeats a chunk.
-  if (peer.transfer.acknowledge(reply.next_offset_bytes, now_ticks_)) send_chunk(message.from, peer);
+  if (peer.transfer.acknowledge(reply.next_offset_bytes, now_ticks_))
+    send_chunk(message.from, peer);
 }
 
 // A heartbeat reply reports how much the peer has. If it was sent before the current chunk arrived,

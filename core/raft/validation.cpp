@@ -8,7 +8,9 @@ namespace {
 bool is_in_range(Index index) { return index <= kMaxIndex; }
 
 // Whether a log whose newest term is at most `newest` can have this position.
-bool is_in_range(Index index, Term term, Term newest) { return is_in_range(index) && term <= newest; }
+bool is_in_range(Index index, Term term, Term newest) {
+  return is_in_range(index) && term <= newest;
+}
 
 bool is_valid_body(const Message& message, const Append& append) {
   Index index = append.prev_index;
@@ -41,7 +43,8 @@ bool is_valid_body(const Message& message, const Heartbeat& heartbeat) {
 }
 
 bool is_valid_body(const Message&, const HeartbeatReply& reply) {
-  return is_in_range(reply.last_index) && is_in_range(reply.snapshot_index) && is_in_range(reply.lost_index);
+  return is_in_range(reply.last_index) && is_in_range(reply.snapshot_index) &&
+         is_in_range(reply.lost_index);
 }
 
 bool is_valid_body(const Message& message, const SnapshotChunk& chunk) {

@@ -7,8 +7,9 @@ namespace es::raft {
 
 void Raft::on(const Message& message, const Vote& vote) {
   // One vote per term, for the first candidate that asks. A duplicate request gets the same reply.
-  const bool can_vote = hard_.vote == message.from || (hard_.vote == kNoPeer && leader() == kNoPeer) ||
-                    ES_PLANTED(second_vote_in_a_term);
+  const bool can_vote = hard_.vote == message.from ||
+                        (hard_.vote == kNoPeer && leader() == kNoPeer) ||
+                        ES_PLANTED(second_vote_in_a_term);
   if (!can_vote || !may_vote_for(vote.last_index, vote.last_term)) {
     return send(message.from, VoteReply{.reject = true});
   }
@@ -29,7 +30,7 @@ void Raft::on(const Message& message, const PreVote& vote) {
   // Whether this node would grant a real request in that term. A pre-vote is not a promise, so any
   // number of candidates may get one.
   const bool can_vote = message.term > hard_.term || hard_.vote == message.from ||
-                    (hard_.vote == kNoPeer && leader() == kNoPeer);
+                        (hard_.vote == kNoPeer && leader() == kNoPeer);
   if (can_vote && may_vote_for(vote.last_index, vote.last_term)) {
     send_in_term(message.term, message.from, PreVoteReply{}, After::kTerm);
   } else {

@@ -11,8 +11,11 @@ namespace es::scheduler {
 Candidates::Candidates(const state::Draft& draft, const state::Liveness& liveness) {
   for (const state::Ref<Node>& node : draft.nodes()) {
     if (!state::runs_tasks(*node)) continue;
-    Candidate candidate{
-        node, liveness.of(node->id), state::allocatable(*node), &draft.base().usage_of(node->id), {}};
+    Candidate candidate{node,
+                        liveness.of(node->id),
+                        state::allocatable(*node),
+                        &draft.base().usage_of(node->id),
+                        {}};
     state::subtract(candidate.free, candidate.committed->reserved);
     all_.push_back(std::move(candidate));
   }

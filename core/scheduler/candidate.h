@@ -18,9 +18,9 @@ namespace es::scheduler {
 struct Candidate {
   state::Ref<Node> node;
   NodeState state = NodeState::kUnknown;
-  Resources free;                           // allocatable minus the reservations in the tables
+  Resources free;                               // allocatable minus the reservations in the tables
   const state::NodeUsage* committed = nullptr;  // use in the tables; valid until they change
-  state::NodeUsage drafted;                   // changes by the draft; may be negative
+  state::NodeUsage drafted;                     // changes by the draft; may be negative
 
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }

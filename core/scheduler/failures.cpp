@@ -19,8 +19,8 @@ void FailureTracker::observe(const state::Draft& draft, Instant now) {
     if constexpr (std::is_same_v<T, Task>) {
       if (!altered.after || !has_failed(*altered.after) || altered.after->node_id.empty()) return;
       if (!altered.before || has_failed(*altered.before)) return;
-      std::deque<Instant>& times = by_key_[{altered.after->service_id,
-                                              altered.after->spec_version, altered.after->node_id}];
+      std::deque<Instant>& times =
+          by_key_[{altered.after->service_id, altered.after->spec_version, altered.after->node_id}];
       times.push_back(now);
       if (times.size() > kMaxCountedFailures) times.pop_front();
     }
@@ -33,7 +33,8 @@ void FailureTracker::prune(Instant now) {
                 [&](const auto& entry) { return entry.second.back() + kFailureWindow < now; });
 }
 
-size_t FailureTracker::count(ServiceId service, Version spec_version, NodeId node, Instant now) const {
+size_t FailureTracker::count(ServiceId service, Version spec_version, NodeId node,
+                             Instant now) const {
   const auto it = by_key_.find({service, spec_version, node});
   if (it == by_key_.end()) return 0;
   return static_cast<size_t>(std::count_if(it->second.begin(), it->second.end(),

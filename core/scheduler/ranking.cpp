@@ -14,8 +14,8 @@ namespace {
 // Finds the least loaded label value at one level, and keeps only its nodes in `among` and
 // `passing`.
 void keep_least_loaded(const std::string& descriptor, ServiceId service,
-                 const std::vector<Candidate>& all, std::vector<size_t>& among,
-                 std::vector<size_t>& passing) {
+                       const std::vector<Candidate>& all, std::vector<size_t>& among,
+                       std::vector<size_t>& passing) {
   std::map<std::string, int64_t> load;  // by label value; a missing label is the value ""
   const auto value_of = [&](size_t i) { return state::label_of(*all[i].node, descriptor); };
   for (const size_t i : among) load[value_of(i)] += all[i].count_of(service);
@@ -32,8 +32,9 @@ void keep_least_loaded(const std::string& descriptor, ServiceId service,
 
 }  // namespace
 
-size_t best_candidate(const Task& task, const std::vector<Candidate>& all, const std::vector<size_t>& passing,
-            const FailureTracker& failures, Instant now) {
+size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
+                      const std::vector<size_t>& passing, const FailureTracker& failures,
+                      Instant now) {
   ES_ASSERT(!passing.empty());
   std::vector<size_t> among(all.size());
   for (size_t i = 0; i < all.size(); ++i) among[i] = i;

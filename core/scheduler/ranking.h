@@ -13,7 +13,8 @@ namespace es::scheduler {
 // level, it chooses the label value whose nodes (including those that do not pass) have the fewest
 // tasks of the service. Then, among these nodes: fewest recent failures once there are too many,
 // fewest tasks of the service, fewest tasks, oldest member.
-size_t best_candidate(const Task& task, const std::vector<Candidate>& all, const std::vector<size_t>& passing,
-            const FailureTracker& failures, Instant now);
+size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
+                      const std::vector<size_t>& passing, const FailureTracker& failures,
+                      Instant now);
 
 }  // namespace es::scheduler

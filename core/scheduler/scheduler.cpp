@@ -112,7 +112,8 @@ class Round {
     if (passing.empty()) return false;
     Task assigned = task;
     assigned.node_id =
-        candidates_.all()[best_candidate(task, candidates_.all(), passing, failures_, now_)].node->id;
+        candidates_.all()[best_candidate(task, candidates_.all(), passing, failures_, now_)]
+            .node->id;
     assigned.status = TaskStatus{
         .timestamp = wall_,
         .state = TaskState::kAssigned,
@@ -203,7 +204,8 @@ void Scheduler::track(const state::Altered<Service>& service) {
 
 void Scheduler::track(const state::Altered<Task>& task) {
   if (reservation_of(task.before) != reservation_of(task.after)) needs_resync_ = true;
-  if (task.before && state::needs_node(*task.before)) shrunk_groups_.insert(state::group_of(*task.before));
+  if (task.before && state::needs_node(*task.before))
+    shrunk_groups_.insert(state::group_of(*task.before));
 }
 
 void Scheduler::resync() {
@@ -215,7 +217,8 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
                     const state::Successors& successors) {
   failures_.observe(draft, now);
   draft.each_change([&](const auto& altered) { track(altered); });
-  if (std::exchange(seen_liveness_changes_, liveness.changes()) != liveness.changes()) needs_resync_ = true;
+  if (std::exchange(seen_liveness_changes_, liveness.changes()) != liveness.changes())
+    needs_resync_ = true;
   for (const TaskGroup& group : std::exchange(shrunk_groups_, {})) {
     if (!draft.base().waiting_tasks().contains(group)) reasons_.erase(group);
   }

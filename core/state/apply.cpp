@@ -198,8 +198,8 @@ void Tables::extend_state_hash(uint64_t index, const Change& change) {
   if (index_ != 0 && state_hash_ == 0) return;
   Hash64 hash;
   for (const uint64_t part :
-       {state_hash_, index, change.id.origin.bits.high, change.id.origin.bits.low, change.id.sequence,
-        static_cast<uint64_t>(change.stamped_at.ns)}) {
+       {state_hash_, index, change.id.origin.bits.high, change.id.origin.bits.low,
+        change.id.sequence, static_cast<uint64_t>(change.stamped_at.ns)}) {
     hash.add(part);
   }
   state_hash_ = std::max<uint64_t>(hash.value(), 1);

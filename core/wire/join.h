@@ -77,9 +77,9 @@ struct JoinReply {
   uint64_t request = 0;
   std::string error;  // one sentence; empty: success
   Membership membership;
-  std::string certificate;     // DER
-  std::string ca_certificate;  // DER
-  bool ask_another = false;    // another manager may accept the same request
+  std::string certificate;                         // DER
+  std::string ca_certificate;                      // DER
+  bool ask_another = false;                        // another manager may accept the same request
   std::vector<std::string> other_ca_certificates;  // DER; during a CA rotation
   // With autolock, for a manager, so that its disk is locked from the start.
   std::string unlock_key;
@@ -90,7 +90,8 @@ struct JoinReply {
         field(1, "Request", &J::request), field(2, "Error", &J::error),
         field(3, "Membership", &J::membership), field(4, "Certificate", &J::certificate),
         field(5, "CACertificate", &J::ca_certificate), field(6, "AskAnother", &J::ask_another),
-        field(7, "OtherAuthorities", &J::other_ca_certificates), field(8, "UnlockKey", &J::unlock_key));
+        field(7, "OtherAuthorities", &J::other_ca_certificates),
+        field(8, "UnlockKey", &J::unlock_key));
   }
   bool operator==(const JoinReply&) const = default;
 };
@@ -107,7 +108,7 @@ struct CertificateRequest {
 
 struct CertificateReply {
   NodeRole role = NodeRole::kWorker;
-  std::string certificate;  // DER
+  std::string certificate;                        // DER
   std::vector<std::string> ca_certificates = {};  // the new trust bundle; empty: unchanged
 
   static constexpr auto fields() {

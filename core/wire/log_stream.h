@@ -66,7 +66,8 @@ struct LogSubscribe {
   LogRequest request;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Stream", &LogSubscribe::stream), field(2, "Request", &LogSubscribe::request));
+    return field_list(field(1, "Stream", &LogSubscribe::stream),
+                      field(2, "Request", &LogSubscribe::request));
   }
   bool operator==(const LogSubscribe&) const = default;
 };

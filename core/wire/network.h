@@ -67,7 +67,7 @@ struct PeerRecord {
 struct ServiceVip {
   NetworkId network;
   std::vector<std::string> aliases;  // additional DNS names
-  uint32_t address = 0;      // 0: no VIP
+  uint32_t address = 0;              // 0: no VIP
 
   static constexpr auto fields() {
     return field_list(field(1, "Network", &ServiceVip::network),
@@ -117,7 +117,7 @@ using NetworkStateId = Id<struct NetworkStateTag>;  // that of the network, node
 
 // How a list of NetworkState entries relates to what the receiver already has.
 enum class NetworkStateScope : uint8_t {
-  kChanges,  // entries to add or replace
+  kChanges,   // entries to add or replace
   kComplete,  // all entries, from the leader
   kRestored,  // all entries on disk; the latest changes may be missing
   // All entries on disk, for DNS only: the kernel keeps the rules of the previous daemon, which may

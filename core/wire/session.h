@@ -83,12 +83,12 @@ struct SessionInfo {
 
   static constexpr auto fields() {
     using S = SessionInfo;
-    return field_list(field(1, "Session", &S::session), field(2, "Managers", &S::managers),
-                      field(3, "GossipKeys", &S::gossip_keys), field(4, "Role", &S::role),
-                      field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
-                      field(7, "RemovedNodes", &S::removed_nodes),
-                      field(21, "Beliefs", &S::node_statuses), field(22, "Incarnation", &S::incarnation),
-                      field(23, "TrustMark", &S::trust_bundle_hash));
+    return field_list(
+        field(1, "Session", &S::session), field(2, "Managers", &S::managers),
+        field(3, "GossipKeys", &S::gossip_keys), field(4, "Role", &S::role),
+        field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
+        field(7, "RemovedNodes", &S::removed_nodes), field(21, "Beliefs", &S::node_statuses),
+        field(22, "Incarnation", &S::incarnation), field(23, "TrustMark", &S::trust_bundle_hash));
   }
   bool operator==(const SessionInfo&) const = default;
 };
@@ -117,7 +117,8 @@ struct Assignments {
     return field_list(field(1, "Session", &A::session), field(2, "Sequence", &A::sequence),
                       field(3, "Complete", &A::complete), field(4, "Put", &A::put),
                       field(5, "Removed", &A::removed), field(6, "More", &A::more),
-                      field(7, "Facts", &A::network_state), field(8, "RemovedFacts", &A::removed_network_state),
+                      field(7, "Facts", &A::network_state),
+                      field(8, "RemovedFacts", &A::removed_network_state),
                       field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files));
   }
   bool operator==(const Assignments&) const = default;

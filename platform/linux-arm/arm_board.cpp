@@ -122,7 +122,7 @@ ports::HostInfo ArmBoard::host_info() const {
   info.platform = arm_platform(machine_);
   // A Zero has no circuit that watches the voltage; its firmware never reports a low one.
   info.has_voltage_sensor = (!voltage_alarm_file_.empty() || firmware_ != nullptr) &&
-                             !description_.model.starts_with("Raspberry Pi Zero");
+                            !description_.model.starts_with("Raspberry Pi Zero");
   if (info.memory_controller) return info;
   const std::string line = machine_.text("/proc/cmdline");
   if (cmdline_has(line, "cgroup_enable=memory")) {

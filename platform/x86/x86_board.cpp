@@ -5,7 +5,7 @@ namespace es::board {
 X86Board::X86Board(Machine machine) : LinuxBoard(std::move(machine)) {
   const std::string firmware = "/sys/class/dmi/id/";
   description_.model = sanitize_text(machine_.text(firmware + "sys_vendor") + " " +
-                                  machine_.text(firmware + "product_name"));
+                                     machine_.text(firmware + "product_name"));
   description_.serial = sanitize_text(machine_.text(firmware + "product_serial"));
   description_.core = sanitize_text(value_of(machine_.text("/proc/cpuinfo"), "model name"));
   for (const char* driver : {"coretemp", "k10temp"}) {  // Intel, AMD

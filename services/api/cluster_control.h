@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/done.h"
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
@@ -33,9 +34,6 @@ struct Context;
 }
 
 namespace es::api {
-
-template <class T>
-using Done = std::function<void(Result<T>)>;
 
 // Docker's names for the local state of a node.
 enum class SwarmState : uint8_t { kInactive, kPending, kActive, kError, kLocked };
@@ -171,7 +169,8 @@ class ClusterControl {
   // tables.
   virtual void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) = 0;
   // Works without a cluster, too, and continues when the node joins or leaves one.
-  virtual std::unique_ptr<Subscription> watch(std::function<void(const Notification&)> on_notification) = 0;
+  virtual std::unique_ptr<Subscription> watch(
+      std::function<void(const Notification&)> on_notification) = 0;
   // Calls `on_batch` until a batch has `end` set, or the stream is destroyed.
   virtual std::unique_ptr<LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                                 std::function<void(wire::LogBatch)> on_batch) = 0;

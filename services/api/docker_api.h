@@ -2,8 +2,8 @@
 // DockerApi: the Docker Engine API (and /edgeswarm/v1) as a handler for the HTTP server.
 
 #include "services/api/cluster_control.h"
-#include "services/api/streams/event_log.h"
 #include "services/api/router.h"
+#include "services/api/streams/event_log.h"
 #include "services/http/handler.h"
 
 namespace es::api {

@@ -23,9 +23,9 @@ constexpr std::string_view kMinApiVersion = "1.40";
 
 // The condition for calling a handler. kLinearizable waits for a read barrier (Raft paper §8).
 enum class Access {
-  kAnyNode,   // any node, even without a cluster
-  kManager,  // a manager; its tables may be slightly outdated
-  kLinearizable,    // a manager whose tables contain all writes acknowledged before the request
+  kAnyNode,       // any node, even without a cluster
+  kManager,       // a manager; its tables may be slightly outdated
+  kLinearizable,  // a manager whose tables contain all writes acknowledged before the request
 };
 
 struct Route {
@@ -51,6 +51,6 @@ struct RouteMatch {
 };
 // Returns the first route that matches. Routes for GET also handle HEAD.
 std::optional<RouteMatch> find_route(std::span<const Route> routes, std::string_view method,
-                                std::string_view path);
+                                     std::string_view path);
 
 }  // namespace es::api

@@ -5,10 +5,10 @@
 #include <cstring>
 
 #include "services/cli/args/advice.h"
-#include "services/cli/commands.h"
 #include "services/cli/args/help.h"
-#include "services/cli/format/human.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/commands.h"
+#include "services/cli/format/human.h"
 #include "services/daemon/version.h"
 
 namespace es::cli {

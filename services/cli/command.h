@@ -11,8 +11,8 @@
 namespace es::cli {
 
 constexpr int kExitSuccess = 0;
-constexpr int kExitFailure = 1;   // an error of the daemon or the system
-constexpr int kExitUsage = 2;  // an invalid command line
+constexpr int kExitFailure = 1;  // an error of the daemon or the system
+constexpr int kExitUsage = 2;    // an invalid command line
 
 constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
 inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
@@ -21,7 +21,7 @@ struct Call;
 
 struct Command {
   std::string_view name;     // "node ls"
-  std::string_view alias;  // other names, comma-separated
+  std::string_view alias;    // other names, comma-separated
   std::string_view usage;    // the arguments: "[OPTIONS] NODE [NODE...]"
   std::string_view summary;  // one line
   // Returns the exit code. If it returns an error, the caller prints one line, and exits with
@@ -33,7 +33,7 @@ struct Command {
 };
 
 struct FlagHelp {
-  std::string names;  // "q,quiet"
+  std::string names;    // "q,quiet"
   std::string metavar;  // placeholder for the value; empty for a flag without one
   std::string text;
 };

@@ -17,7 +17,7 @@ struct Console {
   std::function<void(std::string_view)> out;
   std::function<void(std::string_view)> err;
   std::function<WallTime()> now;
-  bool is_terminal = false;  // whether `out` is a terminal
+  bool is_terminal = false;       // whether `out` is a terminal
   int columns = kDefaultColumns;  // if out is a terminal
   int rows = kDefaultRows;
 };

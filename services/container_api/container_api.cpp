@@ -32,12 +32,12 @@ Status send_archive(const loop::Job& job, const api::Call& call, http::Headers h
   for (;;) {
     ES_TRY(const std::string_view chunk, archive.next());
     if (chunk.empty()) return {};
-    ES_CHECK(job.call<void>([&](const loop::Done<void>& done) {
+    ES_CHECK(job.call<void>([&](const Done<void>& done) {
       if (!client.started()) client.start(200, headers);
       client.write(chunk);
       if (client.gone()) return done(unavailable("the client is gone"));
       if (client.queued_bytes() < http::kQueueHighWaterBytes) return done({});
-      const auto resume = [waiting = std::make_shared<loop::Done<void>>(done)] {
+      const auto resume = [waiting = std::make_shared<Done<void>>(done)] {
         if (*waiting) std::exchange(*waiting, nullptr)({});
       };
       client.on_drained(resume);

@@ -26,7 +26,7 @@ struct Context {
   static constexpr size_t kMaxJobs = 64;
 
   Context(loop::Post post, const layers::LayerStore& layers,
-        std::function<runtime::ContainerRuntime*()> containers)
+          std::function<runtime::ContainerRuntime*()> containers)
       : store(layers), runtime(std::move(containers)), jobs(std::move(post), kMaxJobs) {}
 
   const layers::LayerStore& store;

@@ -11,8 +11,8 @@
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "services/api/routes/containers.h"
-#include "services/json/time_text.h"
 #include "services/container_api/container_api.h"
+#include "services/json/time_text.h"
 
 namespace es::container_api {
 
@@ -30,7 +30,7 @@ struct ContainerPath {
     if (call->query("path").empty()) return invalid("bad parameter: path cannot be empty");
     ES_TRY(os::FileHandle root, context_of(call).runtime()->open_proc_file(task.id, "root"));
     return ContainerPath{std::make_shared<os::FileHandle>(std::move(root)),
-                  std::string(call->query("path")), call->argument(0)};
+                         std::string(call->query("path")), call->argument(0)};
   }
 
   Error missing() const {
@@ -40,8 +40,8 @@ struct ContainerPath {
   }
 
   Result<os::FileHandle> open_directory(const std::string& directory) const {
-    os::FileHandle opened =
-        os::open_inside(root->get(), "./" + directory, O_RDONLY | O_DIRECTORY, os::Links::kFollowed);
+    os::FileHandle opened = os::open_inside(root->get(), "./" + directory, O_RDONLY | O_DIRECTORY,
+                                            os::Links::kFollowed);
     if (!opened) return missing();
     return opened;
   }
@@ -68,8 +68,8 @@ struct ContainerPath {
   std::string resolved(int max_links) const {
     const std::string target = layers::link_target(open().value_or({}).get());
     if (target.empty() || max_links == 0) return path.starts_with('/') ? path : "/" + path;
-    return ContainerPath{root, target.starts_with('/') ? target : parent() + target, container}.resolved(
-        max_links - 1);
+    return ContainerPath{root, target.starts_with('/') ? target : parent() + target, container}
+        .resolved(max_links - 1);
   }
 };
 
@@ -78,7 +78,7 @@ http::Header stat_header(const ContainerPath& location, int file) {
   fstat(file, &file_stat);
   const uint32_t type = S_ISDIR(file_stat.st_mode)   ? 1u << 31
                         : S_ISLNK(file_stat.st_mode) ? 1u << 27
-                                                 : 0;  // Go's os.FileMode
+                                                     : 0;  // Go's os.FileMode
   const int64_t modified_s = std::clamp<int64_t>(file_stat.st_mtime, 1, INT64_MAX / seconds(1).ns);
   Json out;
   out["name"] = location.name();
@@ -114,9 +114,10 @@ class CopyIn final : public http::BodySink {
         [location, reader, pipe = pipe_](const loop::Job& job) {
           *reader = &job;
           const auto directory = location.open_directory(location.path);
-          Status extracted = directory.ok() ? layers::extract_tree(*pipe, location.root->get(),
-                                                                location.path, os::Links::kFollowed)
-                                         : directory.error();
+          Status extracted = directory.ok()
+                                 ? layers::extract_tree(*pipe, location.root->get(), location.path,
+                                                        os::Links::kFollowed)
+                                 : directory.error();
           pipe->close_reader();
           return extracted;
         },

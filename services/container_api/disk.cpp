@@ -7,15 +7,15 @@
 #include "core/base/utf8.h"
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/os/file.h"
-#include "services/api/routes/containers.h"
 #include "services/api/documents/documents.h"
+#include "services/api/routes/containers.h"
 #include "services/api/routes/volumes.h"
+#include "services/container_api/container_api.h"
 #include "services/images/image_config.h"
 #include "services/images/lenient_json.h"
 #include "services/images/reference.h"
 #include "services/images/saved_archive.h"
 #include "services/json/time_text.h"
-#include "services/container_api/container_api.h"
 
 namespace es::container_api {
 

@@ -11,9 +11,9 @@
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/os/file.h"
 #include "services/api/routes/containers.h"
+#include "services/container_api/container_api.h"
 #include "services/container_api/exec_form.h"
 #include "services/container_api/exec_relay.h"
-#include "services/container_api/container_api.h"
 #include "services/logs/docker_stream.h"
 
 namespace es::container_api {
@@ -80,7 +80,7 @@ Result<std::shared_ptr<Exec>> find_exec(const CallPtr& call) {
 
 void publish_exec_event(const api::Call& call, const Exec& exec, const std::string& action) {
   publish_event(call, exec.task, action + ": " + shortened(joined_with(exec.form.command, " ")),
-           {{"execID", exec.id}});
+                {{"execID", exec.id}});
 }
 
 void create_exec(const CallPtr& call) {
@@ -141,7 +141,7 @@ struct ExecRun {
     exec->terminal = {};
     exec->form.env = {};
     publish_event(*call, exec->task, "exec_die",
-             {{"execID", exec->id}, {"exitCode", std::to_string(*exec->exit_code)}});
+                  {{"execID", exec->id}, {"exitCode", std::to_string(*exec->exit_code)}});
     if (exit_code.ok()) return;
     if (form.is_detached) return call->fail(exit_code.error());
     // Docker's client does not show the message of an error status here.
@@ -157,7 +157,8 @@ void start_exec(const CallPtr& call) {
   ES_REPLY_TRY(const ExecForm start, call, read_exec_form(call->request.body));
   if (exec->is_started || context.runtime() == nullptr)
     return call->fail({Errc::kConflict, "exec command " + exec->id + " has already run"});
-  if (const Status allowed = check_job_limit(context); !allowed.ok()) return call->fail(allowed.error());
+  if (const Status allowed = check_job_limit(context); !allowed.ok())
+    return call->fail(allowed.error());
   ES_REPLY_TRY(runtime::ExecPlan plan, call,
                context.runtime()->plan_exec(exec->task.id, exec->id.substr(0, 12)));
   exec->is_started = true;
@@ -167,7 +168,7 @@ void start_exec(const CallPtr& call) {
   const auto run = std::make_shared<ExecRun>(
       ExecRun{call, exec, exec->form, std::move(plan), !start.has_terminal});
   context.jobs.start<int>([run](const loop::Job& job) { return run->run(job); },
-                        [run](const Result<int>& exit_code) { run->finish(exit_code); });
+                          [run](const Result<int>& exit_code) { run->finish(exit_code); });
 }
 
 void resize_exec(const CallPtr& call) {

@@ -101,8 +101,8 @@ std::vector<std::string> process_row(int pid) {
   };
   const std::string stat = read("/stat");
   const std::string status = read("/status");
-  const auto fields =
-      split_nonempty(std::string_view(stat).substr(stat.rfind(')') + 1), ' ');  // from the third one
+  const auto fields = split_nonempty(std::string_view(stat).substr(stat.rfind(')') + 1),
+                                     ' ');  // from the third one
   const size_t user_at = status.find("\nUid:");
   if (fields.size() < 13 || user_at == status.npos) return {};
   const long long used_s =

@@ -4,10 +4,10 @@
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
-#include "services/api/routes/containers.h"
 #include "services/api/lookup.h"
-#include "services/json/time_text.h"
+#include "services/api/routes/containers.h"
 #include "services/container_api/container_api.h"
+#include "services/json/time_text.h"
 
 namespace es::container_api {
 

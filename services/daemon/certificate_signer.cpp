@@ -7,8 +7,9 @@
 
 namespace es::daemon {
 
-CertificateSigner::CertificateSigner(crypto::NodeIdentity identity, Save save, Post post,
-                                     std::function<Status(const crypto::NodeIdentity&)> on_new_identity)
+CertificateSigner::CertificateSigner(
+    crypto::NodeIdentity identity, Save save, Post post,
+    std::function<Status(const crypto::NodeIdentity&)> on_new_identity)
     : identity_(std::move(identity)),
       save_(std::move(save)),
       post_(std::move(post)),
@@ -25,8 +26,7 @@ Result<std::string> CertificateSigner::sign(const std::string& signing_request,
   ES_TRY(auto certificate, crypto::Certificate::parse_der(root_ca.certificate));
   ES_TRY(auto key, crypto::PrivateKey::parse(root_ca.key));
   ES_TRY(const auto ca, crypto::Ca::load(std::move(certificate), std::move(key)));
-  ES_TRY(const auto issued,
-         ca.sign(signing_request, subject, {dates.not_before, dates.not_after}));
+  ES_TRY(const auto issued, ca.sign(signing_request, subject, {dates.not_before, dates.not_after}));
   return issued.der();
 }
 
@@ -54,8 +54,8 @@ Result<crypto::NodeIdentity> CertificateSigner::check(
 void CertificateSigner::install(const std::string& certificate, NodeRole role,
                                 const std::vector<std::string>& ca_certificates,
                                 std::function<void(Status)> done) {
-  auto checked =
-      check(certificate, role, ca_certificates.empty() ? identity_.ca_certificates_der() : ca_certificates);
+  auto checked = check(certificate, role,
+                       ca_certificates.empty() ? identity_.ca_certificates_der() : ca_certificates);
   if (!checked.ok()) return done(checked.error());
   const auto next = std::make_shared<crypto::NodeIdentity>(std::move(checked).value());
   if (saver_.joinable()) saver_.join();  // it has already posted its result

@@ -117,12 +117,12 @@ api::DaemonInfo Control::daemon_info() const {
   info.warnings = daemon_.warnings();
   const store::Wear wear = daemon_.store_counters().wear;
   info.store = {{"Alignment", daemon_.options().store_alignment_bytes},
-                 {"WrittenBytes", wear.written_bytes},
-                 {"Blocks4K", wear.blocks_4k},
-                 {"Pages16K", wear.pages_16k},
-                 {"Flushes", wear.flushes},
-                 {"Checkpoints", wear.checkpoints},
-                 {"Repairs", wear.repairs}};
+                {"WrittenBytes", wear.written_bytes},
+                {"Blocks4K", wear.blocks_4k},
+                {"Pages16K", wear.pages_16k},
+                {"Flushes", wear.flushes},
+                {"Checkpoints", wear.checkpoints},
+                {"Repairs", wear.repairs}};
   const dataplane::TaskNetwork* const network = daemon_.network();
   if (network == nullptr) return info;
   std::ranges::copy(network->warnings(), std::back_inserter(info.warnings));
@@ -237,21 +237,22 @@ api::TrustInfo Control::trust() const {
   return trust;
 }
 
-void Control::barrier(api::Done<void> done) {
+void Control::barrier(Done<void> done) {
   if (Member* member = daemon_.member())
     member->driver().barrier(std::move(done));
   else
     done(kNoSwarm);
 }
 
-void Control::submit(orchestrator::Command command, api::Done<orchestrator::CommandResult> done) {
+void Control::submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) {
   if (Member* member = daemon_.member())
     member->driver().submit(std::move(command), std::move(done));
   else
     done(kNoSwarm);
 }
 
-std::unique_ptr<api::Subscription> Control::watch(std::function<void(const api::Notification&)> on_notification) {
+std::unique_ptr<api::Subscription> Control::watch(
+    std::function<void(const api::Notification&)> on_notification) {
   return daemon_.watchers().add(std::move(on_notification));
 }
 
@@ -265,15 +266,15 @@ std::unique_ptr<api::LogStream> Control::fetch_logs(NodeId node, const wire::Log
   return std::make_unique<Logs>(daemon_, member->logs().open(node, request, std::move(on_batch)));
 }
 
-void Control::init(api::InitOptions options, api::Done<NodeId> done) {
+void Control::init(api::InitOptions options, Done<NodeId> done) {
   daemon_.init(options, std::move(done));
 }
 
-void Control::join(api::JoinOptions options, api::Done<void> done) {
+void Control::join(api::JoinOptions options, Done<void> done) {
   daemon_.join(options, std::move(done));
 }
 
-void Control::leave(bool force, api::Done<void> done) { daemon_.leave(force, std::move(done)); }
+void Control::leave(bool force, Done<void> done) { daemon_.leave(force, std::move(done)); }
 
 Status Control::unlock(std::string_view key) { return daemon_.unlock(key); }
 

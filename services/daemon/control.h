@@ -38,15 +38,16 @@ class Control final : public api::ClusterControl {
   std::string join_token(NodeRole role) const override;
   api::TrustInfo trust() const override;
 
-  void barrier(api::Done<void> done) override;
-  void submit(orchestrator::Command command, api::Done<orchestrator::CommandResult> done) override;
-  std::unique_ptr<api::Subscription> watch(std::function<void(const api::Notification&)> on_notification) override;
+  void barrier(Done<void> done) override;
+  void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) override;
+  std::unique_ptr<api::Subscription> watch(
+      std::function<void(const api::Notification&)> on_notification) override;
   std::unique_ptr<api::LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                              std::function<void(wire::LogBatch)> on_batch) override;
 
-  void init(api::InitOptions options, api::Done<NodeId> done) override;
-  void join(api::JoinOptions options, api::Done<void> done) override;
-  void leave(bool force, api::Done<void> done) override;
+  void init(api::InitOptions options, Done<NodeId> done) override;
+  void join(api::JoinOptions options, Done<void> done) override;
+  void leave(bool force, Done<void> done) override;
   Status unlock(std::string_view key) override;
   Result<RootCa> create_ca() override;
 

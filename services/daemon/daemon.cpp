@@ -17,8 +17,8 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/systemd.h"
 #include "services/cli/command.h"
@@ -45,7 +45,8 @@ constexpr int64_t kMinSystemReserveBytes = 32 << 20;
 constexpr int64_t kMaxSystemReserveBytes = 256 << 20;
 
 int64_t allocatable_memory(int64_t total_bytes) {
-  const int64_t reserve = std::clamp(total_bytes / 8, kMinSystemReserveBytes, kMaxSystemReserveBytes);
+  const int64_t reserve =
+      std::clamp(total_bytes / 8, kMinSystemReserveBytes, kMaxSystemReserveBytes);
   return std::max<int64_t>(0, total_bytes - reserve - kOwnMemoryBytes);
 }
 
@@ -254,7 +255,8 @@ Result<ports::Loaded> Daemon::load_store() {
   for (std::string logged;;) {
     Status opened = open_store();
     auto loaded = opened.ok() ? store_->load() : Result<ports::Loaded>(opened.error());
-    if (loaded.ok() || loaded.error().code != Errc::kIo || !store::was_created(options_.store_dir()))
+    if (loaded.ok() || loaded.error().code != Errc::kIo ||
+        !store::was_created(options_.store_dir()))
       return loaded;
     if (is_locked()) return loaded;  // a user waits for the result
     if (std::exchange(logged, loaded.error().message) != loaded.error().message) {
@@ -331,8 +333,8 @@ std::string Daemon::runtime_name() const {
 
 Status Daemon::open_api() {
   control_ = std::make_unique<Control>(*this);
-  container_context_ =
-      std::make_unique<container_api::Context>(poster(), images_->store(), [this] { return runtime_.get(); });
+  container_context_ = std::make_unique<container_api::Context>(poster(), images_->store(),
+                                                                [this] { return runtime_.get(); });
   api_ = std::make_unique<api::DockerApi>(*control_, container_api::routes());
   http::ServerOptions server_options;
   server_options.path = cli::socket_in(options_.run_dir);

@@ -19,12 +19,12 @@
 #include "platform/linux/store/sqlite_store.h"
 #include "services/api/docker_api.h"
 #include "services/cli/settings/settings.h"
+#include "services/container_api/container_api.h"
 #include "services/daemon/join_rollback.h"
 #include "services/daemon/joiner.h"
 #include "services/daemon/member.h"
 #include "services/http/server.h"
 #include "services/images/local_images.h"
-#include "services/container_api/container_api.h"
 
 namespace es::daemon {
 
@@ -43,9 +43,9 @@ class Daemon final : private distribution::ClusterLink {
   void stop(std::function<void()> done);
 
   // --- membership; errors as in api::ClusterControl
-  void init(const api::InitOptions& options, api::Done<NodeId> done);
-  void join(const api::JoinOptions& options, api::Done<void> done);
-  void leave(bool force, api::Done<void> done);
+  void init(const api::InitOptions& options, Done<NodeId> done);
+  void join(const api::JoinOptions& options, Done<void> done);
+  void leave(bool force, Done<void> done);
   // Errors: kConflict if it is not locked, kInvalid for a wrong key, kIo, kCorrupt.
   Status unlock(std::string_view key);
   bool is_locked() const { return membership_state_ == MembershipState::kLocked; }
@@ -79,7 +79,9 @@ class Daemon final : private distribution::ClusterLink {
   // "crun 1.8.1"; without the version until the program has reported it.
   std::string runtime_name() const;
   // Null if the daemon could not open its runtime.
-  const dataplane::TaskNetwork* network() const { return runtime_ ? &runtime_->network() : nullptr; }
+  const dataplane::TaskNetwork* network() const {
+    return runtime_ ? &runtime_->network() : nullptr;
+  }
   ports::Volumes* volumes() { return runtime_ ? &runtime_->volumes() : nullptr; }
 
   api::Watchers<api::Notification>& watchers() { return watchers_; }
@@ -89,10 +91,10 @@ class Daemon final : private distribution::ClusterLink {
  private:
   // An init or a join can start only in state kStable.
   enum class MembershipState : uint8_t {
-    kStable,  // a member of a cluster, or of none
-    kEntering,   // an init or a join is in progress
-    kLeaving,   // it has left; its last messages are being sent
-    kCleaningUp,   // in no cluster; containers of the last one are stopping
+    kStable,      // a member of a cluster, or of none
+    kEntering,    // an init or a join is in progress
+    kLeaving,     // it has left; its last messages are being sent
+    kCleaningUp,  // in no cluster; containers of the last one are stopping
     // The disk has a membership that this process could neither resume nor remove
     kFailed,
     kLocked,  // the disk is encrypted; containers keep running unsupervised
@@ -128,8 +130,8 @@ class Daemon final : private distribution::ClusterLink {
   void enter(crypto::NodeIdentity identity, ports::Batch first_batch, std::string_view unlock_key,
              std::function<void(Status)> done);
   Status start_locked(std::string_view unlock_key);
-  void finish_init(NodeId id, Instant deadline, const api::Done<NodeId>& done);
-  void enter_joined(JoinResult joined, uint64_t incarnation, api::Done<void> done);
+  void finish_init(NodeId id, Instant deadline, const Done<NodeId>& done);
+  void enter_joined(JoinResult joined, uint64_t incarnation, Done<void> done);
   void membership_ended(std::string reason);
   void end_membership(const std::string& reason);
   void end_containers(const std::vector<ports::AdoptedContainer>& containers);
@@ -138,7 +140,7 @@ class Daemon final : private distribution::ClusterLink {
   void finish_leave();
   Status close_and_erase();
   Status erase_membership();
-  void force_new_cluster(const api::InitOptions& options, api::Done<NodeId> done);
+  void force_new_cluster(const api::InitOptions& options, Done<NodeId> done);
   Status check_stable() const;
   Error enter_failed_state(Error why);
   void start_host_polling();
@@ -187,7 +189,7 @@ class Daemon final : private distribution::ClusterLink {
   std::unique_ptr<loop::Timer> host_poll_timer_;
   std::unique_ptr<loop::Timer> leave_timer_;
   std::unique_ptr<loop::Timer> stop_timer_;
-  api::Done<void> leave_done_;
+  Done<void> leave_done_;
   api::Watchers<api::Notification> watchers_;
 
   std::unique_ptr<container_api::Context> container_context_;

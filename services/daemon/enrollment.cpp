@@ -47,8 +47,8 @@ void Enrollment::attempt() {
 void Enrollment::on_attempt_done(const Status& outcome) {
   if (daemon_.member() != nullptr || outcome.ok()) return finish();
   const std::string reason = std::string("waiting to ") +
-                          (daemon_.options().is_first_board ? "create" : "join") +
-                          " the cluster: " + outcome.error().message;
+                             (daemon_.options().is_first_board ? "create" : "join") +
+                             " the cluster: " + outcome.error().message;
   if (std::exchange(logged_, reason) != reason) daemon_.log(reason);
   daemon_.set_enrollment_status(reason);
   timer_.after(backoff_);
@@ -75,10 +75,9 @@ void Enrollment::finish() {
 bool Enrollment::is_in_wanted_cluster() const {
   const auto token = identity::JoinToken::parse(daemon_.options().join_token);
   if (!token.ok() || daemon_.member() == nullptr) return true;
-  return std::ranges::any_of(daemon_.member()->identity().ca_certificates_der(),
-                             [&](const std::string& ca) {
-                               return crypto::view(crypto::sha256(ca)) == token->ca_digest;
-                             });
+  return std::ranges::any_of(
+      daemon_.member()->identity().ca_certificates_der(),
+      [&](const std::string& ca) { return crypto::view(crypto::sha256(ca)) == token->ca_digest; });
 }
 
 }  // namespace es::daemon

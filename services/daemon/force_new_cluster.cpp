@@ -46,7 +46,7 @@ bool changes_settings(const api::InitOptions& options, const Cluster& cluster,
 
 // Ends the member, changes its data on disk, and starts it again. The new member adopts the
 // containers, as after a restart of the daemon.
-void Daemon::force_new_cluster(const api::InitOptions& options, api::Done<NodeId> done) {
+void Daemon::force_new_cluster(const api::InitOptions& options, Done<NodeId> done) {
   if (tables() == nullptr || !tables()->cluster()) {
     return done(Error{
         Errc::kPrecondition,

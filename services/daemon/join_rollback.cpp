@@ -9,13 +9,13 @@ namespace es::daemon {
 // Sends the message to all managers: only the leader handles it, and the board does not know the
 // leader.
 JoinRollback::JoinRollback(loop::Loop& loop, const crypto::NodeIdentity& identity,
-                   const wire::Membership& membership, uint64_t incarnation,
-                   std::function<void(bool is_removed)> done)
+                           const wire::Membership& membership, uint64_t incarnation,
+                           std::function<void(bool is_removed)> done)
     : end_timer_(loop,
-           [this, done = std::move(done)] {
-             const auto call = done;
-             call(is_removed_);
-           }),
+                 [this, done = std::move(done)] {
+                   const auto call = done;
+                   call(is_removed_);
+                 }),
       links_(loop, {},
              {.on_message =
                   [this](const PeerIdentity&, transport::Channel, std::string_view reply) {

@@ -19,8 +19,8 @@ class JoinRollback {
   // `incarnation` is that of the JoinRequest. `done` is called once, in a later turn of the loop.
   // It gets true if a manager has removed the node, and may destroy this object.
   JoinRollback(loop::Loop& loop, const crypto::NodeIdentity& identity,
-           const wire::Membership& membership, uint64_t incarnation,
-           std::function<void(bool is_removed)> done);
+               const wire::Membership& membership, uint64_t incarnation,
+               std::function<void(bool is_removed)> done);
 
  private:
   bool is_removed_ = false;

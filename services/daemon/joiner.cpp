@@ -7,7 +7,7 @@
 namespace es::daemon {
 
 Joiner::Joiner(loop::Loop& loop, identity::JoinToken token, std::vector<SocketAddress> managers,
-               wire::JoinRequest request, Done done)
+               wire::JoinRequest request, Done<JoinResult> done)
     : loop_(loop),
       token_(std::move(token)),
       ca_digest_(*crypto::digest_from(token_.ca_digest)),
@@ -24,7 +24,8 @@ Joiner::Joiner(loop::Loop& loop, identity::JoinToken token, std::vector<SocketAd
 
 void Joiner::try_next_manager() {
   call_.reset();
-  while (!candidates_.empty() && contacted_.contains(candidates_.front())) candidates_.erase(candidates_.begin());
+  while (!candidates_.empty() && contacted_.contains(candidates_.front()))
+    candidates_.erase(candidates_.begin());
   if (candidates_.empty()) {
     if (!has_started_discovery_)
       start_discovery();
@@ -54,7 +55,8 @@ void Joiner::start_discovery() {
         finder_.reset();
         if (!call_) next_timer_.after(milliseconds(0));
       });
-  if (const Status started = finder_->start(loop_.now() + transport::kDiscoveryTimeout); !started.ok()) {
+  if (const Status started = finder_->start(loop_.now() + transport::kDiscoveryTimeout);
+      !started.ok()) {
     failures_.push_back("LAN: " + started.error().message);
     finder_.reset();
     next_timer_.after(milliseconds(0));

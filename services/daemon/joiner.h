@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/done.h"
 #include "core/identity/join_token.h"
 #include "core/node/request_forwarder.h"
 #include "core/wire/join.h"
@@ -32,13 +33,11 @@ struct JoinResult {
 
 class Joiner {
  public:
-  using Done = std::function<void(Result<JoinResult>)>;
-
   // `done` is called once, in a later turn of the loop. It may destroy this object. Its errors:
   // kTimeout (no manager was reached), kUnauthorized (refused, or the wrong CA), and those for an
   // invalid certificate.
   Joiner(loop::Loop& loop, identity::JoinToken token, std::vector<SocketAddress> managers,
-         wire::JoinRequest request, Done done);
+         wire::JoinRequest request, Done<JoinResult> done);
 
  private:
   void try_next_manager();
@@ -55,7 +54,7 @@ class Joiner {
   crypto::Digest ca_digest_;
   crypto::PrivateKey key_;
   wire::JoinRequest request_;
-  Done done_;
+  Done<JoinResult> done_;
   std::vector<SocketAddress> candidates_;
   std::set<SocketAddress> contacted_;
   std::vector<std::string> failures_;  // address and outcome, for the error message

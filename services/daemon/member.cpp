@@ -26,7 +26,8 @@ Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity id
           [this](const crypto::NodeIdentity& renewed) {
             return ports_.vault.save_identity(renewed);
           },
-          ports_.post, [this](const crypto::NodeIdentity& renewed) { return use_identity(renewed); }),
+          ports_.post,
+          [this](const crypto::NodeIdentity& renewed) { return use_identity(renewed); }),
       logs_({ports_.loop, signer_.identity().self().node, ports_.log_directory,
              [this](TaskId task) {
                const auto& tasks = node().agent().tasks();
@@ -41,8 +42,9 @@ Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
   options_.node.seed = crypto::OsRandom().next();
   describe(signer_.identity());
-  const driver::Ports driver_ports{transport_,    ports_.store,   clock_, signer_,
-                              ports_.images, ports_.runtime, *this,  &ports_.image_distribution};
+  const driver::Ports driver_ports{
+      transport_,    ports_.store,   clock_, signer_,
+      ports_.images, ports_.runtime, *this,  &ports_.image_distribution};
   ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
                            node().membership().gossip_keys));

@@ -34,13 +34,13 @@ struct MemberPorts {
   std::function<std::string(crypto::Secret)> use_tunnel_key;
   // Runs a function on the loop's thread. Called from any thread; must not lose any
   std::function<void(std::function<void()>)> post;
-  std::function<void(std::string)> log;            // a line for the operator
-  std::function<void(const api::Notification&)> on_notification;   // for clients that watch events
-  std::function<void(std::string reason)> on_end;  // the membership has ended
+  std::function<void(std::string)> log;                           // a line for the operator
+  std::function<void(const api::Notification&)> on_notification;  // for clients that watch events
+  std::function<void(std::string reason)> on_end;                 // the membership has ended
 };
 
 struct MemberOptions {
-  SocketAddress listen;        // of the control port; gossip listens on the same address
+  SocketAddress listen;         // of the control port; gossip listens on the same address
   node::LocalNodeOptions node;  // Member sets the seed
 };
 
@@ -74,7 +74,7 @@ class Member final : private driver::Host {
   Status use_identity(const crypto::NodeIdentity& renewed);
   void describe(const crypto::NodeIdentity& identity);
 
-  void log(std::string line) override { ports_.log(std::move(line)); }
+  void log(LogRecord record) override { ports_.log(format_log_record(record)); }
   void changed(const state::Event& change) override { ports_.on_notification(change); }
   void node_statuses_changed() override { ports_.on_notification(api::NodeStatusChanged{}); }
   void before_event(const node::Event& event) override;

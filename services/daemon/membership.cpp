@@ -45,7 +45,8 @@ constexpr Duration kHostPollInterval = seconds(10);
 Result<std::string> data_ip_of(const std::string& requested) {
   if (requested.empty()) return std::string();
   const auto address = advertised_address(requested, {"0.0.0.0", kDefaultDataPort});
-  if (address.ok() && parse_ipv4(address->ip) && requested.find(':') == requested.npos) return address->ip;
+  if (address.ok() && parse_ipv4(address->ip) && requested.find(':') == requested.npos)
+    return address->ip;
   return invalid(
       "the data path address must be an IPv4 address of this node, or an interface that has one");
 }
@@ -82,7 +83,7 @@ Error Daemon::enter_failed_state(Error why) {
   return why;
 }
 
-void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
+void Daemon::init(const api::InitOptions& options, Done<NodeId> done) {
   if (const Status stable = check_stable(); !stable.ok()) return done(stable.error());
   // On a node without a cluster, ignore force_new_cluster, and create a cluster, as Docker does.
   if (member_ && options.force_new_cluster) return force_new_cluster(options, std::move(done));
@@ -121,16 +122,16 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
   auto key = crypto::PrivateKey::generate();
   const auto dates = identity::issue_dates(os::wall_now(), cluster.spec.node_certificate_validity);
   auto certificate = ca.sign(key.make_csr(), {cluster.id, self.id, NodeRole::kManager},
-                                    {dates.not_before, dates.not_after});
+                             {dates.not_before, dates.not_after});
   if (!certificate.ok()) return done(certificate.error());
   std::vector<crypto::Certificate> ca_certificates;
   ca_certificates.push_back(ca.certificate());
-  auto identity =
-      crypto::NodeIdentity::make(std::move(*certificate), std::move(key), std::move(ca_certificates));
+  auto identity = crypto::NodeIdentity::make(std::move(*certificate), std::move(key),
+                                             std::move(ca_certificates));
   if (!identity.ok()) return done(identity.error());
   enter(std::move(*identity),
         node::LocalNode::first_manager(cluster, self, os::wall_now(), options.advertise_address,
-                                      *requested, options.data_path),
+                                       *requested, options.data_path),
         cluster.unlock_key, [this, done = std::move(done), id = self.id](const Status& status) {
           if (status.ok())
             finish_init(id, loop_.now() + kInitTimeout, done);
@@ -141,7 +142,7 @@ void Daemon::init(const api::InitOptions& options, api::Done<NodeId> done) {
 
 // Waits until the new leader has completed its own node object. Scripts update this node next, and
 // would be told that their version is out of date.
-void Daemon::finish_init(NodeId id, Instant deadline, const api::Done<NodeId>& done) {
+void Daemon::finish_init(NodeId id, Instant deadline, const Done<NodeId>& done) {
   const auto self = tables() == nullptr ? nullptr : tables()->node(id);
   const bool is_complete =
       self && self->network_address.address != 0 && self->description.trust_bundle_hash != 0;
@@ -151,7 +152,7 @@ void Daemon::finish_init(NodeId id, Instant deadline, const api::Done<NodeId>& d
   init_timer_->after(milliseconds(5));
 }
 
-void Daemon::join(const api::JoinOptions& options, api::Done<void> done) {
+void Daemon::join(const api::JoinOptions& options, Done<void> done) {
   if (const Status stable = check_stable(); !stable.ok()) return done(stable.error());
   if (member_) return done(kAlreadyMember);
   auto token = identity::JoinToken::parse(options.token);
@@ -201,18 +202,21 @@ void Daemon::join(const api::JoinOptions& options, api::Done<void> done) {
 
 // The cluster already contains this node. If the node cannot start, tells the managers first, and
 // then the operator.
-void Daemon::enter_joined(JoinResult joined, uint64_t incarnation, api::Done<void> done) {
-  const auto kept = std::make_shared<JoinResult>(JoinResult{joined.membership, joined.identity.copy()});
+void Daemon::enter_joined(JoinResult joined, uint64_t incarnation, Done<void> done) {
+  const auto kept =
+      std::make_shared<JoinResult>(JoinResult{joined.membership, joined.identity.copy()});
   enter(std::move(joined.identity), node::LocalNode::joined(joined.membership, incarnation),
         joined.unlock_key,
         [this, kept, incarnation, done = std::move(done)](const Status& entered) {
           if (entered.ok()) return done({});
           // Prevents another init or join in the meantime
-          if (membership_state_ == MembershipState::kStable) membership_state_ = MembershipState::kEntering;
+          if (membership_state_ == MembershipState::kStable)
+            membership_state_ = MembershipState::kEntering;
           join_rollback_ = std::make_unique<JoinRollback>(
               loop_, kept->identity, kept->membership, incarnation,
               [this, kept, done, why = entered.error()](bool is_removed) mutable {
-                if (membership_state_ == MembershipState::kEntering) membership_state_ = MembershipState::kStable;
+                if (membership_state_ == MembershipState::kEntering)
+                  membership_state_ = MembershipState::kStable;
                 const std::string node = kept->membership.node.to_string();
                 if (!is_removed)
                   why.message +=
@@ -303,7 +307,8 @@ void Daemon::membership_ended(std::string reason) {
   log("this node is no longer in a cluster: " + reason);
   membership_state_ = MembershipState::kLeaving;
   membership_error_ = leave_done_ ? std::string() : std::move(reason);
-  leave_timer_ = std::make_unique<loop::Timer>(loop_, [this] { end_membership(membership_error_); });
+  leave_timer_ =
+      std::make_unique<loop::Timer>(loop_, [this] { end_membership(membership_error_); });
   leave_timer_->after(kLeaveGracePeriod);
 }
 
@@ -327,14 +332,15 @@ void Daemon::start_host_polling() {
   host_poll_timer_->after(kHostPollInterval);
 }
 
-void Daemon::leave(bool force, api::Done<void> done) {
+void Daemon::leave(bool force, Done<void> done) {
   if (leave_done_) return done(Error{Errc::kConflict, "this node is already leaving its cluster"});
   if (is_locked() && force) {
     leave_done_ = std::move(done);
     return end_membership({});
   }
   // The node has just been removed
-  if (membership_state_ == MembershipState::kLeaving || membership_state_ == MembershipState::kCleaningUp) {
+  if (membership_state_ == MembershipState::kLeaving ||
+      membership_state_ == MembershipState::kCleaningUp) {
     membership_error_.clear();
     leave_done_ = std::move(done);
     return;
@@ -378,7 +384,8 @@ void Daemon::end_membership(const std::string& reason) {
 Status Daemon::close_and_erase() {
   store_.reset();
   // If the disk is full, continue without the mark: removing the data frees space.
-  if (const Status marked = os::write_file_atomically(options_.leave_marker_path(), {}, 0600); !marked.ok())
+  if (const Status marked = os::write_file_atomically(options_.leave_marker_path(), {}, 0600);
+      !marked.ok())
     log(marked.error().message);
   return erase_membership();
 }
@@ -411,7 +418,8 @@ void Daemon::remove_container(TaskId task) {
   orphans_.erase(task);
   runtime_->remove(task);
   images_->unmount(task);
-  watchers_.notify(api::ContainerNotification{api::ContainerAction::kRemoved, task, nullptr, 128 + SIGKILL});
+  watchers_.notify(
+      api::ContainerNotification{api::ContainerAction::kRemoved, task, nullptr, 128 + SIGKILL});
 }
 
 // The runtime kills containers that are removed. When they have ended, remove_container() removes

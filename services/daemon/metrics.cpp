@@ -66,9 +66,10 @@ void add_manager_metrics(const node::Replica& replica, std::vector<api::Metric>&
   all.push_back(gauge("edgeswarm_networks",
                       "Networks of the cluster; at most " + std::to_string(kMaxNetworksPerCluster),
                       replica.tables().rows<Network>().size()));
-  all.push_back(gauge("edgeswarm_published_ports",
-                      "Ports that all nodes publish; at most " + std::to_string(kMaxPortsPerCluster),
-                      replica.tables().published_ports().size()));
+  all.push_back(
+      gauge("edgeswarm_published_ports",
+            "Ports that all nodes publish; at most " + std::to_string(kMaxPortsPerCluster),
+            replica.tables().published_ports().size()));
   all.push_back(
       gauge("edgeswarm_stored_files",
             "Secrets and configs of the cluster; at most " + std::to_string(kMaxFilesPerCluster),

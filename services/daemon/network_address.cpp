@@ -15,12 +15,12 @@
 #include "core/model/ipv4.h"
 #include "core/model/ipv6.h"
 #include "core/model/limits.h"
-#include "platform/linux/transport/native_address.h"
-#include "platform/linux/transport/probes.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/transport/native_address.h"
+#include "platform/linux/transport/probes.h"
 
 namespace es::daemon {
 
@@ -124,7 +124,8 @@ Status check_listen(const SocketAddress& control, uint16_t gossip_port) {
   return transport::try_to_bind({control.ip, gossip_port}, SOCK_STREAM);
 }
 
-Result<SocketAddress> advertised_address(const std::string& requested, const SocketAddress& listen) {
+Result<SocketAddress> advertised_address(const std::string& requested,
+                                         const SocketAddress& listen) {
   if (requested.empty() && !is_wildcard(listen)) return listen;
   const std::vector<LocalAddress> addresses = local_addresses();
   if (!requested.empty()) {
@@ -153,7 +154,8 @@ SocketAddress current_address(const SocketAddress& known, const std::string& req
                                    [&](const auto& one) { return one.ip == known.ip; });
   if (requested.empty() && is_here) return known;
   auto current = advertised_address(requested, listen);
-  if (!current.ok() || (requested.empty() && (current->ip.starts_with("127.") || current->ip == "::1")))
+  if (!current.ok() ||
+      (requested.empty() && (current->ip.starts_with("127.") || current->ip == "::1")))
     return known;
   return *current;
 }

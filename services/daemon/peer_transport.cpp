@@ -34,8 +34,8 @@ transport::PeerLinks::Callbacks PeerTransport::link_callbacks() {
     if (peer.role != NodeRole::kManager) return;
     listener_->on_manager_found(peer.node, address);
   };
-  callbacks.on_unauthenticated = [this](transport::ConnectionId connection, const SocketAddress& from,
-                                 std::string_view payload) {
+  callbacks.on_unauthenticated = [this](transport::ConnectionId connection,
+                                        const SocketAddress& from, std::string_view payload) {
     listener_->on_unauthenticated_message(connection, from, payload);
   };
   return callbacks;
@@ -79,7 +79,8 @@ Status PeerTransport::send(NodeId to, const SocketAddress& address, ports::Chann
   return links_.send(to, address, std::move(bytes), linux_channel(channel));
 }
 
-void PeerTransport::send_on_all_connections(NodeId to, const SocketAddress& address, std::string bytes) {
+void PeerTransport::send_on_all_connections(NodeId to, const SocketAddress& address,
+                                            std::string bytes) {
   links_.send_everywhere(to, address, bytes);
 }
 

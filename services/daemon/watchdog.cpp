@@ -22,7 +22,9 @@ bool is_stuck(const RaftProgress& before, Instant then, const RaftProgress& now)
 }
 
 Watchdog::Watchdog(Daemon& daemon)
-    : daemon_(daemon), timeout_(os::watchdog_timeout()), timer_(daemon.loop(), [this] { check(); }) {
+    : daemon_(daemon),
+      timeout_(os::watchdog_timeout()),
+      timer_(daemon.loop(), [this] { check(); }) {
   os::notify_systemd("READY=1");
   if (timeout_) check();
 }
@@ -43,7 +45,8 @@ RaftProgress Watchdog::progress() const {
   if (member == nullptr) return {};
   const node::LocalNode& node = member->node();
   const node::Replica* const replica = node.replica();
-  if (replica == nullptr || node.service_error() || node.fence_reason() || node.has_left()) return {};
+  if (replica == nullptr || node.service_error() || node.fence_reason() || node.has_left())
+    return {};
   return {replica->next_deadline(), replica->raft().commit_index(), replica->applied_index()};
 }
 

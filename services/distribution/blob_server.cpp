@@ -42,7 +42,7 @@ void BlobServer::send_chunk(Result<std::string> bytes) {
   chunk.bytes = std::move(bytes).value_or("");
   sent_bytes_ += chunk.bytes.size();
   next_send_at_ = std::max(next_send_at_, loop_.now() - kMaxBurst) +
-             seconds(static_cast<int64_t>(chunk.bytes.size())) / bytes_per_second_;
+                  seconds(static_cast<int64_t>(chunk.bytes.size())) / bytes_per_second_;
   static_cast<void>(link_.send(waiting_.front().first, {std::move(chunk)}, {}));
   waiting_.pop_front();
   serve_next();

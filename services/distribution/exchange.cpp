@@ -31,7 +31,7 @@ Exchange::Exchange(loop::Loop& loop, loop::Post post, ClusterLink& link,
 
 // The claim is created before the request is sent: other nodes may receive the leader's decision
 // before this one does.
-void Exchange::search(const std::string& key, const Platform& platform, loop::Done<SearchResult> done) {
+void Exchange::search(const std::string& key, const Platform& platform, Done<SearchResult> done) {
   const auto claim = std::make_shared<Claim>(Claim{key});
   std::erase_if(claims_, [](const auto& one) { return one.expired(); });
   claims_.push_back(claim);
@@ -39,29 +39,31 @@ void Exchange::search(const std::string& key, const Platform& platform, loop::Do
   leader.node = link_.leader().value_or(NodeId());
   const uint64_t request = crypto::OsRandom().next();
   send_request(request, leader, {wire::ImageSearch{request, key, platform}},
-      [claim, done = std::move(done)](const driver::Envelope* reply) {
-        const auto* found =
-            reply == nullptr ? nullptr : std::get_if<wire::ImageOffers>(&reply->content);
-        if (found == nullptr) return done(unavailable("the leader does not reply"));
-        claim->is_granted = found->offers.empty();
-        done(SearchResult{found->offers, claim->is_granted ? claim : nullptr, found->lacks_manager});
-      });
+               [claim, done = std::move(done)](const driver::Envelope* reply) {
+                 const auto* found =
+                     reply == nullptr ? nullptr : std::get_if<wire::ImageOffers>(&reply->content);
+                 if (found == nullptr) return done(unavailable("the leader does not reply"));
+                 claim->is_granted = found->offers.empty();
+                 done(SearchResult{found->offers, claim->is_granted ? claim : nullptr,
+                                   found->lacks_manager});
+               });
 }
 
-void Exchange::request_chunk(const wire::ImageOffer& from, const std::string& digest, uint64_t offset,
-                       loop::Done<wire::BlobChunk> done) {
+void Exchange::request_chunk(const wire::ImageOffer& from, const std::string& digest,
+                             uint64_t offset, Done<wire::BlobChunk> done) {
   const uint64_t request = crypto::OsRandom().next();
   send_request(request, from, {wire::BlobRequest{request, digest, offset}},
-      [ip = from.address.ip, done = std::move(done)](const driver::Envelope* reply) {
-        const auto* chunk =
-            reply == nullptr ? nullptr : std::get_if<wire::BlobChunk>(&reply->content);
-        if (chunk == nullptr) return done(unavailable("the node at " + ip + " does not reply"));
-        done(*chunk);
-      });
+               [ip = from.address.ip, done = std::move(done)](const driver::Envelope* reply) {
+                 const auto* chunk =
+                     reply == nullptr ? nullptr : std::get_if<wire::BlobChunk>(&reply->content);
+                 if (chunk == nullptr)
+                   return done(unavailable("the node at " + ip + " does not reply"));
+                 done(*chunk);
+               });
 }
 
-void Exchange::send_request(uint64_t request, const wire::ImageOffer& to, const driver::Envelope& message,
-                   OnReply on_reply) {
+void Exchange::send_request(uint64_t request, const wire::ImageOffer& to,
+                            const driver::Envelope& message, OnReply on_reply) {
   if (to.node == NodeId() || !link_.send(to.node, message, to.address).ok())
     return on_reply(nullptr);
   pending_[request] = {to.node, loop_.now() + kReplyTimeout, std::move(on_reply)};

@@ -7,9 +7,9 @@
 #include <set>
 #include <string>
 
-#include "services/images/local_images.h"
 #include "services/distribution/blob_server.h"
 #include "services/distribution/image_locator.h"
+#include "services/images/local_images.h"
 
 namespace es::distribution {
 
@@ -36,10 +36,10 @@ class Exchange {
   };
   // Asks the leader which nodes have an image. `key`: a digest, or "name:tag". Errors of `done`:
   // kUnavailable.
-  void search(const std::string& key, const Platform& platform, loop::Done<SearchResult> done);
+  void search(const std::string& key, const Platform& platform, Done<SearchResult> done);
   // Requests the chunk of a blob at `offset` (in bytes). Errors of `done`: kUnavailable.
   void request_chunk(const wire::ImageOffer& from, const std::string& digest, uint64_t offset,
-               loop::Done<wire::BlobChunk> done);
+                     Done<wire::BlobChunk> done);
 
   // Ignores messages that are not about images.
   void receive(NodeId from, const driver::Envelope& envelope);
@@ -56,7 +56,7 @@ class Exchange {
   };
 
   void send_request(uint64_t request, const wire::ImageOffer& to, const driver::Envelope& message,
-           OnReply on_reply);
+                    OnReply on_reply);
   void handle_reply(NodeId from, uint64_t request, const driver::Envelope& reply);
   void fail_pending(NodeId lost);
   Offers own_offers(const wire::ImageSearch& search) const;

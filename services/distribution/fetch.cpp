@@ -125,8 +125,8 @@ Status Fetch::from_nodes(Offers nodes, const std::string& digest) {
     PeerSource source(job_, context_.exchange, nodes, wait_until_);
     Status installed = install({job_, source}, digest);
     const bool has_removed_sender = std::erase_if(nodes, [&](const wire::ImageOffer& one) {
-                               return one.node == source.last_sender();
-                             }) > 0;
+                                      return one.node == source.last_sender();
+                                    }) > 0;
     if (installed.ok() || !has_removed_sender || nodes.empty() || attempt == kMaxAttempts)
       return installed;
   }
@@ -139,7 +139,8 @@ Result<std::string> Fetch::find_in_registry() {
 }
 
 Status Fetch::install(const Installer::Request& request, const std::string& digest) {
-  ES_TRY(images::RemoteImage remote, images::describe_image(request.source, digest, request_.platform));
+  ES_TRY(images::RemoteImage remote,
+         images::describe_image(request.source, digest, request_.platform));
   ports::Image& image = remote.planned.image;
   if (!runs(request_.platform, image.platform))
     return Error{Errc::kUnsupported, "the image is for " + platform_text(image.platform) +

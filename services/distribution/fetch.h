@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "services/registry/repository.h"
 #include "services/distribution/exchange.h"
 #include "services/distribution/installer.h"
+#include "services/registry/repository.h"
 
 namespace es::distribution {
 

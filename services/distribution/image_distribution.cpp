@@ -7,8 +7,8 @@
 namespace es::distribution {
 
 ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
-                         images::LocalImages& images, DistributionOptions options,
-                         std::function<void(const std::string&)> log)
+                                     images::LocalImages& images, DistributionOptions options,
+                                     std::function<void(const std::string&)> log)
     : images_(images),
       options_(std::move(options)),
       log_(std::move(log)),
@@ -53,8 +53,8 @@ void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status 
 }
 
 void ImageDistribution::cancel(TaskId task) {
-  const auto pending =
-      std::ranges::find_if(pending_pulls_, [&](const PendingPull& one) { return one.tasks.contains(task); });
+  const auto pending = std::ranges::find_if(
+      pending_pulls_, [&](const PendingPull& one) { return one.tasks.contains(task); });
   if (pending == pending_pulls_.end()) return;
   const auto waiting = pending->tasks.extract(task);
   if (pending->tasks.empty()) {
@@ -65,7 +65,7 @@ void ImageDistribution::cancel(TaskId task) {
 }
 
 std::function<void()> ImageDistribution::pull(ports::PullRequest request, OnProgress on_progress,
-                                        Done<std::string> done) {
+                                              Done<std::string> done) {
   // Only the loop's thread may copy or destroy what the callback holds.
   const auto listener = std::make_shared<OnProgress>(std::move(on_progress));
   const uint64_t number = for_clients_.start<std::string>(

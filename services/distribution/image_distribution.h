@@ -23,8 +23,8 @@ class ImageDistribution final : public ports::ImageDistribution {
   static constexpr size_t kMaxThreads = 16;
 
   ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
-              images::LocalImages& images, DistributionOptions options,
-              std::function<void(const std::string&)> log);
+                    images::LocalImages& images, DistributionOptions options,
+                    std::function<void(const std::string&)> log);
 
   void ensure_image(TaskId task, ports::PullRequest request, Done<void> done) override;
   void cancel(TaskId task) override;

@@ -98,8 +98,9 @@ void ImageLocator::finish(Poll& poll) {
   for (const auto& [node, request] : poll.requesters) {
     if (--searches_[node] == 0) searches_.erase(node);
     wire::ImageOffers others{request, poll.offers, poll.lacks_manager || link_.tables() == nullptr};
-    std::erase_if(others.offers,
-                  [requester = node](const wire::ImageOffer& one) { return one.node == requester; });
+    std::erase_if(others.offers, [requester = node](const wire::ImageOffer& one) {
+      return one.node == requester;
+    });
     send_reply(node, std::move(others));
     if (poll.offers.empty()) add_offer(poll, node, {});  // it will pull
   }

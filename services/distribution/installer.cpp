@@ -83,7 +83,8 @@ Status Installer::fetch_exclusively(const Request& request, const images::LayerB
     return fetching_.size() < kMaxConcurrentLayers && fetching_.insert(blob.diff_id).second;
   };
   while (!try_acquire()) ES_CHECK(request.job.cancellation().sleep(milliseconds(50)));
-  Status fetched = images_.store().layer_archive(blob.diff_id).ok() ? Status() : fetch(request, blob);
+  Status fetched =
+      images_.store().layer_archive(blob.diff_id).ok() ? Status() : fetch(request, blob);
   const std::lock_guard lock(mutex_);
   fetching_.erase(blob.diff_id);
   return fetched;
@@ -108,7 +109,7 @@ Status Installer::fetch(const Request& request, const images::LayerBlob& blob) {
 }
 
 // Never removes an image that a user has loaded: there may be no other copy.
-void Installer::evict_oldest(const loop::Done<void>& done) {
+void Installer::evict_oldest(const Done<void>& done) {
   for (const ports::Image& image : images_.list()) {
     if (!image.is_copy || images_.count_users(image.id) > 0) continue;
     log_("the disk is almost full; removing the unused image " +

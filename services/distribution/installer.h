@@ -37,7 +37,7 @@ class Installer {
   Status install_held(const Request& request, images::RemoteImage& remote);
   Status fetch_exclusively(const Request& request, const images::LayerBlob& blob);
   Status fetch(const Request& request, const images::LayerBlob& blob);
-  void evict_oldest(const loop::Done<void>& done);
+  void evict_oldest(const Done<void>& done);
 
   images::LocalImages& images_;
   std::function<void(const std::string&)> log_;  // on the loop's thread

@@ -35,10 +35,11 @@ class PeerSource::Blob final : public layers::ByteSource {
 Result<std::string> PeerSource::read_chunk(const std::string& digest, uint64_t offset) {
   const Instant begun = os::steady_now();
   Error error = not_found("other nodes cannot send " + digest.substr(7, 12) +
-                        "; if an older edgeswarm has stored the image, load it again");
+                          "; if an older edgeswarm has stored the image, load it again");
   while (!nodes_.empty()) {
-    auto chunk = job_.call<wire::BlobChunk>(
-        [&](auto done) { exchange_.request_chunk(nodes_.front(), digest, offset, std::move(done)); });
+    auto chunk = job_.call<wire::BlobChunk>([&](auto done) {
+      exchange_.request_chunk(nodes_.front(), digest, offset, std::move(done));
+    });
     if (chunk.ok() && !chunk->is_missing) {
       last_sender_ = nodes_.front().node;
       return std::move(chunk->bytes);

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "services/images/image_source.h"
 #include "services/distribution/exchange.h"
+#include "services/images/image_source.h"
 
 namespace es::distribution {
 

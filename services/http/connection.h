@@ -53,9 +53,9 @@ class Connection final : public Exchange, private RequestParser::Events {
 
  private:
   enum class Phase {
-    kReading,    // a request, or waiting for the next one
+    kReading,     // a request, or waiting for the next one
     kResponding,  // the request is complete; its response is not
-    kLingering,  // the last response is sent; further input is dropped
+    kLingering,   // the last response is sent; further input is dropped
     kClosed,
   };
 

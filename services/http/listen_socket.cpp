@@ -60,7 +60,8 @@ Result<os::FileHandle> listen_unix(const std::string& path, std::optional<gid_t>
   if (group && ::chown(pending_path.c_str(), static_cast<uid_t>(-1), *group) != 0) {
     return os::os_error("cannot change the group of " + path);
   }
-  if (::listen(listener.get(), kListenBacklog) != 0) return os::os_error("cannot listen on " + path);
+  if (::listen(listener.get(), kListenBacklog) != 0)
+    return os::os_error("cannot listen on " + path);
   if (::rename(pending_path.c_str(), path.c_str()) != 0)
     return os::os_error("cannot create the socket " + path);
   pending.done = true;

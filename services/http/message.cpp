@@ -81,8 +81,8 @@ bool Target::has(std::string_view name) const {
 bool Target::flag(std::string_view name) const {
   const std::string_view value = parameter(name);
   constexpr std::array<std::string_view, 5> kFalse{"", "0", "no", "false", "none"};
-  return std::ranges::none_of(kFalse,
-                              [&](std::string_view one) { return equal_ignoring_case(one, value); });
+  return std::ranges::none_of(
+      kFalse, [&](std::string_view one) { return equal_ignoring_case(one, value); });
 }
 
 Result<Target> parse_target(std::string_view text) {

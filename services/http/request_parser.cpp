@@ -212,7 +212,9 @@ int RequestParser::State::on_body(std::string_view chunk) {
 RequestParser::RequestParser(Events& events) : state_(std::make_unique<State>(events)) {}
 RequestParser::~RequestParser() = default;
 
-RequestParser::FeedResult RequestParser::feed(std::string_view bytes) { return state_->feed(bytes); }
+RequestParser::FeedResult RequestParser::feed(std::string_view bytes) {
+  return state_->feed(bytes);
+}
 bool RequestParser::has_begun() const { return state_->begun; }
 bool RequestParser::awaits_body() const { return state_->begun && state_->head_ended; }
 

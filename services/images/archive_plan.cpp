@@ -256,8 +256,9 @@ Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& tex
   std::vector<NamedCandidates> groups;
   for (const json::Json* descriptor : descriptors) {
     ES_TRY(const std::string name, name_of(*descriptor));
-    auto group = std::find_if(groups.begin(), groups.end(),
-                              [&](const NamedCandidates& one) { return !name.empty() && one.name == name; });
+    auto group = std::find_if(groups.begin(), groups.end(), [&](const NamedCandidates& one) {
+      return !name.empty() && one.name == name;
+    });
     if (group == groups.end()) group = groups.insert(group, NamedCandidates{name, {}});
     if (groups.size() > kMaxImages) return too_many_images();
     ES_CHECK(collect(*descriptor, 0, group->candidates));

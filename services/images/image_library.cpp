@@ -135,12 +135,14 @@ Result<std::vector<std::string>> ImageLibrary::add_images(const std::vector<Plan
   return loaded;
 }
 
-Result<std::vector<std::string>> ImageLibrary::try_add_images(const std::vector<PlannedImage>& planned) {
+Result<std::vector<std::string>> ImageLibrary::try_add_images(
+    const std::vector<PlannedImage>& planned) {
   std::vector<std::string> names;
   Index index = index_;
   for (const PlannedImage& one : planned) {
     for (const layers::UnpackedLayer* layer : one.layers) ES_CHECK(store_.add_layer(*layer));
-    for (const std::string& text : one.manifests) ES_CHECK(store_.put_blob(layers::digest_of(text), text));
+    for (const std::string& text : one.manifests)
+      ES_CHECK(store_.put_blob(layers::digest_of(text), text));
     ES_CHECK(store_.put_blob(one.image.id, one.config_text));
     ES_CHECK(insert(index, entry_of(one)));
     names.insert(names.end(), one.image.tags.begin(), one.image.tags.end());

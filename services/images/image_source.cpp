@@ -13,8 +13,8 @@ namespace {
 constexpr size_t kMaxManifestsInChain = 4;  // usually two: an index and a manifest
 
 Result<std::string> fetch_verified(ImageSource& source,
-                             Result<std::string> (ImageSource::*fetch)(const std::string&),
-                             const std::string& digest) {
+                                   Result<std::string> (ImageSource::*fetch)(const std::string&),
+                                   const std::string& digest) {
   if (!is_digest(digest))
     return invalid("a digest in the image's manifest is missing, or is not a sha256 digest");
   ES_TRY(std::string text, (source.*fetch)(digest));

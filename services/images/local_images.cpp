@@ -28,7 +28,8 @@ struct ImageUpload::Listener {
   }
 };
 
-ImageUpload::ImageUpload(std::shared_ptr<layers::ChunkPipe> pipe, std::shared_ptr<Listener> listener)
+ImageUpload::ImageUpload(std::shared_ptr<layers::ChunkPipe> pipe,
+                         std::shared_ptr<Listener> listener)
     : pipe_(std::move(pipe)), listener_(std::move(listener)) {}
 
 ImageUpload::~ImageUpload() {
@@ -48,7 +49,8 @@ void ImageUpload::finish() {
 
 Result<std::unique_ptr<LocalImages>> LocalImages::open(LocalImagesOptions options) {
   ES_TRY(ImageLibrary library, ImageLibrary::open(options.dir));
-  ES_TRY(layers::Overlay overlay, layers::Overlay::open(options.dir + "/mounts", library.layers().layers_dir()));
+  ES_TRY(layers::Overlay overlay,
+         layers::Overlay::open(options.dir + "/mounts", library.layers().layers_dir()));
   return std::unique_ptr<LocalImages>(
       new LocalImages(std::move(options), std::move(library), std::move(overlay)));
 }
@@ -120,7 +122,8 @@ void LocalImages::mount(TaskId task, const std::string& image_id,
         on_loop([done, image_id] { done(not_found("No such image: " + image_id)); }));
   }
   std::vector<std::string> names;
-  for (const std::string& diff_id : image->layers) names.push_back(layers::LayerStore::layer_name(diff_id));
+  for (const std::string& diff_id : image->layers)
+    names.push_back(layers::LayerStore::layer_name(diff_id));
   const uint64_t mount = ++mounts_;
   const bool posted = mounter_.post([this, task, mount, image_id, names = std::move(names), done] {
     auto rootfs = overlay_.mount(task, image_id, names);

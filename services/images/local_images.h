@@ -135,9 +135,9 @@ class LocalImages final : public ports::Images {
   // Posted functions do nothing once this is destroyed.
   std::shared_ptr<int> alive_ = std::make_shared<int>();
 
-  ImageLibrary library_;  // changed only by disk_
-  layers::Overlay overlay_;       // used only by mounter_
-  layers::Worker mounter_;        // last: the threads end first
+  ImageLibrary library_;     // changed only by disk_
+  layers::Overlay overlay_;  // used only by mounter_
+  layers::Worker mounter_;   // last: the threads end first
   layers::Worker disk_;
 };
 

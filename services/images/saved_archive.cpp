@@ -99,7 +99,8 @@ class SavedArchive final : public layers::TarWriter {
 
 }  // namespace
 
-std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store, std::vector<ports::Image> images) {
+std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store,
+                                                std::vector<ports::Image> images) {
   return std::make_unique<SavedArchive>(store, std::move(images));
 }
 

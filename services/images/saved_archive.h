@@ -10,6 +10,7 @@
 namespace es::images {
 
 // Reads the disk only in next(), on any thread. `store` must outlive the result.
-std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store, std::vector<ports::Image> images);
+std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store,
+                                                std::vector<ports::Image> images);
 
 }  // namespace es::images

@@ -14,7 +14,7 @@ namespace es::images {
 
 struct UnpackedArchive {
   layers::TemporaryDirectory directory;
-  layers::ArchiveContents contents;          // in that directory
+  layers::ArchiveContents contents;  // in that directory
   std::vector<PlannedImage> images;  // their layers point into `contents`
 };
 

@@ -1,7 +1,7 @@
 #include "services/json/json.h"
 
-#include "services/json/response.h"
 #include "services/json/document_builder.h"
+#include "services/json/response.h"
 
 namespace es::json {
 

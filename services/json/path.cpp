@@ -5,7 +5,7 @@ namespace es::json {
 namespace {
 // Keeps error messages short, as the client chooses the names.
 constexpr size_t kMaxNameBytes = 64;
-}
+}  // namespace
 
 std::string Path::to_string() const {
   if (parent_ == nullptr) return {};

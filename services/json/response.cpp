@@ -65,8 +65,9 @@ Status ListReader::feed(std::string_view bytes) {
 }
 
 Status ListReader::end() const {
-  return position_ == Position::kAfter ? Status()
-                                  : corrupt("the daemon's response ends in the middle of a list");
+  return position_ == Position::kAfter
+             ? Status()
+             : corrupt("the daemon's response ends in the middle of a list");
 }
 
 }  // namespace es::json

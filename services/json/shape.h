@@ -75,8 +75,8 @@ constexpr bool is_hidden(std::string_view name) {
 template <class T>
 constexpr bool is_ignored(std::string_view name) {
   if constexpr (requires { Shape<T>::kIgnored; }) {
-    return std::ranges::any_of(Shape<T>::kIgnored,
-                               [&](std::string_view one) { return equal_ignoring_case(one, name); });
+    return std::ranges::any_of(
+        Shape<T>::kIgnored, [&](std::string_view one) { return equal_ignoring_case(one, name); });
   } else {
     return false;
   }

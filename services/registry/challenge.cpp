@@ -54,7 +54,7 @@ Challenge Challenge::parse(std::string_view header) {
 }
 
 Result<std::string> authorization_for(WebClient& client, const Url& registry, Challenge challenge,
-                                     const RegistryLogin& login, const std::string& scope) {
+                                      const RegistryLogin& login, const std::string& scope) {
   const std::string basic =
       login.user.empty() ? "" : "Basic " + base64(login.user + ":" + login.password);
   if (challenge.scheme != "bearer") return basic;

@@ -11,8 +11,9 @@ Download::Download(bool is_tunnel)
         return true;
       }) {}
 
-Result<std::unique_ptr<Download>> Download::start(std::unique_ptr<tls_client::Connection> connection,
-                                                  const std::string& request, ReleaseConnection release) {
+Result<std::unique_ptr<Download>> Download::start(
+    std::unique_ptr<tls_client::Connection> connection, const std::string& request,
+    ReleaseConnection release) {
   ES_CHECK(connection->write(request));
   std::unique_ptr<Download> download(new Download(request.starts_with("CONNECT ")));
   download->connection_ = std::move(connection);
@@ -32,10 +33,12 @@ Status Download::receive() {
   if (size == 0)
     return parser_.feed_end().ok() ? Status() : unavailable("the server closed the connection");
   overhead_bytes_ += size;
-  if (overhead_bytes_ > kMaxOverheadBytes) return Error{Errc::kLimit, "the server's response is too long"};
+  if (overhead_bytes_ > kMaxOverheadBytes)
+    return Error{Errc::kLimit, "the server's response is too long"};
   if (!parser_.feed({bytes.data(), size}).ok())
     return corrupt("the server's response is not valid HTTP");
-  if (parser_.is_complete() && (is_tunnel_ || parser_.keep_alive())) release_(std::move(connection_));
+  if (parser_.is_complete() && (is_tunnel_ || parser_.keep_alive()))
+    release_(std::move(connection_));
   return {};
 }
 

@@ -19,7 +19,8 @@ class Download final : public layers::ByteSource {
   // Sends `request`, and reads the head of a 2xx response, or all of another one. Errors (also of
   // next()): kCorrupt, kLimit, kUnavailable; those of the connection.
   static Result<std::unique_ptr<Download>> start(std::unique_ptr<tls_client::Connection> connection,
-                                                 const std::string& request, ReleaseConnection release);
+                                                 const std::string& request,
+                                                 ReleaseConnection release);
 
   const http::Response& response() const { return *parser_.head(); }
   std::string_view header(std::string_view name) const {
@@ -38,7 +39,7 @@ class Download final : public layers::ByteSource {
   ReleaseConnection release_;
   http::ResponseParser parser_;
   size_t overhead_bytes_ = 0;  // since the last byte of the body
-  std::string body_;        // not returned yet
+  std::string body_;           // not returned yet
   std::string chunk_;
 };
 

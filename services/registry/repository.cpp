@@ -90,8 +90,8 @@ Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint6
   if (download->response().status == 401) {
     const std::string scope = name_.path.empty() ? "" : "repository:" + name_.path + ":pull";
     ES_TRY(authorization_, authorization_for(client_, server_,
-                                            Challenge::parse(download->header("WWW-Authenticate")),
-                                            is_mirror_ ? RegistryLogin() : login_, scope));
+                                             Challenge::parse(download->header("WWW-Authenticate")),
+                                             is_mirror_ ? RegistryLogin() : login_, scope));
     request.authorization = authorization_;
     ES_TRY(download, client_.send(request));
   }
@@ -132,8 +132,8 @@ Result<std::unique_ptr<Download>> Repository::get_from_any_server(const std::str
 }
 
 Result<ports::RegistryEntry> Repository::resolve() {
-  const auto download =
-      get_from_any_server(name_.path + "/manifests/" + (name_.digest.empty() ? name_.tag : name_.digest));
+  const auto download = get_from_any_server(name_.path + "/manifests/" +
+                                            (name_.digest.empty() ? name_.tag : name_.digest));
   if (!download.ok()) {
     Error error = download.error();
     // Clients recognize Docker's messages for these two.
@@ -166,7 +166,8 @@ Result<std::string> Repository::document(const std::string& path) {
 }
 
 Result<std::string> Repository::manifest(const std::string& digest) {
-  return digest == layers::digest_of(resolved_manifest_) ? resolved_manifest_ : document("/manifests/" + digest);
+  return digest == layers::digest_of(resolved_manifest_) ? resolved_manifest_
+                                                         : document("/manifests/" + digest);
 }
 
 Result<std::string> Repository::config(const std::string& digest) {
@@ -174,7 +175,8 @@ Result<std::string> Repository::config(const std::string& digest) {
 }
 
 std::unique_ptr<layers::ByteSource> Repository::layer(const images::LayerBlob& blob) {
-  return std::make_unique<ResumingDownload>(*this, name_.path + "/blobs/" + blob.digest, blob.size_bytes);
+  return std::make_unique<ResumingDownload>(*this, name_.path + "/blobs/" + blob.digest,
+                                            blob.size_bytes);
 }
 
 Status try_login(const RegistryLogin& login, const Settings& settings,

@@ -61,7 +61,8 @@ Result<std::unique_ptr<Download>> WebClient::send(WebRequest request) {
 Result<std::unique_ptr<Download>> WebClient::send_once(const WebRequest& request) {
   ES_TRY(const std::optional<Url> proxy, settings_.proxies.proxy_for(request.url));
   const std::string text = text_of(request, proxy);
-  const Download::ReleaseConnection release = [this, origin = request.url.origin()](auto connection) {
+  const Download::ReleaseConnection release = [this,
+                                               origin = request.url.origin()](auto connection) {
     idle_origin_ = origin;
     idle_ = std::move(connection);
   };
@@ -87,18 +88,19 @@ WebClient::Connected WebClient::connect(const Url& url, const std::optional<Url>
   const std::string host = SocketAddress{url.host, url.port}.to_string();  // RFC 9110 §9.3.6
   std::unique_ptr<tls_client::Connection> tunnel;
   ES_TRY(const auto download, Download::start(std::move(connection),
-                                            "CONNECT " + host + " HTTP/1.1\r\nHost: " + host +
-                                                "\r\n" + proxy_header(*proxy) + "\r\n",
-                                            [&](auto kept) { tunnel = std::move(kept); }));
+                                              "CONNECT " + host + " HTTP/1.1\r\nHost: " + host +
+                                                  "\r\n" + proxy_header(*proxy) + "\r\n",
+                                              [&](auto kept) { tunnel = std::move(kept); }));
   if (download->is_ok() && tunnel) return secure(std::move(tunnel), url, versions);
   return unavailable("the proxy " + proxy->authority() + " responded with status " +
                      std::to_string(download->response().status));
 }
 
-WebClient::Connected WebClient::secure(std::unique_ptr<tls_client::Connection> plain, const Url& url,
-                                       tls_client::TlsVersions versions) const {
+WebClient::Connected WebClient::secure(std::unique_ptr<tls_client::Connection> plain,
+                                       const Url& url, tls_client::TlsVersions versions) const {
   if (!url.is_secure) return plain;
-  ES_TRY(tls_client::Trust trust, tls_client::Trust::load(settings_.certificates_dir + "/" + url.authority()));
+  ES_TRY(tls_client::Trust trust,
+         tls_client::Trust::load(settings_.certificates_dir + "/" + url.authority()));
   trust.skip_verify = settings_.is_insecure(url);
   return tls_client::start_tls(std::move(plain), url.host, trust, versions);
 }

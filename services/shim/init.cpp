@@ -23,7 +23,8 @@ constexpr uint64_t kForwarded =
 
 Bytes directories_of(char** envp) {
   for (; *envp != nullptr; ++envp) {
-    if (const Bytes directories = after_prefix(bytes_of(*envp), bytes_of(kPathVariable)); directories.data)
+    if (const Bytes directories = after_prefix(bytes_of(*envp), bytes_of(kPathVariable));
+        directories.data)
       return directories;
   }
   return bytes_of(kDefaultDirectories);

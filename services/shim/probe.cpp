@@ -21,14 +21,15 @@ class ProbeSupervisor {
       : child_signals_(child_signals),
         pipe_(pipe),
         remaining_{static_cast<long>(timeout_ms / 1'000),
-              static_cast<long>(timeout_ms % 1'000) * 1'000'000} {}
+                   static_cast<long>(timeout_ms % 1'000) * 1'000'000} {}
 
   // Reaps only this child. Returns false after the timeout.
   bool await(int child, int& status) {
     while (wait_for(child, status, kNoHang) == 0) {
       pollfd fds[] = {{child_signals_, POLLIN, 0}, {pipe_, POLLIN, 0}};
       // Output without an end would keep poll() from ever timing out.
-      if ((remaining_.tv_sec == 0 && remaining_.tv_nsec == 0) || poll(fds, 2, remaining_) <= 0) return false;
+      if ((remaining_.tv_sec == 0 && remaining_.tv_nsec == 0) || poll(fds, 2, remaining_) <= 0)
+        return false;
       if (fds[0].revents != 0) read_signal(child_signals_);
       if (fds[1].revents != 0) read_output();
     }

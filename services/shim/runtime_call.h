@@ -8,8 +8,7 @@
 namespace es::shim {
 
 // Replaces this process, a new child, with the runtime.
-[[noreturn]] void exec_runtime(const Options& options, char** envp, int output_end,
-                                 int error_end);
+[[noreturn]] void exec_runtime(const Options& options, char** envp, int output_end, int error_end);
 
 // Returns the container's process id, or 0 or less if it does not run. In that case, `reason`
 // contains the error, usually what the runtime wrote to its standard error, which is read from

@@ -44,7 +44,8 @@ inline long write(int fd, const void* bytes, size_t size) {
 }
 
 inline int open_at(int directory, const char* path, int flags, int mode = 0) {
-  return static_cast<int>(raw_syscall(__NR_openat, directory, address(path), flags | O_CLOEXEC, mode));
+  return static_cast<int>(
+      raw_syscall(__NR_openat, directory, address(path), flags | O_CLOEXEC, mode));
 }
 
 inline bool exists(const char* path) {
@@ -109,7 +110,8 @@ inline bool reap_children(int pid, int& status) {
 // Returns the previous mask.
 inline uint64_t set_signal_mask(uint64_t blocked) {
   uint64_t before = 0;
-  raw_syscall(__NR_rt_sigprocmask, SIG_SETMASK, address(&blocked), address(&before), sizeof blocked);
+  raw_syscall(__NR_rt_sigprocmask, SIG_SETMASK, address(&blocked), address(&before),
+              sizeof blocked);
   return before;
 }
 // Waits for one of `signals`, which must be blocked.
@@ -133,7 +135,7 @@ inline long open_child_signals() {
       raw_syscall(__NR_rt_sigprocmask, SIG_BLOCK, address(&kChildSignal), 0, sizeof kChildSignal);
   if (blocked != 0) return blocked;
   return raw_syscall(__NR_signalfd4, -1, address(&kChildSignal), sizeof kChildSignal,
-                  O_CLOEXEC | O_NONBLOCK);
+                     O_CLOEXEC | O_NONBLOCK);
 }
 inline void unblock_child_signals() {
   raw_syscall(__NR_rt_sigprocmask, SIG_UNBLOCK, address(&kChildSignal), 0, sizeof kChildSignal);
@@ -162,7 +164,9 @@ inline long poll(pollfd* fds, unsigned count, __kernel_old_timespec& remaining) 
 inline int group_of(int pid) { return static_cast<int>(raw_syscall(__NR_getpgid, pid)); }
 inline void become_session_leader() { raw_syscall(__NR_setsid); }
 inline long become_subreaper() { return raw_syscall(__NR_prctl, PR_SET_CHILD_SUBREAPER, 1); }
-inline long set_name(const char* name) { return raw_syscall(__NR_prctl, PR_SET_NAME, address(name)); }
+inline long set_name(const char* name) {
+  return raw_syscall(__NR_prctl, PR_SET_NAME, address(name));
+}
 inline long unshare_mounts() { return raw_syscall(__NR_unshare, CLONE_NEWNS); }
 inline long mount_propagation(const char* path, long flags) {
   return raw_syscall(__NR_mount, 0, address(path), 0, flags, 0);

@@ -43,7 +43,7 @@ int receive_terminal(int socket) {
   const long received = raw_syscall(__NR_recvmsg, connection, address(&message), kCloseOnExec);
   close(connection);
   const bool has_descriptor = received >= 0 && message.control_size > 0 &&
-                        rights.level == kSocketLevel && rights.type == kRights;
+                              rights.level == kSocketLevel && rights.type == kRights;
   return has_descriptor ? rights.descriptor : -1;
 }
 

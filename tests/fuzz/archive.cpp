@@ -28,7 +28,8 @@ const std::string& scratch() {
 
 class ChunkedSource final : public layers::ByteSource {
  public:
-  ChunkedSource(std::string_view bytes, size_t chunk_bytes) : rest_(bytes), chunk_bytes_(chunk_bytes) {}
+  ChunkedSource(std::string_view bytes, size_t chunk_bytes)
+      : rest_(bytes), chunk_bytes_(chunk_bytes) {}
   Result<std::string_view> next() override {
     const std::string_view now = rest_.substr(0, chunk_bytes_);
     rest_.remove_prefix(now.size());

@@ -1,8 +1,8 @@
 // DNS queries of tasks: any bytes get a well-formed response that fits, or are relayed, or get
 // none.
 
-#include "core/dns/response_cache.h"
 #include "core/dns/name_table.h"
+#include "core/dns/response_cache.h"
 #include "tests/fuzz/input.h"
 
 using namespace es;

@@ -81,7 +81,7 @@ std::vector<Operation> known_at(const std::vector<Operation>& operations, int64_
 
 // Returns the shortest prefix that is not linearizable.
 std::vector<Operation> shortest_violation(const std::vector<Operation>& operations,
-                                       const Options& options) {
+                                          const Options& options) {
   std::vector<int64_t> ends;
   for (const Operation& one : operations) {
     if (one.outcome != Outcome::kUnknown) ends.push_back(one.completed_at);

@@ -113,7 +113,8 @@ std::string History::read_line(std::string_view line) {
   }
   const auto outcome = value_of(kOutcomes, words.back());
   if (!outcome) return "no outcome";
-  if (completed == (*outcome == Outcome::kUnknown)) return "COMPLETED must be '-' exactly if the outcome is unknown";
+  if (completed == (*outcome == Outcome::kUnknown))
+    return "COMPLETED must be '-' exactly if the outcome is unknown";
   if (completed && operation.completed_at < operation.invoked_at) return "completed before invoked";
   operation.outcome = *outcome;
   operations_.push_back(operation);

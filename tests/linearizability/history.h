@@ -34,7 +34,7 @@ struct Operation {
   Token client = 0;
   Token object = 0;
   Kind kind = Kind::kRead;
-  Token created_by = 0;        // the write that created the object; made= in the text
+  Token created_by = 0;  // the write that created the object; made= in the text
   uint64_t version = 0;  // the version that an update is based on, or that a read saw
   Token value = 0;       // the value written or seen
   Outcome outcome = Outcome::kUnknown;

@@ -63,7 +63,8 @@ StepError check_failure(const Operation& operation, const ObjectState& state) {
     case Outcome::kExists:
       return state.present ? StepError::kNone : StepError::kMissing;
     case Outcome::kMissing:
-      return state.present && state.created_by == operation.created_by ? StepError::kPresent : StepError::kNone;
+      return state.present && state.created_by == operation.created_by ? StepError::kPresent
+                                                                       : StepError::kNone;
     case Outcome::kAbsent:
       return state.present ? StepError::kPresent : StepError::kNone;
     default:

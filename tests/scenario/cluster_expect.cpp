@@ -35,7 +35,8 @@ std::string listing(ClusterWorld& world, const Tasks& tasks) {
             std::string(to_string(task.desired_state)) + " on " + world.node_name(task.node_id);
     if (!task.status.err.empty()) text += " (" + task.status.err + ")";
   }
-  if (tasks.size() > kMaxListed) text += ", and " + std::to_string(tasks.size() - kMaxListed) + " more";
+  if (tasks.size() > kMaxListed)
+    text += ", and " + std::to_string(tasks.size() - kMaxListed) + " more";
   return tasks.empty() ? "no tasks" : text;
 }
 
@@ -93,8 +94,7 @@ Status expect_enum(Line& line, const std::string& key, E seen) {
 
 std::string addresses_of(const Service& service) {
   std::vector<std::string> texts;
-  for (const NetworkAddress& one : service.endpoint.vips)
-    texts.push_back(ipv4_text(one.address));
+  for (const NetworkAddress& one : service.endpoint.vips) texts.push_back(ipv4_text(one.address));
   return list_text(texts);
 }
 
@@ -347,7 +347,8 @@ Status ClusterScenario::expect_board(Line& line) {
 Status ClusterScenario::expect_sound(Line& line) {
   ES_CHECK(line.finish());
   const std::string violation = world_.violation();
-  return violation.empty() ? Status() : invalid("expected all invariants to hold, saw: " + violation);
+  return violation.empty() ? Status()
+                           : invalid("expected all invariants to hold, saw: " + violation);
 }
 
 }  // namespace es::scenario

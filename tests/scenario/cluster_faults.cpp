@@ -177,7 +177,8 @@ Status ClusterScenario::card(Line& line) {
     return {};
   }
   if (word != "rot") return invalid("'" + word + "' is none of save, restore and rot");
-  return board->disk().corrupt_log(0) ? Status() : invalid("'" + name + "' has no entry to corrupt");
+  return board->disk().corrupt_log(0) ? Status()
+                                      : invalid("'" + name + "' has no entry to corrupt");
 }
 
 Status ClusterScenario::copy(Line& line) {

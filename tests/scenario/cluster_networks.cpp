@@ -28,8 +28,8 @@ Status ClusterScenario::network(Line& line) {
   spec.internal = internal.value_or("no") == "yes";
   spec.encrypted = encrypted.value_or("no") == "yes";
   spec.ipv6 = ipv6.value_or("no") == "yes";
-  return submit_command(line,
-                   [&]() -> Result<Command> { return Command(orchestrator::CreateNetwork{spec}); });
+  return submit_command(
+      line, [&]() -> Result<Command> { return Command(orchestrator::CreateNetwork{spec}); });
 }
 
 Status ClusterScenario::remove_network(Line& line) {

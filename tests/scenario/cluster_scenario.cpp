@@ -117,7 +117,7 @@ Status ClusterScenario::node(Line& line) {
   ES_TRY(const bool refusal, take_refusal(line));
   ES_CHECK(line.finish());
   return check_join_outcome(refusal, world_.add_node(name, description, spec, ip.value_or(""),
-                                         state.value_or("ready") == "ready", secret));
+                                                     state.value_or("ready") == "ready", secret));
 }
 
 Status ClusterScenario::service(Line& line) {
@@ -134,7 +134,7 @@ Status ClusterScenario::service(Line& line) {
 }
 
 Status ClusterScenario::change_service(Line& line, const std::string& name,
-                                    const std::function<Status(ServiceSpec&)>& edit) {
+                                       const std::function<Status(ServiceSpec&)>& edit) {
   // Try the options once to check the line. Then each attempt parses them again.
   ES_TRY(const state::Ref<Service> known, world_.service(name));
   ServiceSpec tried = known->spec;

@@ -216,7 +216,8 @@ uint64_t ClusterWorld::lost_services() {
   const auto known = tables();
   if (!known.ok()) return results_.created.size();
   const auto is_lost = [&](ServiceId id) { return !(*known)->service(id); };
-  return static_cast<uint64_t>(std::count_if(results_.created.begin(), results_.created.end(), is_lost));
+  return static_cast<uint64_t>(
+      std::count_if(results_.created.begin(), results_.created.end(), is_lost));
 }
 
 void ClusterWorld::power_off(sim::Board& board, uint64_t kept) {

@@ -5,8 +5,8 @@
 #include <map>
 #include <memory>
 
-#include "tests/scenario/raft_message.h"
 #include "tests/scenario/raft_arguments.h"
+#include "tests/scenario/raft_message.h"
 #include "tests/scenario/runner.h"
 
 namespace es::scenario {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "tests/scenario/raft_arguments.h"
 #include "tests/scenario/raft_message.h"
 #include "tests/scenario/raft_scenario.h"
-#include "tests/scenario/raft_arguments.h"
 
 namespace es::scenario {
 namespace {

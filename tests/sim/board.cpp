@@ -87,7 +87,8 @@ void Board::send_join_request() {
                         .send(index_, manager.index_, ports::Channel::kControl, size_bytes,
                               [this, &manager, bytes = std::move(bytes)] {
                                 if (manager.driver_)
-                                  manager.driver_->on_unauthenticated_message(index_, address_, bytes);
+                                  manager.driver_->on_unauthenticated_message(index_, address_,
+                                                                              bytes);
                               })
                         .ok());  // the next attempt repeats it
 }
@@ -186,7 +187,8 @@ void Board::command(orchestrator::Command command, CommandCallback done) {
   const auto complete = [waiting, exists = exists_](Result<orchestrator::CommandResult> outcome) {
     if (*exists && *waiting) std::exchange(*waiting, nullptr)(std::move(outcome));
   };
-  world_.schedule.after(kCommandTimeout, [complete] { complete(Error{Errc::kTimeout, "no response"}); });
+  world_.schedule.after(kCommandTimeout,
+                        [complete] { complete(Error{Errc::kTimeout, "no response"}); });
   driver_->submit(std::move(command), complete);
 }
 
@@ -214,8 +216,8 @@ void Board::before_effect(const node::Effect& effect) {
   world_.add_to_trace(name_, [&] { return "   -> " + describe(effect); });
 }
 
-void Board::log(std::string line) {
-  world_.add_to_trace(name_, [&] { return "log: " + line; });
+void Board::log(LogRecord record) {
+  world_.add_to_trace(name_, [&] { return "log: " + format_log_record(record); });
 }
 
 void Board::touch() {
@@ -384,7 +386,8 @@ void Board::send_sync(const SocketAddress& to, std::string_view bytes) {
   Board& peer = peers_(found->second);
   world_.network.send_datagram(index_, peer.index_,
                                [&peer, key = gossip_keys_.front(), bytes = std::string(bytes)] {
-                                 if (peer.driver_ && peer.can_decrypt(key)) peer.driver_->on_sync(bytes);
+                                 if (peer.driver_ && peer.can_decrypt(key))
+                                   peer.driver_->on_sync(bytes);
                                });
 }
 

@@ -140,7 +140,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   WallTime wall() const override { return world_.wall() + wall_error_; }
   void wake_at(Instant at) override;
   // driver::Host
-  void log(std::string line) override;
+  void log(LogRecord record) override;
   void changed(const state::Event& change) override { events_.push_back(change); }
   void received_out_of_band(NodeId, driver::Envelope) override {}
   void bulk_lost(NodeId) override {}
@@ -174,7 +174,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   ScriptedImages images_;
   NodeId id_;
   std::vector<std::string> gossip_keys_;  // the initial keys; each of them decrypts
-  uint64_t generation_ = 0;                     // starts and deaths of the daemon
+  uint64_t generation_ = 0;               // starts and deaths of the daemon
   Instant wake_at_ = kNever;
   bool powered_ = true;
   bool membership_lost_ = false;

@@ -7,7 +7,7 @@ namespace es::sim {
 
 namespace {
 
-constexpr Duration kCheckInterval = milliseconds(5);  // the resolution of run_until()
+constexpr Duration kCheckInterval = milliseconds(5);       // the resolution of run_until()
 constexpr Duration kLivenessInterval = milliseconds(500);  // far below kMaxLivenessLag
 
 std::string random_bytes(Prng& prng, size_t count) {

@@ -44,10 +44,12 @@ std::string network_divergence(const Board& board, const state::Tables& tables) 
   if (!published.empty()) networks.insert(tables.network_by_name(kIngressName)->id);
   std::set<wire::NetworkStateId> expected;
   for (const NetworkId network : networks) {
-    if (tables.rows<es::Network>().contains(network)) expected.insert(wire::NetworkStateId{network.bits});
+    if (tables.rows<es::Network>().contains(network))
+      expected.insert(wire::NetworkStateId{network.bits});
   }
   if (!networks.empty()) {
-    for (const auto& [id, node] : tables.rows<es::Node>()) expected.insert(wire::NetworkStateId{id.bits});
+    for (const auto& [id, node] : tables.rows<es::Node>())
+      expected.insert(wire::NetworkStateId{id.bits});
   }
   for (const auto& [id, task] : tables.rows<Task>()) {
     if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
@@ -60,7 +62,8 @@ std::string network_divergence(const Board& board, const state::Tables& tables) 
   for (const auto& [id, service] : tables.rows<Service>()) {
     if (published.contains(id)) expected.insert(wire::NetworkStateId{id.bits});
     for (const NetworkId network : networks) {
-      if (is_attached_to(*service->spec.task, network.to_string())) expected.insert(wire::NetworkStateId{id.bits});
+      if (is_attached_to(*service->spec.task, network.to_string()))
+        expected.insert(wire::NetworkStateId{id.bits});
     }
   }
   std::set<wire::NetworkStateId> known;

@@ -83,9 +83,9 @@ class Disk final : public ports::Store {
   Instant stalled_until_{0};
   size_t max_queue_;
   bool refusing_ = false;
-  bool failed_ = false;   // a write failed, and the store was not reopened since
-  uint64_t generation_ = 0;     // increases with each crash
-  uint64_t dies_at_ = 0;  // counts down; 0: off
+  bool failed_ = false;      // a write failed, and the store was not reopened since
+  uint64_t generation_ = 0;  // increases with each crash
+  uint64_t dies_at_ = 0;     // counts down; 0: off
   bool dies_durable_ = false;
   std::function<void()> die_;
   std::string violation_;

@@ -33,9 +33,10 @@ class FakeSigner final : public ports::Signer {
   // The old certificate stays on the disk until the new one is there.
   void install(const std::string& certificate, NodeRole role, const std::vector<std::string>&,
                std::function<void(Status)> done) override {
-    schedule_.after(kSaveTime, [this, generation = generation_, certificate, role, done = std::move(done)] {
-      if (generation == generation_) done(take(certificate, role));
-    });
+    schedule_.after(kSaveTime,
+                    [this, generation = generation_, certificate, role, done = std::move(done)] {
+                      if (generation == generation_) done(take(certificate, role));
+                    });
   }
 
   Status take(const std::string& certificate, NodeRole role) {

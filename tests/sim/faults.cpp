@@ -12,7 +12,7 @@ constexpr std::array<std::string_view, kFaultKinds> kNames = {
     "kill",        "power off",    "die at write", "restart loop", "cut off",
     "cut one way", "cut pair",     "split",        "clog",         "slow",
     "disk stalls", "disk refuses", "clock jumps",  "1970",         "starts hang",
-    "exits lost",  "move",         "corruption",          "wiped"};
+    "exits lost",  "move",         "corruption",   "wiped"};
 
 // The first kinds are the most common on real boards.
 constexpr std::array<uint64_t, kFaultKinds> kWeights = {6, 6, 6, 2, 4, 3, 3, 3, 2, 2,
@@ -232,7 +232,8 @@ void FaultInjector::repair(const Fault& fault) {
     case FaultKind::kCorruption:
       // If one of two managers heals and the other one restarts, neither can win: the quorum is
       // lost.
-      if (!board.is_up() && may_lose_data_ && count_managers() >= 3) corrupt_disk(board, fault.amount);
+      if (!board.is_up() && may_lose_data_ && count_managers() >= 3)
+        corrupt_disk(board, fault.amount);
       return cluster_.start(board);
     case FaultKind::kWiped:
       if (!board.is_up() && may_lose_data_ && count_managers() >= 3) board.wipe();

@@ -29,7 +29,7 @@ enum class FaultKind : uint8_t {
   kStartsHang,   // containers do not start
   kExitsLost,    // of containers, until the daemon restarts or the fault ends
   kMoves,        // reboots with a new address
-  kCorruption,         // after a power cut, part of the log or the snapshot is unreadable
+  kCorruption,   // after a power cut, part of the log or the snapshot is unreadable
   // After a power cut the card is empty, as when its votes are unreadable and the operator starts
   // over
   kWiped,
@@ -57,7 +57,8 @@ std::vector<Fault> draw_faults(Prng& prng, size_t boards, Duration span, size_t 
 class FaultInjector {
  public:
   // Must outlive all actions in the cluster's schedule. The cluster must outlive this object.
-  FaultInjector(Cluster& cluster, std::vector<Fault> list) : cluster_(cluster), list_(std::move(list)) {}
+  FaultInjector(Cluster& cluster, std::vector<Fault> list)
+      : cluster_(cluster), list_(std::move(list)) {}
 
   // Schedules all faults, counted from now.
   void begin();

@@ -46,7 +46,8 @@ void Invariants::report_violation(std::string what) {
 void Invariants::check(Board& board) {
   const std::vector<state::Event> events = board.take_events();
   if (!board.violation().empty()) report_violation(board.violation());
-  if (!board.disk().violation().empty()) report_violation(board.name() + ": " + board.disk().violation());
+  if (!board.disk().violation().empty())
+    report_violation(board.name() + ": " + board.disk().violation());
   check_reservations(board);
   check_queues(board);
   if (!board.is_up() || board.node()->replica() == nullptr) {
@@ -98,7 +99,7 @@ void Invariants::check_log(const Board& board, Seen& seen) {
     const auto [known, first] = entries_.emplace(std::pair{index, entry.term}, hash);
     if (!first && known->second != hash) {
       report_violation("two entries of index " + std::to_string(index) + " and term " +
-             std::to_string(entry.term));
+                       std::to_string(entry.term));
     }
   }
   seen.checked = seen.last_index = log.last_index();
@@ -141,7 +142,7 @@ void Invariants::check_tables(const Board& board, const std::vector<state::Event
   const auto [known, first] = tables_at_.emplace(copy.index, hash);
   if (!first && known->second != hash) {
     report_violation("the tables of " + board.name() + " differ from another manager's at index " +
-           std::to_string(copy.index));
+                     std::to_string(copy.index));
   }
   check_state(board, events, whole);
 }
@@ -149,7 +150,8 @@ void Invariants::check_tables(const Board& board, const std::vector<state::Event
 // What an object holds: addresses, which are unique in the whole cluster, and published ports.
 std::vector<Invariants::Allocation> Invariants::allocations_of(const Task& task) {
   std::vector<Allocation> allocations;
-  if (task.status.state < TaskState::kAssigned || is_terminal(task.status.state)) return allocations;
+  if (task.status.state < TaskState::kAssigned || is_terminal(task.status.state))
+    return allocations;
   for (const NetworkAddress& one : task.addresses) allocations.emplace_back("address", one.address);
   return allocations;
 }
@@ -174,7 +176,7 @@ void Invariants::claim(const Object& object) {
     const auto [owner, first] = owners_.emplace(allocation, object.id.bits);
     if (!first && owner->second != object.id.bits)
       report_violation("two objects have the same " + std::string(allocation.first) + ": " +
-             std::to_string(allocation.second));
+                       std::to_string(allocation.second));
   }
 }
 
@@ -236,7 +238,8 @@ void Invariants::check_task(const Task& task) {
   TaskState& seen = observed_[task.id];
   if (task.status.state < seen) {
     report_violation("the observed state of task " + task.id.to_string() + " went back from " +
-           std::string(to_string(seen)) + " to " + std::string(to_string(task.status.state)));
+                     std::string(to_string(seen)) + " to " +
+                     std::string(to_string(task.status.state)));
   }
   seen = task.status.state;
 }
@@ -253,8 +256,8 @@ void Invariants::check_node(const state::Tables& tables, NodeId id) {
     state::add(promised, task->spec->resources.reservations);
     for (const PublishedPort& port : task->host_ports) {
       if (!ports.insert(key_of(port)).second || tables.published_ports().contains(key_of(port)))
-        report_violation("port " + std::to_string(port.published) + " of node " + node->description.hostname +
-               " is given out twice");
+        report_violation("port " + std::to_string(port.published) + " of node " +
+                         node->description.hostname + " is given out twice");
     }
   }
   if (!is_within(promised, node->description.resources)) {
@@ -281,7 +284,8 @@ void Invariants::check_slot(const Board& board, const Task& task) {
               board.node()->liveness(other->node_id) == NodeState::kReady;
   }
   if (owners > 1) {
-    report_violation("slot " + std::to_string(task.slot) + " of " + service->spec.name + " runs twice");
+    report_violation("slot " + std::to_string(task.slot) + " of " + service->spec.name +
+                     " runs twice");
   }
 }
 
@@ -293,8 +297,8 @@ void Invariants::check_queues(const Board& board) {
   const node::LocalNode& node = *board.node();
   const auto within = [&](const char* what, size_t size, size_t bound) {
     if (size > bound)
-      report_violation(board.name() + " holds " + std::to_string(size) + " " + what + ", more than " +
-             std::to_string(bound));
+      report_violation(board.name() + " holds " + std::to_string(size) + " " + what +
+                       ", more than " + std::to_string(bound));
   };
   within("writes that wait", node.writes().waiting(), node::kMaxWaitingWrites + kPromisedWrites);
   const size_t snapshot_bytes = node.writes().holds_snapshot() ? node::kMaxSnapshotBytes : 0;
@@ -315,7 +319,8 @@ void Invariants::check_reservations(const Board& board) {
   const Resources& offered = board.description().resources;
   const Resources& reserved = board.runtime().reserved();
   if (!is_within(reserved, offered))
-    report_violation("board " + board.name() + " runs tasks with " + text_of(reserved) + " reserved");
+    report_violation("board " + board.name() + " runs tasks with " + text_of(reserved) +
+                     " reserved");
 }
 
 void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& boards, World& world) {
@@ -349,14 +354,17 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     if (board->is_up() && board->disk().is_faulty()) continue;
     // The board may need time to find out that none of the managers that it knew is still a manager
     // (docs/decisions/0005).
-    const bool is_discovering = board->is_up() && now - without_leader_at_[board.get()] < kMaxLivenessLag;
-    if (is_discovering && now - board->changed_at() < kMaxLivenessLag + node::kIsolationTimeout) continue;
+    const bool is_discovering =
+        board->is_up() && now - without_leader_at_[board.get()] < kMaxLivenessLag;
+    if (is_discovering && now - board->changed_at() < kMaxLivenessLag + node::kIsolationTimeout)
+      continue;
     const NodeState reported = leader->node()->liveness(board->id());
     const NodeState actual = board->is_up() ? NodeState::kReady : NodeState::kDown;
     if (reported == actual) continue;
     report_violation(leader->name() + " sees " + board->name() + " as " +
-           std::string(to_string(reported)) + " and it is " + std::string(to_string(actual)) +
-           " since " + std::to_string((now - board->changed_at()).ms() / 1'000) + " s");
+                     std::string(to_string(reported)) + " and it is " +
+                     std::string(to_string(actual)) + " since " +
+                     std::to_string((now - board->changed_at()).ms() / 1'000) + " s");
   }
 }
 

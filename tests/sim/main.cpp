@@ -28,8 +28,8 @@
 #include "tests/sim/large_cluster.h"
 #include "tests/sim/raft_run.h"
 #include "tests/sim/shrink.h"
-#include "tests/sim/speed.h"
 #include "tests/sim/simulation.h"
+#include "tests/sim/speed.h"
 
 namespace {
 
@@ -117,7 +117,8 @@ void print_trace(const SimulationResult& result) {
 }
 
 // Prints the shrunk plan and how it fails.
-void report_failure(SimulationPlan plan, const SimulationResult& failed, const Arguments& arguments) {
+void report_failure(SimulationPlan plan, const SimulationResult& failed,
+                    const Arguments& arguments) {
   std::printf("FAIL seed %llu: %s\n", number(plan.seed), failed.violation.c_str());
   std::fflush(stdout);
   if (arguments.shrink != 0) plan = es::sim::shrink(std::move(plan), failed, kMaxShrinkRuns);

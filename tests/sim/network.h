@@ -98,7 +98,7 @@ class Network {
   struct Connection {
     bool open = false;
     bool half_open = false;  // one end vanished without notice, and the other does not know yet
-    Board survivor = 0;  // the end that does not know, if `half_open`
+    Board survivor = 0;      // the end that does not know, if `half_open`
     bool has_timeout = false;
     uint64_t generation = 0;  // increases with each lost connection
   };

@@ -21,8 +21,8 @@ RaftSimReport& RaftSimReport::operator+=(const RaftSimReport& other) {
 
 std::string RaftSimReport::summary() const {
   return "committed " + std::to_string(committed) + ", elections " + std::to_string(elections) +
-         ", crashes " + std::to_string(crashes) + ", corruptions " + std::to_string(corruptions) + ", lies " +
-         std::to_string(lies) + ", snapshots " + std::to_string(snapshots_installed) +
+         ", crashes " + std::to_string(crashes) + ", corruptions " + std::to_string(corruptions) +
+         ", lies " + std::to_string(lies) + ", snapshots " + std::to_string(snapshots_installed) +
          ", changes " + std::to_string(changes) + ", reads " + std::to_string(reads_confirmed) +
          ", lost quorums " + std::to_string(lost_quorums);
 }

@@ -35,8 +35,8 @@ void RaftSafety::observe(const raft::Raft& node) {
 void RaftSafety::election_safety(const raft::Raft& node) {
   const auto [leader, is_new] = leaders_.try_emplace(node.term(), Leader{node.id()});
   if (is_new || leader->second.node == node.id()) return;
-  report_violation("Election Safety: nodes " + text(leader->second.node) + " and " + text(node.id()) +
-         " both led term " + text(node.term()));
+  report_violation("Election Safety: nodes " + text(leader->second.node) + " and " +
+                   text(node.id()) + " both led term " + text(node.term()));
 }
 
 // A leader never overwrites or deletes entries in its log; it only appends new entries.
@@ -46,8 +46,8 @@ void RaftSafety::leader_append_only(const raft::Raft& node, const Seen& seen) {
   // by Log Matching it is enough to check the last one
   const auto& [index, term] = *seen.log.rbegin();
   if (index <= node.log().base_index() || node.log().matches(index, term)) return;
-  report_violation("Leader Append-Only: leader " + text(node.id()) + " of term " + text(node.term()) +
-         " lost its entry " + text(index));
+  report_violation("Leader Append-Only: leader " + text(node.id()) + " of term " +
+                   text(node.term()) + " lost its entry " + text(index));
 }
 
 // If two logs contain an entry with the same index and term, then the logs are identical in all
@@ -66,8 +66,8 @@ void RaftSafety::log_matching(const raft::Raft& node, Seen& seen) {
     const auto [known, is_new] = entries_.try_emplace({index, entry.term}, now);
     if (is_new) continue;
     if (known->second.previous_term != now.previous_term || known->second.content != now.content) {
-      report_violation("Log Matching: entry " + text(index) + " of term " + text(entry.term) + " on node " +
-             text(node.id()) + " differs from another node's");
+      report_violation("Log Matching: entry " + text(index) + " of term " + text(entry.term) +
+                       " on node " + text(node.id()) + " differs from another node's");
     }
   }
 }
@@ -81,8 +81,8 @@ void RaftSafety::record_commits(const raft::Raft& node, Seen& seen) {
     const auto [known, is_new] = committed_.try_emplace(index, Committed{term, node.term()});
     if (!is_new && known->second.term != term) {
       report_violation("State Machine Safety: entry " + text(index) + " was committed with term " +
-             text(known->second.term) + " and, on node " + text(node.id()) + ", with term " +
-             text(term));
+                       text(known->second.term) + " and, on node " + text(node.id()) +
+                       ", with term " + text(term));
     }
     known->second.committed_in = std::min(known->second.committed_in, node.term());
   }
@@ -99,8 +99,9 @@ void RaftSafety::leader_completeness(const raft::Raft& node) {
     if (committed.committed_in >= node.term()) break;
     leader.checked = index;
     if (index <= node.log().base_index() || node.log().matches(index, committed.term)) continue;
-    report_violation("Leader Completeness: leader " + text(node.id()) + " of term " + text(node.term()) +
-           " lacks entry " + text(index) + ", committed in term " + text(committed.committed_in));
+    report_violation("Leader Completeness: leader " + text(node.id()) + " of term " +
+                     text(node.term()) + " lacks entry " + text(index) + ", committed in term " +
+                     text(committed.committed_in));
   }
 }
 
@@ -111,7 +112,7 @@ void RaftSafety::applied(raft::PeerId node, const raft::Entry& entry) {
   const auto [known, is_new] = applied_.try_emplace(entry.index, now);
   if (is_new || known->second == now) return;
   report_violation("State Machine Safety: node " + text(node) + " applied another entry at index " +
-         text(entry.index));
+                   text(entry.index));
 }
 
 }  // namespace es::sim

@@ -80,7 +80,8 @@ void RaftSim::report_violation(std::string what) {
 void RaftSim::boot(raft::PeerId id, const raft::Restored& restored) {
   auto raft = raft::Raft::start(node_options(options_, id), restored);
   if (!raft.ok())
-    return report_violation("node " + std::to_string(id) + " does not start: " + raft.error().message);
+    return report_violation("node " + std::to_string(id) +
+                            " does not start: " + raft.error().message);
   nodes_[id].raft.emplace(std::move(raft).value());
   process_output(id);
 }
@@ -437,7 +438,8 @@ void RaftSim::recover() {
     if (!leader.propose("the last write").ok()) continue;  // a transfer is under way
     process_output(leader.id());
     for (int i = 0; i < 20; ++i) recovery_round();
-    if (!converged()) report_violation("a write after recovery is not applied everywhere" + states());
+    if (!converged())
+      report_violation("a write after recovery is not applied everywhere" + states());
     return;
   }
   if (nobody_can_win()) {

@@ -25,7 +25,7 @@ struct RaftSimOptions {
   uint64_t seed = 0;
   int voters = 3;
   int spare_nodes = 2;  // machines that membership changes may add
-  int steps = 3000;   // with faults
+  int steps = 3000;     // with faults
   bool pre_vote = true;
   bool check_quorum = true;
 };

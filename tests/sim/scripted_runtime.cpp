@@ -189,8 +189,10 @@ bool ScriptedRuntime::runs(TaskId task) const {
 }
 
 void ScriptedRuntime::update_network(const std::vector<wire::NetworkState>& put,
-                                     const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope) {
-  for (const wire::NetworkState& item : put) network_state_.insert_or_assign(wire::id_of(item), item);
+                                     const std::vector<wire::NetworkStateId>& removed,
+                                     wire::NetworkStateScope) {
+  for (const wire::NetworkState& item : put)
+    network_state_.insert_or_assign(wire::id_of(item), item);
   for (const wire::NetworkStateId id : removed) network_state_.erase(id);
 }
 

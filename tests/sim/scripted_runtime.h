@@ -51,7 +51,8 @@ class ScriptedRuntime final : public ports::Runtime {
   void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
   void update_network(const std::vector<wire::NetworkState>& put,
-                      const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) override;
+                      const std::vector<wire::NetworkStateId>& removed,
+                      wire::NetworkStateScope scope) override;
   void mark_node(NodeId, bool) override {}
 
   // Prepares the image for the task, and decides what its container will do.
@@ -76,7 +77,9 @@ class ScriptedRuntime final : public ports::Runtime {
   // Increases with each change of reserved().
   uint64_t changes() const { return changes_; }
 
-  const std::map<wire::NetworkStateId, wire::NetworkState>& network_state() const { return network_state_; }
+  const std::map<wire::NetworkStateId, wire::NetworkState>& network_state() const {
+    return network_state_;
+  }
 
   // The tasks whose containers run.
   std::set<TaskId> running() const;

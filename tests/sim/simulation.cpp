@@ -59,7 +59,7 @@ class Simulation {
   Workload workload_;
   Duration load_time_;
   std::unique_ptr<FaultInjector> faults_;  // its scheduled actions outlast the fault phase
-  std::vector<std::string> drawn_;  // descriptions of all faults
+  std::vector<std::string> drawn_;         // descriptions of all faults
 };
 
 ClusterOptions Simulation::options_of(uint64_t seed) {
@@ -121,8 +121,8 @@ std::vector<Fault> Simulation::select_faults() {
   std::vector<Fault> kept;
   for (size_t i = 0; i < all.size(); ++i) {
     drawn_.push_back(to_string(all[i], cluster_));
-    const bool is_selected = !plan_.faults || std::find(plan_.faults->begin(), plan_.faults->end(), i) !=
-                                            plan_.faults->end();
+    const bool is_selected = !plan_.faults || std::find(plan_.faults->begin(), plan_.faults->end(),
+                                                        i) != plan_.faults->end();
     if (is_selected) kept.push_back(all[i]);
   }
   return kept;
@@ -133,7 +133,8 @@ void Simulation::run_faults() {
   faults_->begin();
   if (load_time_.ns > 0) workload_.start();
   const Instant began = cluster_.world().schedule.now();
-  while (cluster_.world().schedule.now() - began < kFaultPhaseDuration && cluster_.violation().empty()) {
+  while (cluster_.world().schedule.now() - began < kFaultPhaseDuration &&
+         cluster_.violation().empty()) {
     cluster_.run(seconds(1));
     cluster_.readmit();
     if (cluster_.world().schedule.now() - began >= load_time_) workload_.stop();
@@ -179,7 +180,8 @@ std::string Simulation::check_history() {
     std::optional<bool> responded;
     workload_.read_all(board, [&responded](bool ok) { responded = ok; });
     cluster_.run_until(seconds(30), [&] { return responded.has_value(); });
-    if (!responded.value_or(false)) return board.name() + " does not respond to a read after healing";
+    if (!responded.value_or(false))
+      return board.name() + " does not respond to a read after healing";
   }
   return workload_.check();
 }
@@ -210,7 +212,8 @@ std::string Simulation::check_writes_accepted() {
     if (!refusal.empty()) return refusal;
     refusal = check_writes_accepted([id](const state::Tables& tables) -> MaybeCommand {
       const auto node = tables.node(id);
-      return node ? MaybeCommand(orchestrator::UpdateNode{id, node->meta.version, node->spec}) : MaybeCommand();
+      return node ? MaybeCommand(orchestrator::UpdateNode{id, node->meta.version, node->spec})
+                  : MaybeCommand();
     });
   }
   for (const auto& [id, row] : before.rows<Service>()) {

@@ -173,8 +173,8 @@ std::string detail(const T& one) {
     return " " + brief(one.task, 0);
   else if constexpr (requires { one.node; })
     return " " + brief(one.node, 0);
-  else if constexpr (requires { one.text; })
-    return " " + one.text;
+  else if constexpr (requires { one.record.level; })
+    return " " + format_log_record(one.record);
   else if constexpr (requires { one.reason; })
     return " " + one.reason;
   else if constexpr (requires { one.bytes.size(); })

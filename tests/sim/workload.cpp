@@ -32,8 +32,8 @@ int64_t Workload::timestamp() {
   return last_timestamp_;
 }
 
-linearizability::Operation Workload::operation(size_t client, linearizability::Kind kind, const std::string& object,
-                                 const Seen& seen) {
+linearizability::Operation Workload::operation(size_t client, linearizability::Kind kind,
+                                               const std::string& object, const Seen& seen) {
   linearizability::Operation one;
   one.client = clients_[client].name;
   one.object = history_.token(object);
@@ -122,7 +122,8 @@ void Workload::burst() {
 bool Workload::remove_lost_node(const es::Node& node, Board& manager) {
   // The node joined after start(), and no client changed it.
   if (first_specs_.emplace(node.id, node.spec).second)
-    record_existing("node/" + node.id.to_string(), value_of(node.spec.labels, digest_of(node.spec)));
+    record_existing("node/" + node.id.to_string(),
+                    value_of(node.spec.labels, digest_of(node.spec)));
   const auto done = [this] { --pending_cleanups_; };
   if (node.spec.role == NodeRole::kManager) {
     NodeSpec spec = node.spec;
@@ -172,7 +173,8 @@ bool Workload::clean_up() {
     const Seen seen{service->meta.version,
                     history_.token(label == service->spec.labels.end() ? "?" : label->second)};
     submit(*manager,
-           operation(options_.clients, linearizability::Kind::kRemove, "service/" + service->spec.name, seen),
+           operation(options_.clients, linearizability::Kind::kRemove,
+                     "service/" + service->spec.name, seen),
            orchestrator::RemoveService{id}, [this] { --pending_cleanups_; });
   }
   return clean;

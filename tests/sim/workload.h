@@ -77,8 +77,8 @@ class Workload {
 
   int64_t timestamp();
   Board* draw_manager();
-  linearizability::Operation operation(size_t client, linearizability::Kind kind, const std::string& object,
-                             const Seen& seen = {});
+  linearizability::Operation operation(size_t client, linearizability::Kind kind,
+                                       const std::string& object, const Seen& seen = {});
   void record_existing(const std::string& object, linearizability::Token value);
   void schedule_next(size_t client);
   void run_operation(size_t client);
@@ -102,14 +102,16 @@ class Workload {
   // Puts the next write number into the labels and returns it.
   std::string assign_write_number(Labels& labels);
   // Sends the command, and records the operation and its result.
-  void submit(Board& manager, linearizability::Operation operation, orchestrator::Command command, Done done);
+  void submit(Board& manager, linearizability::Operation operation, orchestrator::Command command,
+              Done done);
 
   // workload_reads.cpp: the objects that a client reads
   void read(size_t client, Board& manager, bool everything, std::function<void(bool)> done);
   void record_services(size_t client, const state::Tables& tables, bool everything, int64_t since);
   void record_nodes(size_t client, const state::Tables& tables, bool everything, int64_t since);
   void record_cluster(size_t client, const state::Tables& tables, int64_t since);
-  void record(linearizability::Operation operation, int64_t since, linearizability::Outcome outcome);
+  void record(linearizability::Operation operation, int64_t since,
+              linearizability::Outcome outcome);
   linearizability::Token value_of(const Labels& labels, uint64_t digest);
 
   Cluster& cluster_;

@@ -14,7 +14,8 @@ linearizability::Outcome outcome_of(linearizability::Kind kind, const Error& err
     // After these errors nothing has changed. The checker only uses reasons about the existence of
     // an object.
     case Errc::kConflict:
-      return kind == linearizability::Kind::kCreate ? linearizability::Outcome::kExists : linearizability::Outcome::kFailed;
+      return kind == linearizability::Kind::kCreate ? linearizability::Outcome::kExists
+                                                    : linearizability::Outcome::kFailed;
     case Errc::kNotFound:
       return linearizability::Outcome::kMissing;
     case Errc::kInvalid:
@@ -71,8 +72,8 @@ auto draw_from(Prng& prng, Map& map) {
 
 }  // namespace
 
-void Workload::submit(Board& manager, linearizability::Operation operation, orchestrator::Command command,
-                  Done done) {
+void Workload::submit(Board& manager, linearizability::Operation operation,
+                      orchestrator::Command command, Done done) {
   operation.invoked_at = timestamp();
   const size_t index = history_.begin(operation);
   const linearizability::Kind kind = operation.kind;
@@ -198,7 +199,8 @@ void Workload::change_service(size_t client, Board& manager, Done done) {
     return submit(manager, operation(client, linearizability::Kind::kRemove, object, seen),
                   orchestrator::RemoveService{seen.id}, std::move(done));
   }
-  linearizability::Operation operation = this->operation(client, linearizability::Kind::kUpdate, object, seen);
+  linearizability::Operation operation =
+      this->operation(client, linearizability::Kind::kUpdate, object, seen);
   orchestrator::UpdateService update{seen.id, seen.version, seen.spec, what < 35};
   if (update.rollback) {
     operation.kind = linearizability::Kind::kRollback;
@@ -241,7 +243,7 @@ void Workload::remove_node(size_t client, Board& manager, NodeId id, Done done) 
 }
 
 void Workload::send_node(size_t client, Board& manager, NodeId id, const Seen& seen, NodeSpec spec,
-                     Done done) {
+                         Done done) {
   linearizability::Operation operation =
       this->operation(client, linearizability::Kind::kUpdate, "node/" + id.to_string(), seen);
   const std::string write = assign_write_number(spec.labels);

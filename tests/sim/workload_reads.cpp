@@ -35,25 +35,27 @@ linearizability::Token Workload::value_of(const Labels& labels, uint64_t digest)
   return history_.token(label->second + "-changed-" + std::to_string(digest));
 }
 
-void Workload::record(linearizability::Operation operation, int64_t since, linearizability::Outcome outcome) {
+void Workload::record(linearizability::Operation operation, int64_t since,
+                      linearizability::Outcome outcome) {
   operation.invoked_at = since;
   history_.complete(history_.begin(operation), timestamp(), outcome);
 }
 
-void Workload::read(size_t client, Board& manager, bool everything, std::function<void(bool)> done) {
+void Workload::read(size_t client, Board& manager, bool everything,
+                    std::function<void(bool)> done) {
   const int64_t since = timestamp();
-  manager.read(
-      [this, client, &manager, everything, since, done = std::move(done)](const Status& status) {
-        // The board may have become a worker since the response. Workers have no tables.
-        const bool responded = status.ok() && manager.is_up() && manager.node()->tables() != nullptr;
-        if (responded) {
-          const state::Tables& tables = *manager.node()->tables();
-          record_services(client, tables, everything, since);
-          record_nodes(client, tables, everything, since);
-          record_cluster(client, tables, since);
-        }
-        done(responded);
-      });
+  manager.read([this, client, &manager, everything, since,
+                done = std::move(done)](const Status& status) {
+    // The board may have become a worker since the response. Workers have no tables.
+    const bool responded = status.ok() && manager.is_up() && manager.node()->tables() != nullptr;
+    if (responded) {
+      const state::Tables& tables = *manager.node()->tables();
+      record_services(client, tables, everything, since);
+      record_nodes(client, tables, everything, since);
+      record_cluster(client, tables, since);
+    }
+    done(responded);
+  });
 }
 
 void Workload::read_all(Board& manager, std::function<void(bool)> done) {
@@ -62,18 +64,20 @@ void Workload::read_all(Board& manager, std::function<void(bool)> done) {
 
 // Records a random part of the services, because each read costs the checker as much as a write.
 void Workload::record_services(size_t client, const state::Tables& tables, bool everything,
-                         int64_t since) {
+                               int64_t since) {
   for (const std::string& name : names_) {
     if (!everything && !prng_.chance(1, 2)) continue;
     const state::Ref<Service> service = tables.service_by_name(name);
-    linearizability::Operation operation = this->operation(client, linearizability::Kind::kRead, "service/" + name);
+    linearizability::Operation operation =
+        this->operation(client, linearizability::Kind::kRead, "service/" + name);
     if (!service) {
       clients_[client].services.erase(name);
       record(operation, since, linearizability::Outcome::kAbsent);
       continue;
     }
     const auto label = service->spec.labels.find("made");
-    operation.created_by = history_.token(label == service->spec.labels.end() ? "?" : label->second);
+    operation.created_by =
+        history_.token(label == service->spec.labels.end() ? "?" : label->second);
     operation.version = service->meta.version.index;
     operation.value = value_of(service->spec.labels, digest_of(service->spec));
     record(operation, since, linearizability::Outcome::kOk);
@@ -82,7 +86,8 @@ void Workload::record_services(size_t client, const state::Tables& tables, bool 
   }
 }
 
-void Workload::record_nodes(size_t client, const state::Tables& tables, bool everything, int64_t since) {
+void Workload::record_nodes(size_t client, const state::Tables& tables, bool everything,
+                            int64_t since) {
   for (const auto& [id, first] : first_specs_) {
     if (!everything && !prng_.chance(1, 3)) continue;
     const state::Ref<es::Node> node = tables.node(id);
@@ -102,7 +107,8 @@ void Workload::record_nodes(size_t client, const state::Tables& tables, bool eve
 
 void Workload::record_cluster(size_t client, const state::Tables& tables, int64_t since) {
   const state::Ref<es::Cluster> cluster = tables.cluster();
-  linearizability::Operation operation = this->operation(client, linearizability::Kind::kRead, "cluster");
+  linearizability::Operation operation =
+      this->operation(client, linearizability::Kind::kRead, "cluster");
   if (!cluster) return record(operation, since, linearizability::Outcome::kAbsent);
   operation.version = cluster->meta.version.index;
   operation.value = value_of(cluster->spec.labels, digest_of(*cluster));

@@ -72,7 +72,7 @@ struct RemoveNode {
 struct UpdateCluster {
   Version version;
   ClusterSpec spec;
-  JoinSecrets fresh_secrets;  // 16 random bytes replace the old secret; empty: keep it
+  JoinSecrets fresh_secrets;          // 16 random bytes replace the old secret; empty: keep it
   std::string fresh_unlock_key = {};  // empty: keep it; needed to turn autolock on
   RootCa fresh_ca = {};               // needed to change spec.force_rotate
 

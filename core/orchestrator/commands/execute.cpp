@@ -10,9 +10,9 @@
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/size.h"
-#include "core/orchestrator/slot.h"
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/warnings.h"
+#include "core/orchestrator/slot.h"
 #include "core/state/bounds.h"
 #include "core/state/growth.h"
 #include "core/wire/codec.h"
@@ -67,7 +67,8 @@ uint64_t replicas_of(const ServiceSpec& spec) {
 // Adds the growth to the size of the tables, or returns kLimit above `bound_bytes`. A new or
 // lagging manager receives the tables as one snapshot, which has a limited size. Commands that
 // shrink the tables are never refused.
-Status reserve_state_bytes(const CommandContext& context, int64_t growth_bytes, size_t bound_bytes) {
+Status reserve_state_bytes(const CommandContext& context, int64_t growth_bytes,
+                           size_t bound_bytes) {
   if (growth_bytes <= 0) return {};
   const size_t grown = context.state_bytes + static_cast<size_t>(growth_bytes);
   if (grown > bound_bytes) {
@@ -112,9 +113,10 @@ Status reserve_state_bytes(const CommandContext& context, const Spec& before, co
 
 // Checks the size of the changed service, and reserves the growth of the tables.
 Status reserve_for_service(const CommandContext& context, const Draft& draft, const Service& before,
-                     const Service& after, size_t bound_bytes) {
+                           const Service& after, size_t bound_bytes) {
   ES_CHECK(checked_size(after));
-  return reserve_state_bytes(context, state::growth_bytes(draft.base(), before, after), bound_bytes);
+  return reserve_state_bytes(context, state::growth_bytes(draft.base(), before, after),
+                             bound_bytes);
 }
 
 // The tables are limited, and a service that does not fit must not block other requests. If an
@@ -250,7 +252,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   const bool scales = after.spec.task == before->spec.task &&
                       unbounded_bytes(after.spec) <= unbounded_bytes(before->spec);
   ES_CHECK(reserve_for_service(context, draft, *before, after,
-                         scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
+                               scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
   CommandResult result{command.id.to_string(), warnings_about(*after.spec.task, draft)};
   draft.put_update(std::move(after));
   return result;
@@ -377,8 +379,8 @@ Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& co
   network.spec = command.spec;
   ES_TRY(network.subnet, allocator::choose_subnet(draft, command.spec.subnet));
   ES_TRY(network.ipv6_prefix, allocator::choose_ipv6_prefix(draft, network));
-  ES_CHECK(
-      reserve_state_bytes(context, static_cast<int64_t>(wire::encoded_size(network)), state::kMaxStateBytes));
+  ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(wire::encoded_size(network)),
+                               state::kMaxStateBytes));
   CommandResult result{network.id.to_string(), {}};
   draft.put(std::move(network));
   return result;

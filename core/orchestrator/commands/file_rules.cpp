@@ -7,8 +7,8 @@
 #include "core/base/utf8.h"
 #include "core/model/limits.h"
 #include "core/model/placeholders.h"
-#include "core/orchestrator/slot.h"
 #include "core/orchestrator/commands/validate.h"
+#include "core/orchestrator/slot.h"
 
 namespace es::orchestrator {
 

@@ -59,13 +59,16 @@ Result<size_t> checked_size(const Command& command) {
 
 Result<size_t> checked_size(const Service& service) {
   const std::string name = shortened("service " + service.spec.name, kMaxNameBytes);
-  return check_encoded_size(service, service.previous_spec ? name + " with its previous specification" : name);
+  return check_encoded_size(
+      service, service.previous_spec ? name + " with its previous specification" : name);
 }
 
 Result<size_t> checked_size(const Node& node) {
   return check_encoded_size(node, shortened(name_of(node), kMaxNameBytes));
 }
 
-Result<size_t> checked_size(const Cluster& cluster) { return check_encoded_size(cluster, "the cluster"); }
+Result<size_t> checked_size(const Cluster& cluster) {
+  return check_encoded_size(cluster, "the cluster");
+}
 
 }  // namespace es::orchestrator

@@ -52,15 +52,16 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
        &NodeDescription::memory_controller, "memory"},
       {limits.cpu_nano > 0, "CPU limits are not enforced on ", &NodeDescription::cpu_controller,
        "cpu"},
-      {limits.pids > 0, "PID limits are not enforced on ",
-       &NodeDescription::pids_controller, "pids"},
+      {limits.pids > 0, "PID limits are not enforced on ", &NodeDescription::pids_controller,
+       "pids"},
   };
   std::vector<std::string> warnings;
   for (const Use& use : uses) {
     if (!use.is_used) continue;
     const std::vector<std::string> names = nodes_without(use.controller, task, draft);
     if (!names.empty())
-      warnings.push_back(use.consequence + nodes_and_their(names) + " " + use.name + " controller is off");
+      warnings.push_back(use.consequence + nodes_and_their(names) + " " + use.name +
+                         " controller is off");
   }
   return warnings;
 }

@@ -66,7 +66,8 @@ WatchdogState watchdog_state(const Machine& machine) {
 LinuxBoard::LinuxBoard(Machine machine) : machine_(std::move(machine)) {
   const std::string first_mapping =
       os::read_small_file(machine_.root + "/proc/self/smaps", 1'024).value_or("");
-  description_.page_bytes = scale_count(first_number(value_of(first_mapping, "KernelPageSize")), 1'024);
+  description_.page_bytes =
+      scale_count(first_number(value_of(first_mapping, "KernelPageSize")), 1'024);
   description_.watchdog = watchdog_state(machine_);
   for (const char* type : {"MMC", "SD"}) {
     if (card_directory_.empty())

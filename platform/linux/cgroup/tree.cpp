@@ -9,8 +9,8 @@
 
 #include "core/base/text.h"
 #include "platform/linux/cgroup/limits.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::cgroup {
@@ -79,7 +79,7 @@ std::string Tree::directory(const std::string& hierarchy, const std::string& nam
 }
 
 std::string Tree::control_file(std::string_view controller, const std::string& name,
-                          const char* file) const {
+                               const char* file) const {
   const auto found = host_.controllers.find(controller);
   return found == host_.controllers.end() ? "" : directory(found->second, name) + "/" + file;
 }
@@ -154,27 +154,31 @@ void Tree::kill(const std::string& name) const {
   for (const std::string& hierarchy : host_.hierarchies) {
     const std::string path = directory(hierarchy, name);
     // v2 since Linux 5.14: one write kills all processes.
-    if (hierarchy == host_.unified && os::write_small_file(path + "/cgroup.kill", "1").ok()) continue;
+    if (hierarchy == host_.unified && os::write_small_file(path + "/cgroup.kill", "1").ok())
+      continue;
     kill_listed(path + "/cgroup.procs");
   }
 }
 
 Status Tree::remove(const std::string& name) const {
-  for (const std::string& hierarchy : host_.hierarchies) ES_CHECK(remove_directories(directory(hierarchy, name), 0));
+  for (const std::string& hierarchy : host_.hierarchies)
+    ES_CHECK(remove_directories(directory(hierarchy, name), 0));
   return {};
 }
 
 Usage Tree::usage(const std::string& name) const {
   Usage used;
   used.pids = read_number(control_file("pids", name, "pids.current"));
-  used.inactive_file_bytes = sum_after(control_file("memory", name, "memory.stat"), "\ninactive_file ");
-  used.memory_bytes =
-      read_number(control_file("memory", name, unified() ? "memory.current" : "memory.usage_in_bytes"));
-  used.cpu_ns = unified()
-                    ? 1'000 * sum_after(directory(host_.unified, name) + "/cpu.stat", "\nusage_usec ")
-                    : read_number(control_file("cpuacct", name, "cpuacct.usage"));
-  const std::string disks = unified() ? control_file("io", name, "io.stat")
-                                      : control_file("blkio", name, "blkio.throttle.io_service_bytes");
+  used.inactive_file_bytes =
+      sum_after(control_file("memory", name, "memory.stat"), "\ninactive_file ");
+  used.memory_bytes = read_number(
+      control_file("memory", name, unified() ? "memory.current" : "memory.usage_in_bytes"));
+  used.cpu_ns =
+      unified() ? 1'000 * sum_after(directory(host_.unified, name) + "/cpu.stat", "\nusage_usec ")
+                : read_number(control_file("cpuacct", name, "cpuacct.usage"));
+  const std::string disks = unified()
+                                ? control_file("io", name, "io.stat")
+                                : control_file("blkio", name, "blkio.throttle.io_service_bytes");
   used.read_bytes = sum_after(disks, unified() ? " rbytes=" : " Read ");
   used.written_bytes = sum_after(disks, unified() ? " wbytes=" : " Write ");
   return used;
@@ -183,7 +187,8 @@ Usage Tree::usage(const std::string& name) const {
 std::vector<int> Tree::processes(const std::string& name) const {
   std::set<int> found;
   for (const std::string& hierarchy : host_.hierarchies) {
-    const std::string text = os::read_small_file(directory(hierarchy, name) + "/cgroup.procs").value_or("");
+    const std::string text =
+        os::read_small_file(directory(hierarchy, name) + "/cgroup.procs").value_or("");
     for (const std::string_view line : split_nonempty(text, '\n'))
       found.insert(static_cast<int>(parse_number(line)));
   }

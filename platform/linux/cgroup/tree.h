@@ -59,7 +59,8 @@ class Tree {
   Status prepare_v2(int64_t cpu_count) const;
   Status enable_controllers(const std::string& path) const;
   std::string directory(const std::string& hierarchy, const std::string& name) const;
-  std::string control_file(std::string_view controller, const std::string& name, const char* file) const;
+  std::string control_file(std::string_view controller, const std::string& name,
+                           const char* file) const;
   bool unified() const { return host_.layout == Layout::kV2; }
 
   Host host_;

@@ -23,7 +23,8 @@ constexpr Duration kYear = hours(24 * 365);
 constexpr size_t kMaxCsrBytes = 4 * 1024;
 
 using Csr = Owned<mbedtls_x509_csr, mbedtls_x509_csr_init, mbedtls_x509_csr_free>;
-using CertificateWriter = Owned<mbedtls_x509write_cert, mbedtls_x509write_crt_init, mbedtls_x509write_crt_free>;
+using CertificateWriter =
+    Owned<mbedtls_x509write_cert, mbedtls_x509write_crt_init, mbedtls_x509write_crt_free>;
 
 struct Usage {
   bool is_ca = false;
@@ -90,8 +91,7 @@ bool proves_possession(mbedtls_x509_csr& csr) {
   std::array<unsigned char, MBEDTLS_MD_MAX_SIZE> hash;
   const mbedtls_md_type_t kind = csr.MBEDTLS_PRIVATE(sig_md);
   const mbedtls_md_info_t* info = mbedtls_md_info_from_type(kind);
-  if (info == nullptr || mbedtls_md(info, csr.cri.p, csr.cri.len, hash.data()) != 0)
-    return false;
+  if (info == nullptr || mbedtls_md(info, csr.cri.p, csr.cri.len, hash.data()) != 0) return false;
   return mbedtls_pk_verify(&csr.pk, kind, hash.data(), mbedtls_md_get_size(info),
                            csr.MBEDTLS_PRIVATE(sig).p, csr.MBEDTLS_PRIVATE(sig).len) == 0;
 }
@@ -118,20 +118,17 @@ Result<Ca> Ca::load(Certificate certificate, PrivateKey key) {
 }
 
 Result<Certificate> Ca::sign(std::string_view csr_der, const PeerIdentity& identity,
-                                    Validity validity) const {
+                             Validity validity) const {
   ES_ASSERT(!identity.node.empty());
-  if (csr_der.size() > kMaxCsrBytes)
-    return invalid("a certificate request is larger than 4 KiB");
+  if (csr_der.size() > kMaxCsrBytes) return invalid("a certificate request is larger than 4 KiB");
   if (validity.not_after <= validity.not_before)
     return invalid("a certificate cannot end before it begins");
   Csr csr;
   const int code = mbedtls_x509_csr_parse_der(
-      &csr.native, reinterpret_cast<const unsigned char*>(csr_der.data()),
-      csr_der.size());
+      &csr.native, reinterpret_cast<const unsigned char*>(csr_der.data()), csr_der.size());
   if (code != 0) return mbedtls_failure(Errc::kInvalid, "this is not a certificate request", code);
   if (mbedtls_pk_get_type(&csr.native.pk) != MBEDTLS_PK_ECKEY ||
-      mbedtls_ecp_keypair_get_group_id(mbedtls_pk_ec(csr.native.pk)) !=
-          MBEDTLS_ECP_DP_SECP256R1) {
+      mbedtls_ecp_keypair_get_group_id(mbedtls_pk_ec(csr.native.pk)) != MBEDTLS_ECP_DP_SECP256R1) {
     return invalid("a certificate request has a key that is not on the curve P-256");
   }
   if (!proves_possession(csr.native))

@@ -19,7 +19,8 @@ WallTime to_wall_time(const CalendarTime& time) {
   const int year = std::min(time.year, kMaxYear);
   const auto date = std::chrono::year(year) / time.month / time.day;
   const int64_t days = sys_days(date).time_since_epoch().count();
-  return WallTime{(((days * 24 + time.hour) * 60 + time.minute) * 60 + time.second) * kNanosecondsPerSecond};
+  return WallTime{(((days * 24 + time.hour) * 60 + time.minute) * 60 + time.second) *
+                  kNanosecondsPerSecond};
 }
 
 CalendarTime to_calendar(WallTime time) {

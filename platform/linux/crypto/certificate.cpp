@@ -45,7 +45,7 @@ std::optional<NodeRole> role_of(std::string_view unit) {
 
 Result<PeerIdentity> identity_of(const mbedtls_x509_crt& certificate) {
   const Error malformed{Errc::kUnauthorized,
-                    "the certificate does not name a node, its role and its cluster"};
+                        "the certificate does not name a node, its role and its cluster"};
   const auto cluster_text = attribute(certificate.subject, MBEDTLS_OID_AT_ORGANIZATION);
   const auto unit = attribute(certificate.subject, MBEDTLS_OID_AT_ORG_UNIT);
   const auto node_text = attribute(certificate.subject, MBEDTLS_OID_AT_CN);

@@ -26,14 +26,11 @@ Result<NodeIdentity> NodeIdentity::make(Certificate certificate, PrivateKey key,
   if (ca_certificates.empty() || ca_certificates.size() > kMaxCaCertificates)
     return invalid("a node trusts one to four CAs");
   for (const Certificate& ca : ca_certificates) {
-    if (!ca.is_ca())
-      return invalid("a certificate in the trust bundle is not a CA certificate");
+    if (!ca.is_ca()) return invalid("a certificate in the trust bundle is not a CA certificate");
   }
   if (!belongs_to(certificate, key))
     return invalid("the node's key does not belong to its certificate");
-  const auto signs = [&](const Certificate& ca) {
-    return certificate.is_signed_by(ca);
-  };
+  const auto signs = [&](const Certificate& ca) { return certificate.is_signed_by(ca); };
   if (std::none_of(ca_certificates.begin(), ca_certificates.end(), signs)) {
     return invalid("the node's certificate is not signed by a trusted CA");
   }
@@ -91,9 +88,7 @@ Status NodeIdentity::erase(const std::string& directory) {
 }
 
 const Certificate& NodeIdentity::issuer() const {
-  const auto signs = [&](const Certificate& ca) {
-    return certificate_.is_signed_by(ca);
-  };
+  const auto signs = [&](const Certificate& ca) { return certificate_.is_signed_by(ca); };
   const auto found = std::find_if(ca_certificates_.begin(), ca_certificates_.end(), signs);
   ES_ASSERT(found != ca_certificates_.end());
   return *found;

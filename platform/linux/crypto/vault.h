@@ -52,7 +52,7 @@ class Vault {
   const std::string directory_;
   mutable std::mutex mutex_;
   Secret unlock_key_;              // guarded by mutex_, like the files
-  Secret data_key_;  // guarded by mutex_; empty until it is read
+  Secret data_key_;                // guarded by mutex_; empty until it is read
   bool is_changing_lock_ = false;  // set_lock() has failed
 };
 

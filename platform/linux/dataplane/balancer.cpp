@@ -44,9 +44,7 @@ bool Balancer::Frontend::has_same_elements(const Frontend& next, Family family) 
          is_at_localhost == next.is_at_localhost;
 }
 
-const char* Balancer::Frontend::map() const {
-  return vip != 0 ? kVipMap : kPublishedPortMap;
-}
+const char* Balancer::Frontend::map() const { return vip != 0 ? kVipMap : kPublishedPortMap; }
 
 std::string Balancer::Frontend::key(Family family) const {
   if (vip != 0) return ip_address(family, vip, ipv6_prefix).bytes();
@@ -58,13 +56,13 @@ bool Balancer::Frontend::accepts_udp() const {
 }
 
 bool Balancer::ServiceRules::has(Family family, const Hairpin& hairpin) const {
-  const bool has_family =
-      std::ranges::any_of(frontends, [&](const Frontend& frontend) { return frontend.has(family); });
+  const bool has_family = std::ranges::any_of(
+      frontends, [&](const Frontend& frontend) { return frontend.has(family); });
   return has_family && std::ranges::binary_search(hairpins, hairpin);
 }
 
 void Balancer::mark_changed(const std::vector<wire::NetworkState>& state,
-                    const std::vector<wire::NetworkStateId>& removed) {
+                            const std::vector<wire::NetworkStateId>& removed) {
   for (const wire::NetworkStateId state_id : removed) changed_.insert(names_.service_of(state_id));
   for (const wire::NetworkState& item : state) {
     if (const auto* service = std::get_if<wire::ServiceEntry>(&item)) changed_.insert(service->id);
@@ -78,8 +76,7 @@ Duration Balancer::drain_time(TaskId task) const {
       names_.service(names_.service_of(wire::NetworkStateId{task.bits}));
   const bool gets_connections =
       service != nullptr &&
-      (!service->ports.empty() ||
-       std::ranges::any_of(service->vips, &wire::ServiceVip::address));
+      (!service->ports.empty() || std::ranges::any_of(service->vips, &wire::ServiceVip::address));
   if (!gets_connections) return {};
   const bool has_others =
       std::ranges::any_of(names_.running_tasks(service->id),
@@ -142,13 +139,14 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
     for (const PublishedPort& port : task->host_ports) add_port(port, id, {task}, rules);
   }
   std::ranges::sort(rules.hairpins);
-  rules.hairpins.erase(std::unique(rules.hairpins.begin(), rules.hairpins.end()), rules.hairpins.end());
+  rules.hairpins.erase(std::unique(rules.hairpins.begin(), rules.hairpins.end()),
+                       rules.hairpins.end());
   rules.hairpins.shrink_to_fit();
   return rules;
 }
 
 void Balancer::add_vip(const wire::ServiceVip& service_vip,
-                           const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules) {
+                       const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules) {
   if (service_vip.address == 0) return;
   Frontend frontend;
   frontend.chain = "to-" + ipv4_text(service_vip.address);
@@ -190,12 +188,14 @@ void Balancer::add_port(const PublishedPort& port, ServiceId service,
   if (!frontend.backends.empty()) rules.frontends.push_back(std::move(frontend));
 }
 
-void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages) {
+void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after,
+                          std::vector<Message>& messages) {
   for (const Frontend& frontend : before.frontends) {
     const auto now = std::ranges::find(after.frontends, frontend.chain, &Frontend::chain);
     for (const Backend& backend : frontend.backends) {
       if (!frontend.accepts_udp()) break;
-      if (now == after.frontends.end() || std::ranges::find(now->backends, backend) == now->backends.end())
+      if (now == after.frontends.end() ||
+          std::ranges::find(now->backends, backend) == now->backends.end())
         stale_.backends.insert(backend.address);
     }
     for (const Family family : kFamilies) {
@@ -207,19 +207,22 @@ void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after,
     for (const Hairpin& hairpin : before.hairpins) {
       if (!before.has(family, hairpin) || after.has(family, hairpin)) continue;
       messages.push_back(
-          std::move(nft::Elements::remove_from(family, kHairpinSet).put(hairpin_key(hairpin))).take());
+          std::move(nft::Elements::remove_from(family, kHairpinSet).put(hairpin_key(hairpin)))
+              .take());
     }
   }
 }
 
-void Balancer::add_new(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages) {
+void Balancer::add_new(const ServiceRules& before, const ServiceRules& after,
+                       std::vector<Message>& messages) {
   for (const Frontend& frontend : after.frontends) {
     const auto old = std::ranges::find(before.frontends, frontend.chain, &Frontend::chain);
     const bool is_new = old == before.frontends.end();
     if (!is_new && *old == frontend) continue;
     for (const Family family : kFamilies) {
       if (!frontend.has(family)) continue;
-      if (is_new || !old->has_same_elements(frontend, family)) add_frontend(frontend, family, messages);
+      if (is_new || !old->has_same_elements(frontend, family))
+        add_frontend(frontend, family, messages);
       replace_rule(frontend, family, messages);
     }
     if (is_new && frontend.vip == 0 && frontend.accepts_udp())
@@ -234,11 +237,13 @@ void Balancer::add_new(const ServiceRules& before, const ServiceRules& after, st
   }
 }
 
-void Balancer::add_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages) {
+void Balancer::add_frontend(const Frontend& frontend, Family family,
+                            std::vector<Message>& messages) {
   messages.push_back(nft::new_chain(family, frontend.chain));
   const auto add_to_map = [&](const char* map) {
     messages.push_back(
-        std::move(nft::Elements::add_to(family, map).put_chain(frontend.key(family), frontend.chain))
+        std::move(
+            nft::Elements::add_to(family, map).put_chain(frontend.key(family), frontend.chain))
             .take());
   };
   add_to_map(frontend.map());
@@ -246,28 +251,30 @@ void Balancer::add_frontend(const Frontend& frontend, Family family, std::vector
 }
 
 // Established connections keep their backends.
-void Balancer::replace_rule(const Frontend& frontend, Family family, std::vector<Message>& messages) {
+void Balancer::replace_rule(const Frontend& frontend, Family family,
+                            std::vector<Message>& messages) {
   messages.push_back(nft::flush_chain(family, frontend.chain));
   const nft::AnonymousMap backends = add_backends(frontend, family, messages);
   nft::Rule rule(family, frontend.chain);
   if (frontend.host_range.prefix_bits != 0) rule.daddr(frontend.host_range);
-  if (backends.has_ports) rule.ct_mark_set_bits(kPublishedMark | (frontend.keeps_source ? kKeepsSourceMark : 0));
+  if (backends.has_ports)
+    rule.ct_mark_set_bits(kPublishedMark | (frontend.keeps_source ? kKeepsSourceMark : 0));
   messages.push_back(std::move(rule.dnat_round_robin(backends)).take());
 }
 
 nft::AnonymousMap Balancer::add_backends(const Frontend& frontend, Family family,
-                                   std::vector<Message>& messages) {
+                                         std::vector<Message>& messages) {
   const bool has_ports = frontend.vip == 0;
   std::vector<std::string> backends;
   Hash64 digest;
   for (const Backend& backend : frontend.backends) {
     if (family == Family::kIpv6 && !backend.has_ipv6) continue;
     backends.push_back(ip_address(family, backend.address, frontend.ipv6_prefix).bytes() +
-                      (has_ports ? nft::port_bytes(backend.port) : std::string()));
+                       (has_ports ? nft::port_bytes(backend.port) : std::string()));
     digest.add(backends.back());
   }
   const nft::AnonymousMap map{++last_map_id_, static_cast<uint32_t>(backends.size()), has_ports,
-                         digest.value()};
+                              digest.value()};
   messages.push_back(nft::new_anonymous_map(
       family, has_ports ? nft::kNumberToAddressAndPort : nft::kNumberToAddress, map.id, map.size));
   // numgen restarts at 0 after each change. Rotate the backends, so that the first connection does
@@ -282,7 +289,8 @@ nft::AnonymousMap Balancer::add_backends(const Frontend& frontend, Family family
   return map;
 }
 
-void Balancer::remove_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages) {
+void Balancer::remove_frontend(const Frontend& frontend, Family family,
+                               std::vector<Message>& messages) {
   const auto remove_from = [&](const char* map) {
     messages.push_back(
         std::move(nft::Elements::remove_from(family, map).put(frontend.key(family))).take());

@@ -25,8 +25,8 @@
 namespace es::dataplane {
 
 // Maps and sets of the table, which the firewall's own chains use.
-constexpr const char* kVipMap = "virtual_addresses";  // nft::kAddressToChain
-constexpr const char* kPublishedPortMap = "published_ports";      // nft::kPortToChain
+constexpr const char* kVipMap = "virtual_addresses";          // nft::kAddressToChain
+constexpr const char* kPublishedPortMap = "published_ports";  // nft::kPortToChain
 // Published ports for clients at localhost (nft::kPortToChain).
 constexpr const char* kLocalhostPortMap = "ports_at_localhost";
 // Hairpin connections, whose backend is the client itself: pairs of source and backend address.
@@ -46,7 +46,8 @@ class Balancer {
 
   // Marks the services that a change of the network state affects. Call this before `names` is
   // updated, because it then no longer knows the removed tasks.
-  void mark_changed(const std::vector<wire::NetworkState>& state, const std::vector<wire::NetworkStateId>& removed);
+  void mark_changed(const std::vector<wire::NetworkState>& state,
+                    const std::vector<wire::NetworkStateId>& removed);
   void mark_changed(const std::set<ServiceId>& services) {
     changed_.insert(services.begin(), services.end());
   }
@@ -77,7 +78,7 @@ class Balancer {
     std::string chain;
     uint32_t vip = 0;  // 0: a published port of the node
     PortKey port = {};
-    uint64_t ipv6_prefix = 0;  // of the VIP and the backends; 0: none has IPv6
+    uint64_t ipv6_prefix = 0;       // of the VIP and the backends; 0: none has IPv6
     std::vector<Backend> backends;  // not empty
     bool is_at_localhost = false;
     bool keeps_source = false;
@@ -104,16 +105,20 @@ class Balancer {
 
   ServiceRules rules_for(ServiceId id);
   static void add_vip(const wire::ServiceVip& service_vip,
-                          const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
+                      const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
   void add_port(const PublishedPort& port, ServiceId service,
                 const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
   void release_ports(ServiceId id);
-  void remove_old(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages);
-  void add_new(const ServiceRules& before, const ServiceRules& after, std::vector<Message>& messages);
+  void remove_old(const ServiceRules& before, const ServiceRules& after,
+                  std::vector<Message>& messages);
+  void add_new(const ServiceRules& before, const ServiceRules& after,
+               std::vector<Message>& messages);
   static void add_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages);
   void replace_rule(const Frontend& frontend, Family family, std::vector<Message>& messages);
-  nft::AnonymousMap add_backends(const Frontend& frontend, Family family, std::vector<Message>& messages);
-  static void remove_frontend(const Frontend& frontend, Family family, std::vector<Message>& messages);
+  nft::AnonymousMap add_backends(const Frontend& frontend, Family family,
+                                 std::vector<Message>& messages);
+  static void remove_frontend(const Frontend& frontend, Family family,
+                              std::vector<Message>& messages);
 
   const dns::NameTable& names_;
   ReservedPorts reserved_;

@@ -4,9 +4,9 @@
 
 #include <vector>
 
-#include "platform/linux/dns/name_server.h"
 #include "platform/linux/dataplane/firewall.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
+#include "platform/linux/dns/name_server.h"
 
 namespace es::dataplane {
 

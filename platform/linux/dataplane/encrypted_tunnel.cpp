@@ -45,8 +45,7 @@ void EncryptedTunnel::update_peer(const wire::PeerRecord& record) {
 
 void EncryptedTunnel::forget(NodeId node) {
   const auto peer = peers_.extract(node);
-  if (peer && !peer.mapped().installed_key.empty())
-    stale_keys_.insert(peer.mapped().installed_key);
+  if (peer && !peer.mapped().installed_key.empty()) stale_keys_.insert(peer.mapped().installed_key);
 }
 
 Status EncryptedTunnel::reconcile(uint32_t mtu, bool has_ipv6) {

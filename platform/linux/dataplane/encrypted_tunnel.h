@@ -50,8 +50,8 @@ class EncryptedTunnel {
   std::map<NodeId, Peer> peers_;
   std::set<NodeId> changed_;
   std::set<std::string> stale_keys_;  // that the device has, but no peer
-  int device_ = 0;                      // 0: closed
-  bool may_exist_ = true;               // the device, perhaps from an earlier daemon
+  int device_ = 0;                    // 0: closed
+  bool may_exist_ = true;             // the device, perhaps from an earlier daemon
 };
 
 }  // namespace es::dataplane

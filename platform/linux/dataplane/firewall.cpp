@@ -88,10 +88,7 @@ void add_forward(const Table& table) {
   // packet would leave the cluster, perhaps in clear.
   for (const IpRange& range : networks) {
     const auto leaving_cluster = [&] {
-      return chain.rule()
-          .oifname_not(kTaskDevicePrefix)
-          .oifname_not(kOverlayDevice)
-          .daddr(range);
+      return chain.rule().oifname_not(kTaskDevicePrefix).oifname_not(kOverlayDevice).daddr(range);
     };
     chain.add_reject(leaving_cluster().iifname(kTaskDevicePrefix));
     chain.add(leaving_cluster().drop());
@@ -129,8 +126,7 @@ void add_input(const Table& table) {
 
 // Each packet of the node passes here, so rules begin with the condition that costs least.
 void add_anti_spoofing(const Table& table) {
-  const Chain in =
-      table.add_chain("guard", {"filter", nft::Hook::kPreRouting, nft::kRawPriority});
+  const Chain in = table.add_chain("guard", {"filter", nft::Hook::kPreRouting, nft::kRawPriority});
   // Reverse path check, so that a task cannot spoof others. The rp_filter setting is not enough,
   // because distributions change it for all devices.
   in.add(in.rule().iifname(kTaskDevicePrefix).fib_saddr_oif_missing().drop());
@@ -168,14 +164,14 @@ void add_return_paths(const Table& table) {
   if (!table.rules.keeps_sources.contains(table.family)) return;
   const Chain inbound =
       table.add_chain("return_paths", {"filter", nft::Hook::kPreRouting, nft::kManglePriority});
-  inbound.add(inbound.rule().iifname(kTaskDevicePrefix).ct_mark_any(kReturnMark).meta_mark_set_ct_mark());
+  inbound.add(
+      inbound.rule().iifname(kTaskDevicePrefix).ct_mark_any(kReturnMark).meta_mark_set_ct_mark());
   // With each packet: a client may go on through another node.
   for (const IpRange& range : table.of_family(table.rules.ingress)) {
     // An outside client has spoofed the address of a task, and the ingress node does not know that
     // network.
     for (const IpRange& network : table.of_family(table.rules.networks)) {
-      inbound.add(
-          inbound.rule().iifname(kOverlayDevice).saddr(network).daddr(range).drop());
+      inbound.add(inbound.rule().iifname(kOverlayDevice).saddr(network).daddr(range).drop());
     }
     inbound.add(inbound.rule()
                     .iifname(kOverlayDevice)
@@ -186,8 +182,7 @@ void add_return_paths(const Table& table) {
   // The tunnel's own packets would inherit the mark, and go into the tunnel again.
   const Chain tunnel =
       table.add_chain("tunnel", {"filter", nft::Hook::kPostRouting, nft::kManglePriority});
-  tunnel.add(
-      tunnel.rule().oifname(kOverlayDevice).meta_mark_any(kReturnMark).meta_mark_clear());
+  tunnel.add(tunnel.rule().oifname(kOverlayDevice).meta_mark_any(kReturnMark).meta_mark_clear());
 }
 
 // A task on another node must not see a client that is on its own node, because its reply would not
@@ -267,15 +262,16 @@ std::vector<Message> tables_for(const FirewallSpec& rules, bool has_udp_flows = 
 
 }  // namespace
 
-void change_firewall(const FirewallSpec& before, const FirewallSpec& after, std::vector<Message>& messages) {
+void change_firewall(const FirewallSpec& before, const FirewallSpec& after,
+                     std::vector<Message>& messages) {
   if (before == after) return;
   auto changes = nft::difference(nft::contents_of(tables_for(before)), tables_for(after));
   ES_ASSERT(changes.has_value());  // only has_ipv6 changes the declarations
   std::ranges::move(*changes, std::back_inserter(messages));
 }
 
-Result<bool> install_firewall(NetlinkSocket& socket, const FirewallSpec& rules, std::vector<Message> frontends,
-                              bool has_udp_flows) {
+Result<bool> install_firewall(NetlinkSocket& socket, const FirewallSpec& rules,
+                              std::vector<Message> frontends, bool has_udp_flows) {
   constexpr const char* kWhat = "cannot install the firewall rules for tasks";
   std::vector<Message> wanted = tables_for(rules, has_udp_flows);
   std::ranges::move(frontends, std::back_inserter(wanted));

@@ -22,13 +22,13 @@ struct FirewallSpec {
   std::set<IpRange> encrypted;  // those whose packets must not leave the node in clear
   std::set<IpRange> ingress;    // nodes pass connections to published ports on to tasks there
   std::set<uint32_t> nodes;     // which may send packets of their tasks
-  Vtep tunnel;             // of this node
+  Vtep tunnel;                  // of this node
   // The families in which some ports keep the client's address
   // (platform/linux/dataplane/return_path.h).
   std::set<Family> keeps_sources;
   // Addresses of other nodes, in network byte order. Such clients are masqueraded nevertheless.
   std::set<std::string> own_addresses;
-  bool has_ipv6 = false;  // the host has IPv6
+  bool has_ipv6 = false;                 // the host has IPv6
   std::set<Family> forwards_only_tasks;  // the node forwards no other packets
 
   bool operator==(const FirewallSpec&) const = default;
@@ -41,11 +41,12 @@ struct FirewallSpec {
 // - Tasks can open connections to the outside world, masqueraded, unless they are only in internal
 //   networks.
 // - Other hosts can open connections to published ports, but not directly to a task.
-Result<bool> install_firewall(NetlinkSocket& socket, const FirewallSpec& rules, std::vector<Message> frontends,
-                              bool has_udp_flows);
+Result<bool> install_firewall(NetlinkSocket& socket, const FirewallSpec& rules,
+                              std::vector<Message> frontends, bool has_udp_flows);
 void remove_firewall(NetlinkSocket& socket);
 
 // Adds the messages that change installed tables. Balancer's part stays as it is.
-void change_firewall(const FirewallSpec& before, const FirewallSpec& after, std::vector<Message>& messages);
+void change_firewall(const FirewallSpec& before, const FirewallSpec& after,
+                     std::vector<Message>& messages);
 
 }  // namespace es::dataplane

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 
 namespace es::dataplane {
 
@@ -14,7 +14,7 @@ namespace {
 constexpr const char* kForwarding = "forwarding";
 constexpr const char* kAcceptRa = "accept_ra";  // router advertisements (RFC 4861)
 constexpr const char* kAll = "all";             // the switch for all devices
-constexpr const char* kDefault = "default";      // new devices begin with this
+constexpr const char* kDefault = "default";     // new devices begin with this
 
 std::string devices_of(Family family) {
   return std::string("/proc/sys/net/") + (family == Family::kIpv6 ? "ipv6" : "ipv4") + "/conf";

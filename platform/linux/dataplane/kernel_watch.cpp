@@ -24,7 +24,9 @@ constexpr Duration kDebounceDelay = milliseconds(50);
 
 }  // namespace
 
-KernelWatch::Source table_changes() { return {NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_table}; }
+KernelWatch::Source table_changes() {
+  return {NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_table};
+}
 
 KernelWatch::Source forwarding_changes() {
   return {NETLINK_ROUTE, {RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF}, [](std::string_view) {
@@ -49,8 +51,8 @@ bool KernelWatch::drain() {
     if (size < 0 && errno == EINTR) continue;
     if (size < 0 && errno != ENOBUFS) return has_changed;
     // After an overrun, assume a change.
-    has_changed =
-        has_changed || size < 0 || source_.is_relevant({messages.data(), static_cast<size_t>(size)});
+    has_changed = has_changed || size < 0 ||
+                  source_.is_relevant({messages.data(), static_cast<size_t>(size)});
   }
 }
 

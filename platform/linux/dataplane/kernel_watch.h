@@ -44,7 +44,7 @@ class KernelWatch {
   loop::Timer changed_;
 };
 
-KernelWatch::Source table_changes();  // of our nftables tables
+KernelWatch::Source table_changes();       // of our nftables tables
 KernelWatch::Source forwarding_changes();  // of any device
 // One of these devices is removed, goes down, or loses a route.
 KernelWatch::Source device_failures(std::function<bool(int device)> is_ours);

@@ -53,8 +53,8 @@ std::string bytes_of(const std::string& ip) {
 }  // namespace
 
 void Overlay::update(const std::vector<wire::NetworkState>& state,
-                    const std::vector<wire::NetworkStateId>& removed,
-                    const std::vector<wire::Endpoint>& earlier) {
+                     const std::vector<wire::NetworkStateId>& removed,
+                     const std::vector<wire::Endpoint>& earlier) {
   std::map<TaskId, const wire::Endpoint*> moved;  // or new
   for (const wire::NetworkState& item : state) {
     if (const auto* task = std::get_if<wire::Endpoint>(&item)) moved[task->id] = task;
@@ -80,8 +80,7 @@ void Overlay::update(const wire::PeerRecord& peer) {
     return;
   }
   const auto known = peers_.find(peer.id);
-  if (known != peers_.end())
-    known->second.own_addresses = peer.own_addresses;  // only for rules()
+  if (known != peers_.end()) known->second.own_addresses = peer.own_addresses;  // only for rules()
   if (known != peers_.end() && known->second == peer) return;
   if (known != peers_.end()) forget_peer(known->second);
   peers_[peer.id] = peer;
@@ -229,7 +228,8 @@ void Overlay::reconcile_return_paths() {
     }
   }
   if (!routes.empty())
-    record_error(routes_.request(std::move(routes), "cannot route to the clients of published ports"));
+    record_error(
+        routes_.request(std::move(routes), "cannot route to the clients of published ports"));
 }
 
 void Overlay::reconcile_encryption() {
@@ -269,7 +269,8 @@ FirewallSpec Overlay::rules() const {
 uint32_t Overlay::mtu_of(NetworkId network) const {
   const auto range = ranges_.find(network);
   if (range == ranges_.end()) return mtu_;
-  const uint32_t largest = range->second.is_encrypted ? usable_mtu(mtu_ - kWireGuardExtraBytes) : mtu_;
+  const uint32_t largest =
+      range->second.is_encrypted ? usable_mtu(mtu_ - kWireGuardExtraBytes) : mtu_;
   return range->second.mtu == 0 ? largest : std::min(range->second.mtu, largest);
 }
 
@@ -307,14 +308,15 @@ void Overlay::open() {
   if (has_ipv6_)
     record_error(routes_.request(add_ipv6_loopback(device_), "cannot start the overlay network"));
   for (const IpAddress& address : addresses_of(here_.address, here_.ipv6_prefix))
-    record_error(routes_.request(add_address(device_, address), "cannot start the overlay network"));
+    record_error(
+        routes_.request(add_address(device_, address), "cannot start the overlay network"));
 }
 
 void Overlay::close() {
   unlink(marker_path_.c_str());
   if (if_nametoindex(kOverlayDevice) != 0)
     record_error(routes_.request(delete_device(kOverlayDevice),
-                         "cannot remove the device of the overlay network"));
+                                 "cannot remove the device of the overlay network"));
   device_ = 0;
   mtu_ = kDefaultMtu;
   if (ranges_.empty()) opened_.reset();

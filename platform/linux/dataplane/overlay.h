@@ -30,8 +30,9 @@ class Overlay {
 
   // Call this after `names` has been updated with the same change. `earlier`: the endpoints that
   // NameTable::update() returned.
-  void update(const std::vector<wire::NetworkState>& state, const std::vector<wire::NetworkStateId>& removed,
-             const std::vector<wire::Endpoint>& earlier);
+  void update(const std::vector<wire::NetworkState>& state,
+              const std::vector<wire::NetworkStateId>& removed,
+              const std::vector<wire::Endpoint>& earlier);
   // Applies the changes since the last call to the kernel. After an error, the next call does
   // everything again. Errors: kIo.
   Status reconcile();
@@ -80,7 +81,7 @@ class Overlay {
   NetlinkSocket routes_{NETLINK_ROUTE};
   EncryptedTunnel encrypted_;
   std::set<ServiceId> keep_source_services_;  // with source=keep
-  bool has_return_rules_ = true;  // perhaps of an earlier daemon
+  bool has_return_rules_ = true;              // perhaps of an earlier daemon
 
   // Changes that are not in the kernel yet.
   std::vector<Message> removals_;
@@ -88,7 +89,7 @@ class Overlay {
   std::set<NodeId> new_peers_;
   std::set<TaskId> new_tasks_;
   std::optional<wire::PeerRecord> opened_;  // what the device was made for; empty: make it again
-  int device_ = 0;                         // 0: there is no tunnel
+  int device_ = 0;                          // 0: there is no tunnel
   uint32_t mtu_ = 1500;
   Status status_;  // of the present reconcile()
 };

@@ -8,15 +8,15 @@
 
 #include "core/model/limits.h"
 #include "platform/linux/crypto/random.h"
-#include "platform/linux/dataplane/firewall.h"
 #include "platform/linux/dataplane/conntrack.h"
-#include "platform/linux/dataplane/nftables/foreign_tables.h"
-#include "platform/linux/dataplane/forwarding.h"
 #include "platform/linux/dataplane/dns_redirect.h"
-#include "platform/linux/dataplane/nftables/nftables.h"
+#include "platform/linux/dataplane/firewall.h"
+#include "platform/linux/dataplane/forwarding.h"
 #include "platform/linux/dataplane/netlink/route.h"
-#include "platform/linux/os/file.h"
+#include "platform/linux/dataplane/nftables/foreign_tables.h"
+#include "platform/linux/dataplane/nftables/nftables.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::dataplane {
@@ -137,10 +137,12 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
       retry_(loop,
              [this] {
                balancer_.retry();
-               if (const Status reconciled = reconcile(); !reconciled.ok()) log_(reconciled.error().message);
+               if (const Status reconciled = reconcile(); !reconciled.ok())
+                 log_(reconciled.error().message);
              }),
       table_watch_(loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }),
-      forwarding_watch_(loop, forwarding_changes(), [this] { static_cast<void>(reconcile().ok()); }),
+      forwarding_watch_(loop, forwarding_changes(),
+                        [this] { static_cast<void>(reconcile().ok()); }),
       tunnel_watch_(loop, device_failures([this](int device) { return overlay_.uses(device); }),
                     [this] { static_cast<void>(reconcile().ok()); }) {}
 
@@ -377,7 +379,8 @@ std::vector<std::string> TaskNetwork::warnings() const {
 }
 
 Status TaskNetwork::update(const std::vector<wire::NetworkState>& state,
-                           const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) {
+                           const std::vector<wire::NetworkStateId>& removed,
+                           wire::NetworkStateScope scope) {
   if (scope == wire::NetworkStateScope::kComplete) overlay_.drop_unknown_routes();
   if (has_ipv6_) {
     record_state(state, removed, scope);
@@ -392,7 +395,8 @@ Status TaskNetwork::update(const std::vector<wire::NetworkState>& state,
 }
 
 void TaskNetwork::record_state(const std::vector<wire::NetworkState>& state,
-                        const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) {
+                               const std::vector<wire::NetworkStateId>& removed,
+                               wire::NetworkStateScope scope) {
   balancer_.mark_changed(state, removed);
   overlay_.update(state, removed, names_.update(state, removed, scope));
 }

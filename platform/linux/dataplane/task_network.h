@@ -16,13 +16,13 @@
 #include "core/base/result.h"
 #include "core/model/network.h"
 #include "core/wire/network.h"
-#include "platform/linux/dns/name_server.h"
-#include "platform/linux/loop/loop.h"
-#include "platform/linux/loop/timer.h"
 #include "platform/linux/dataplane/balancer.h"
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/overlay.h"
+#include "platform/linux/dns/name_server.h"
+#include "platform/linux/loop/loop.h"
+#include "platform/linux/loop/timer.h"
 
 namespace es::dataplane {
 
@@ -70,8 +70,9 @@ class TaskNetwork {
                 wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges);
 
  private:
-  void record_state(const std::vector<wire::NetworkState>& state, const std::vector<wire::NetworkStateId>& removed,
-             wire::NetworkStateScope scope);
+  void record_state(const std::vector<wire::NetworkState>& state,
+                    const std::vector<wire::NetworkStateId>& removed,
+                    wire::NetworkStateScope scope);
   void remove_existing(TaskId task);
   Status serve_names(TaskId task, const NetworkNamespace& netns, os::FileHandle inherited);
   dns::Upstream upstream_of(TaskId task, std::string own_servers) const;
@@ -104,8 +105,9 @@ class TaskNetwork {
   KernelWatch table_watch_;
   KernelWatch forwarding_watch_;
   KernelWatch tunnel_watch_;
-  FirewallSpec last_rules_;                // while the node had networks
-  std::optional<FirewallSpec> installed_;  // by this daemon; an earlier one may have installed others
+  FirewallSpec last_rules_;  // while the node had networks
+  std::optional<FirewallSpec>
+      installed_;  // by this daemon; an earlier one may have installed others
   // UDP flows to backends may exist. Otherwise the conntrack dump is skipped, which takes the
   // kernel longer than all other changes.
   bool has_udp_flows_ = false;

@@ -13,8 +13,8 @@
 
 #include "core/base/id.h"
 #include "core/base/result.h"
-#include "core/dns/response_cache.h"
 #include "core/dns/name_table.h"
+#include "core/dns/response_cache.h"
 #include "platform/linux/dns/relayed_query.h"
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/os/file_handle.h"

@@ -42,7 +42,7 @@ std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) 
 }  // namespace
 
 RelayedQuery::RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message,
-                           Transport transport, Done done)
+                           Transport transport, OnResponse done)
     : loop_(loop),
       servers_(name_servers(upstream.servers, upstream.open_socket != nullptr)),
       open_socket_(std::move(upstream.open_socket)),
@@ -126,7 +126,7 @@ void RelayedQuery::on_read(ssize_t size, const char* bytes) {
 void RelayedQuery::finish(std::string_view response) {
   std::string for_client;
   if (response.size() > kIdSize) (for_client = id_).append(response.substr(kIdSize));
-  const Done done = std::move(done_);
+  const OnResponse done = std::move(done_);
   done(std::move(for_client));
 }
 

@@ -28,12 +28,12 @@ struct Upstream {
 class RelayedQuery {
  public:
   // The response; empty: no server has responded in time. The function may destroy the query.
-  using Done = std::function<void(std::string response)>;
+  using OnResponse = std::function<void(std::string response)>;
 
   // `message` has at least the size of a DNS header. Without any servers, `done` is called in the
   // next iteration of the loop, too.
   RelayedQuery(loop::Loop& loop, Upstream upstream, std::string message, Transport transport,
-               Done done);
+               OnResponse done);
   RelayedQuery(const RelayedQuery&) = delete;
   RelayedQuery& operator=(const RelayedQuery&) = delete;
 
@@ -54,7 +54,7 @@ class RelayedQuery {
   std::string message_;   // with an ID of our own
   const std::string id_;  // that the task chose
   const Transport transport_;
-  Done done_;
+  OnResponse done_;
   size_t next_ = 0;  // index of the next server
   std::string received_;
   loop::Handle<uv_udp_t> udp_;

@@ -48,8 +48,8 @@ void QueryHandler::handle(std::string_view message, Send send, Instant deadline)
   const bool is_early = response && has_rcode(*response, Rcode::kServFail);
   if (response && (!is_early || context_.loop.now() >= deadline)) return send(std::move(*response));
   const bool is_over_limit = relayed_.size() + postponed_.size() >= kMaxRelayedPerTask ||
-                           message.size() > kMaxRelayedBytes ||
-                           context_.relay_token.use_count() > kMaxRelayedPerNode;
+                             message.size() > kMaxRelayedBytes ||
+                             context_.relay_token.use_count() > kMaxRelayedPerNode;
   if (is_over_limit) {
     ++context_.counters.refused;
     return send(error_response(message, Rcode::kServFail));
@@ -76,12 +76,12 @@ void QueryHandler::relay(std::string_view message, Send send) {
     relayed_.erase(position);
     send(response.empty() ? error_response(query, Rcode::kServFail) : std::move(response));
   };
-  *position = std::make_unique<RelayedQuery>(context_.loop, std::move(upstream), std::string(message),
-                                          transport_, std::move(done));
+  *position = std::make_unique<RelayedQuery>(context_.loop, std::move(upstream),
+                                             std::string(message), transport_, std::move(done));
 }
 
 ResolverConnection::ResolverConnection(const Context& context, loop::Handle<uv_tcp_t> tcp,
-                               std::function<void()> closed)
+                                       std::function<void()> closed)
     : tcp_(std::move(tcp)),
       closed_(std::move(closed)),
       handler_(context, Transport::kTcp),
@@ -172,8 +172,8 @@ void TaskResolver::on_connection(int status) {
     return;
   }
   const auto position = connections_.insert(connections_.end(), nullptr);
-  *position = std::make_unique<ResolverConnection>(context_, std::move(tcp),
-                                            [this, position] { connections_.erase(position); });
+  *position = std::make_unique<ResolverConnection>(
+      context_, std::move(tcp), [this, position] { connections_.erase(position); });
 }
 
 }  // namespace es::dns

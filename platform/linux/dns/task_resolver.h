@@ -62,7 +62,8 @@ class QueryHandler {
 class ResolverConnection {
  public:
   // `closed` may destroy the stream.
-  ResolverConnection(const Context& context, loop::Handle<uv_tcp_t> tcp, std::function<void()> closed);
+  ResolverConnection(const Context& context, loop::Handle<uv_tcp_t> tcp,
+                     std::function<void()> closed);
 
  private:
   void on_read(ssize_t size, const char* bytes);

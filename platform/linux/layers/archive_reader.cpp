@@ -51,8 +51,8 @@ bool is_layer(std::string_view start) {
   const bool compressed = start.starts_with("\x1f\x8b") || start.starts_with("\x28\xb5\x2f\xfd");
   const bool tar = start.size() >= kTarBlockBytes && start.substr(257, 5) == "ustar";
   // Some builders write an empty layer as a file without bytes.
-  const bool empty_tar =
-      (start.empty() || start.size() >= kTarBlockBytes) && start.find_first_not_of('\0') == start.npos;
+  const bool empty_tar = (start.empty() || start.size() >= kTarBlockBytes) &&
+                         start.find_first_not_of('\0') == start.npos;
   return compressed || tar || empty_tar;
 }
 

@@ -27,7 +27,7 @@ struct ArchiveLimits {
   // JSON documents stay in memory until the whole archive is read.
   size_t max_document_bytes = 4 << 20;    // of each one
   size_t max_documents_bytes = 16 << 20;  // of all together
-  size_t max_files = 4096;  // documents, layers and links together
+  size_t max_files = 4096;                // documents, layers and links together
 };
 
 // Reads the whole archive. `make_directory` creates an empty directory for a layer, or returns an

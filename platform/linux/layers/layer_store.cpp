@@ -9,9 +9,9 @@
 #include "core/model/image_reference.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/file_handle.h"
-#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -20,7 +20,7 @@ namespace es::layers {
 namespace {
 
 constexpr std::string_view kAlgorithm = "sha256:";
-constexpr size_t kLayerNameDigits = 20;  // 128 such names fit into the options of one mount
+constexpr size_t kLayerNameDigits = 20;       // 128 such names fit into the options of one mount
 constexpr size_t kMaxMountsBytes = 64 << 20;  // enough for the tasks of any board
 
 // After a disk error, assumes that the file exists.

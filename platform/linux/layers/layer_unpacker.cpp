@@ -191,8 +191,8 @@ Status Unpacker::make_hard_link(const TarEntry& entry, const RootedDir::Location
     return invalid("a hard link to a file that is not in the same layer");
   }
   if (S_ISDIR(info.st_mode)) return invalid("a hard link to a directory");
-  if (linkat(target.parent.get(), target.name.c_str(), location.parent.get(), location.name.c_str(), 0) ==
-      0)
+  if (linkat(target.parent.get(), target.name.c_str(), location.parent.get(), location.name.c_str(),
+             0) == 0)
     return {};
   return os::os_error("cannot create a hard link");
 }

@@ -38,7 +38,7 @@ Result<LayerStats> unpack_layer(ByteSource& tar, const std::string& directory,
                                 const LayerLimits& limits, TarSplitWriter* tar_split = nullptr);
 
 struct UnpackedLayer {
-  std::string directory;       // with the layer's files
+  std::string directory;    // with the layer's files
   std::string blob_digest;  // "sha256:…" of the original layer
   std::string diff_id;      // "sha256:…" of the uncompressed tar
   LayerStats stats;

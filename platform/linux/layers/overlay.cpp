@@ -9,9 +9,9 @@
 #include <set>
 
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/file_handle.h"
-#include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -71,7 +71,8 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   if (lower == kNoLayer) lower = std::string("../") + kNoLayer;
   // Passes the upper directories by descriptor, because mount(2) would interpret some characters in
   // the path of the data directory.
-  const os::FileHandle upper(::open((task_dir + "/upper").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  const os::FileHandle upper(
+      ::open((task_dir + "/upper").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   const os::FileHandle work(::open((task_dir + "/work").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!upper || !work) return os::os_error("cannot open " + task_dir);
   const std::string options = "lowerdir=" + lower + ",upperdir=/proc/self/fd/" +
@@ -95,8 +96,8 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
 Status Overlay::unmount(TaskId task) {
   const std::string task_dir = dir_ + "/" + task.to_string();
   // Detaches the mount. It then exists only until the last process that uses its files ends.
-  if (umount2((task_dir + "/rootfs").c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0 && errno != EINVAL &&
-      errno != ENOENT) {
+  if (umount2((task_dir + "/rootfs").c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0 &&
+      errno != EINVAL && errno != ENOENT) {
     return os::os_error("cannot unmount " + task_dir + "/rootfs");
   }
   const os::FileHandle parent(::open(dir_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));

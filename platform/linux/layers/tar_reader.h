@@ -71,7 +71,7 @@ class TarReader {
   archive* reader_;
   bool opened_ = false;
   uint64_t delivered_bytes_ = 0;  // passed to libarchive
-  uint64_t content_end_ = 0;  // of the last entry, counted like delivered_bytes_
+  uint64_t content_end_ = 0;      // of the last entry, counted like delivered_bytes_
 };
 
 }  // namespace es::layers

@@ -10,13 +10,12 @@
 #include <memory>
 #include <optional>
 
+#include "core/base/done.h"
 #include "core/base/result.h"
 #include "platform/linux/os/cancellation.h"
 
 namespace es::loop {
 
-template <class T>
-using Done = std::function<void(Result<T>)>;
 // Runs a function on the loop's thread. Called from any thread; keeps the order, and loses none.
 using Post = std::function<void(std::function<void()>)>;
 

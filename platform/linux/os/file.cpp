@@ -40,7 +40,8 @@ Result<std::string> read_rest(int file, const std::string& name, size_t max_byte
   std::string bytes(std::min(first_read_size(file), max_bytes), '\0');
   size_t size = 0;
   while (size < max_bytes) {
-    if (size == bytes.size()) bytes.resize(std::min(size + std::max(size, kReadChunkBytes), max_bytes));
+    if (size == bytes.size())
+      bytes.resize(std::min(size + std::max(size, kReadChunkBytes), max_bytes));
     const ssize_t got = read(file, bytes.data() + size, bytes.size() - size);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return os_error("cannot read " + name);

@@ -63,16 +63,19 @@ FileHandle open_step_by_step(int root, std::string path, int flags, Links links)
       path.insert(0, *target);
       continue;
     }
-    if (path.empty()) return FileHandle(openat(directory, component, flags | O_NOFOLLOW | O_CLOEXEC));
+    if (path.empty())
+      return FileHandle(openat(directory, component, flags | O_NOFOLLOW | O_CLOEXEC));
     if (ancestors.size() == kMaxDepth) return fail_with(ENAMETOOLONG);
-    ancestors.emplace_back(openat(directory, component, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    ancestors.emplace_back(
+        openat(directory, component, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!ancestors.back()) return {};
   }
 }
 
 }  // namespace
 
-FileHandle open_inside(int root, const std::string& path, int flags, Links links, Resolver preferred) {
+FileHandle open_inside(int root, const std::string& path, int flags, Links links,
+                       Resolver preferred) {
   if (preferred == Resolver::kKernel) {
     FileHandle found = open_by_kernel(root, path, flags, links);
     if (found || (errno != ENOSYS && errno != EAGAIN)) return found;

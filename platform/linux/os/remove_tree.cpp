@@ -27,7 +27,7 @@ Result<std::string> move_up(int from, const std::string& name, int top, uint64_t
 // Empties `top` (".") or a directory in it. Moves subdirectories that are not empty up into `top`,
 // and adds their names to `pending`.
 Status empty_directory(int top, const std::string& directory, uint64_t& next_number,
-                    std::deque<std::string>& pending) {
+                       std::deque<std::string>& pending) {
   DirectoryReader names(
       FileHandle(openat(top, directory.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)));
   if (!names) return os_error("cannot open " + directory);

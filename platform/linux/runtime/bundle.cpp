@@ -8,13 +8,13 @@
 #include <charconv>
 
 #include "platform/linux/cgroup/limits.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/container_files.h"
-#include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/oci_mounts.h"
+#include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/user_database.h"
 
 namespace es::runtime {
@@ -53,8 +53,9 @@ BundleInfo bundle_info_of(const BundleContext& context, const TaskDirectory& dir
 }
 
 // Completes the command line of a shim.
-std::vector<std::string> with_oci_runtime(const BundleContext& context, std::vector<std::string> command,
-                                     const std::vector<std::string>& oci_runtime) {
+std::vector<std::string> with_oci_runtime(const BundleContext& context,
+                                          std::vector<std::string> command,
+                                          const std::vector<std::string>& oci_runtime) {
   const std::string& hidden = context.cgroups.host().hidden_mount;
   if (!hidden.empty() && context.oci_runtime.kind == OciRuntime::Kind::kCrun)
     command.push_back("--hide-mount=" + hidden);
@@ -105,7 +106,7 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
   info.network_namespace = std::move(network_namespace);
   ES_TRY(info.user, resolve_user_in(config.rootfs, config.user, config.groups));
   ES_TRY(info.capabilities, resolve_capabilities(config.capability_add, config.capability_drop,
-                                                  context.bounding_capabilities));
+                                                 context.bounding_capabilities));
   info.seccomp_program = context.seccomp_cache.find(info.capabilities);
   ES_CHECK(check_sources(config));
   ES_TRY(OciConfig oci_config, write_oci_config(config, info));
@@ -146,8 +147,8 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
   for (const BindSource& source : bundle.bind_sources)
     command.push_back("--source=" + std::to_string(source.options_offset) + ":" + source.path);
   return with_oci_runtime(context, std::move(command),
-                     run_command(context.oci_runtime, runtime_state_directory(options), directory.path(),
-                                 directory.name(), config.tty));
+                          run_command(context.oci_runtime, runtime_state_directory(options),
+                                      directory.path(), directory.name(), config.tty));
 }
 
 std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
@@ -155,19 +156,22 @@ std::vector<std::string> probe_command(const BundleContext& context, const TaskD
   // A probe of an earlier daemon may still run.
   const std::string pid_file = "probe-" + std::to_string(getpid());
   const int64_t timeout_ms = std::clamp(timeout, milliseconds(1), hours(24)).ms();
-  return with_oci_runtime(context,
-                     {"edgeswarm-probe", "--probe-ms=" + std::to_string(timeout_ms),
-                      "--probe-pid-file=" + pid_file},
-                     exec_command(context.oci_runtime, runtime_state_directory(context.options),
-                                  directory.path() + "/probe.json",
-                                  directory.path() + "/" + pid_file, directory.name()));
+  return with_oci_runtime(
+      context,
+      {"edgeswarm-probe", "--probe-ms=" + std::to_string(timeout_ms),
+       "--probe-pid-file=" + pid_file},
+      exec_command(context.oci_runtime, runtime_state_directory(context.options),
+                   directory.path() + "/probe.json", directory.path() + "/" + pid_file,
+                   directory.name()));
 }
 
 std::vector<std::string> client_exec_command(const BundleContext& context,
-                                        const TaskDirectory& directory, const std::string& exec_path) {
-  return with_oci_runtime(context, {"edgeswarm-exec", "--exec"},
-                     exec_command(context.oci_runtime, runtime_state_directory(context.options),
-                                  exec_path + "/process.json", exec_path + "/pid", directory.name()));
+                                             const TaskDirectory& directory,
+                                             const std::string& exec_path) {
+  return with_oci_runtime(
+      context, {"edgeswarm-exec", "--exec"},
+      exec_command(context.oci_runtime, runtime_state_directory(context.options),
+                   exec_path + "/process.json", exec_path + "/pid", directory.name()));
 }
 
 }  // namespace es::runtime

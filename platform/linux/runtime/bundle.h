@@ -7,8 +7,8 @@
 #include "core/base/result.h"
 #include "core/ports/runtime.h"
 #include "platform/linux/cgroup/tree.h"
-#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/oci_config.h"
+#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/seccomp_cache.h"
 #include "platform/linux/runtime/task_directory.h"
@@ -61,6 +61,7 @@ std::vector<std::string> probe_command(const BundleContext& context, const TaskD
 // Returns the command line of the shim that runs a `docker exec` command, whose process.json is in
 // `exec_path`. The last argument names the container.
 std::vector<std::string> client_exec_command(const BundleContext& context,
-                                        const TaskDirectory& directory, const std::string& exec_path);
+                                             const TaskDirectory& directory,
+                                             const std::string& exec_path);
 
 }  // namespace es::runtime

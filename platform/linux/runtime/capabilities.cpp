@@ -28,7 +28,8 @@ struct RequiredCapability {
   const char* name;
 };
 // For mounts and namespaces; signals to the container's users; files of any owner in the image.
-constexpr RequiredCapability kRequiredCapabilities[] = {{21, "CAP_SYS_ADMIN"}, {5, "CAP_KILL"}, {1, "CAP_DAC_OVERRIDE"}};
+constexpr RequiredCapability kRequiredCapabilities[] = {
+    {21, "CAP_SYS_ADMIN"}, {5, "CAP_KILL"}, {1, "CAP_DAC_OVERRIDE"}};
 
 }  // namespace
 

@@ -66,8 +66,7 @@ Result<ports::ContainerEvent> ContainerRuntime::adopt_one(TaskId task) {
     ES_TRY(lock, directory.lock());
     if (!lock && process) return watch_adopted(directory, task, shim_pid, std::move(process));
     if (!lock)
-      return ports::ContainerEvent(
-          ports::ContainerStartFailed{"cannot find the shim of the task"});
+      return ports::ContainerEvent(ports::ContainerStartFailed{"cannot find the shim of the task"});
   }
   lock = {};
   return finalize_unwatched(task);

@@ -52,7 +52,8 @@ std::string resolv_conf(const ports::ContainerConfig& config, std::string_view h
   }
   const auto is_replaced = [&](std::string_view line) {
     return (line.starts_with(kNameServer) && !text.empty()) ||
-           ((line.starts_with("search") || line.starts_with("domain")) && !requested.search.empty()) ||
+           ((line.starts_with("search") || line.starts_with("domain")) &&
+            !requested.search.empty()) ||
            (line.starts_with("options") && !requested.options.empty()) || line.starts_with('#');
   };
   std::string kept;

@@ -13,17 +13,17 @@
 
 #include "core/model/signal_name.h"
 #include "platform/linux/cgroup/self_protection.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
-#include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/running_container.h"
+#include "platform/linux/runtime/secret_mounts.h"
 
 namespace es::runtime {
 
@@ -73,7 +73,7 @@ Status check_options(const RuntimeOptions& options) {
 
 struct ShimFiles {
   std::vector<os::FileHandle> passed;  // in the order of services/shim/options.h
-  os::FileHandle started;             // our end of the pipe
+  os::FileHandle started;              // our end of the pipe
 };
 
 Result<ShimFiles> open_shim_files(const TaskDirectory& directory, bool has_terminal) {
@@ -239,8 +239,7 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   const StopRecord stop{*signal, config.stop_grace_period};
   const TaskDirectory directory(options_, config.task);
   ES_CHECK(kill_stale_container(directory));
-  prune_logs(logs_directory(options_),
-                     [this](TaskId task) { return containers_.contains(task); });
+  prune_logs(logs_directory(options_), [this](TaskId task) { return containers_.contains(task); });
   std::string network;
   if (config.network == ports::NetworkMode::kOwn) {
     ES_TRY(network, network_.create(config.task, config.addresses));
@@ -308,7 +307,7 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
   if (const auto start = starting_.extract(task)) {
     if (!last)
       context_.seccomp_cache.insert(start.mapped().capabilities,
-                                   TaskDirectory(options_, task).runtime_state_path());
+                                    TaskDirectory(options_, task).runtime_state_path());
     queue_timer_.after({});
   }
   cgroups_.update_memory_min();

@@ -16,11 +16,11 @@
 
 #include "core/ports/runtime.h"
 #include "platform/linux/cgroup/tree.h"
-#include "platform/linux/loop/timer.h"
 #include "platform/linux/dataplane/task_network.h"
+#include "platform/linux/loop/timer.h"
 #include "platform/linux/runtime/bundle.h"
-#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/exec_process.h"
+#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/running_probe.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/shim_program.h"
@@ -44,7 +44,8 @@ class ContainerRuntime final : public ports::Runtime {
   void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
   void update_network(const std::vector<wire::NetworkState>& states,
-                      const std::vector<wire::NetworkStateId>& removed, wire::NetworkStateScope scope) override;
+                      const std::vector<wire::NetworkStateId>& removed,
+                      wire::NetworkStateScope scope) override;
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
@@ -71,8 +72,8 @@ class ContainerRuntime final : public ports::Runtime {
   const cgroup::Tree& cgroups() const { return cgroups_; }
 
  private:
-  ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups, OciRuntime oci_runtime,
-                   ShimProgram shim);
+  ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
+                   OciRuntime oci_runtime, ShimProgram shim);
 
   void log(std::string_view message) const;
   void warn(std::string_view message) const;

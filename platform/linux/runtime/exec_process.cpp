@@ -54,9 +54,9 @@ Status ExecProcess::start(const ExecPlan& plan, const std::string& process, bool
     command.insert(command.end() - 1,
                    {"--tty", "--console-socket", public_path(directory_) + "/console"});
   }
-  ES_TRY(shim_pid_,
-         spawn_child(public_path(plan.shim), command,
-                     {directory_.get(), child_input.get(), child_output.get(), child_errors.get()}));
+  ES_TRY(shim_pid_, spawn_child(public_path(plan.shim), command,
+                                {directory_.get(), child_input.get(), child_output.get(),
+                                 child_errors.get()}));
   end = os::open_process(shim_pid_);
   return end ? Status() : os::os_error("cannot watch the command");
 }

@@ -11,8 +11,8 @@
 namespace es::runtime {
 
 struct ExecPlan {
-  std::string directory;   // does not exist yet
-  os::FileHandle shim;  // the program
+  std::string directory;  // does not exist yet
+  os::FileHandle shim;    // the program
   std::vector<std::string> command;
 };
 

@@ -7,8 +7,8 @@
 #include <charconv>
 #include <deque>
 
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/runtime/log_frame.h"
 

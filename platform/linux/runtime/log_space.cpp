@@ -43,8 +43,7 @@ uint32_t requested_segment_bytes(const RuntimeOptions& options, int64_t log_byte
   return static_cast<uint32_t>(std::min<int64_t>(share, options.log_segment_bytes));
 }
 
-void prune_logs(const std::string& logs_directory,
-                        const std::function<bool(TaskId)>& is_running) {
+void prune_logs(const std::string& logs_directory, const std::function<bool(TaskId)>& is_running) {
   if (has_free_space(logs_directory)) return;
   std::vector<std::pair<time_t, std::string>> ended;  // by the time of the last new file
   for (const TaskId task : tasks_in(logs_directory)) {

@@ -22,7 +22,6 @@ uint32_t requested_segment_bytes(const RuntimeOptions& options, int64_t log_byte
 
 // Removes the logs of ended tasks, the oldest first, until a quarter of the file system or 32 MiB
 // is free.
-void prune_logs(const std::string& logs_directory,
-                        const std::function<bool(TaskId)>& is_running);
+void prune_logs(const std::string& logs_directory, const std::function<bool(TaskId)>& is_running);
 
 }  // namespace es::runtime

@@ -22,8 +22,8 @@ constexpr const char* kReadonlyPaths[] = {"/proc/bus", "/proc/fs", "/proc/irq", 
 // Adds HOME, which depends on the users in the image. core/agent composes the rest of the
 // environment.
 std::vector<std::string> with_home(std::vector<std::string> env, const std::string& home) {
-  const bool has_home = std::any_of(env.begin(), env.end(),
-                                   [](const std::string& one) { return one.starts_with("HOME="); });
+  const bool has_home = std::any_of(
+      env.begin(), env.end(), [](const std::string& one) { return one.starts_with("HOME="); });
   if (!has_home) env.push_back("HOME=" + home);
   return env;
 }
@@ -101,8 +101,7 @@ void write_devices(JsonWriter& out) {
   out.end_array();
 }
 
-void write_memory(JsonWriter& out, const ResourceRequirements& resources,
-                  const BundleInfo& info) {
+void write_memory(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
   out.key("memory");
   out.begin_object();
   if (const int64_t limit = resources.limits.memory_bytes; limit > 0) {
@@ -129,8 +128,7 @@ void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const Bun
 
 // Files of cgroup v2, because the runtimes' conversion from v1 loses precision (weight), or has no
 // equivalent (min).
-void write_unified(JsonWriter& out, const ResourceRequirements& resources,
-                   const BundleInfo& info) {
+void write_unified(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
   out.key("unified");
   out.begin_object();
   if (info.cpu_controller) {
@@ -158,8 +156,7 @@ void write_resources(JsonWriter& out, const ResourceRequirements& resources,
   if (info.pids_controller) {
     out.key("pids");
     out.begin_object();
-    const int64_t limit =
-        resources.limits.pids > 0 ? resources.limits.pids : info.max_default_pids;
+    const int64_t limit = resources.limits.pids > 0 ? resources.limits.pids : info.max_default_pids;
     out.member("limit", limit > kMaxPids ? kNoLimit : limit);
     out.end_object();
   }
@@ -171,8 +168,7 @@ bool has_network_namespace(const ports::ContainerConfig& config, const BundleInf
   return !info.network_namespace.empty() || config.network == ports::NetworkMode::kNone;
 }
 
-void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config,
-                   const BundleInfo& info) {
+void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info) {
   Labels defaults = has_network_namespace(config, info) ? info.default_network_sysctls : Labels();
   out.key("sysctl");
   out.begin_object();
@@ -262,8 +258,7 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
   return written;
 }
 
-Result<std::string> write_oci_probe(const ports::ContainerConfig& config,
-                                    const BundleInfo& info) {
+Result<std::string> write_oci_probe(const ports::ContainerConfig& config, const BundleInfo& info) {
   const std::vector<std::string>& test = config.health_check->test;
   JsonWriter out;
   write_process(out, config, info, {test.begin() + 1, test.end()}, false);

@@ -17,7 +17,7 @@ namespace {
 
 constexpr const char* kPackagedCrun = "/usr/lib/edgeswarm/crun";
 constexpr const char* kDirectories[] = {"/usr/local/bin", "/usr/bin", "/usr/local/sbin",
-                                    "/usr/sbin",      "/bin",     "/sbin"};
+                                        "/usr/sbin",      "/bin",     "/sbin"};
 
 OciRuntime::Kind kind_of(const std::string& path) {
   const std::string name = path.substr(path.rfind('/') + 1);
@@ -27,8 +27,7 @@ OciRuntime::Kind kind_of(const std::string& path) {
 // access(2) alone also accepts a directory, such as crun's sources beside this program.
 bool executable(const std::string& path) {
   struct stat info = {};
-  return stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) &&
-         access(path.c_str(), X_OK) == 0;
+  return stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && access(path.c_str(), X_OK) == 0;
 }
 
 // Empty if another user owns it: in a directory such as /tmp, anybody can put a file there.
@@ -41,7 +40,8 @@ std::string crun_beside_program() {
   return theirs.st_uid == ours.st_uid || theirs.st_uid == 0 ? crun : std::string();
 }
 
-std::vector<std::string> base_command(const OciRuntime& oci_runtime, const std::string& state_directory) {
+std::vector<std::string> base_command(const OciRuntime& oci_runtime,
+                                      const std::string& state_directory) {
   std::vector<std::string> command = {oci_runtime.path};
   if (oci_runtime.kind == OciRuntime::Kind::kCrun) command.push_back("--cgroup-manager=cgroupfs");
   command.insert(command.end(), {"--root", state_directory});
@@ -69,9 +69,9 @@ Result<OciRuntime> find_oci_runtime(const std::string& configured) {
   return not_found("no container runtime found: install crun (apt install crun) or runc");
 }
 
-std::vector<std::string> run_command(const OciRuntime& oci_runtime, const std::string& state_directory,
-                                     const std::string& bundle, const std::string& name,
-                                     bool has_terminal) {
+std::vector<std::string> run_command(const OciRuntime& oci_runtime,
+                                     const std::string& state_directory, const std::string& bundle,
+                                     const std::string& name, bool has_terminal) {
   std::vector<std::string> command = base_command(oci_runtime, state_directory);
   command.insert(command.end(),
                  {"run", "--detach", "--bundle", bundle, "--pid-file", bundle + "/pid"});
@@ -80,7 +80,8 @@ std::vector<std::string> run_command(const OciRuntime& oci_runtime, const std::s
   return command;
 }
 
-std::vector<std::string> exec_command(const OciRuntime& oci_runtime, const std::string& state_directory,
+std::vector<std::string> exec_command(const OciRuntime& oci_runtime,
+                                      const std::string& state_directory,
                                       const std::string& process_file, const std::string& pid_file,
                                       const std::string& name) {
   std::vector<std::string> command = base_command(oci_runtime, state_directory);
@@ -102,8 +103,8 @@ std::string query_version(const OciRuntime& oci_runtime) {
   const os::FileHandle reader(ends[0]);
   os::FileHandle writer(ends[1]);
   // A child's standard output is /dev/null; its first own file is 3.
-  const auto child = spawn_child("/bin/sh", {"sh", "-c", "exec \"$0\" --version >&3", oci_runtime.path},
-                                 {writer.get()});
+  const auto child = spawn_child(
+      "/bin/sh", {"sh", "-c", "exec \"$0\" --version >&3", oci_runtime.path}, {writer.get()});
   writer = os::FileHandle();
   if (!child.ok()) return {};
   std::array<char, 256> output{};  // the version is on the first line

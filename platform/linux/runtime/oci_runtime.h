@@ -27,12 +27,13 @@ Result<OciRuntime> find_oci_runtime(const std::string& configured);
 // The command line that creates and starts a container and then ends. All paths are absolute,
 // because crun resolves a relative pid file from the bundle. If the container has a terminal, the
 // OCI runtime sends it to <bundle>/console.
-std::vector<std::string> run_command(const OciRuntime& oci_runtime, const std::string& state_directory,
-                                     const std::string& bundle, const std::string& name,
-                                     bool has_terminal);
+std::vector<std::string> run_command(const OciRuntime& oci_runtime,
+                                     const std::string& state_directory, const std::string& bundle,
+                                     const std::string& name, bool has_terminal);
 
 // The command line that starts another process in a container and then ends.
-std::vector<std::string> exec_command(const OciRuntime& oci_runtime, const std::string& state_directory,
+std::vector<std::string> exec_command(const OciRuntime& oci_runtime,
+                                      const std::string& state_directory,
                                       const std::string& process_file, const std::string& pid_file,
                                       const std::string& name);
 

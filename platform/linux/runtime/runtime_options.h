@@ -18,13 +18,13 @@ struct RuntimeOptions {
   // log_segment_bytes, and less on small boards (log_space.h).
   std::string log_directory;
   std::string volumes_directory;  // absolute; the files of named volumes
-  std::string oci_runtime;             // absolute path of crun or runc; empty: finds one
+  std::string oci_runtime;        // absolute path of crun or runc; empty: finds one
   std::string cgroup_parent = "/edgeswarm";
   std::string_view shim;      // the executable of services/shim; must live as long as the runtime
   uint32_t log_segments = 2;  // 1..16
   uint32_t log_segment_bytes = kMaxLogBytes / log_segments;  // 16 KiB..1 GiB
   uint32_t max_concurrent_starts = 8;  // 1..64; crun is CPU-bound, so more do not start faster
-  uint32_t max_queued_starts = 512;  // at least 1; bounds the memory, further starts fail
+  uint32_t max_queued_starts = 512;    // at least 1; bounds the memory, further starts fail
   // A start that takes longer is killed. Only a hanging OCI runtime or file server should reach it.
   Duration start_timeout = seconds(60);
   bool has_ipv6 = true;                    // the kernel can give containers IPv6 addresses

@@ -11,7 +11,7 @@ std::string SeccompCache::find(const std::vector<std::string>& capabilities) con
 }
 
 void SeccompCache::insert(const std::vector<std::string>& capabilities,
-                         const std::string& container_state_directory) {
+                          const std::string& container_state_directory) {
   if (programs_.contains(capabilities) || programs_.size() == kMaxPrograms) return;
   constexpr size_t kInstructionBytes = 8;
   const auto program = os::read_file(container_state_directory + "/seccomp.bpf", kMaxProgramBytes);

@@ -21,7 +21,7 @@ class SeccompCache {
 
   // Stores the filter that crun compiled for a container that has started.
   void insert(const std::vector<std::string>& capabilities,
-             const std::string& container_state_directory);
+              const std::string& container_state_directory);
 
  private:
   std::map<std::vector<std::string>, std::string> programs_;

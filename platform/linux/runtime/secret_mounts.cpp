@@ -3,15 +3,17 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::runtime {
 
 namespace {
 
-std::string secrets_directory(const std::string& task_directory) { return task_directory + "/files"; }
+std::string secrets_directory(const std::string& task_directory) {
+  return task_directory + "/files";
+}
 
 // Boards often swap to their SD cards. tmpfs can refuse that since Linux 6.4; ramfs never swaps.
 Status mount_memory(const std::string& directory) {
@@ -25,7 +27,7 @@ Status mount_memory(const std::string& directory) {
 }  // namespace
 
 Status write_secret_mounts(const std::string& task_directory,
-                         const std::vector<ports::ContainerFile>& files) {
+                           const std::vector<ports::ContainerFile>& files) {
   if (files.empty()) return {};
   ES_CHECK(os::make_directories(secrets_directory(task_directory), 0700));
   ES_CHECK(mount_memory(secrets_directory(task_directory)));

@@ -42,8 +42,7 @@ Result<ShimProgram> ShimProgram::make(std::string_view bytes, const std::string&
   unlink(path.c_str());  // running shims of an earlier daemon keep the old file
   ES_CHECK(os::create_file(path, bytes, 0700));
   if (!runs(path))
-    return Error{Errc::kIo,
-                 "cannot execute the shim, neither from memory nor from " + path};
+    return Error{Errc::kIo, "cannot execute the shim, neither from memory nor from " + path};
   return ShimProgram({}, path);
 }
 

@@ -11,8 +11,8 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/runtime/secret_mounts.h"

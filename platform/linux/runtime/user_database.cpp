@@ -15,7 +15,7 @@ namespace es::runtime {
 
 namespace {
 
-constexpr size_t kMaxDatabaseBytes = 1 << 20;  // bounds the memory for an untrusted file
+constexpr size_t kMaxDatabaseBytes = 1 << 20;         // bounds the memory for an untrusted file
 constexpr uint32_t kMaxId = (uint32_t{1} << 31) - 1;  // Docker's limit
 
 std::optional<uint32_t> parse_id(std::string_view text) {

@@ -50,7 +50,8 @@ Status fill_with_zeros(Disk& disk, uint64_t from, uint64_t to) {
 
 // The unit may hold the last commit, so a transient failure must not count as damage. It must fail
 // before and after a successful probe, and all other units must be readable.
-Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, CorruptionReport& corruption) {
+Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes,
+                             CorruptionReport& corruption) {
   std::string bytes(file_bytes, '\0');
   bool has_bad_unit = false;
   for (size_t at = 0; at < file_bytes; at += unit_bytes) {
@@ -66,7 +67,7 @@ Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, C
     }
     has_bad_unit = true;
     corruption.add("edge.log is unreadable at byte " + std::to_string(at) +
-            "; if the last commit was there, it is lost");
+                   "; if the last commit was there, it is lost");
   }
   return bytes;
 }

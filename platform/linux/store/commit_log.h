@@ -17,9 +17,9 @@
 #include <string>
 #include <string_view>
 
+#include "platform/linux/store/corruption_report.h"
 #include "platform/linux/store/disk.h"
 #include "platform/linux/store/epoch.h"
-#include "platform/linux/store/corruption_report.h"
 
 namespace es::store {
 
@@ -27,14 +27,15 @@ constexpr const char* kLogFile = "edge.log";
 
 struct ScannedLog {
   std::map<uint64_t, std::string> bodies;  // of the intact records, by number; the first is 1
-  uint64_t newest_header = 0;               // the highest number in an intact header
+  uint64_t newest_header = 0;              // the highest number in an intact header
   uint64_t first_from_copy = 0;  // the first record of which only a copy is intact; 0: none
 };
 
 // Reads the first `file_bytes` of the log, in units of `unit_bytes`. An interrupted write may leave
 // a unit that the medium cannot read. If the disk works otherwise, one such unit is returned as
 // zeros and reported in `corruption`. Errors: kIo.
-Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes, CorruptionReport& corruption);
+Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes,
+                             CorruptionReport& corruption);
 
 // Finds the records of `epoch` anywhere in `bytes`, so damage does not hide the ones after it.
 ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes);

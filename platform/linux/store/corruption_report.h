@@ -12,7 +12,7 @@ struct CorruptionReport {
   static constexpr size_t kMaxEvidenceBytes = 1 << 20;
 
   std::vector<std::string> messages;  // what is damaged; empty: nothing
-  std::string evidence;                // the bytes that could not be authenticated
+  std::string evidence;               // the bytes that could not be authenticated
 
   bool found() const { return !messages.empty(); }
   void add(std::string message, std::string_view bytes = {}) {

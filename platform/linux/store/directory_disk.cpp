@@ -78,7 +78,8 @@ Status DirectoryDisk::do_write(const std::string& name, uint64_t offset, std::st
 
 Status DirectoryDisk::truncate(const std::string& name, uint64_t size_bytes) {
   ES_TRY(const int file, descriptor(name, true));
-  return ftruncate(file, static_cast<off_t>(size_bytes)) == 0 ? Status() : io_error("shorten", name);
+  return ftruncate(file, static_cast<off_t>(size_bytes)) == 0 ? Status()
+                                                              : io_error("shorten", name);
 }
 
 Status DirectoryDisk::do_sync(const std::string& name) {

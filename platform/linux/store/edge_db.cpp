@@ -33,7 +33,8 @@ Status EdgeDb::commit(const std::vector<const ports::Batch*>& batches) {
   const auto changes_snapshot = [](const ports::Batch* batch) {
     return batch->snapshot.has_value() || batch->reset_log;
   };
-  return std::ranges::any_of(batches, changes_snapshot) ? remove_unreferenced_snapshots() : Status();
+  return std::ranges::any_of(batches, changes_snapshot) ? remove_unreferenced_snapshots()
+                                                        : Status();
 }
 
 Status EdgeDb::end_transaction() {

@@ -8,8 +8,7 @@ namespace es::store {
 
 namespace {
 
-std::string associated(uint64_t index, uint64_t term, uint8_t type,
-                       std::string_view previous_tag) {
+std::string associated(uint64_t index, uint64_t term, uint8_t type, std::string_view previous_tag) {
   wire::Writer out;
   out.raw("log");
   out.big_endian(index);
@@ -28,8 +27,9 @@ Error corrupt_entry(uint64_t index, const char* why) {
 Result<LogTable> LogTable::open(Database& database, const crypto::Aead& aead) {
   LogTable log(aead);
   ES_TRY(log.insert_, database.prepare("INSERT OR REPLACE INTO log VALUES(?1,?2,?3,?4)"));
-  ES_TRY(log.select_tag_, database.prepare("SELECT substr(data,-" + std::to_string(crypto::kTagSize) +
-                                     ") FROM log WHERE idx=?1"));
+  ES_TRY(log.select_tag_,
+         database.prepare("SELECT substr(data,-" + std::to_string(crypto::kTagSize) +
+                          ") FROM log WHERE idx=?1"));
   const std::string limit = " LIMIT " + std::to_string(kMaxSweepRows) + ")";
   ES_TRY(
       log.sweep_below_,
@@ -113,7 +113,8 @@ Result<std::string> LogTable::tag_at(const Root& root, uint64_t index) {
   if (index == root.last_index) return root.last_tag;
   select_tag_.bind(1, index);
   ES_TRY(const bool row, select_tag_.step());
-  if (!row || select_tag_.bytes(0).size() != crypto::kTagSize) return corrupt_entry(index, "is missing");
+  if (!row || select_tag_.bytes(0).size() != crypto::kTagSize)
+    return corrupt_entry(index, "is missing");
   std::string tag(select_tag_.bytes(0));
   select_tag_.reset();
   return tag;
@@ -128,7 +129,8 @@ Result<std::vector<ports::StoredEntry>> LogTable::load(Root& root, CorruptionRep
     const Result<bool> row = select_.step();
     if (!row.ok() && row.error().code != Errc::kCorrupt) return row.error();
     if (!row.ok() || !*row || select_.integer(0) != next) {
-      corruption.add(corrupt_entry(next, "is missing").message + (row.ok() ? "" : ": " + row.error().message));
+      corruption.add(corrupt_entry(next, "is missing").message +
+                     (row.ok() ? "" : ": " + row.error().message));
       break;
     }
     ports::StoredEntry entry{

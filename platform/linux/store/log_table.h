@@ -9,9 +9,9 @@
 
 #include "core/ports/store.h"
 #include "platform/linux/crypto/aead.h"
+#include "platform/linux/store/corruption_report.h"
 #include "platform/linux/store/database.h"
 #include "platform/linux/store/root.h"
-#include "platform/linux/store/corruption_report.h"
 
 namespace es::store {
 

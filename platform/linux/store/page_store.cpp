@@ -61,12 +61,14 @@ Status PageStore::replay_log(const NewestSuperblock& newest, CorruptionReport& c
   const auto size = disk_.size(kLogFile);
   if (!size.ok() && size.error().code != Errc::kNotFound) return size.error();
   is_log_truncated_ = !size.ok() || *size < newest.superblock.log_bytes;
-  if (is_log_truncated_) corruption.add("edge.log is gone or cut short, so the last commits may be lost");
+  if (is_log_truncated_)
+    corruption.add("edge.log is gone or cut short, so the last commits may be lost");
   if (!size.ok()) return {};
   if (*size > kMaxScannedBytes) return corrupt("edge.log is larger than it can become");
-  ES_TRY(const std::string bytes, read_log(disk_, static_cast<size_t>(*size), page_bytes(), corruption));
-  const ScannedLog log =
-      scan_log(bytes, Epoch::from_id(data_key_, newest.epoch_id), newest.superblock.alignment_bytes);
+  ES_TRY(const std::string bytes,
+         read_log(disk_, static_cast<size_t>(*size), page_bytes(), corruption));
+  const ScannedLog log = scan_log(bytes, Epoch::from_id(data_key_, newest.epoch_id),
+                                  newest.superblock.alignment_bytes);
 
   const uint64_t last = log.bodies.empty() ? 0 : log.bodies.rbegin()->first;
   if (log.newest_header > last + 1)
@@ -184,8 +186,9 @@ Status PageStore::write_page_slots(Epoch& epoch) {
   for (const auto& [number, page] : dirty_pages_) {
     wire::Writer image;
     write_delta(zeros, page, image);
-    ES_CHECK(disk_.write(kPagesFile, page_slot_offset(number),
-                         epoch.seal_block(image.bytes(), page_associated_data(number), page_bytes())));
+    ES_CHECK(
+        disk_.write(kPagesFile, page_slot_offset(number),
+                    epoch.seal_block(image.bytes(), page_associated_data(number), page_bytes())));
   }
   return disk_.sync(kPagesFile);
 }

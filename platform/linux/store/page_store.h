@@ -19,8 +19,8 @@
 #include <string>
 
 #include "platform/linux/store/commit_log.h"
-#include "platform/linux/store/geometry.h"
 #include "platform/linux/store/corruption_report.h"
+#include "platform/linux/store/geometry.h"
 #include "platform/linux/store/superblock.h"
 
 namespace es::store {

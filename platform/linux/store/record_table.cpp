@@ -14,8 +14,9 @@ Error corrupt_record(std::string_view name, const char* why) {
 
 Result<RecordTable> RecordTable::open(Database& database, const crypto::Aead& aead) {
   RecordTable records(aead);
-  ES_TRY(records.select_tag_, database.prepare("SELECT substr(data,-" + std::to_string(crypto::kTagSize) +
-                                       ") FROM fact WHERE name=?1"));
+  ES_TRY(records.select_tag_,
+         database.prepare("SELECT substr(data,-" + std::to_string(crypto::kTagSize) +
+                          ") FROM fact WHERE name=?1"));
   ES_TRY(records.insert_, database.prepare("INSERT INTO fact VALUES(?1,?2)"));
   ES_TRY(records.remove_, database.prepare("DELETE FROM fact WHERE name=?1"));
   ES_TRY(records.select_, database.prepare("SELECT name,data FROM fact ORDER BY name"));

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "platform/linux/store/database.h"
-#include "platform/linux/store/record_table.h"
 #include "platform/linux/store/log_table.h"
+#include "platform/linux/store/record_table.h"
 #include "platform/linux/store/root.h"
 
 namespace es::store {

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "core/base/assert.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/store/edge_db.h"
 
 namespace es::store {
@@ -19,7 +19,8 @@ size_t bytes_of(const ports::Batch& batch) {
   size_t bytes = 0;
   if (batch.snapshot) bytes += batch.snapshot->configuration.size() + batch.snapshot->data.size();
   for (const auto& entry : batch.entries) bytes += entry.data.size();
-  for (const auto& [name, value] : batch.records) bytes += name.size() + (value ? value->size() : 0);
+  for (const auto& [name, value] : batch.records)
+    bytes += name.size() + (value ? value->size() : 0);
   return bytes;
 }
 

@@ -98,7 +98,7 @@ class SqliteStore final : public ports::Store {
 
   mutable std::mutex mutex_;
   std::condition_variable queue_changed_;
-  std::deque<Request> queue_;      // guarded by mutex_
+  std::deque<Request> queue_;     // guarded by mutex_
   size_t queue_bytes_ = 0;        // guarded by mutex_
   bool stopping_ = false;         // guarded by mutex_
   std::optional<Error> failure_;  // guarded by mutex_

@@ -4,10 +4,10 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 
-#include "platform/linux/transport/native_address.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/tls_client/host_lookup.h"
+#include "platform/linux/transport/native_address.h"
 
 namespace es::tls_client {
 
@@ -33,8 +33,7 @@ class TcpConnection final : public Connection {
             0 &&
         errno != EINPROGRESS)
       return errno;
-    if (!cancellation_.wait(socket_.get(), POLLOUT, timeout_ / 4).value_or(false))
-      return ETIMEDOUT;
+    if (!cancellation_.wait(socket_.get(), POLLOUT, timeout_ / 4).value_or(false)) return ETIMEDOUT;
     int code = 0;
     socklen_t size = sizeof code;
     return getsockopt(socket_.get(), SOL_SOCKET, SO_ERROR, &code, &size) == 0 ? code : errno;
@@ -67,7 +66,9 @@ class TcpConnection final : public Connection {
   }
 
  private:
-  static Error connection_lost() { return unavailable(os::os_error("lost the connection").message); }
+  static Error connection_lost() {
+    return unavailable(os::os_error("lost the connection").message);
+  }
 
   Status wait(short events) {
     const Instant start = os::steady_now();

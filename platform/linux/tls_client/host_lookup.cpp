@@ -54,7 +54,7 @@ void process(ares_channel_t* channel, std::vector<pollfd> sockets) {
 }  // namespace
 
 Result<std::vector<std::string>> resolve_host(const std::string& host,
-                                         const os::Cancellation& cancellation) {
+                                              const os::Cancellation& cancellation) {
   if (is_numeric_ip(host)) return std::vector{host};
   Lookup lookup;
   ares_options options{};

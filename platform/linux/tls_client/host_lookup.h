@@ -12,6 +12,6 @@ namespace es::tls_client {
 // Returns one to four addresses, the best first. `host` may be an address. Errors: kUnavailable,
 // kPrecondition (cancelled).
 Result<std::vector<std::string>> resolve_host(const std::string& host,
-                                         const os::Cancellation& cancellation);
+                                              const os::Cancellation& cancellation);
 
 }  // namespace es::tls_client

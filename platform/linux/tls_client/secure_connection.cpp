@@ -27,7 +27,8 @@ int find_issuers(void* trust, const mbedtls_x509_crt* child, mbedtls_x509_crt** 
   return 0;
 }
 
-int ignore_tolerated_errors(void* trust, mbedtls_x509_crt*, int /*depth*/, uint32_t* flags) noexcept {
+int ignore_tolerated_errors(void* trust, mbedtls_x509_crt*, int /*depth*/,
+                            uint32_t* flags) noexcept {
   *flags &=
       static_cast<const Trust*>(trust)->skip_verify ? 0 : ~uint32_t{MBEDTLS_X509_BADCERT_FUTURE};
   return 0;
@@ -35,8 +36,8 @@ int ignore_tolerated_errors(void* trust, mbedtls_x509_crt*, int /*depth*/, uint3
 
 std::string verification_error(uint32_t flags, const Trust& trust) {
   if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0)
-    return "is signed by an unknown authority; put its CA certificate into " +
-           trust.directory + "/ca.crt";
+    return "is signed by an unknown authority; put its CA certificate into " + trust.directory +
+           "/ca.crt";
   if ((flags & MBEDTLS_X509_BADCERT_CN_MISMATCH) != 0) return "is for another host";
   if ((flags & MBEDTLS_X509_BADCERT_EXPIRED) != 0)
     return "has expired, or the clock of this node is wrong";

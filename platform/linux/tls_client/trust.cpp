@@ -3,8 +3,8 @@
 #include <cstdlib>
 
 #include "core/base/base64.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 
 namespace es::tls_client {
 

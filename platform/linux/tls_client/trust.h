@@ -13,7 +13,7 @@ namespace es::tls_client {
 
 struct Trust {
   std::string directory;
-  std::string ca_bundle;      // PEM
+  std::string ca_bundle;           // PEM
   std::string client_certificate;  // PEM; empty: none
   crypto::Secret client_key;
   bool skip_verify = false;

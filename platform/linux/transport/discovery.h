@@ -55,7 +55,7 @@ class DiscoveryResponder {
  public:
   struct Counters {
     uint64_t replied = 0;
-    uint64_t ignored = 0;  // not a query, or a query for another cluster
+    uint64_t ignored = 0;       // not a query, or a query for another cluster
     uint64_t rate_limited = 0;  // over the limits below
   };
   // The limit per IP address keeps one board from starving the others; a finder needs only one

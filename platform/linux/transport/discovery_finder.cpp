@@ -66,11 +66,11 @@ void DiscoveryFinder::send_query() {
 
 void DiscoveryFinder::on_datagram(std::string_view datagram) {
   const auto reply = decode_reply(datagram);
-  if (!reply || reply->nonce != query_.nonce || reply->digest != crypto::view(ca_digest_))
-    return;
+  if (!reply || reply->nonce != query_.nonce || reply->digest != crypto::view(ca_digest_)) return;
   std::vector<SocketAddress> fresh;
   for (const SocketAddress& manager : reply->managers) {
-    if (found_.size() < kMaxFoundManagers && found_.insert(manager).second) fresh.push_back(manager);
+    if (found_.size() < kMaxFoundManagers && found_.insert(manager).second)
+      fresh.push_back(manager);
   }
   if (fresh.empty()) return;
   const auto on_found = on_found_;

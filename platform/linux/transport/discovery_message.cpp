@@ -47,8 +47,7 @@ std::string encode_query(const DiscoveryQuery& query) {
 }
 
 std::string encode_reply(DiscoveryReply reply) {
-  if (reply.managers.size() > kMaxDiscoveryAddresses)
-    reply.managers.resize(kMaxDiscoveryAddresses);
+  if (reply.managers.size() > kMaxDiscoveryAddresses) reply.managers.resize(kMaxDiscoveryAddresses);
   return datagram(kReplyKind, wire::encode(reply));
 }
 

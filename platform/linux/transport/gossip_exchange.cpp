@@ -30,7 +30,7 @@ std::string reply_context(std::string_view sealed_request) {
 // One TCP connection. The client writes a message, then reads one; the server reads first.
 class GossipExchange::Stream {
  public:
-  Stream(GossipExchange& exchange, uint64_t number, Done on_done)
+  Stream(GossipExchange& exchange, uint64_t number, Done<std::string> on_done)
       : id(number),
         done(std::move(on_done)),
         exchange_(exchange),
@@ -58,7 +58,7 @@ class GossipExchange::Stream {
   bool stopped() const { return !tcp_.open(); }
 
   const uint64_t id;
-  Done done;  // empty: this side is the server
+  Done<std::string> done;  // empty: this side is the server
 
  private:
   void fail(Error error) { exchange_.end(*this, std::move(error)); }
@@ -114,7 +114,8 @@ class GossipExchange::Stream {
   loop::Handle<uv_tcp_t> tcp_;
 };
 
-GossipExchange::GossipExchange(loop::Loop& loop, Limits limits, crypto::KeyRing keys, Handler handler)
+GossipExchange::GossipExchange(loop::Loop& loop, Limits limits, crypto::KeyRing keys,
+                               Handler handler)
     : loop_(loop),
       limits_(limits),
       keys_(std::move(keys)),
@@ -133,13 +134,15 @@ Result<SocketAddress> GossipExchange::listen(const SocketAddress& address) {
 
 void GossipExchange::on_connection(int status) {
   if (status != 0) return;
-  if (count_streams(false) < limits_.max_inbound) return add_stream(nullptr).accept(listening_.stream());
+  if (count_streams(false) < limits_.max_inbound)
+    return add_stream(nullptr).accept(listening_.stream());
   ++counters_.rejected;
   loop::Handle<uv_tcp_t> refused(loop_.native(), nullptr, uv_tcp_init);
   uv_accept(listening_.stream(), refused.stream());
 }
 
-void GossipExchange::call(const SocketAddress& to, std::string_view request, Done done) {
+void GossipExchange::call(const SocketAddress& to, std::string_view request,
+                          Done<std::string> done) {
   ES_ASSERT(done != nullptr);
   ++counters_.calls;
   const bool busy = count_streams(true) >= limits_.max_outbound;
@@ -150,7 +153,7 @@ void GossipExchange::call(const SocketAddress& to, std::string_view request, Don
   stream.call(*native, keys_.seal(request, kRequestContext));
 }
 
-GossipExchange::Stream& GossipExchange::add_stream(Done done) {
+GossipExchange::Stream& GossipExchange::add_stream(Done<std::string> done) {
   const uint64_t id = ++last_id_;
   auto& slot = streams_[id];
   slot = std::make_unique<Stream>(*this, id, std::move(done));

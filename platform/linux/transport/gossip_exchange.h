@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/done.h"
 #include "core/base/result.h"
 #include "core/model/address.h"
 #include "platform/linux/crypto/key_ring.h"
@@ -38,8 +39,6 @@ class GossipExchange {
   };
   // Called on the loop. They must not destroy the exchange.
   using Handler = std::function<std::string(const SocketAddress& from, std::string_view request)>;
-  using Done = std::function<void(Result<std::string>)>;
-
   GossipExchange(loop::Loop& loop, Limits limits, crypto::KeyRing keys, Handler handler);
   ~GossipExchange();
   GossipExchange(const GossipExchange&) = delete;
@@ -52,7 +51,7 @@ class GossipExchange {
   // Sends a request. Calls `done` once, with the reply, in a later iteration of the loop. Its
   // errors: kInvalid (not an IP address), kLimit (too many calls at once, or the request is too
   // large), kUnavailable, kTimeout, kCorrupt (another key).
-  void call(const SocketAddress& to, std::string_view request, Done done);
+  void call(const SocketAddress& to, std::string_view request, Done<std::string> done);
 
   const Counters& counters() const { return counters_; }
 
@@ -60,7 +59,7 @@ class GossipExchange {
   class Stream;
 
   void on_connection(int status);
-  Stream& add_stream(Done done);
+  Stream& add_stream(Done<std::string> done);
   size_t count_streams(bool outbound) const;
   void end(Stream& stream, Result<std::string> result);
   void reap();
@@ -72,7 +71,7 @@ class GossipExchange {
   Counters counters_;
   uint64_t last_id_ = 0;
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;
-  std::vector<std::pair<Done, Result<std::string>>> results_;  // reap() delivers them
+  std::vector<std::pair<Done<std::string>, Result<std::string>>> results_;  // reap() delivers them
   loop::Timer reaper_;
   loop::Handle<uv_tcp_t> listening_;
 };

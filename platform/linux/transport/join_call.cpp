@@ -17,9 +17,8 @@ Errc error_of(CloseKind kind) {
 
 }  // namespace
 
-JoinCall::JoinCall(loop::Loop& loop, const SocketAddress& manager,
-                           const crypto::Digest& ca_digest, std::string request, Duration timeout,
-                           Done done)
+JoinCall::JoinCall(loop::Loop& loop, const SocketAddress& manager, const crypto::Digest& ca_digest,
+                   std::string request, Duration timeout, Done<std::string> done)
     : loop_(loop),
       manager_(manager),
       done_(std::move(done)),
@@ -27,14 +26,13 @@ JoinCall::JoinCall(loop::Loop& loop, const SocketAddress& manager,
                 [this] { end(Error{Errc::kTimeout, manager_.to_string() + " does not reply"}); }),
       report_(loop,
               [this] {
-                const Done report = done_;
+                const Done<std::string> report = done_;
                 report(*std::move(result_));
               }),
       transport_(
           loop, {},
           {.on_open = [](const Opened&) {},
-           .on_message = [this](ConnectionId,
-                                std::string_view reply) { end(std::string(reply)); },
+           .on_message = [this](ConnectionId, std::string_view reply) { end(std::string(reply)); },
            .on_closed =
                [this](ConnectionId, const Closed& closed) {
                  end(Error{error_of(closed.kind), manager_.to_string() + ": " + closed.reason});

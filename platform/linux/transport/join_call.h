@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "core/base/done.h"
 #include "core/base/result.h"
 #include "core/model/address.h"
 #include "platform/linux/loop/loop.h"
@@ -18,10 +19,11 @@ class JoinCall {
   // Called once, in a later iteration of the loop; it may destroy the JoinCall. Errors:
   // kUnauthorized (the peer is not a manager under the token's CA), kUnavailable (no connection, or
   // closed without a reply), kTimeout, kCorrupt (protocol error), kLimit (request too large).
-  using Done = std::function<void(Result<std::string> reply)>;
-
+  // `done` is called once, in a later iteration of the loop; it may destroy the JoinCall. Errors:
+  // kUnauthorized (the peer is not a manager under the token's CA), kUnavailable (no connection, or
+  // closed without a reply), kTimeout, kCorrupt (protocol error), kLimit (request too large).
   JoinCall(loop::Loop& loop, const SocketAddress& manager, const crypto::Digest& ca_digest,
-               std::string request, Duration timeout, Done done);
+           std::string request, Duration timeout, Done<std::string> done);
   JoinCall(const JoinCall&) = delete;
   JoinCall& operator=(const JoinCall&) = delete;
 
@@ -30,7 +32,7 @@ class JoinCall {
 
   loop::Loop& loop_;
   SocketAddress manager_;
-  Done done_;
+  Done<std::string> done_;
   std::optional<Result<std::string>> result_;
   loop::Timer deadline_;
   loop::Timer report_;

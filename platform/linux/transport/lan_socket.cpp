@@ -3,9 +3,9 @@
 
 #include <cstring>
 
+#include "platform/linux/os/os_error.h"
 #include "platform/linux/transport/discovery.h"
 #include "platform/linux/transport/native_address.h"
-#include "platform/linux/os/os_error.h"
 
 namespace es::transport {
 

@@ -115,7 +115,8 @@ void PeerLinks::move_to_preferred(Link& link) {
   const bool dialing =
       std::find(link.open.begin(), link.open.end(), link.sending) == link.open.end();
   if (best == link.sending || dialing) return;
-  if (loop_.now() - link.last_sent < limits_.switch_delay || transport_.queued_bytes(link.sending) > 0)
+  if (loop_.now() - link.last_sent < limits_.switch_delay ||
+      transport_.queued_bytes(link.sending) > 0)
     return;
   link.sending = best;
 }
@@ -232,7 +233,8 @@ void PeerLinks::sweep() {
 }
 
 bool PeerLinks::is_expired(const Link& link) const {
-  return link.open.empty() && link.sending == 0 && loop_.now() - link.last_sent >= limits_.idle_timeout;
+  return link.open.empty() && link.sending == 0 &&
+         loop_.now() - link.last_sent >= limits_.idle_timeout;
 }
 
 bool PeerLinks::connected(NodeId node, Channel channel) const {

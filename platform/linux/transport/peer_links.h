@@ -44,7 +44,8 @@ class PeerLinks {
     // dial_unknown() found a member at this address.
     std::function<void(const PeerIdentity&, const SocketAddress&)> on_member_found = {};
     // The request of an unauthenticated peer, which may only ask to join. Call reply() or drop().
-    std::function<void(ConnectionId, const SocketAddress&, std::string_view payload)> on_unauthenticated;
+    std::function<void(ConnectionId, const SocketAddress&, std::string_view payload)>
+        on_unauthenticated;
   };
 
   PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log);

@@ -14,10 +14,10 @@
 #include <cstring>
 
 #include "core/model/ipv4.h"
-#include "platform/linux/transport/interfaces.h"
-#include "platform/linux/transport/native_address.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/transport/interfaces.h"
+#include "platform/linux/transport/native_address.h"
 
 namespace es::transport {
 
@@ -48,7 +48,7 @@ Result<os::FileHandle> start_connect(const SocketAddress& address) {
 }
 
 Status finish_connect(const Result<os::FileHandle>& tcp, const SocketAddress& address,
-                         Instant deadline) {
+                      Instant deadline) {
   if (!tcp.ok()) return tcp.error();
   if (!is_ready_by(tcp->get(), POLLOUT, deadline))
     return Error{Errc::kTimeout, address.to_string() + ": no answer"};

@@ -5,15 +5,16 @@
 #include "core/model/address.h"
 #include "platform/linux/loop/handle.h"
 #include "platform/linux/loop/stream.h"
-#include "platform/linux/transport/native_address.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/transport/native_address.h"
 
 namespace es::transport {
 
 // The address of one end of a socket; empty if it is no longer connected. `get_name` is
 // uv_..._getsockname or uv_..._getpeername.
 template <class T>
-SocketAddress address_of(const loop::Handle<T>& socket, int (*get_name)(const T*, sockaddr*, int*)) {
+SocketAddress address_of(const loop::Handle<T>& socket,
+                         int (*get_name)(const T*, sockaddr*, int*)) {
   sockaddr_storage storage{};
   int size = sizeof storage;
   auto* const native = reinterpret_cast<sockaddr*>(&storage);

@@ -14,7 +14,7 @@ namespace es::transport {
 
 namespace {
 
-constexpr size_t kRecordSize = 4096;         // MBEDTLS_SSL_OUT_CONTENT_LEN
+constexpr size_t kRecordSize = 4096;  // MBEDTLS_SSL_OUT_CONTENT_LEN
 // Encryption runs at most this far ahead of the socket. The rest stays in the queue, where it
 // counts against Limits::send_queue_bytes.
 constexpr size_t kMaxPendingCiphertextBytes = 64 * 1024;
@@ -171,8 +171,7 @@ void TlsConnection::on_hello(std::string_view payload) {
   if (side_ == TlsSession::Side::kServer) {
     channel_ = hello->channel;
     set_user_timeout(tcp_, user_timeout(channel_));
-    if (!session_.peer())
-      deadline_.after(std::min(limits_.request_timeout, limits_.reply_timeout));
+    if (!session_.peer()) deadline_.after(std::min(limits_.request_timeout, limits_.reply_timeout));
   }
   listener_.on_open(*this);
 }

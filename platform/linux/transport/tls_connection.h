@@ -21,8 +21,8 @@ namespace es::transport {
 
 enum class CloseKind {
   kByUs,         // close() was called
-  kByPeer,  // the peer sent close_notify
-  kLost,  // reset, timed out, or ended without close_notify: the peer is gone or restarted
+  kByPeer,       // the peer sent close_notify
+  kLost,         // reset, timed out, or ended without close_notify: the peer is gone or restarted
   kUnreachable,  // a dial failed
   kRefused,      // we refuse the peer or the peer refuses us
   kProtocol,     // not our protocol, or over a limit

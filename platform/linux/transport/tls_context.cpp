@@ -72,8 +72,7 @@ struct TlsContext::State {
     key = identity.key().copy();
     ES_ASSERT(own.add_der(identity.certificate().der()) == 0 &&
               own.add_der(identity.issuer().der()) == 0);
-    for (const auto& ca : identity.ca_certificates())
-      ES_ASSERT(trusted.add_der(ca.der()) == 0);
+    for (const auto& ca : identity.ca_certificates()) ES_ASSERT(trusted.add_der(ca.der()) == 0);
     for (Config* config : {&server, &client}) {
       mbedtls_ssl_conf_ca_chain(&config->native, &trusted.native, nullptr);
       const int code = mbedtls_ssl_conf_own_cert(&config->native, &own.native, key->native());

@@ -20,7 +20,7 @@ class TlsSession {
   enum class Side { kServer, kClient };
 
   struct ExpectedPeer {
-    std::optional<NodeId> node;               // the peer must be this node
+    std::optional<NodeId> node;  // the peer must be this node
     // From the join token: the only CA that a joiner trusts.
     std::optional<crypto::Digest> ca_digest;
   };

@@ -165,8 +165,7 @@ void TlsTransport::make_room_for_unauthenticated(const std::string& origin) {
     if (victim == nullptr || rank(*entry) > rank(*victim)) victim = entry.get();
   }
   if (victim != nullptr)
-    victim->connection.close(
-        {CloseKind::kByUs, "evicted by a newer unauthenticated peer"});
+    victim->connection.close({CloseKind::kByUs, "evicted by a newer unauthenticated peer"});
 }
 
 Result<TlsSession> TlsTransport::new_session(TlsSession::Side side, const DialOptions& options) {

@@ -74,7 +74,7 @@ class TlsTransport {
   struct Counters {
     uint64_t accepted = 0, dialed = 0, opened = 0;
     uint64_t refused = 0;          // one side refused the other's certificate
-    uint64_t rejected = 0;      // over a limit for connections or handshakes
+    uint64_t rejected = 0;         // over a limit for connections or handshakes
     uint64_t protocol_errors = 0;  // malformed or oversized frames, handshake timeouts
     uint64_t sends_refused = 0;    // the connection's queue was full
     uint64_t messages_received = 0, messages_sent = 0;

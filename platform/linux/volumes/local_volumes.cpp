@@ -20,7 +20,8 @@ void LocalVolumes::run_on_disk_thread(std::function<Result<T>()> work, Done<T> d
   if (!disk_.post([post_result, work = std::move(work), done]() mutable {
         post_result(std::exchange(done, nullptr), work());
       }))
-    post_result(std::move(done), Error{Errc::kLimit, "too many requests wait for volumes; try again"});
+    post_result(std::move(done),
+                Error{Errc::kLimit, "too many requests wait for volumes; try again"});
 }
 
 void LocalVolumes::list(Done<std::vector<Volume>> done) {
@@ -28,12 +29,13 @@ void LocalVolumes::list(Done<std::vector<Volume>> done) {
 }
 
 void LocalVolumes::find(std::string name, Done<Volume> done) {
-  run_on_disk_thread<Volume>([this, name = std::move(name)] { return store_.find(name); }, std::move(done));
+  run_on_disk_thread<Volume>([this, name = std::move(name)] { return store_.find(name); },
+                             std::move(done));
 }
 
 void LocalVolumes::create(Volume volume, Done<Volume> done) {
   run_on_disk_thread<Volume>([this, volume = std::move(volume)] { return store_.create(volume); },
-                  std::move(done));
+                             std::move(done));
 }
 
 void LocalVolumes::remove(std::vector<std::string> names, Done<uint64_t> done) {
@@ -83,13 +85,14 @@ void LocalVolumes::release(TaskId task) {
       if (volume->labels.contains(kAnonymousLabel)) names.push_back(volume->name);
     }
   };
-  run_on_disk_thread<std::vector<std::string>>(find_own, [this](Result<std::vector<std::string>> names) {
-    if (!names.ok() || names->empty()) return;
-    for (const auto& [other, used] : uses_) {
-      for (const std::string& name : used) std::erase(*names, name);
-    }
-    remove(std::move(names).value(), [](const auto&) {});
-  });
+  run_on_disk_thread<std::vector<std::string>>(
+      find_own, [this](Result<std::vector<std::string>> names) {
+        if (!names.ok() || names->empty()) return;
+        for (const auto& [other, used] : uses_) {
+          for (const std::string& name : used) std::erase(*names, name);
+        }
+        remove(std::move(names).value(), [](const auto&) {});
+      });
 }
 
 }  // namespace es::volumes

@@ -13,8 +13,8 @@
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
@@ -204,8 +204,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
     if (!source && errno != ENOENT)
       return os::os_error("cannot open " + mount.target + " in the image");
   }
-  ES_CHECK(volume.is_tmpfs() ? mount_tmpfs(volume, source.get())
-                             : fill(volume.name, source.get()));
+  ES_CHECK(volume.is_tmpfs() ? mount_tmpfs(volume, source.get()) : fill(volume.name, source.get()));
   return mount;
 }
 

@@ -15,7 +15,7 @@ std::string action_of(const state::Altered<T>& change) {
 
 // Adds both values if they differ. Omits an empty old value.
 void add_change(Labels& attributes, const std::string& name, const std::string& before,
-          const std::string& after) {
+                const std::string& after) {
   if (before == after || after.empty()) return;
   if (!before.empty()) attributes[name + ".old"] = before;
   attributes[name + ".new"] = after;
@@ -45,7 +45,7 @@ std::optional<DockerEvent> describe(const state::Altered<Service>& change) {
   if (!change.before || !change.after) return event;
   const Service& before = *change.before;
   add_change(event.attributes, "image", before.spec.task->container.image,
-       service.spec.task->container.image);
+             service.spec.task->container.image);
   add_change(event.attributes, "replicas", replicas_of(before), replicas_of(service));
   add_change(event.attributes, "updatestate", update_state_of(before), update_state_of(service));
   return event;
@@ -58,9 +58,9 @@ std::optional<DockerEvent> describe(const state::Altered<Node>& change) {
   if (!change.before || !change.after) return event;
   const NodeSpec& before = change.before->spec;
   add_change(event.attributes, "availability", std::string(to_string(before.availability)),
-       std::string(to_string(node.spec.availability)));
+             std::string(to_string(node.spec.availability)));
   add_change(event.attributes, "role", std::string(to_string(before.role)),
-       std::string(to_string(node.spec.role)));
+             std::string(to_string(node.spec.role)));
   return event;
 }
 
@@ -99,18 +99,23 @@ std::optional<DockerEvent> change_event(const state::Event& change) {
 }
 
 DockerEvent node_status_event(const Node& node, const NodeStatus& before, const NodeStatus& after,
-                           WallTime at) {
+                              WallTime at) {
   DockerEvent event{"node", "update", node.id.to_string(), {{"name", name_of(node)}}, at};
   add_change(event.attributes, "state", std::string(to_string(before.state)),
-       std::string(to_string(after.state)));
+             std::string(to_string(after.state)));
   if (!node.manager) return event;
-  add_change(event.attributes, "leader", before.is_leader ? "true" : "false", after.is_leader ? "true" : "false");
+  add_change(event.attributes, "leader", before.is_leader ? "true" : "false",
+             after.is_leader ? "true" : "false");
   add_change(event.attributes, "reachability", reachability(before), reachability(after));
   return event;
 }
 
 DockerEvent container_event(const ContainerNotification& notification, WallTime at) {
-  DockerEvent event{"container", std::string(to_string(notification.action)), notification.id.to_string(), {}, at};
+  DockerEvent event{"container",
+                    std::string(to_string(notification.action)),
+                    notification.id.to_string(),
+                    {},
+                    at};
   if (notification.task != nullptr) {
     event.attributes = container_labels(*notification.task);
     event.attributes["image"] = notification.task->spec->container.image;

@@ -34,7 +34,7 @@ struct NodeStatus {
 // Returns nothing for a change that Docker does not report.
 std::optional<DockerEvent> change_event(const state::Event& change);
 DockerEvent node_status_event(const Node& node, const NodeStatus& before, const NodeStatus& after,
-                           WallTime at);
+                              WallTime at);
 DockerEvent container_event(const ContainerNotification& notification, WallTime at);
 // `name` is the name that was loaded, added or removed, or the image's ID.
 DockerEvent image_event(std::string action, const ports::Image& image, std::string name,

@@ -71,8 +71,7 @@ struct Shape<api::RangeForm> {
 
 template <>
 struct Shape<api::IpamForm> {
-  static constexpr std::array kRefused{
-      Refused{"Options", "IPAM options are not supported"}};
+  static constexpr std::array kRefused{Refused{"Options", "IPAM options are not supported"}};
 };
 
 template <>

@@ -11,10 +11,10 @@
 #include "core/agent/container.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
+#include "services/api/documents/shapes.h"
 #include "services/api/filters.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
-#include "services/api/documents/shapes.h"
 #include "services/json/time_text.h"
 
 namespace es::api {
@@ -308,13 +308,14 @@ void await_container(const CallPtr& call, TaskId task, ContainerAction action,
                      std::function<void(int64_t)> then) {
   const auto watch =
       std::make_shared<std::unique_ptr<Subscription>>();  // owns itself until it is reset
-  *watch = call->control.watch([watch, task, action, then = std::move(then)](const Notification& notification) {
-    const auto* change = std::get_if<ContainerNotification>(&notification);
-    if (change == nullptr || change->id != task) return;
-    if (change->action != action && change->action != ContainerAction::kRemoved) return;
-    const auto ended = std::move(*watch);
-    then(change->exit_code);
-  });
+  *watch = call->control.watch(
+      [watch, task, action, then = std::move(then)](const Notification& notification) {
+        const auto* change = std::get_if<ContainerNotification>(&notification);
+        if (change == nullptr || change->id != task) return;
+        if (change->action != action && change->action != ContainerAction::kRemoved) return;
+        const auto ended = std::move(*watch);
+        then(change->exit_code);
+      });
   call->responder.on_gone([watch] { watch->reset(); });
 }
 

@@ -2,8 +2,8 @@
 
 #include "services/api/access.h"
 #include "services/api/documents/metrics_text.h"
-#include "services/api/routes/routes.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/routes/routes.h"
 
 namespace es::api {
 

@@ -37,7 +37,8 @@ const std::string& attribute(const DockerEvent& event, const std::string& name) 
 bool has_image(const Filters& filters, const DockerEvent& event) {
   if (!filters.has("image")) return true;
   const std::string name = attribute(event, event.type == "image" ? "name" : "image");
-  if (filters.matches_exactly("image", event.id) || filters.matches_exactly("image", name)) return true;
+  if (filters.matches_exactly("image", event.id) || filters.matches_exactly("image", name))
+    return true;
   const auto parts = ImageReference::parse(name);
   if (!parts || parts->tag.empty()) return false;
   const auto tag_begins = static_cast<size_t>(parts->tag.data() - name.data());
@@ -46,8 +47,9 @@ bool has_image(const Filters& filters, const DockerEvent& event) {
 
 bool passes_filters(const Filters& filters, const DockerEvent& event) {
   // "health_status" matches "health_status: healthy".
-  const bool has_action = filters.matches_exactly("event", event.action) ||
-                          filters.matches_exactly("event", event.action.substr(0, event.action.find(':')));
+  const bool has_action =
+      filters.matches_exactly("event", event.action) ||
+      filters.matches_exactly("event", event.action.substr(0, event.action.find(':')));
   return filters.matches_exactly("type", event.type) && has_action &&
          filters.matches_exactly("scope", scope_of(event)) &&
          filters.matches_labels("label", event.attributes) && has_image(filters, event) &&

@@ -6,11 +6,11 @@
 
 #include "core/base/base64.h"
 #include "core/identity/constant_time.h"
+#include "services/api/documents/shapes.h"
 #include "services/api/filters.h"
-#include "services/api/streams/list_response.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
-#include "services/api/documents/shapes.h"
+#include "services/api/streams/list_response.h"
 
 namespace es::api {
 

@@ -8,8 +8,8 @@
 #include "services/api/access.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
-#include "services/api/streams/image_upload.h"
 #include "services/api/routes/routes.h"
+#include "services/api/streams/image_upload.h"
 #include "services/json/time_text.h"
 
 namespace es::api {
@@ -53,7 +53,8 @@ std::optional<std::vector<std::string>> chosen_tags(const Filters& filters,
                                                     const ports::Image& image) {
   if (!filters.matches_labels("label", image.config.labels)) return std::nullopt;
   const bool is_dangling = image.tags.empty();
-  if (filters.has("dangling") && !filters.matches_exactly("dangling", is_dangling ? "true" : "false") &&
+  if (filters.has("dangling") &&
+      !filters.matches_exactly("dangling", is_dangling ? "true" : "false") &&
       !filters.matches_exactly("dangling", is_dangling ? "1" : "0"))
     return std::nullopt;
   if (!filters.has("reference")) return image.tags;
@@ -115,7 +116,7 @@ void tag_image(const CallPtr& call) {
 // Adds the difference between before and after: the removed names, and the image if it was
 // removed.
 void report_removals(const Call& call, const ports::Image& before,
-                   const std::optional<ports::Image>& after, Json& list) {
+                     const std::optional<ports::Image>& after, Json& list) {
   const auto report = [&](const char* how, const char* action, const std::string& name) {
     list.push_back(Json{{how, name}});
     call.events.add(image_event(action, before, name, call.control.now()));

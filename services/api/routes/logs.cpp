@@ -2,10 +2,10 @@
 
 #include <charconv>
 
-#include "services/api/routes/containers.h"
-#include "services/api/streams/log_follow.h"
 #include "services/api/lookup.h"
+#include "services/api/routes/containers.h"
 #include "services/api/routes/routes.h"
+#include "services/api/streams/log_follow.h"
 
 namespace es::api {
 

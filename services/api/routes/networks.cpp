@@ -15,11 +15,11 @@
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "services/api/documents/documents.h"
+#include "services/api/documents/network_request.h"
+#include "services/api/documents/shapes.h"
 #include "services/api/filters.h"
 #include "services/api/lookup.h"
-#include "services/api/documents/network_request.h"
 #include "services/api/routes/routes.h"
-#include "services/api/documents/shapes.h"
 
 namespace es::api {
 
@@ -128,11 +128,10 @@ Json services_in(const state::Tables& tables, NetworkId network) {
     for (const PublishedPort& port : service->endpoint.ports)
       ports.push_back("Target: " + std::to_string(port.target) +
                       ", Publish: " + std::to_string(port.published));
-    services[service->spec.name] = {
-        {"VIP", own == vips.end() ? "" : ipv4_text(own->address)},
-        {"Ports", std::move(ports)},
-        {"LocalLBIndex", 0},
-        {"Tasks", tasks_in(tables, network, id)}};
+    services[service->spec.name] = {{"VIP", own == vips.end() ? "" : ipv4_text(own->address)},
+                                    {"Ports", std::move(ports)},
+                                    {"LocalLBIndex", 0},
+                                    {"Tasks", tasks_in(tables, network, id)}};
   }
   return services;
 }
@@ -157,9 +156,12 @@ Json network_document(const Network& network) {
 }
 
 bool passes_filters(const Filters& filters, const NetworkSummary& summary) {
-  return filters.matches_substring("name", summary.name) && filters.matches_prefix("id", summary.id) &&
-         filters.matches_exactly("driver", summary.driver) && filters.matches_exactly("scope", summary.scope) &&
-         filters.matches_exactly("type", summary.type) && filters.matches_labels("label", summary.labels);
+  return filters.matches_substring("name", summary.name) &&
+         filters.matches_prefix("id", summary.id) &&
+         filters.matches_exactly("driver", summary.driver) &&
+         filters.matches_exactly("scope", summary.scope) &&
+         filters.matches_exactly("type", summary.type) &&
+         filters.matches_labels("label", summary.labels);
 }
 
 void list_networks(const CallPtr& call) {
@@ -175,7 +177,8 @@ void list_networks(const CallPtr& call) {
   if (const state::Tables* tables = call->control.tables()) {
     for (const auto& [id, network] : tables->rows<Network>()) {
       const bool is_dangling = !network->spec.ingress && tables->services_in(id).empty();
-      if (dangling.value_or(is_dangling) == is_dangling && passes_filters(filters, summary_of(*network)))
+      if (dangling.value_or(is_dangling) == is_dangling &&
+          passes_filters(filters, summary_of(*network)))
         list.push_back(network_document(*network));
     }
   } else if (!dangling.value_or(false)) {

@@ -27,7 +27,7 @@ bool passes_filters(const Filters& filters, const Node& node) {
 
 // Checks the values of a filter. Like Docker, accepts any case. Errors: kInvalid.
 Status check_filter_values(Filters& filters, const std::string& key,
-                   std::initializer_list<std::string_view> known) {
+                           std::initializer_list<std::string_view> known) {
   std::vector<std::string> words;
   for (const std::string& given : filters.values(key)) {
     words.push_back(lowered(given));
@@ -47,7 +47,8 @@ void list_nodes(const CallPtr& call) {
   if (!known.ok()) return call->fail(known.error());
   Json list = Json::array();
   for (const auto& [id, node] : call->control.tables()->rows<Node>()) {
-    if (passes_filters(filters, *node)) list.push_back(node_document(*node, node_view(call->control, *node)));
+    if (passes_filters(filters, *node))
+      list.push_back(node_document(*node, node_view(call->control, *node)));
   }
   call->reply(list);
 }

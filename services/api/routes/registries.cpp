@@ -7,8 +7,8 @@
 #include "core/base/utf8.h"
 #include "core/model/image_reference.h"
 #include "services/api/documents/documents.h"
-#include "services/api/routes/routes.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/routes/routes.h"
 #include "services/images/reference.h"
 
 namespace es::api {
@@ -59,7 +59,7 @@ class PullResponse {
 
   void progress(const ports::LayerProgress& layer) const {
     constexpr const char* kStatusTexts[] = {"Already exists", "Pulling fs layer", "Downloading",
-                                      "Pull complete"};
+                                            "Pull complete"};
     Json line{{"status", kStatusTexts[static_cast<size_t>(layer.step)]},
               {"id", layer.digest.substr(7, 12)},
               {"progressDetail", Json::object()}};
@@ -78,12 +78,12 @@ class PullResponse {
       const bool is_same = image && before_ && image->id == before_->id;
       if (image) call_->events.add(image_event("pull", *image, reference_, call_->control.now()));
       write_line({{"status", "Digest: " + *digest}});
-      write_line({{"status",
-            (is_same ? "Status: Image is up to date for " : "Status: Downloaded newer image for ") +
-                reference_}});
+      write_line({{"status", (is_same ? "Status: Image is up to date for "
+                                      : "Status: Downloaded newer image for ") +
+                                 reference_}});
     } else {
       write_line({{"error", digest.error().message},
-           {"errorDetail", {{"message", digest.error().message}}}});
+                  {"errorDetail", {{"message", digest.error().message}}}});
     }
     call_->responder.finish();
   }
@@ -95,7 +95,7 @@ class PullResponse {
       const auto name = images::RemoteName::parse(reference_).value_or({});
       call_->responder.start(200, {{"Content-Type", "application/json"}});
       write_line({{"status", "Pulling from " + name.path},
-           {"id", name.digest.empty() ? name.tag : name.digest}});
+                  {"id", name.digest.empty() ? name.tag : name.digest}});
     }
     call_->responder.write(json::print(line) + "\r\n");
   }
@@ -122,7 +122,8 @@ void pull_image(const CallPtr& call) {
   ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, image));
   const auto response = std::make_shared<PullResponse>(call, request.reference);
   call->responder.on_gone(call->control.image_distribution()->pull(
-      std::move(request), [response](const ports::LayerProgress& layer) { response->progress(layer); },
+      std::move(request),
+      [response](const ports::LayerProgress& layer) { response->progress(layer); },
       [response](const Result<std::string>& digest) { response->finish(digest); }));
 }
 
@@ -141,14 +142,16 @@ void inspect_distribution(const CallPtr& call) {
                                static_cast<uint64_t>(image->size_bytes), image->platforms}));
   };
   const auto local = call->control.images().find(call->argument(0));
-  if (call->control.image_distribution() == nullptr || (local && (!local->is_copy || local->digests.empty())))
+  if (call->control.image_distribution() == nullptr ||
+      (local && (!local->is_copy || local->digests.empty())))
     return reply_from_local(no_registries());
   ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, call->argument(0)));
   const std::shared_ptr<Subscription> deadline = call->control.after(
       kLookUpTimeout,
       [reply_from_local] { reply_from_local({Errc::kTimeout, "the registry does not respond"}); });
   call->control.image_distribution()->resolve(
-      std::move(request), [call, reply_from_local, deadline](const Result<ports::RegistryEntry>& entry) {
+      std::move(request),
+      [call, reply_from_local, deadline](const Result<ports::RegistryEntry>& entry) {
         if (!entry.ok()) return reply_from_local(entry.error());
         call->reply(distribution_document(*entry));
       });

@@ -4,15 +4,15 @@
 #include <iterator>
 
 #include "services/api/documents/documents.h"
-#include "services/api/routes/files.h"
+#include "services/api/documents/service_name.h"
+#include "services/api/documents/service_request.h"
 #include "services/api/filters.h"
-#include "services/api/streams/list_response.h"
 #include "services/api/lookup.h"
+#include "services/api/routes/files.h"
 #include "services/api/routes/networks.h"
 #include "services/api/routes/registries.h"
 #include "services/api/routes/routes.h"
-#include "services/api/documents/service_name.h"
-#include "services/api/documents/service_request.h"
+#include "services/api/streams/list_response.h"
 #include "services/api/views.h"
 #include "services/json/shape.h"
 

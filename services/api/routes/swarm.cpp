@@ -7,8 +7,8 @@
 #include "core/orchestrator/commands/validate.h"
 #include "services/api/access.h"
 #include "services/api/documents/documents.h"
-#include "services/api/routes/routes.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/routes/routes.h"
 #include "services/api/views.h"
 
 namespace es::api {

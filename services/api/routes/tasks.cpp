@@ -4,9 +4,9 @@
 #include "core/orchestrator/dirty.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
-#include "services/api/streams/list_response.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
+#include "services/api/streams/list_response.h"
 #include "services/api/views.h"
 
 namespace es::api {

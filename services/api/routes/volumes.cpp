@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "core/agent/container.h"
+#include "services/api/documents/shapes.h"
 #include "services/api/filters.h"
 #include "services/api/routes/routes.h"
-#include "services/api/documents/shapes.h"
 
 namespace es::api {
 
@@ -75,7 +75,8 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
     Json list = Json::array();
     for (const Volume& volume : all) {
       if (dangling && *dangling == users.of(volume.name).has_value()) continue;
-      if (filters.matches_substring("name", volume.name) && filters.matches_exactly("driver", kVolumeDriver) &&
+      if (filters.matches_substring("name", volume.name) &&
+          filters.matches_exactly("driver", kVolumeDriver) &&
           filters.matches_labels("label", volume.labels))
         list.push_back(volume_document(call->control, volume));
     }

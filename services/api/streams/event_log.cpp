@@ -6,8 +6,9 @@
 namespace es::api {
 
 EventLog::EventLog(ClusterControl& control) : control_(control) {
-  subscription_ = control.watch(
-      [this](const Notification& notification) { std::visit([this](const auto& one) { handle(one); }, notification); });
+  subscription_ = control.watch([this](const Notification& notification) {
+    std::visit([this](const auto& one) { handle(one); }, notification);
+  });
 }
 
 void EventLog::add(DockerEvent event) {

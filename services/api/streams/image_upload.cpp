@@ -35,7 +35,7 @@ std::string progress_lines(ClusterControl& control, EventLog& events,
     if (image) events.add(image_event("load", *image, name, control.now()));
     if (image && !runs(node, image->platform))
       add_line(name + " is for " + platform_text(image->platform) + "; this node is " +
-          platform_text(node));
+               platform_text(node));
   }
   return lines;
 }

@@ -62,9 +62,10 @@ void LogFollow::start() {
     if (has_started(*task)) waiting_.push_back(std::move(task));
   }
   if (request_.follow && !std::holds_alternative<state::Ref<Task>>(subject_)) {
-    subscription_ = call_->control.watch([weak = weak_from_this()](const Notification& notification) {
-      if (const auto follow = weak.lock()) follow->on_notification(notification);
-    });
+    subscription_ =
+        call_->control.watch([weak = weak_from_this()](const Notification& notification) {
+          if (const auto follow = weak.lock()) follow->on_notification(notification);
+        });
   }
   open_next();
 }
@@ -117,7 +118,8 @@ void LogFollow::open(const Task& task) {
   request.task = task.id;
   // Sources that are already open keep the size of their chunks. If 64 sources join one by one,
   // their chunks have 1 MB together.
-  const size_t concurrent = request_.follow ? sources_.size() + waiting_.size() + 1 : kMaxConcurrentSources;
+  const size_t concurrent =
+      request_.follow ? sources_.size() + waiting_.size() + 1 : kMaxConcurrentSources;
   request.chunk_bytes = kMaxInFlightBytes / std::max(kMaxConcurrentSources, concurrent);
   Source& source = sources_[task.id];
   source.retry.reset();
@@ -153,7 +155,8 @@ void LogFollow::reopen(TaskId id) {
   open_next();
 }
 
-void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format, const wire::LogBatch& batch) {
+void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format,
+                         const wire::LogBatch& batch) {
   const auto found = sources_.find(task);
   if (found == sources_.end()) return;
   Source& source = found->second;
@@ -170,7 +173,7 @@ void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format, const wi
     identity::sanitize_text(reason);
     const std::string state = continues ? "interrupted" : "incomplete";
     const wire::LogRecord notice{call_->control.now(), true, true,
-                               "edgeswarm: the log is " + state + ": " + reason};
+                                 "edgeswarm: the log is " + state + ": " + reason};
     frames += logs::docker_frame(notice, format);
   }
   if (continues) source.is_interrupted = true;

@@ -50,9 +50,9 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
   bool with_details_;
   bool is_starting_ = false;
   bool is_paused_ = false;
-  std::deque<state::Ref<Task>> waiting_;  // tasks whose logs are not open yet
-  std::map<TaskId, Source> sources_;      // that have not ended
-  std::unique_ptr<Subscription> subscription_;    // while the client follows
+  std::deque<state::Ref<Task>> waiting_;        // tasks whose logs are not open yet
+  std::map<TaskId, Source> sources_;            // that have not ended
+  std::unique_ptr<Subscription> subscription_;  // while the client follows
 };
 
 }  // namespace es::api

@@ -82,7 +82,7 @@ constexpr std::array kDockerCommands{
 }  // namespace
 
 std::optional<std::string> closest_match(std::string_view given,
-                                   const std::vector<std::string>& candidates) {
+                                         const std::vector<std::string>& candidates) {
   if (given.size() > kMaxComparedBytes) return std::nullopt;
   std::optional<std::string> best;
   size_t best_distance = std::max<size_t>(given.size() / 3, 1) + 1;
@@ -91,7 +91,7 @@ std::optional<std::string> closest_match(std::string_view given,
     // "--constr".
     const bool is_prefix = given.size() >= 3 && candidate.starts_with(given);
     const size_t distance = is_prefix ? std::min<size_t>(1, candidate.size() - given.size())
-                                : edit_distance(given, candidate);
+                                      : edit_distance(given, candidate);
     if (distance >= best_distance) continue;
     best = candidate;
     best_distance = distance;

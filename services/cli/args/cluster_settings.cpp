@@ -1,7 +1,7 @@
 #include "services/cli/args/cluster_settings.h"
 
-#include "services/cli/client/document.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/document.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -55,8 +55,8 @@ Status read_field(const KeyValue& field, Json& mount) {
   } else if (field.key == "tmpfs-mode") {
     ES_TRY(mount["TmpfsOptions"]["Mode"], parse_mode(field));
   } else if (field.key != "consistency") {  // only for Docker Desktop
-    const bool is_docker_option = field.key.starts_with("volume-") || field.key.starts_with("bind-") ||
-                            field.key == "image-subpath";
+    const bool is_docker_option = field.key.starts_with("volume-") ||
+                                  field.key.starts_with("bind-") || field.key == "image-subpath";
     if (is_docker_option)
       return Error{Errc::kUnsupported, "the mount option " + field.key + " is not supported yet"};
     return invalid("unexpected key '" + field.key + "' in '" + field.key + "=" + field.value + "'");

@@ -5,8 +5,8 @@
 
 #include "core/base/ascii.h"
 #include "core/model/ipv4.h"
-#include "services/cli/client/document.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/document.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -78,7 +78,8 @@ Result<std::vector<Json>> parse_short(std::string_view text) {
     return invalid("the two ranges must have the same length");
   std::vector<Json> ports;
   for (uint64_t i = 0; i < target->size(); ++i) {
-    ports.push_back(make_port_config(protocol, target->first + i, is_dynamic ? 0 : published->first + i));
+    ports.push_back(
+        make_port_config(protocol, target->first + i, is_dynamic ? 0 : published->first + i));
     ports.back()["Address"] = address;
   }
   return ports;

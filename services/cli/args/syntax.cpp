@@ -5,8 +5,8 @@
 #include "core/base/utf8.h"
 #include "services/cli/args/advice.h"
 #include "services/cli/args/help.h"
-#include "services/cli/format/human.h"
 #include "services/cli/args/values.h"
+#include "services/cli/format/human.h"
 
 namespace es::cli {
 
@@ -214,8 +214,8 @@ void Syntax::text(std::string& value, std::string_view names, std::string_view m
   });
 }
 
-void Syntax::texts(std::vector<std::string>& values, std::string_view names, std::string_view metavar,
-                   std::string_view help) {
+void Syntax::texts(std::vector<std::string>& values, std::string_view names,
+                   std::string_view metavar, std::string_view help) {
   value(names, metavar, help, [&values](const std::string& text) -> Status {
     values.push_back(text);
     return {};
@@ -266,7 +266,8 @@ std::optional<int> Syntax::parse() {
   };
   if (is_given(state.find('H')) && is_given(state.find("--run-dir")))
     return usage_error("-H and --run-dir both select the daemon socket; use only one of them");
-  if (const Status status = state.run_handlers(); !status.ok()) return usage_error(status.error().message);
+  if (const Status status = state.run_handlers(); !status.ok())
+    return usage_error(status.error().message);
   std::vector<std::string> rest = std::move(read).value();
   if (rest.size() < state.min_arguments) return usage_error("missing argument");
   if (rest.size() > state.max_arguments)

@@ -41,7 +41,8 @@ class Syntax {
   // Called for each use of a flag, after all flags have been read, in the order of their
   // declaration. parse() reports its error as a usage error.
   using Handler = std::function<Status(const std::string& text)>;
-  void value(std::string_view names, std::string_view metavar, std::string_view help, Handler handler);
+  void value(std::string_view names, std::string_view metavar, std::string_view help,
+             Handler handler);
   // Declares a flag whose value is optional: `handler` gets "true" for "--init", and "false" for
   // "--init=false".
   void toggle(std::string_view names, std::string_view help, Handler handler);

@@ -30,7 +30,8 @@ class BundleFile {
   Result<std::unique_ptr<layers::ByteSource>> read(const Part& part) const;
 
  private:
-  BundleFile(std::string path, Header header) : path_(std::move(path)), header_(std::move(header)) {}
+  BundleFile(std::string path, Header header)
+      : path_(std::move(path)), header_(std::move(header)) {}
 
   std::string path_;
   Header header_;

@@ -10,16 +10,16 @@
 #include "platform/linux/board/board.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/args/cluster_settings.h"
+#include "services/cli/args/values.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
-#include "services/cli/args/cluster_settings.h"
-#include "services/cli/stack/deployment.h"
 #include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
 #include "services/cli/client/image_loading.h"
-#include "services/cli/args/values.h"
+#include "services/cli/format/human.h"
+#include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
 
@@ -30,7 +30,7 @@ namespace {
 class Installer {
  public:
   Installer(const Console& console, EngineClient& engine, const BundleFile& bundle,
-               InstallOptions options)
+            InstallOptions options)
       : console_(console),
         engine_(engine),
         bundle_(bundle),
@@ -167,7 +167,8 @@ Status Installer::run() {
   const std::string record_file = directory + "/" + manifest_.name;
   const auto last_record = os::read_small_file(record_file);
   if (!last_record.ok() && last_record.error().code != Errc::kNotFound) return last_record.error();
-  ES_TRY(const bool node_needs_apply, needs_apply(last_record.ok() ? *last_record : "", "this node"));
+  ES_TRY(const bool node_needs_apply,
+         needs_apply(last_record.ok() ? *last_record : "", "this node"));
   const bool is_manager = flag_at(info, "/Swarm/ControlAvailable");
   bool cluster_needs_apply = false;
   if (is_manager && !stacks.empty()) {
@@ -186,8 +187,9 @@ Status Installer::run() {
   }
   const std::string title =
       manifest_.name + " (sequence " + std::to_string(manifest_.sequence) + ")";
-  console_.out(node_needs_apply || cluster_needs_apply ? "Applied bundle " + title + ".\n"
-                                                : "Bundle " + title + " is already applied.\n");
+  console_.out(node_needs_apply || cluster_needs_apply
+                   ? "Applied bundle " + title + ".\n"
+                   : "Bundle " + title + " is already applied.\n");
   if (!is_manager && !stacks.empty())
     console_.out("To deploy its stacks, apply it on a manager.\n");
   return {};

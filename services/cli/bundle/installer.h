@@ -6,13 +6,13 @@
 #include <string>
 
 #include "services/cli/bundle/bundle_file.h"
-#include "services/cli/console.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/console.h"
 
 namespace es::cli::bundle {
 
 struct InstallOptions {
-  bool reapply = false;  // apply the bundle even if it is already applied
+  bool reapply = false;      // apply the bundle even if it is already applied
   bool may_restart = false;  // see update_program()
 };
 

@@ -46,21 +46,21 @@ Result<Header> parse_header(std::string_view start, const std::vector<std::strin
   // Does not print the line to add: it must come from the owner of the key, not from this file.
   if (trusted != nullptr && !key.empty() &&
       std::ranges::count(*trusted, layers::digest_of(key)) == 0)
-    return Error{
-        Errc::kUnauthorized,
-        "is signed with a key that this board does not trust; "
-        "add the line that `edgeswarm bundle key` prints for your key to edgeswarm.conf"};
+    return Error{Errc::kUnauthorized,
+                 "is signed with a key that this board does not trust; "
+                 "add the line that `edgeswarm bundle key` prints for your key to edgeswarm.conf"};
   if (key.empty() || !rest.starts_with(base64(key) + " " + base64(signature) + "\n") ||
       !crypto::verify_signature(key, signed_lines, signature))
     return corrupt("is damaged or was changed: its signature does not match");
   Header header{{},
-            layers::digest_of(signed_lines),
-            layers::digest_of(key),
-            signed_lines.size() + last_line.size() + 1};
+                layers::digest_of(signed_lines),
+                layers::digest_of(key),
+                signed_lines.size() + last_line.size() + 1};
   const auto document = json::parse(text);
   Status read = document.ok() ? json::read(*document, header.manifest) : document.error();
   if (read.ok()) read = check_bundle_name(header.manifest.name);
-  if (read.ok() && header.manifest.parts.size() > kMaxParts) read = invalid("it has too many parts");
+  if (read.ok() && header.manifest.parts.size() > kMaxParts)
+    read = invalid("it has too many parts");
   if (!read.ok()) return invalid("has an invalid manifest: " + read.error().message);
   return header;
 }

@@ -58,8 +58,8 @@ struct Manifest {
 
 struct Header {
   Manifest manifest;
-  std::string digest;  // of the manifest; it identifies the bundle
-  std::string signer;  // the digest of the public key
+  std::string digest;     // of the manifest; it identifies the bundle
+  std::string signer;     // the digest of the public key
   size_t size_bytes = 0;  // of the header; the first part starts at this offset
 };
 
@@ -74,6 +74,7 @@ std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey&
 // accepted keys; null accepts any key. Checks that the key is trusted before parsing it, and the
 // signature before parsing the manifest. Errors: kInvalid, kCorrupt, kUnauthorized, kUnsupported;
 // the caller puts the file name before the message.
-Result<Header> parse_header(std::string_view start, const std::vector<std::string>* trusted = nullptr);
+Result<Header> parse_header(std::string_view start,
+                            const std::vector<std::string>* trusted = nullptr);
 
 }  // namespace es::cli::bundle

@@ -11,9 +11,9 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/stack/deployment.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
+#include "services/cli/stack/deployment.h"
 #include "services/daemon/version.h"
 #include "services/images/image_config.h"
 #include "services/json/json.h"
@@ -68,7 +68,7 @@ Status append_content(int file, const std::string& path, const Content& content)
 }
 
 Status write_and_sync(const std::string& path, const std::string& header,
-                           const std::vector<Content>& contents) {
+                      const std::vector<Content>& contents) {
   ES_CHECK(os::remove_file(path));
   ES_TRY(const os::FileHandle file, os::create_file(path, header, 0644));
   for (const Content& content : contents) ES_CHECK(append_content(file.get(), path, content));
@@ -124,8 +124,9 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
                      "mark this one as external, and create it with `edgeswarm secret create`");
     if (const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
         image.ends_with(":latest"))
-      console.err(one_line(one.location + "tasks keep their image until its name changes, so give " +
-                           image + " a version as its tag") +
+      console.err(one_line(one.location +
+                           "tasks keep their image until its name changes, so give " + image +
+                           " a version as its tag") +
                   "\n");
     Json& packed = list.emplace_back();
     packed["Kind"] = one.kind;

@@ -21,8 +21,9 @@ UpdateResult parse_update_result(const Json& response, std::string id) {
   return changed;
 }
 
-Result<UpdateResult> update_object(EngineClient& engine, const std::string& path, const EditObject& edit,
-                              const std::vector<std::pair<std::string, std::string>>& parameters) {
+Result<UpdateResult> update_object(
+    EngineClient& engine, const std::string& path, const EditObject& edit,
+    const std::vector<std::pair<std::string, std::string>>& parameters) {
   for (int attempt = 1;; ++attempt) {
     ES_TRY(Json object, engine.get(path));
     const std::string id = text_at(object, "/ID");
@@ -35,14 +36,16 @@ Result<UpdateResult> update_object(EngineClient& engine, const std::string& path
                                (path == "/swarm" ? "" : "/" + id) + "/update" +
                                query(query_parameters);
     const auto response = engine.post(target, object["Spec"]);
-    if (!response.ok() && response.error().code == Errc::kOutOfSequence && attempt < kMaxUpdateAttempts) continue;
+    if (!response.ok() && response.error().code == Errc::kOutOfSequence &&
+        attempt < kMaxUpdateAttempts)
+      continue;
     if (!response.ok()) return response.error();
     return parse_update_result(*response, id);
   }
 }
 
-Status finish_change(Call& call, EngineClient& engine, const std::string& name, const UpdateResult& changed,
-                     const WaitOptions& options) {
+Status finish_change(Call& call, EngineClient& engine, const std::string& name,
+                     const UpdateResult& changed, const WaitOptions& options) {
   for (const std::string& warning : changed.warnings) call.console.err(one_line(warning) + "\n");
   call.console.out(name + "\n");
   return options.detach ? Status()

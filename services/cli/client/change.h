@@ -6,8 +6,8 @@
 #include <string>
 
 #include "services/cli/args/common_flags.h"
-#include "services/cli/command.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/command.h"
 
 namespace es::cli {
 
@@ -32,7 +32,7 @@ Result<UpdateResult> update_object(
 
 // Ends a command that changed a service: prints the warnings and `name`, and waits for convergence
 // unless --detach is set. Errors: those of wait_until_converged().
-Status finish_change(Call& call, EngineClient& engine, const std::string& name, const UpdateResult& changed,
-                     const WaitOptions& options);
+Status finish_change(Call& call, EngineClient& engine, const std::string& name,
+                     const UpdateResult& changed, const WaitOptions& options);
 
 }  // namespace es::cli

@@ -9,9 +9,9 @@
 #include <optional>
 
 #include "core/base/utf8.h"
+#include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
-#include "services/cli/args/values.h"
 #include "services/json/response.h"
 
 namespace es::cli {
@@ -49,7 +49,8 @@ struct Replacement {
 
 // "TaskTemplate.ContainerSpec.Mounts[0]: why" -> "--mount: why". Users of the command line do not
 // see the JSON document to which the API's errors refer.
-std::string replace_field_path(const std::string& message, const EngineClient::FlagLookup& flag_of) {
+std::string replace_field_path(const std::string& message,
+                               const EngineClient::FlagLookup& flag_of) {
   const size_t end = message.find(": ");
   const std::string field_path = message.substr(0, end);
   const bool is_sentence = field_path.find_first_of(" /~\"'") != std::string::npos;
@@ -58,8 +59,9 @@ std::string replace_field_path(const std::string& message, const EngineClient::F
   std::string pointer = "/" + field_path.substr(0, field_path.find('['));
   std::ranges::replace(pointer, '.', '/');
   if (const std::string flag = flag_of(pointer); !flag.empty()) return flag + message.substr(end);
-  const bool is_field_path = field_path.starts_with("TaskTemplate.") || field_path == "ContainerSpec" ||
-                        field_path == "TaskSpec" || field_path == "meta";
+  const bool is_field_path = field_path.starts_with("TaskTemplate.") ||
+                             field_path == "ContainerSpec" || field_path == "TaskSpec" ||
+                             field_path == "meta";
   return is_field_path ? message.substr(end + 2) : message;
 }
 
@@ -80,7 +82,8 @@ std::string translate_docker_terms(std::string message) {
   return message;
 }
 
-Error error_with_flag_names(const http::Response& response, const EngineClient::FlagLookup& flag_of) {
+Error error_with_flag_names(const http::Response& response,
+                            const EngineClient::FlagLookup& flag_of) {
   const auto document = json::parse(response.body);
   const bool has_message = document.ok() && document->is_object() &&
                            document->contains("message") && (*document)["message"].is_string();
@@ -89,7 +92,8 @@ Error error_with_flag_names(const http::Response& response, const EngineClient::
                   : "the daemon returned HTTP status " + std::to_string(response.status);
   if (message.find("update out of sequence") != std::string::npos)
     return {Errc::kOutOfSequence, message};
-  return {errc_of_status(response.status), translate_docker_terms(replace_field_path(one_line(message), flag_of))};
+  return {errc_of_status(response.status),
+          translate_docker_terms(replace_field_path(one_line(message), flag_of))};
 }
 
 struct InvalidText {
@@ -99,8 +103,8 @@ struct InvalidText {
 
 // Finds a text that is not UTF-8, which JSON cannot represent. For an element of a list, returns
 // the pointer of the list.
-std::optional<InvalidText> find_invalid_utf8(const Json& value,
-                                     const Json::json_pointer& field_path = Json::json_pointer()) {
+std::optional<InvalidText> find_invalid_utf8(
+    const Json& value, const Json::json_pointer& field_path = Json::json_pointer()) {
   if (value.is_string() && !is_utf8(value.get_ref<const std::string&>()))
     return InvalidText{field_path.to_string(), value.get<std::string>()};
   if (!value.is_structured()) return std::nullopt;
@@ -140,7 +144,8 @@ Result<http::Response> EngineClient::request(http::ClientRequest request) {
   if (!registry_auth_.empty()) request.headers.push_back({"X-Registry-Auth", registry_auth_});
   auto response = client_.request(request);
   if (!response.ok()) return explain_connection_error(response.error());
-  if (response->status / 100 != 2 && response->status != 304) return error_with_flag_names(*response, flag_of_);
+  if (response->status / 100 != 2 && response->status != 304)
+    return error_with_flag_names(*response, flag_of_);
   return response;
 }
 
@@ -176,7 +181,8 @@ http::ClientRequest EngineClient::prepare(const char* method, const std::string&
   return outgoing;
 }
 
-Result<Json> EngineClient::send_json(const char* method, const std::string& target, std::string body) {
+Result<Json> EngineClient::send_json(const char* method, const std::string& target,
+                                     std::string body) {
   http::ClientRequest outgoing = prepare(method, target);
   if (!body.empty()) outgoing.headers = {{"Content-Type", "application/json"}};
   outgoing.body = std::move(body);
@@ -194,10 +200,12 @@ Result<Json> EngineClient::post(const std::string& target, const Json& body) {
   }
   return send_json("POST", target, json::print(body));
 }
-Result<Json> EngineClient::remove(const std::string& target) { return send_json("DELETE", target, {}); }
+Result<Json> EngineClient::remove(const std::string& target) {
+  return send_json("DELETE", target, {});
+}
 
 Status EngineClient::for_each(const std::string& target,
-                        const std::function<Status(Json& object)>& handler) {
+                              const std::function<Status(Json& object)>& handler) {
   json::ListReader reader(handler);
   Status read;
   http::ClientRequest outgoing = prepare("GET", target);
@@ -211,7 +219,7 @@ Status EngineClient::for_each(const std::string& target,
 }
 
 Status EngineClient::follow(const char* method, const std::string& target,
-                      const std::function<Status(const Json& object)>& handler) {
+                            const std::function<Status(const Json& object)>& handler) {
   const auto handle_line = [&](const std::string& line) -> Status {
     ES_TRY(const Json object, json::parse(line));
     const std::string error = text_at(object, "/error");

@@ -24,7 +24,8 @@ std::string filters_document(const std::vector<std::string>& filters);
 
 class EngineClient {
  public:
-  explicit EngineClient(const std::string& socket_path) : path_(socket_path), client_(socket_path) {}
+  explicit EngineClient(const std::string& socket_path)
+      : path_(socket_path), client_(socket_path) {}
 
   // `target` is a path of Docker's API without its version, with a query. The document is null if
   // the response has no body. Errors: those of request(); kInvalid if `body` has text that is not

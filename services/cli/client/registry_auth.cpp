@@ -6,8 +6,8 @@
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/images/reference.h"
@@ -36,7 +36,7 @@ Result<Json> read_docker_config() {
 }  // namespace
 
 Result<std::string> store_credentials(const std::string& registry, const std::string& user,
-                                const std::string& password) {
+                                      const std::string& password) {
   ES_TRY(Json config, read_docker_config());
   Json logins = Json::object();
   for (const auto& [address, login] : value_at(config, "/auths").items()) {
@@ -81,7 +81,8 @@ bool ImageOptions::apply(const Console& console, EngineClient& engine, Json& spe
   const std::string image = text_at(spec, "/TaskTemplate/ContainerSpec/Image");
   const std::string login = with_registry_auth ? registry_auth_for(image) : "";
   engine.set_registry_auth(login);
-  const Json config = with_registry_auth && login.empty() ? read_docker_config().value_or({}) : Json();
+  const Json config =
+      with_registry_auth && login.empty() ? read_docker_config().value_or({}) : Json();
   if (config.contains("credsStore") || config.contains("credHelpers"))
     console.err(
         one_line("no login is sent for " + image +

@@ -4,15 +4,15 @@
 
 #include <string>
 
-#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/engine_client.h"
 
 namespace es::cli {
 
 // Stores the credentials for `registry`, or removes them if `user` is empty. Returns the path of
 // the file. Errors: kInvalid, kIo.
 Result<std::string> store_credentials(const std::string& registry, const std::string& user,
-                                const std::string& password);
+                                      const std::string& password);
 // Returns the X-Registry-Auth header for the registry of `image`; empty without credentials.
 std::string registry_auth_for(const std::string& image);
 

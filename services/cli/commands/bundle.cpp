@@ -4,15 +4,15 @@
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/args/values.h"
 #include "services/cli/bundle/installer.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
-#include "services/cli/settings/config_file.h"
-#include "services/cli/args/syntax.h"
 #include "services/cli/format/table.h"
-#include "services/cli/args/values.h"
+#include "services/cli/settings/config_file.h"
 
 namespace es::cli {
 
@@ -45,9 +45,10 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
                           joined_with(platforms, ", ")});
   }
   constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
-  return pretty_line(0, "Name",
-                     header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
-                     kColumn) +
+  return pretty_line(
+             0, "Name",
+             header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
+             kColumn) +
          pretty_line(0, "Digest", header.digest, kColumn) +
          pretty_line(0, "Key", header.signer, kColumn) + "\n" + table.render(columns);
 }
@@ -86,7 +87,8 @@ Result<int> bundle_create(Call& call) {
   syntax.text(key_file, "k,key", "FILE", "Sign with this key from `edgeswarm bundle key`");
   syntax.texts(archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
-  syntax.texts(programs, "p,program", "FILE", "Add an edgeswarm executable; repeat for each architecture");
+  syntax.texts(programs, "p,program", "FILE",
+               "Add an edgeswarm executable; repeat for each architecture");
   syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
                [&stacks](const std::string& text) -> Status {
                  const KeyValue stack = split_key_value(text);
@@ -99,13 +101,12 @@ Result<int> bundle_create(Call& call) {
                  manifest.name = text;
                  return bundle::check_bundle_name(text);
                });
-  syntax.value(
-      "sequence", "N",
-      "Sequence number in the series; nodes reject older bundles (default: Unix time)",
-      [&manifest](const std::string& text) -> Status {
-        ES_TRY(manifest.sequence, parse_count(text));
-        return {};
-      });
+  syntax.value("sequence", "N",
+               "Sequence number in the series; nodes reject older bundles (default: Unix time)",
+               [&manifest](const std::string& text) -> Status {
+                 ES_TRY(manifest.sequence, parse_count(text));
+                 return {};
+               });
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (key_file.empty()) return syntax.usage_error("missing key; use --key FILE");

@@ -1,12 +1,12 @@
 #include <set>
 
 #include "core/base/text.h"
-#include "services/cli/commands/all.h"
+#include "services/cli/args/help.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/args/help.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
-#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -66,11 +66,12 @@ void add_arguments(Call& call, const Command& command, const std::vector<std::st
   }
   for (const NameSource& source : kNameSources) {
     if (!found.empty() || command.usage.find(source.metavar) == std::string_view::npos) continue;
-    static_cast<void>(EngineClient(call.socket_path).for_each(source.target, [&](const Json& object) {
-      const std::string name = text_at(object, source.name);
-      if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));
-      return Status();
-    }));
+    static_cast<void>(
+        EngineClient(call.socket_path).for_each(source.target, [&](const Json& object) {
+          const std::string name = text_at(object, source.name);
+          if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));
+          return Status();
+        }));
   }
 }
 

@@ -1,11 +1,11 @@
 #include "core/base/text.h"
-#include "services/cli/commands/all.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
-#include "services/cli/for_each_name.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/for_each_name.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
-#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -67,13 +67,13 @@ Result<int> container_stop_kill_wait(Call& call) {
   EngineClient engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     std::string result = name;
-    ES_CHECK(engine.follow(
-        "POST",
-        "/containers/" + path_escape(name) + "/" + verb + query({{"signal", signal}, {"t", timeout}}),
-        [&](const Json& end) {
-          result = std::to_string(number_at(end, "/StatusCode"));
-          return Status();
-        }));
+    ES_CHECK(engine.follow("POST",
+                           "/containers/" + path_escape(name) + "/" + verb +
+                               query({{"signal", signal}, {"t", timeout}}),
+                           [&](const Json& end) {
+                             result = std::to_string(number_at(end, "/StatusCode"));
+                             return Status();
+                           }));
     call.console.out(result + "\n");
     return {};
   });

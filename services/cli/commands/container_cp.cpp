@@ -8,10 +8,10 @@
 #include "platform/linux/layers/tree_extractor.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/commands/all.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/args/syntax.h"
+#include "services/cli/commands/all.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -33,7 +33,9 @@ struct CopyLocation {
     const std::string last = trimmed_path().substr(trimmed_path().rfind('/') + 1);
     return last.empty() || last == ".." ? "." : last;
   }
-  std::string parent() const { return trimmed_path().substr(0, trimmed_path().rfind('/') + 1) + "."; }
+  std::string parent() const {
+    return trimmed_path().substr(0, trimmed_path().rfind('/') + 1) + ".";
+  }
   http::ClientRequest request(const char* method, const std::string& at) const {
     http::ClientRequest result;
     result.method = method;
@@ -87,7 +89,7 @@ Status copy_from_container(EngineClient& engine, const CopyLocation& from, const
 
 Status copy_to_container(EngineClient& engine, const CopyLocation& from, const CopyLocation& to) {
   const bool is_directory = from.path == "-" || to.path.ends_with('/') ||
-                         engine.request(to.request("HEAD", to.path + "/")).ok();
+                            engine.request(to.request("HEAD", to.path + "/")).ok();
   http::ClientRequest request = to.request("PUT", is_directory ? to.path : to.parent());
   std::optional<layers::TreeArchive> archive;
   if (from.path == "-") {

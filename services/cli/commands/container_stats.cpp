@@ -1,13 +1,13 @@
 #include <map>
 
 #include "services/cli/args/common_flags.h"
-#include "services/cli/commands/all.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/progress/wait.h"
-#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -24,7 +24,8 @@ Result<Samples> take_samples(EngineClient& engine, std::vector<std::string> name
   }
   Samples samples;
   for (const std::string& name : names) {
-    const auto sample = engine.get("/containers/" + path_escape(name) + "/stats?stream=0&one-shot=1");
+    const auto sample =
+        engine.get("/containers/" + path_escape(name) + "/stats?stream=0&one-shot=1");
     if (!sample.ok() && !takes_all) return sample.error();
     if (sample.ok()) samples[text_at(*sample, "/name").erase(0, 1)] = *sample;
   }

@@ -5,12 +5,12 @@
 
 #include "platform/linux/board/board.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/doctor/report.h"
-#include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/settings/config_file.h"
-#include "services/cli/args/syntax.h"
 
 namespace es::cli {
 
@@ -53,17 +53,18 @@ void check_daemon(Report& report) {
   if (!info.ok() && !report.require_root("daemon")) return;
   if (!info.ok()) return report.add_result("daemon", info.error().message, {});
   report.info = std::move(*info);
-  if (const std::string directory = text_at(report.info, "/DockerRootDir"); directory.starts_with('/'))
+  if (const std::string directory = text_at(report.info, "/DockerRootDir");
+      directory.starts_with('/'))
     report.settings.data_dir = directory;
   report.board.had_undervoltage |= flag_at(report.info, "/Board/HadUndervoltage");
   report.board.was_throttled |= flag_at(report.info, "/Board/WasThrottled");
   const std::string state = text_at(report.info, "/Swarm/LocalNodeState");
   const char* const role = flag_at(report.info, "/Swarm/ControlAvailable") ? "running as a manager"
-                                                                         : "running as a worker";
+                                                                           : "running as a worker";
   report.add_result("daemon",
-             state == "locked" ? "it is locked; run `edgeswarm unlock`"
-                               : text_at(report.info, "/Swarm/Error"),
-             state == "active" ? role : "running; not in a cluster");
+                    state == "locked" ? "it is locked; run `edgeswarm unlock`"
+                                      : text_at(report.info, "/Swarm/Error"),
+                    state == "active" ? role : "running; not in a cluster");
 }
 
 // Adds the daemon's warnings, except those that a check has reported in the same words.

@@ -2,11 +2,11 @@
 
 #include "core/base/base64.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/json/json.h"
 
 namespace es::cli {

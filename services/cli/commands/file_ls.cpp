@@ -1,6 +1,6 @@
 #include "platform/linux/os/wall_clock.h"
-#include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
 

@@ -1,10 +1,10 @@
 #include "services/cli/args/common_flags.h"
-#include "services/cli/commands/all.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
-#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {

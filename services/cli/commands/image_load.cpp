@@ -2,11 +2,11 @@
 #include <unistd.h>
 
 #include "platform/linux/os/file.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/format/human.h"
-#include "services/cli/client/image_loading.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/client/image_loading.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/human.h"
 
 namespace es::cli {
 

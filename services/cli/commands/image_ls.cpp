@@ -1,11 +1,11 @@
 #include <algorithm>
 
 #include "services/cli/args/common_flags.h"
-#include "services/cli/commands/all.h"
+#include "services/cli/args/image_name.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
-#include "services/cli/args/image_name.h"
 #include "services/cli/format/listing.h"
 #include "services/json/json.h"
 

@@ -1,13 +1,13 @@
 #include <algorithm>
 
-#include "services/cli/commands/all.h"
+#include "services/cli/args/image_name.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/format/human.h"
-#include "services/cli/args/image_name.h"
 #include "services/cli/client/registry_auth.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/human.h"
 #include "services/cli/progress/display.h"
-#include "services/cli/args/syntax.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -35,7 +35,8 @@ Result<int> image_pull(Call& call) {
   Syntax syntax(call, {"image pull nginx:alpine",
                        "image pull --platform linux/arm/v7 registry.lan:5000/app:2"});
   syntax.flag(quiet, "q,quiet", "Do not show progress");
-  syntax.text(platform, "platform", "PLATFORM", "Pull the image for this platform, such as linux/arm/v7");
+  syntax.text(platform, "platform", "PLATFORM",
+              "Pull the image for this platform, such as linux/arm/v7");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 

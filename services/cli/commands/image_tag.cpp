@@ -1,7 +1,7 @@
-#include "services/cli/commands/all.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,11 +1,11 @@
-#include "services/cli/args/common_flags.h"
 #include "services/cli/args/cluster_settings.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/format/join_lines.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/join_lines.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -50,7 +50,8 @@ Result<int> init(Call& call) {
                member("AdvertiseAddr"));
   syntax.value("listen-addr", "IP[:PORT]",
                "Address to listen on (default: the daemon's --listen-addr)", member("ListenAddr"));
-  syntax.value("availability", "AVAILABILITY", "Node availability: active, pause or drain (default active)",
+  syntax.value("availability", "AVAILABILITY",
+               "Node availability: active, pause or drain (default active)",
                [&body](const std::string& text) -> Status {
                  ES_CHECK(check_availability(text));
                  body["Availability"] = text;

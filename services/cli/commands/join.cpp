@@ -3,18 +3,18 @@
 
 #include "platform/linux/os/file.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/json/json.h"
 
 namespace es::cli {
 
 namespace {
 
-constexpr size_t kMaxAddresses = 16;  // more than a cluster needs managers
+constexpr size_t kMaxAddresses = 16;      // more than a cluster needs managers
 constexpr size_t kMaxTokenBytes = 4'096;  // must exceed a token with kMaxTokenAddresses addresses
 
 // Returns the first word of a file, or of standard input for "-". Errors: kIo, kInvalid.
@@ -48,7 +48,8 @@ Result<int> join(Call& call) {
   syntax.value("listen-addr", "IP[:PORT]",
                "Address to listen on (default: the daemon's --listen-addr)",
                member("listen_address"));
-  syntax.value("availability", "AVAILABILITY", "Node availability: active, pause or drain (default active)",
+  syntax.value("availability", "AVAILABILITY",
+               "Node availability: active, pause or drain (default active)",
                [&body](const std::string& text) -> Status {
                  ES_CHECK(check_availability(text));
                  body["availability"] = text;

@@ -1,8 +1,8 @@
 #include "services/cli/args/cluster_settings.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/client/document.h"
-#include "services/cli/format/join_lines.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/join_lines.h"
 #include "services/json/json.h"
 
 namespace es::cli {

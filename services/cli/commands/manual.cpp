@@ -5,9 +5,9 @@
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
-#include "services/cli/commands/all.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/commands/all.h"
 
 namespace es::cli {
 
@@ -41,7 +41,8 @@ std::string page_of(const Command& command, const Description& description) {
   page += ".SH OPTIONS\n";
   for (const FlagHelp& flag : description.flags) {
     const std::string letter = flag.names.find(',') == 1 ? "-" + flag.names.substr(0, 2) + " " : "";
-    page += ".TP\n.B " + roff(letter + long_name(flag.names) + " " + flag.metavar) + roff(flag.text);
+    page +=
+        ".TP\n.B " + roff(letter + long_name(flag.names) + " " + flag.metavar) + roff(flag.text);
   }
   page += ".SH EXAMPLES\n.nf\n";
   for (const std::string& example : description.examples) page += roff("edgeswarm " + example);

@@ -1,8 +1,8 @@
-#include "services/cli/commands/all.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -29,7 +29,8 @@ Result<int> network_create(Call& call) {
   syntax.texts(options, "o,opt", "KEY[=VALUE]",
                "Driver option: encrypted, or com.docker.network.driver.mtu=BYTES");
   syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
-  syntax.flag(attachable, "attachable", "Accepted for compatibility with Docker; all tasks can be attached");
+  syntax.flag(attachable, "attachable",
+              "Accepted for compatibility with Docker; all tasks can be attached");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 

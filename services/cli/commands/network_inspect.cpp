@@ -1,6 +1,6 @@
 #include "services/cli/args/common_flags.h"
-#include "services/cli/commands/all.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
 

@@ -1,5 +1,5 @@
-#include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
 

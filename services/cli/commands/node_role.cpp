@@ -1,10 +1,10 @@
 // node promote, node demote
 
-#include "services/cli/client/change.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/client/document.h"
-#include "services/cli/for_each_name.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/change.h"
+#include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/for_each_name.h"
 #include "services/json/json.h"
 
 namespace es::cli {

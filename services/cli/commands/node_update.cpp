@@ -1,8 +1,8 @@
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/change.h"
-#include "services/cli/commands/all.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/change.h"
+#include "services/cli/commands/all.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -41,11 +41,13 @@ Result<int> node_update(Call& call) {
                  edits.availability = text;
                  return {};
                });
-  syntax.value("role", "ROLE", "Node role: worker or manager", [&edits](const std::string& text) -> Status {
-    if (text != "worker" && text != "manager") return invalid("must be worker or manager");
-    edits.role = text;
-    return {};
-  });
+  syntax.value("role", "ROLE", "Node role: worker or manager",
+               [&edits](const std::string& text) -> Status {
+                 if (text != "worker" && text != "manager")
+                   return invalid("must be worker or manager");
+                 edits.role = text;
+                 return {};
+               });
   syntax.value("label-add", "KEY=VALUE", "Add or change a label",
                [&edits](const std::string& text) -> Status {
                  edits.labels_added.push_back(split_key_value(text));

@@ -6,11 +6,11 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/settings/board_files.h"
 #include "services/cli/settings/config_file.h"
-#include "services/cli/args/syntax.h"
 
 namespace es::cli {
 
@@ -59,7 +59,8 @@ Result<int> provision(Call& call) {
   if (sethostname(name.data(), name.size()) != 0)
     errors.push_back(os::os_error("cannot set the host name"));
   for (const BoardFile& file : board_files(settings.board)) {
-    if (const Status put = put_board_file(directory, file); !put.ok()) errors.push_back(put.error());
+    if (const Status put = put_board_file(directory, file); !put.ok())
+      errors.push_back(put.error());
   }
   for (const Error& error : errors)
     call.console.err("edgeswarm: " + one_line(error.message) + "\n");

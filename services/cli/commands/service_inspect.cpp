@@ -1,9 +1,9 @@
 #include "services/cli/args/common_flags.h"
-#include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/format/inspect.h"
 #include "services/cli/client/network_names.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/inspect.h"
 #include "services/cli/format/service_text.h"
 #include "services/json/json.h"
 

@@ -1,13 +1,13 @@
 #include <optional>
 
-#include "services/cli/commands/all.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/logs/task_prefix.h"
-#include "services/cli/args/syntax.h"
-#include "services/cli/args/values.h"
 #include "services/json/json.h"
 #include "services/json/time_text.h"
 
@@ -37,8 +37,8 @@ Result<LogSource> find_source(EngineClient& engine, const std::string& name) {
   if (service.ok()) {
     const int64_t replicas = number_at(*service, "/Spec/Mode/Replicated/Replicas");
     return LogSource{"/services/" + text_at(*service, "/ID"),
-                  flag_at(*service, "/Spec/TaskTemplate/ContainerSpec/TTY"),
-                  std::to_string(replicas).size()};
+                     flag_at(*service, "/Spec/TaskTemplate/ContainerSpec/TTY"),
+                     std::to_string(replicas).size()};
   }
   if (service.error().code != Errc::kNotFound) return service.error();
   const auto task = engine.get("/tasks/" + path_escape(name));
@@ -46,7 +46,7 @@ Result<LogSource> find_source(EngineClient& engine, const std::string& name) {
     return not_found("no such service or task: " + name);
   if (!task.ok()) return task.error();
   return LogSource{"/tasks/" + text_at(*task, "/ID"), flag_at(*task, "/Spec/ContainerSpec/TTY"),
-                std::to_string(number_at(*task, "/Slot")).size()};
+                   std::to_string(number_at(*task, "/Slot")).size()};
 }
 
 Result<LogSource> find_container(EngineClient& engine, const std::string& name) {
@@ -68,8 +68,8 @@ void print_frame(const Console& console, const StreamFrame& frame, const std::st
   (frame.from_stderr ? console.err : console.out)(text);
 }
 
-Status stream_logs(const Console& console, EngineClient& engine, EngineClient& names, const LogSource& source,
-                   const LogsOptions& options) {
+Status stream_logs(const Console& console, EngineClient& engine, EngineClient& names,
+                   const LogSource& source, const LogsOptions& options) {
   TaskPrefix prefix(names, options.prefix, source.slot_width);
   StreamDecoder decoder;
   Status failure;
@@ -148,7 +148,8 @@ Result<int> service_logs(Call& call) {
 
   EngineClient engine(call.socket_path);
   EngineClient for_names(call.socket_path);  // for requests while the stream is open
-  ES_TRY(const LogSource source, (is_container ? find_container : find_source)(engine, names.front()));
+  ES_TRY(const LogSource source,
+         (is_container ? find_container : find_source)(engine, names.front()));
   ES_CHECK(stream_logs(call.console, engine, for_names, source, options));
   return kExitSuccess;
 }

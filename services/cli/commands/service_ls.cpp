@@ -1,9 +1,9 @@
-#include "services/cli/commands/all.h"
+#include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
-#include "services/cli/args/port_text.h"
 #include "services/json/json.h"
 
 namespace es::cli {

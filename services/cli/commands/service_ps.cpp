@@ -1,5 +1,5 @@
-#include "services/cli/commands/all.h"
 #include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/task_listing.h"
 #include "services/json/json.h"

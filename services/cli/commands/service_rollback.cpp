@@ -15,8 +15,9 @@ Result<int> service_rollback(Call& call) {
 
   EngineClient engine(call.socket_path);
   const auto no_edit = [](Json&) -> Status { return {}; };
-  ES_TRY(const UpdateResult changed, update_object(engine, "/services/" + path_escape(names.front()),
-                                              no_edit, {{"rollback", "previous"}}));
+  ES_TRY(const UpdateResult changed,
+         update_object(engine, "/services/" + path_escape(names.front()), no_edit,
+                       {{"rollback", "previous"}}));
   ES_CHECK(finish_change(call, engine, names.front(), changed, options));
   return kExitSuccess;
 }

@@ -1,8 +1,8 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/change.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/client/registry_auth.h"
 #include "services/cli/client/network_names.h"
+#include "services/cli/client/registry_auth.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
 
@@ -41,8 +41,9 @@ Result<int> service_update(Call& call) {
     image.apply(call.console, engine, service["Spec"]);
     return {};
   };
-  ES_TRY(const UpdateResult changed, update_object(engine, "/services/" + path_escape(names.front()), edit,
-                                              {{"rollback", roll_back ? "previous" : ""}}));
+  ES_TRY(const UpdateResult changed,
+         update_object(engine, "/services/" + path_escape(names.front()), edit,
+                       {{"rollback", roll_back ? "previous" : ""}}));
   ES_CHECK(finish_change(call, engine, names.front(), changed, options));
   return kExitSuccess;
 }

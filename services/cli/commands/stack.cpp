@@ -1,14 +1,14 @@
-#include "services/cli/commands/all.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
-#include "services/cli/for_each_name.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/for_each_name.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/format/object_list.h"
+#include "services/cli/format/task_listing.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/stack/stack_objects.h"
-#include "services/cli/args/syntax.h"
-#include "services/cli/format/task_listing.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -29,7 +29,8 @@ Status wait_for_tasks_to_stop(EngineClient& engine, const StackObjects& services
   return {};
 }
 
-Status remove_stack(const Console& console, EngineClient& engine, const std::string& stack, bool waits) {
+Status remove_stack(const Console& console, EngineClient& engine, const std::string& stack,
+                    bool waits) {
   ES_TRY(const StackObjects services, objects_in_stack(engine, "service", stack));
   Status status = remove_objects(console, engine, "service", services);
   size_t count = services.size();

@@ -2,12 +2,12 @@
 #include <map>
 
 #include "services/cli/args/common_flags.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/stack/deployment.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/progress/wait.h"
-#include "services/cli/args/syntax.h"
+#include "services/cli/stack/deployment.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,9 +1,9 @@
 #include "services/cli/args/cluster_settings.h"
-#include "services/cli/commands/all.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
 #include "services/cli/progress/wait.h"
-#include "services/cli/args/syntax.h"
 #include "services/cli/terminal.h"
 #include "services/json/json.h"
 
@@ -33,8 +33,7 @@ Result<int> swarm_ca(Call& call) {
   bool detach = false;
   bool quiet = false;
   Syntax syntax(call, {"swarm ca", "swarm ca --rotate"});
-  syntax.flag(rotate, "rotate",
-              "Rotate the root CA, all node certificates and both join tokens");
+  syntax.flag(rotate, "rotate", "Rotate the root CA, all node certificates and both join tokens");
   syntax.flag(detach, "d,detach", "Do not wait for the rotation to finish on all nodes");
   syntax.flag(quiet, "q,quiet", "Do not show progress");
   if (const auto code = syntax.parse()) return *code;

@@ -91,7 +91,7 @@ struct Interpolator {
     }
     if (operation == '?')
       return value.make_error("the variable " + shortened(name) + " must be set" +
-                         (rest.size() > 1 ? ": " : "") + shortened(rest.substr(1)));
+                              (rest.size() > 1 ? ": " : "") + shortened(rest.substr(1)));
     if (operation == '=' && unset.insert(name).second)
       warnings.push_back(
           value.diagnostic("the variable " + shortened(name) + " is not set, so it is empty"));

@@ -141,8 +141,8 @@ std::string Project::name_of(const Value& definition) const {
 Result<const Value*> Project::find(const char* section, const std::string& key,
                                    const Value& user) const {
   if (const Value* definition = document[section].find(key)) return definition;
-  return user.make_error("\"" + shortened(key) + "\" is not defined; add it below the top-level key " +
-                    section);
+  return user.make_error("\"" + shortened(key) +
+                         "\" is not defined; add it below the top-level key " + section);
 }
 
 Result<Project> load_project(const std::vector<std::string>& paths, std::string name) {
@@ -174,9 +174,7 @@ Result<bool> bool_of(const Value& value) {
   return value.make_error("must be true or false");
 }
 
-bool is_external(const Value& definition) {
-  return bool_of(definition["external"]).value_or(true);
-}
+bool is_external(const Value& definition) { return bool_of(definition["external"]).value_or(true); }
 
 Status check_keys(const Value& map, std::string_view known) {
   if (map && map.kind != kMapping) return map.make_error("must be a mapping");
@@ -196,7 +194,7 @@ Status check_keys(const Value& map, std::string_view known) {
 Error unknown_key(const Value& value, const std::vector<std::string>& known) {
   const auto suggestion = closest_match(value.key, known);
   return value.make_error("stacks do not have this key" +
-                     (suggestion ? "; did you mean " + *suggestion + "?" : ""));
+                          (suggestion ? "; did you mean " + *suggestion + "?" : ""));
 }
 
 }  // namespace es::cli::compose

@@ -10,7 +10,7 @@
 namespace es::cli::compose {
 
 struct Project {
-  std::string name;    // of the stack
+  std::string name;       // of the stack
   std::string directory;  // absolute; the base of relative paths
   Variables variables;
   Value document;

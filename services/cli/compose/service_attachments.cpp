@@ -87,7 +87,8 @@ Status ServiceBuilder::read_network(const Value& value, const char* flag) {
     return value["aliases"].make_error("must be a list");
   std::string fields = "name=" + csv_field("name", name);
   for (const Value& alias : value["aliases"].children) fields += csv_field("alias", alias.text);
-  if (name != "host" && name != "none" && name != "bridge") fields += csv_field("alias", service_.key);
+  if (name != "host" && name != "none" && name != "bridge")
+    fields += csv_field("alias", service_.key);
   return set(flag, fields, value);
 }
 
@@ -111,7 +112,8 @@ Status ServiceBuilder::read_tmpfs(const Value& value, const char* flag) {
     if (option.starts_with("size=") || option.starts_with("mode="))
       fields.append(",tmpfs-").append(option);
     else
-      project_.warnings.push_back(value.diagnostic("stacks ignore the option " + shortened(option)));
+      project_.warnings.push_back(
+          value.diagnostic("stacks ignore the option " + shortened(option)));
   }
   return set(flag, fields, value);
 }
@@ -129,7 +131,8 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   ES_TRY(const std::string options,
          is_short ? short_options(value, cut_at(rest, ':').second) : long_options(value));
   ES_TRY(const std::string from, source_fields(type, source, value));
-  return set(flag, "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
+  return set(flag,
+             "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
              value);
 }
 

@@ -1,9 +1,9 @@
 // ServiceBuilder: keys that describe the service itself.
 
 #include "core/base/text.h"
-#include "services/cli/compose/service_builder.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/args/values.h"
+#include "services/cli/compose/service_builder.h"
 
 namespace es::cli::compose {
 
@@ -99,7 +99,8 @@ Status ServiceBuilder::read_restart(const Value& value, const char*) {
   const auto [when, attempts] = cut_at(value.text, ':');
   if (when == "always" || when == "unless-stopped") return {};
   if (when != "on-failure" || service_["deploy.restart_policy"]) {
-    project_.warnings.push_back(value.diagnostic("stacks ignore this value; use deploy.restart_policy"));
+    project_.warnings.push_back(
+        value.diagnostic("stacks ignore this value; use deploy.restart_policy"));
     return {};
   }
   ES_CHECK(set("restart-condition", "on-failure", value));
@@ -108,8 +109,9 @@ Status ServiceBuilder::read_restart(const Value& value, const char*) {
 
 // "name:ip", "name=ip", or a member of a mapping
 Status ServiceBuilder::read_host(const Value& value, const char* flag) {
-  std::string entry =
-      service_["extra_hosts"].kind == Value::Kind::kMapping ? value.key + ":" + value.text : value.text;
+  std::string entry = service_["extra_hosts"].kind == Value::Kind::kMapping
+                          ? value.key + ":" + value.text
+                          : value.text;
   std::ranges::replace(entry, '=', ':');
   std::erase_if(entry, [](char c) { return c == '[' || c == ']'; });
   return set(flag, entry, value);

@@ -97,7 +97,8 @@ Status add_networks(const Project& project, const std::vector<StackObject>& serv
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
   const Value& document = project.document;
-  if (document["services"].children.empty()) return document.make_error("the stack has no services");
+  if (document["services"].children.empty())
+    return document.make_error("the stack has no services");
   for (const Value& volume : document["volumes"].children)
     ES_CHECK(check_keys(volume, "name external* labels* driver driver_opts*"));
   std::vector<StackObject> services;

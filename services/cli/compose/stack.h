@@ -12,7 +12,7 @@ struct StackObject {
   std::string kind;  // "network", "secret", "config" or "service"
   std::string name;
   std::string location;  // prefix for messages: "compose.yaml:7: services.web: "
-  Json spec;          // null: it is external, and must exist
+  Json spec;             // null: it is external, and must exist
 };
 
 // Returns the objects in dependency order. Reads the files of secrets and configs. Errors:

@@ -68,7 +68,7 @@ class YamlReader {
     yaml_event_delete(&event_);
     if (yaml_parser_parse(&parser_, &event_) != 0) return {};
     return make_error(std::string("invalid YAML: ") +
-                 (parser_.problem != nullptr ? parser_.problem : "out of memory"));
+                      (parser_.problem != nullptr ? parser_.problem : "out of memory"));
   }
 
   // Charges a value against kMaxTreeBytes and kMaxNestingDepth before it is copied.
@@ -89,7 +89,8 @@ class YamlReader {
     if (event_.type == YAML_ALIAS_EVENT) {
       const auto known = anchors_.find(anchor);
       if (known == anchors_.end())
-        return make_error("the anchor &" + shortened(anchor) + " must be complete before this alias");
+        return make_error("the anchor &" + shortened(anchor) +
+                          " must be complete before this alias");
       ES_CHECK(charge_size(known->second, depth));
       value = known->second;
       return {};
@@ -147,8 +148,10 @@ class YamlReader {
         map.children.push_back(std::move(child));
         continue;
       }
-      for (Value& other : child.kind == kSequence ? std::span(child.children) : std::span(&child, 1)) {
-        if (other.kind != kMapping) return child.make_error("<< needs a mapping, or a list of mappings");
+      for (Value& other :
+           child.kind == kSequence ? std::span(child.children) : std::span(&child, 1)) {
+        if (other.kind != kMapping)
+          return child.make_error("<< needs a mapping, or a list of mappings");
         for (Value& one : other.children) {
           if (keys.insert(one.key).second) map.children.push_back(std::move(one));
         }
@@ -189,7 +192,8 @@ void write_children(const Value& value, const std::string& indent, std::string& 
     std::string text;
     for (const char c : child.text) text.append(c == '$' ? 2 : 1, c);
     if (child.kind == kScalar) out += " " + scalar_text(text, child.is_quoted);
-    if (child.kind > kScalar && child.children.empty()) out += child.kind == kSequence ? " []" : " {}";
+    if (child.kind > kScalar && child.children.empty())
+      out += child.kind == kSequence ? " []" : " {}";
     out += '\n';
     write_children(child, indent + "  ", out);
   }

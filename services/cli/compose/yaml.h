@@ -23,7 +23,7 @@ struct Value {
   bool is_quoted = false;
   uint32_t line = 0;
   std::shared_ptr<const std::string> file;
-  std::string key;  // in the parent mapping
+  std::string key;   // in the parent mapping
   std::string path;  // "services.web.ports"
   std::string text;  // also of numbers and booleans
   std::vector<Value> children;

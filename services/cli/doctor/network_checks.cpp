@@ -3,11 +3,11 @@
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
 #include "core/model/network.h"
+#include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/probes.h"
-#include "platform/linux/dataplane/nftables/foreign_tables.h"
-#include "services/cli/doctor/report.h"
 #include "services/cli/client/document.h"
+#include "services/cli/doctor/report.h"
 
 namespace es::cli {
 
@@ -66,14 +66,15 @@ void check_addresses(Report& report) {
   if (!conflicts.ok()) return report.add_note("addresses", conflicts.error().message);
   for (const transport::AddressConflict& conflict : *conflicts)
     errors.push_back("the machine " + conflict.mac + " also uses " + conflict.ip +
-                       "; give one of the two another address");
-  for (const Json& network : is_member(report) ? report.engine.get("/networks").value_or({}) : Json()) {
+                     "; give one of the two another address");
+  for (const Json& network :
+       is_member(report) ? report.engine.get("/networks").value_or({}) : Json()) {
     const auto subnet = parse_subnet(text_at(network, "/IPAM/Config/0/Subnet"));
     for (const transport::Interface& one : interfaces) {
       if (subnet && subnet->contains(ntohl(one.address.s_addr)))
         errors.push_back("network " + text_at(network, "/Name") + " (" + subnet->to_string() +
-                           ") overlaps the LAN at " + one.name +
-                           "; create it again with another --subnet");
+                         ") overlaps the LAN at " + one.name +
+                         "; create it again with another --subnet");
     }
   }
   report.add_results("addresses", errors, "nothing else uses the addresses of this board");
@@ -101,12 +102,12 @@ void check_managers(Report& report) {
     const Status& outcome = outcomes[outcomes[i].ok() ? i + 1 : i];
     if (!outcome.ok())
       errors.push_back("cannot reach " + outcome.error().message +
-                         "; check that the manager runs, and that firewalls accept " +
-                         needed_ports(report));
+                       "; check that the manager runs, and that firewalls accept " +
+                       needed_ports(report));
   }
   report.add_results("managers", errors,
-                 std::to_string(controls.size()) + " of " + std::to_string(controls.size()) +
-                     " can be reached");
+                     std::to_string(controls.size()) + " of " + std::to_string(controls.size()) +
+                         " can be reached");
 }
 
 void check_nodes(Report& report) {
@@ -127,7 +128,7 @@ void check_nodes(Report& report) {
   });
   if (listed.ok())
     report.add_results("nodes", errors,
-                   std::to_string(count) + " of " + std::to_string(count) + " are ready");
+                       std::to_string(count) + " of " + std::to_string(count) + " are ready");
 }
 
 }  // namespace

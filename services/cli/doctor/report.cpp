@@ -13,7 +13,7 @@ void Report::add_result(const char* topic, std::string error, std::string ok_mes
 }
 
 void Report::add_results(const char* topic, const std::vector<std::string>& errors,
-                            std::string ok_message) {
+                         std::string ok_message) {
   for (const std::string& error : errors) add_result(topic, error, {});
   if (errors.empty()) add_result(topic, {}, std::move(ok_message));
 }

@@ -22,7 +22,7 @@ enum class Severity : uint8_t {
 struct Finding {
   const char* topic;
   Severity severity;
-  std::string message;  // for an error: the cause and the remedy
+  std::string message;                            // for an error: the cause and the remedy
   std::function<Result<std::string>()> fix = {};  // returns a description of what it did
 };
 
@@ -40,13 +40,14 @@ struct Report {
   // Adds `error` as a kError finding or, if it is empty, `ok_message` as a kOk finding.
   void add_result(const char* topic, std::string error, std::string ok_message);
   // Adds a kError finding for each of `errors` or, if there is none, `ok_message` as a kOk finding.
-  void add_results(const char* topic, const std::vector<std::string>& errors, std::string ok_message);
+  void add_results(const char* topic, const std::vector<std::string>& errors,
+                   std::string ok_message);
   // Returns true for root. Otherwise, adds a note that `topic` was not checked.
   bool require_root(const char* topic);
 };
 
 // Each function adds its findings to the report.
-void check_system(Report& report);  // cmdline, cgroups, kernel, runtime, clock, power, heat
+void check_system(Report& report);   // cmdline, cgroups, kernel, runtime, clock, power, heat
 void check_storage(Report& report);  // disk, card, sync latency
 void check_network(Report& report);  // ports, firewall, addresses, managers, other nodes
 

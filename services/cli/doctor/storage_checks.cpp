@@ -35,7 +35,7 @@ std::string existing_directory(std::string path) {
 }
 
 std::string file_system_error(const std::string& directory, const struct statfs& disk,
-                         uint64_t free_bytes) {
+                              uint64_t free_bytes) {
   constexpr uint32_t kExfatMagic = 0x2011bab0;
   const auto type = static_cast<uint32_t>(disk.f_type);
   if ((disk.f_flags & ST_RDONLY) != 0)
@@ -51,7 +51,7 @@ std::string file_system_error(const std::string& directory, const struct statfs&
     return {};
   return directory + " has room for only " +
          (free_bytes < kMinFreeBytes ? human_size(free_bytes)
-                                       : std::to_string(disk.f_ffree) + " more files") +
+                                     : std::to_string(disk.f_ffree) + " more files") +
          "; run `edgeswarm image prune --all`, or use a larger card";
 }
 
@@ -81,10 +81,10 @@ void check_sync(Report& report, const std::string& directory) {
   const int64_t took_ms = (*took_us + 999) / 1'000;
   const std::string takes = "a write to the disk takes " + std::to_string(took_ms) + " ms";
   report.add_result("sync latency",
-             took_ms > kSlowSyncMs
-                 ? takes + ", which delays each change; use a card of class A1 or A2"
-                 : "",
-             takes);
+                    took_ms > kSlowSyncMs
+                        ? takes + ", which delays each change; use a card of class A1 or A2"
+                        : "",
+                    takes);
 }
 
 }  // namespace
@@ -96,7 +96,7 @@ void check_storage(Report& report) {
     return report.add_result("disk", os::os_error("cannot examine " + directory).message, {});
   const uint64_t free_bytes = disk.f_bavail * static_cast<uint64_t>(disk.f_bsize);
   report.add_result("disk", file_system_error(directory, disk, free_bytes),
-             directory + " has " + human_size(free_bytes) + " free");
+                    directory + " has " + human_size(free_bytes) + " free");
   if (const Card& card = report.board.card; !card.kind.empty()) {
     report.add_result(
         "card", board::card_condition(report.board),

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "core/base/text.h"
-#include "platform/linux/board/linux_board.h"
 #include "platform/linux/board/health_conditions.h"
+#include "platform/linux/board/linux_board.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/os/atomic_file.h"
@@ -12,8 +12,8 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/oci_runtime.h"
-#include "services/cli/format/board_text.h"
 #include "services/cli/doctor/report.h"
+#include "services/cli/format/board_text.h"
 #include "services/daemon/version.h"
 #include "services/json/time_text.h"
 
@@ -31,10 +31,10 @@ Result<std::string> fix_cmdline(const std::string& path) {
 
 void check_cmdline(Report& report) {
   const std::string& path = report.host_info.boot_file_to_fix;
-  const bool is_fixed =
-      !path.empty() &&
-      board::cmdline_has(os::read_small_file(path).value_or(""), "cgroup_enable=memory");
-  report.add_result("cmdline", board::memory_condition(report.host_info), "the memory controller is on");
+  const bool is_fixed = !path.empty() && board::cmdline_has(os::read_small_file(path).value_or(""),
+                                                            "cgroup_enable=memory");
+  report.add_result("cmdline", board::memory_condition(report.host_info),
+                    "the memory controller is on");
   Finding& finding = report.findings.back();
   if (is_fixed)
     finding.message = "the memory controller is off, but " + path + " enables it; reboot";
@@ -63,12 +63,12 @@ void check_kernel(Report& report) {
   const bool was_updated = os::exists("/lib/modules") && !os::exists("/lib/modules/" + release);
   for (std::string& error : errors) {
     error += was_updated ? "; an update has removed this kernel's modules, so reboot"
-                           : "; install the modules of this kernel";
+                         : "; install the modules of this kernel";
   }
   if (!os::open_process(getpid()))
     errors.push_back("Linux " + release + " is too old; install 5.3 or later");
   report.add_results("kernel", errors,
-                 "Linux " + release + " has the modules for tasks and networks");
+                     "Linux " + release + " has the modules for tasks and networks");
   if (!dataplane::try_encrypted_networks(std::string(32, 'k')).ok())
     report.add_note("kernel", "it has no WireGuard, which only encrypted networks need");
 }
@@ -77,21 +77,23 @@ void check_runtime(Report& report) {
   const auto engine = runtime::find_oci_runtime(report.settings.runtime);
   if (!engine.ok()) return report.add_result("runtime", engine.error().message, {});
   const std::string version = runtime::query_version(*engine);
-  report.add_result("runtime",
-             version.empty() ? engine->path + " does not run; install one for this architecture" : "",
-             engine->path + ", version " + version);
+  report.add_result(
+      "runtime",
+      version.empty() ? engine->path + " does not run; install one for this architecture" : "",
+      engine->path + ", version " + version);
 }
 
 void check_clock(Report& report) {
   const WallTime now = os::wall_now();
-  const std::string time_text = "it is " + json::rfc3339(now).substr(0, 16).replace(10, 1, " ") + " UTC";
+  const std::string time_text =
+      "it is " + json::rfc3339(now).substr(0, 16).replace(10, 1, " ") + " UTC";
   // The clock of the machine that made the commit may have been a little ahead.
   if (now + hours(24) < json::parse_rfc3339(daemon::kCommitTime).value_or({})) {
     return report.add_result("clock",
-                      time_text +
-                          ", before this version was built, so logs have wrong times; "
-                          "set the clock with `date -s`, a time server or a real-time clock",
-                      {});
+                             time_text +
+                                 ", before this version was built, so logs have wrong times; "
+                                 "set the clock with `date -s`, a time server or a real-time clock",
+                             {});
   }
   timex state{};
   if (adjtimex(&state) == TIME_ERROR)
@@ -120,11 +122,12 @@ void check_system(Report& report) {
   check_clock(report);
   const auto temperature = report.readings.temperature_millicelsius;
   if (report.host_info.has_voltage_sensor || report.board.had_undervoltage)
-    report.add_result("power", board::power_condition(report.board), "no undervoltage since the last boot");
+    report.add_result("power", board::power_condition(report.board),
+                      "no undervoltage since the last boot");
   else
     report.add_note("power", "not checked; this board or its kernel does not report the voltage");
   report.add_result("heat", board::thermal_condition(report.board),
-             temperature ? celsius_text(*temperature) : "no throttling was reported");
+                    temperature ? celsius_text(*temperature) : "no throttling was reported");
 }
 
 }  // namespace es::cli

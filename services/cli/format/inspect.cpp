@@ -10,8 +10,8 @@ namespace es::cli {
 Status print_documents(const Console& console, const std::vector<Json>& documents,
                        const std::string& format) {
   if (format.empty()) {
-    console.out(printable_json(Json(documents).dump(4, ' ', false, Json::error_handler_t::replace)) +
-                "\n");
+    console.out(
+        printable_json(Json(documents).dump(4, ' ', false, Json::error_handler_t::replace)) + "\n");
     return {};
   }
   for (const Json& document : documents) ES_CHECK(print_document(console, document, format));

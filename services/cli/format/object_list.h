@@ -8,20 +8,20 @@
 #include <string_view>
 #include <vector>
 
-#include "services/cli/command.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/command.h"
 #include "services/cli/format/listing.h"
 
 namespace es::cli {
 
 // How a list of Docker's API differs from the others.
 struct ListSource {
-  bool with_status = false;      // ask for the counts of tasks
+  bool with_status = false;            // ask for the counts of tasks
   const char* list_pointer = nullptr;  // where the list is, if the response is an object
-  const char* path = nullptr;    // default: the plural of the command's group
-  const char* sort_field = "Name";  // the column to sort by
-  const char* all_help = nullptr;  // help text of --all; null: no such flag
-  bool has_last = false;         // there is a flag --last
+  const char* path = nullptr;          // default: the plural of the command's group
+  const char* sort_field = "Name";     // the column to sort by
+  const char* all_help = nullptr;      // help text of --all; null: no such flag
+  bool has_last = false;               // there is a flag --last
 };
 
 // Runs an `ls` command; for example, "secret ls" lists /secrets. Returns the exit code. Errors:

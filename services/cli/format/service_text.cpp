@@ -1,9 +1,9 @@
 #include "services/cli/format/service_text.h"
 
+#include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
-#include "services/cli/args/port_text.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kGap = 3;              // Docker's
 constexpr size_t kMinColumnWidth = 10;  // Docker's, with the gap
-constexpr size_t kNarrowGap = 2;  // the least that differs from a space within a cell
+constexpr size_t kNarrowGap = 2;        // the least that differs from a space within a cell
 constexpr size_t kNoteIndent = 4;
 
 struct Layout {

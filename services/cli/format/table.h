@@ -8,7 +8,7 @@ namespace es::cli {
 
 struct TableColumn {
   std::string header;
-  size_t min_width = 0;  // a narrow terminal truncates down to this width; 0: never
+  size_t min_width = 0;    // a narrow terminal truncates down to this width; 0: never
   bool has_notes = false;  // Table::notes has the full text of this column's cells
   bool has_paths = false;  // cells such as "registry/team/app:2" lose leading components first
 };

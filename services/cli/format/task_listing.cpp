@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <map>
 
+#include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
-#include "services/cli/args/port_text.h"
 #include "services/json/json.h"
 
 namespace es::cli {

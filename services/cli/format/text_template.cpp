@@ -2,8 +2,8 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
-#include "services/cli/format/human.h"
 #include "services/cli/args/values.h"
+#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -19,10 +19,11 @@ Status StreamDecoder::feed(std::string_view bytes, const Handler& handler) {
         (byte(0) == kStdout || byte(0) == kStderr) && byte(1) == 0 && byte(2) == 0 && byte(3) == 0;
     const size_t length = static_cast<size_t>(byte(4)) << 24 | static_cast<size_t>(byte(5)) << 16 |
                           static_cast<size_t>(byte(6)) << 8 | byte(7);
-    if (!is_valid_header || length > kMaxFrameBytes) return corrupt("the daemon's log stream is damaged");
+    if (!is_valid_header || length > kMaxFrameBytes)
+      return corrupt("the daemon's log stream is damaged");
     if (buffer_.size() - done < kFrameHeaderBytes + length) break;
-    ES_CHECK(
-        handler({byte(0) == kStderr, std::string_view(buffer_).substr(done + kFrameHeaderBytes, length)}));
+    ES_CHECK(handler(
+        {byte(0) == kStderr, std::string_view(buffer_).substr(done + kFrameHeaderBytes, length)}));
     done += kFrameHeaderBytes + length;
   }
   buffer_.erase(0, done);

@@ -8,7 +8,7 @@ namespace es::cli {
 
 namespace {
 
-constexpr size_t kStateWidth = 9;  // of the longest state before "running", "preparing"
+constexpr size_t kStateWidth = 9;    // of the longest state before "running", "preparing"
 constexpr size_t kMaxBarWidth = 50;  // as in Docker
 constexpr size_t kMinBarWidth = 10;  // above kStepsToRunning, so that each step is visible
 

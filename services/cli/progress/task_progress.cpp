@@ -31,7 +31,7 @@ struct TaskView {
   std::string node;
   std::string state;
   std::string error;
-  int desired = 0;  // see step_of()
+  int desired = 0;   // see step_of()
   int observed = 0;  // see step_of()
   WallTime created;
 

@@ -50,7 +50,7 @@ Result<Json> list_without(const char* member, EngineClient& engine, const std::s
 }
 
 Result<Convergence::Step> poll_progress(EngineClient& engine, const std::string& service_id,
-                               Convergence& convergence) {
+                                        Convergence& convergence) {
   ES_TRY(const Json service, engine.get("/services/" + path_escape(service_id)));
   const std::string filters = filters_document({"service=" + service_id, "_up-to-date=true"});
   ES_TRY(const Json tasks, list_without("Spec", engine, "/tasks" + query({{"filters", filters}})));
@@ -60,8 +60,8 @@ Result<Convergence::Step> poll_progress(EngineClient& engine, const std::string&
 
 }  // namespace
 
-Status wait_until_converged(const Console& console, EngineClient& engine, const std::string& service_id,
-                            bool quiet) {
+Status wait_until_converged(const Console& console, EngineClient& engine,
+                            const std::string& service_id, bool quiet) {
   const InterruptScope scope;
   engine.set_cancelled([] { return was_interrupted != 0; });
   Convergence convergence;

@@ -10,8 +10,8 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/advice.h"
-#include "services/cli/format/human.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/format/human.h"
 
 namespace es::cli {
 

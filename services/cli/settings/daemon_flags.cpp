@@ -5,8 +5,8 @@
 #include "core/identity/node_validation.h"
 #include "core/model/ipv4.h"
 #include "platform/linux/store/geometry.h"
-#include "services/cli/settings/settings.h"
 #include "services/cli/args/values.h"
+#include "services/cli/settings/settings.h"
 
 namespace es::cli {
 
@@ -68,24 +68,25 @@ Status set_store_alignment(const std::string& text, Settings& to) {
 }
 
 constexpr std::array kDaemonFlags{
-    Setting{"data-dir",
-            [](const std::string& text, Settings& to) { return set_absolute_path(text, to.data_dir); },
-            "DIR", "Directory for persistent data (default /var/lib/edgeswarm)"},
-    Setting{"run-dir",
-            [](const std::string& text, Settings& to) { return set_absolute_path(text, to.run_dir); },
-            "DIR", "Directory for sockets and task state (default /run/edgeswarm)"},
-    Setting{"runtime",
-            [](const std::string& text, Settings& to) { return set_absolute_path(text, to.runtime); },
-            "PATH",
-            "Path of crun or runc (default: the bundled crun, or else the system's)"},
+    Setting{
+        "data-dir",
+        [](const std::string& text, Settings& to) { return set_absolute_path(text, to.data_dir); },
+        "DIR", "Directory for persistent data (default /var/lib/edgeswarm)"},
+    Setting{
+        "run-dir",
+        [](const std::string& text, Settings& to) { return set_absolute_path(text, to.run_dir); },
+        "DIR", "Directory for sockets and task state (default /run/edgeswarm)"},
+    Setting{
+        "runtime",
+        [](const std::string& text, Settings& to) { return set_absolute_path(text, to.runtime); },
+        "PATH", "Path of crun or runc (default: the bundled crun, or else the system's)"},
     Setting{"store-alignment", set_store_alignment, "SIZE",
             "Atomic write size of the data disk: 4K, 16K, "
             "or 512 if the file system's blocks are that small (default 4K)"},
-    Setting{"gossip-port",
-            [](const std::string& text, Settings& to) {
-              return set_port_number(text, to.gossip_port);
-            },
-            "PORT", "Gossip port, the same on every node (default 7946)"},
+    Setting{
+        "gossip-port",
+        [](const std::string& text, Settings& to) { return set_port_number(text, to.gossip_port); },
+        "PORT", "Gossip port, the same on every node (default 7946)"},
     Setting{"hostname",
             [](const std::string& text, Settings& to) -> Status {
               ES_CHECK(identity::check_hostname(text));

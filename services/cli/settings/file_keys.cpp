@@ -9,8 +9,8 @@
 #include "core/identity/join_token.h"
 #include "core/model/image_reference.h"
 #include "core/model/ipv4.h"
-#include "services/cli/settings/settings.h"
 #include "services/cli/args/values.h"
+#include "services/cli/settings/settings.h"
 
 namespace es::cli {
 
@@ -23,7 +23,7 @@ Status set_if_valid(bool is_valid, const char* rule, const std::string& text, st
 }
 
 Status add_if_valid(bool is_valid, const char* rule, const std::string& text,
-              std::vector<std::string>& to) {
+                    std::vector<std::string>& to) {
   if (!is_valid) return invalid(rule);
   to.push_back(text);
   return {};
@@ -49,8 +49,8 @@ Status set_wifi_password(const std::string& text, Settings& to) {
   if (text.find('#', text.find('"')) != text.npos)
     return invalid("cannot have '#' after a double quote; use the 64 digits from wpa_passphrase");
   return set_if_valid(is_key || text == kOpenWifi || (text.size() >= 8 && text.size() <= 63),
-                 "must have 8 to 63 characters, or 64 hexadecimal digits", text,
-                 to.board.wifi_password);
+                      "must have 8 to 63 characters, or 64 hexadecimal digits", text,
+                      to.board.wifi_password);
 }
 
 Status set_wifi_country(const std::string& text, Settings& to) {
@@ -59,15 +59,16 @@ Status set_wifi_country(const std::string& text, Settings& to) {
     if (lower(c) >= 'a' && lower(c) <= 'z') code += static_cast<char>(lower(c) - 'a' + 'A');
   }
   return set_if_valid(text.size() == 2 && code.size() == 2, "must be two letters, such as GB", code,
-                 to.board.wifi_country);
+                      to.board.wifi_country);
 }
 
 Status set_static_address(const std::string& text, Settings& to) {
   const auto [ip, prefix] = cut_at(text, '/');
   const uint64_t bits = parse_count(prefix).value_or(0);
-  return set_if_valid(parse_ipv4(ip) && bits >= 1 && bits <= 31,
-                 "must be an IPv4 address with the length of its prefix, such as 192.168.1.10/24",
-                 text, to.board.address);
+  return set_if_valid(
+      parse_ipv4(ip) && bits >= 1 && bits <= 31,
+      "must be an IPv4 address with the length of its prefix, such as 192.168.1.10/24", text,
+      to.board.address);
 }
 
 Status add_ssh_key(const std::string& text, Settings& to) {
@@ -75,7 +76,7 @@ Status add_ssh_key(const std::string& text, Settings& to) {
   // The key repeats its type, after four bytes of length (RFC 4253 section 6.6).
   const bool is_key = words.size() >= 2 && from_base64(words[1]).value_or("").find(words[0]) == 4;
   return add_if_valid(is_key, "must be the line in a file such as ~/.ssh/id_ed25519.pub", text,
-                to.board.ssh_keys);
+                      to.board.ssh_keys);
 }
 
 constexpr const char* kIpRule = "must be an address such as 192.168.1.1";
@@ -85,19 +86,19 @@ constexpr std::array kFileKeys{
     Setting{kFirstBoardKey, set_first_board},
     Setting{"advertise-addr",
             [](const std::string& text, Settings& to) {
-              return set_if_valid(!text.empty(), "must be an address or the name of an interface", text,
-                             to.advertise_address);
+              return set_if_valid(!text.empty(), "must be an address or the name of an interface",
+                                  text, to.advertise_address);
             }},
     Setting{"bundle-key",
             [](const std::string& text, Settings& to) {
               return add_if_valid(is_digest(text),
-                            "must be the digest that `edgeswarm bundle key` prints", text,
-                            to.bundle_keys);
+                                  "must be the digest that `edgeswarm bundle key` prints", text,
+                                  to.bundle_keys);
             }},
     Setting{"wifi-ssid",
             [](const std::string& text, Settings& to) {
-              return set_if_valid(!text.empty() && text.size() <= 32, "must have 1 to 32 bytes", text,
-                             to.board.wifi_ssid);
+              return set_if_valid(!text.empty() && text.size() <= 32, "must have 1 to 32 bytes",
+                                  text, to.board.wifi_ssid);
             }},
     Setting{"wifi-password", set_wifi_password},
     Setting{"wifi-country", set_wifi_country},

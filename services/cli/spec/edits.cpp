@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "services/cli/client/document.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/document.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -47,7 +47,7 @@ SpecEdits::~SpecEdits() = default;
 
 void SpecEdits::declare(Syntax& syntax, const SpecFlag& flag) {
   const auto handler = [this, name = long_name(flag.names),
-                     apply = flag.apply](const std::string& text) -> Status {
+                        apply = flag.apply](const std::string& text) -> Status {
     const auto sets_health = [](const Edit& edit) { return edit.flag.starts_with("--health-"); };
     if (name == "--no-healthcheck" && std::ranges::any_of(edits_, sets_health))
       return invalid("cannot be combined with the --health-* options");
@@ -82,8 +82,8 @@ void SpecEdits::declare_create(Syntax& syntax) {
   for (const SpecListFlag& flag : list_flags()) {
     const std::string names =
         (flag.letter == 0 ? "" : std::string(1, flag.letter) + ",") + std::string(flag.name);
-    declare(syntax, {names, flag.metavar, "Add " + std::string(flag.noun) + std::string(flag.add_note),
-                     flag.add});
+    declare(syntax, {names, flag.metavar,
+                     "Add " + std::string(flag.noun) + std::string(flag.add_note), flag.add});
   }
 }
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "services/cli/spec/flag.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/spec/flag.h"
 
 namespace es::cli {
 

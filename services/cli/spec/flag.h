@@ -19,7 +19,7 @@ using ApplyToSpec = Status (*)(Json& spec, const std::string& text);
 
 // A flag of both commands.
 struct SpecFlag {
-  std::string_view names;  // "u,user"
+  std::string_view names;    // "u,user"
   std::string_view metavar;  // placeholder for the value; empty: `apply` gets "true" or "false"
   std::string_view help;
   ApplyToSpec apply;
@@ -30,7 +30,7 @@ struct SpecListFlag {
   std::string_view name;
   char letter;  // for create; 0: none
   std::string_view metavar;
-  std::string_view noun;         // "an environment variable"
+  std::string_view noun;            // "an environment variable"
   std::string_view remove_metavar;  // value of the -rm flag: "KEY"
   ApplyToSpec add;
   ApplyToSpec remove;

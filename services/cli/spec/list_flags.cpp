@@ -6,8 +6,8 @@
 #include "services/cli/args/file_text.h"
 #include "services/cli/args/mount_text.h"
 #include "services/cli/args/port_text.h"
-#include "services/cli/spec/flag.h"
 #include "services/cli/args/values.h"
+#include "services/cli/spec/flag.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,7 +1,7 @@
 #include <array>
 
-#include "services/cli/spec/flag.h"
 #include "services/cli/args/values.h"
+#include "services/cli/spec/flag.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -3,8 +3,8 @@
 #include <array>
 #include <charconv>
 
-#include "services/cli/spec/flag.h"
 #include "services/cli/args/values.h"
+#include "services/cli/spec/flag.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -93,7 +93,8 @@ constexpr std::array kUpdateConfigFlags{
     SpecFlag{"update-max-failure-ratio", "RATIO",
              "Fraction of tasks that may fail during an update, from 0 to 1 (default 0)",
              set_max_failure_ratio<kUpdate>},
-    SpecFlag{"update-order", "ORDER", "Order of operations: stop-first or start-first (default stop-first)",
+    SpecFlag{"update-order", "ORDER",
+             "Order of operations: stop-first or start-first (default stop-first)",
              set_order<kUpdate>},
     SpecFlag{"rollback-parallelism", "N",
              "Number of tasks to roll back at once; 0 means all (default 1)",
@@ -109,7 +110,8 @@ constexpr std::array kUpdateConfigFlags{
     SpecFlag{"rollback-max-failure-ratio", "RATIO",
              "Fraction of tasks that may fail during a rollback, from 0 to 1 (default 0)",
              set_max_failure_ratio<kRollback>},
-    SpecFlag{"rollback-order", "ORDER", "Order of operations: stop-first or start-first (default stop-first)",
+    SpecFlag{"rollback-order", "ORDER",
+             "Order of operations: stop-first or start-first (default stop-first)",
              set_order<kRollback>},
 };
 

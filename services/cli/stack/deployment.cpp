@@ -4,8 +4,8 @@
 
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
 #include "services/cli/client/registry_auth.h"
+#include "services/cli/format/human.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
 
@@ -45,7 +45,8 @@ struct Deployment {
   Json complete_service(Json spec, const Json& old) {
     constexpr const char* kNamedImage = "/Labels/com.docker.stack.image";
     const bool is_same = text_at(old, kNamedImage) == text_at(spec, kNamedImage);
-    const ImageOptions image{with_registry_auth, resolve == "never" || (resolve == "changed" && is_same)};
+    const ImageOptions image{with_registry_auth,
+                             resolve == "never" || (resolve == "changed" && is_same)};
     // If the registry does not respond, the tasks keep their current digest.
     const bool keeps_image =
         !image.apply(console, engine, spec) && is_same &&

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "services/cli/client/engine_client.h"
 #include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
-#include "services/cli/client/engine_client.h"
 
 namespace es::cli {
 

@@ -4,8 +4,8 @@
 #include <map>
 #include <string>
 
-#include "services/cli/console.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/console.h"
 
 namespace es::cli {
 

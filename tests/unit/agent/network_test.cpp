@@ -12,7 +12,8 @@ wire::NetworkState service(uint64_t number, std::string name) {
 }
 
 struct NetworkBench : Bench {
-  void assign_network(std::vector<wire::NetworkState> put, std::vector<wire::NetworkStateId> removed = {}) {
+  void assign_network(std::vector<wire::NetworkState> put,
+                      std::vector<wire::NetworkStateId> removed = {}) {
     wire::Assignments message = next_message();
     message.network_state = std::move(put);
     message.removed_network_state = std::move(removed);

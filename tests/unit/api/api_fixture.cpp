@@ -47,8 +47,9 @@ void RecordedResponse::start(int with, http::Headers given) {
   headers = std::move(given);
 }
 
-std::shared_ptr<RecordedResponse> ApiFixture::begin(const std::string& method, const std::string& target,
-                                          const std::string& body) {
+std::shared_ptr<RecordedResponse> ApiFixture::begin(const std::string& method,
+                                                    const std::string& target,
+                                                    const std::string& body) {
   auto response = std::make_shared<RecordedResponse>();
   http::Request request;
   request.method = method;
@@ -58,8 +59,9 @@ std::shared_ptr<RecordedResponse> ApiFixture::begin(const std::string& method, c
   return response;
 }
 
-std::shared_ptr<RecordedResponse> ApiFixture::call(const std::string& method, const std::string& target,
-                                        const std::string& body) {
+std::shared_ptr<RecordedResponse> ApiFixture::call(const std::string& method,
+                                                   const std::string& target,
+                                                   const std::string& body) {
   auto response = begin(method, target, body);
   for (int turns = 0; turns < 5 && response->status == 0; ++turns) cluster.deliver();
   return response;
@@ -68,8 +70,8 @@ std::shared_ptr<RecordedResponse> ApiFixture::call(const std::string& method, co
 std::string ApiFixture::create(const std::string& name, const std::string& more_of_spec) {
   const auto response =
       call("POST", "/v1.47/services/create",
-          R"({"Name":")" + name + R"(","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}})" +
-              (more_of_spec.empty() ? "" : "," + more_of_spec) + "}");
+           R"({"Name":")" + name + R"(","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}})" +
+               (more_of_spec.empty() ? "" : "," + more_of_spec) + "}");
   REQUIRE_MESSAGE(response->status == 201, response->body);
   for (int turns = 0; turns < 4; ++turns) cluster.tick();
   return response->json()["ID"].get<std::string>();

@@ -54,10 +54,10 @@ class ApiFixture {
 
   // Sends a request. The response may come later.
   std::shared_ptr<RecordedResponse> begin(const std::string& method, const std::string& target,
-                                const std::string& body = {});
+                                          const std::string& body = {});
   // Sends a request and runs everything that is due.
   std::shared_ptr<RecordedResponse> call(const std::string& method, const std::string& target,
-                              const std::string& body = {});
+                                         const std::string& body = {});
 
   // Creates a service that runs, and returns its id.
   std::string create(const std::string& name, const std::string& more_of_spec = "");

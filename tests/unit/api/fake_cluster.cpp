@@ -282,7 +282,8 @@ void FakeCluster::submit(orchestrator::Command command, Done<orchestrator::Comma
   });
 }
 
-std::unique_ptr<Subscription> FakeCluster::watch(std::function<void(const Notification&)> on_notification) {
+std::unique_ptr<Subscription> FakeCluster::watch(
+    std::function<void(const Notification&)> on_notification) {
   return watchers_.add(std::move(on_notification));
 }
 

@@ -84,7 +84,8 @@ class FakeCluster : public ClusterControl {
   TrustInfo trust() const override { return {"-----BEGIN CERTIFICATE-----\n", "subject", "key"}; }
   void barrier(Done<void> done) override;
   void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) override;
-  std::unique_ptr<Subscription> watch(std::function<void(const Notification&)> on_notification) override;
+  std::unique_ptr<Subscription> watch(
+      std::function<void(const Notification&)> on_notification) override;
   std::unique_ptr<LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                         std::function<void(wire::LogBatch)> on_batch) override;
   void init(InitOptions options, Done<NodeId> done) override;

@@ -52,9 +52,9 @@ TEST_CASE("a rollback asks for the previous spec") {
   const auto update = [&](const std::string& more) {
     const Json now = it.call("GET", "/services/web")->json();
     return it.call("POST",
-                  "/services/" + id + "/update?version=" +
-                      std::to_string(now["Version"]["Index"].get<uint64_t>()) + more,
-                  json::print(service["Spec"]));
+                   "/services/" + id + "/update?version=" +
+                       std::to_string(now["Version"]["Index"].get<uint64_t>()) + more,
+                   json::print(service["Spec"]));
   };
   CHECK(update("")->status == 200);
   CHECK(it.call("GET", "/services/web")->json()["PreviousSpec"]["Name"] == "web");
@@ -70,9 +70,9 @@ TEST_CASE("rollback=none, which docker CLI 29 sends, is an ordinary update") {
   Json service = it.call("GET", "/services/web")->json();
   const auto update = [&] {
     return it.call("POST",
-                  "/services/web/update?rollback=none&version=" +
-                      std::to_string(service["Version"]["Index"].get<uint64_t>()),
-                  json::print(service["Spec"]));
+                   "/services/web/update?rollback=none&version=" +
+                       std::to_string(service["Version"]["Index"].get<uint64_t>()),
+                   json::print(service["Spec"]));
   };
   service["Spec"]["TaskTemplate"]["ContainerSpec"]["Dir"] = "relative";
   CHECK(update()->status == 400);

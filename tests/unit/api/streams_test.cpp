@@ -171,7 +171,8 @@ TEST_CASE("a followed log") {
     it.cluster.log_error = "node es4 cannot be reached";
     it.call("DELETE", "/services/web");
     it.cluster.tick();
-    CHECK(response->body.ends_with("edgeswarm: the log is incomplete: node es4 cannot be reached\n"));
+    CHECK(
+        response->body.ends_with("edgeswarm: the log is incomplete: node es4 cannot be reached\n"));
   }
   SUBCASE("replaces control characters in another node's error") {
     it.cluster.log_error = "no\033[2J\nm2 Ready\u009b31m";
@@ -234,7 +235,7 @@ TEST_CASE("the followed log of one task begins and ends with it") {
   ApiFixture it;
   it.cluster.log = {record("hello")};
   REQUIRE(it.call("POST", "/services/create",
-                 R"({"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}}})")
+                  R"({"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"busybox"}}})")
               ->status == 201);
   const auto tasks = it.cluster.replica().rows<Task>();
   REQUIRE(tasks.size() == 1);
@@ -250,11 +251,12 @@ TEST_CASE("a terminal's log is not framed") {
   ApiFixture it;
   it.cluster.log = {record("raw")};
   it.call("POST", "/services/create",
-         R"({"Name":"t","TaskTemplate":{"ContainerSpec":{"Image":"busybox","TTY":true}}})");
+          R"({"Name":"t","TaskTemplate":{"ContainerSpec":{"Image":"busybox","TTY":true}}})");
   for (int turns = 0; turns < 4; ++turns) it.cluster.tick();
   const auto response = it.call("GET", "/services/t/logs?stdout=1");
   CHECK(response->body == "raw\n");
-  CHECK(http::find_header(response->headers, "Content-Type") == "application/vnd.docker.raw-stream");
+  CHECK(http::find_header(response->headers, "Content-Type") ==
+        "application/vnd.docker.raw-stream");
 }
 
 std::vector<Json> lines(const std::string& text) {
@@ -315,7 +317,7 @@ TEST_CASE("events") {
   CHECK_FALSE(all->finished);
 
   const auto past = it.call("GET", "/events?since=1&until=1900000000&filters=" +
-                                      http::percent_encode(R"({"type":["service"]})"));
+                                       http::percent_encode(R"({"type":["service"]})"));
   CHECK(lines(past->body).size() == received.size());
   const auto ended = it.call("GET", "/events?since=1&until=2");
   CHECK(ended->finished);
@@ -354,13 +356,14 @@ TEST_CASE("events without a table: the state of nodes, and the leader") {
   it.cluster.notify(NodeStatusChanged{});
   std::vector<std::string> received = event_summaries(response->body);
   std::sort(received.begin() + 3, received.end());  // their order depends on the ids
-  CHECK(received == std::vector<std::string>{
-                    "node update name=es4 state.new=down state.old=ready",
-                    "node update name=es4 state.new=ready state.old=down",
-                    "node update name=es2 reachability.new=unreachable reachability.old=reachable "
-                    "state.new=disconnected state.old=ready",
-                    "node update leader.new=false leader.old=true name=es1",
-                    "node update leader.new=true leader.old=false name=es3"});
+  CHECK(received ==
+        std::vector<std::string>{
+            "node update name=es4 state.new=down state.old=ready",
+            "node update name=es4 state.new=ready state.old=down",
+            "node update name=es2 reachability.new=unreachable reachability.old=reachable "
+            "state.new=disconnected state.old=ready",
+            "node update leader.new=false leader.old=true name=es1",
+            "node update leader.new=true leader.old=false name=es3"});
 }
 
 TEST_CASE("events of this node's containers and images, and their filters") {
@@ -372,7 +375,8 @@ TEST_CASE("events of this node's containers and images, and their filters") {
   it.cluster.notify(ContainerNotification{ContainerAction::kStarted, task.id, &task});
   it.cluster.notify(ContainerNotification{ContainerAction::kEnded, task.id, &task, 137});
   it.cluster.notify(ContainerNotification{ContainerAction::kRemoved, task.id, nullptr});
-  CHECK(it.call("POST", "/images/busybox/tag?repo=docker.io%2Flibrary%2Fmine&tag=1")->status == 201);
+  CHECK(it.call("POST", "/images/busybox/tag?repo=docker.io%2Flibrary%2Fmine&tag=1")->status ==
+        201);
   CHECK(it.call("DELETE", "/images/mine:1")->status == 200);
   const auto find = [&](const std::string& filters) {
     return event_summaries(
@@ -391,10 +395,11 @@ TEST_CASE("events of this node's containers and images, and their filters") {
   CHECK(find(R"({"scope":["local"]})").size() == 6);
   CHECK(find(R"({"node":["es1"]})").size() == 1);
   CHECK(find(R"({"service":["web"],"scope":["swarm"]})").size() == 1);
-  CHECK(it.call("GET", "/events?filters=" + http::percent_encode(R"({"colour":["red"]})"))->status ==
-        400);
+  CHECK(
+      it.call("GET", "/events?filters=" + http::percent_encode(R"({"colour":["red"]})"))->status ==
+      400);
   const Json document = lines(it.call("GET", "/events?since=1&until=1900000000&filters=" +
-                                                http::percent_encode(R"({"event":["die"]})"))
+                                                 http::percent_encode(R"({"event":["die"]})"))
                                   ->body)[0];
   CHECK(document["status"] == "die");
   CHECK(document["id"] == task.id.to_string());
@@ -443,7 +448,8 @@ TEST_CASE("the number of stored events is limited") {
   CHECK(lines(it.begin("GET", "/events?since=1")->body).size() == kMaxPastEvents);
 }
 
-std::unique_ptr<http::BodySink> upload(ApiFixture& it, const std::shared_ptr<RecordedResponse>& response) {
+std::unique_ptr<http::BodySink> upload(ApiFixture& it,
+                                       const std::shared_ptr<RecordedResponse>& response) {
   http::Request head;
   head.method = "POST";
   head.target = *http::parse_target("/v1.47/images/load?quiet=1");
@@ -462,9 +468,9 @@ TEST_CASE("an archive is loaded while it arrives") {
   SUBCASE("and named") {
     it.cluster.deliver();
     CHECK(response->status == 200);
-    CHECK(
-        response->body.starts_with("{\"stream\":\"Loaded image: "
-                                 "busybox:latest\\n\"}\n{\"stream\":\"Loaded image ID: sha256:b"));
+    CHECK(response->body.starts_with(
+        "{\"stream\":\"Loaded image: "
+        "busybox:latest\\n\"}\n{\"stream\":\"Loaded image ID: sha256:b"));
   }
   SUBCASE("and, if it is for another processor, told so") {
     it.cluster.fake_images.images[0].platform = {"arm64", "linux", ""};

@@ -75,7 +75,7 @@ TEST_CASE("join, by Docker's request and by the token alone") {
   CHECK(it.call("POST", "/swarm/join", R"({"JoinToken":"bad","RemoteAddrs":["10.0.0.1:2377"]})")
             ->message() == "invalid join token");
   const auto response = it.call("POST", "/edgeswarm/v1/join",
-                             R"({"token":"ESWTKN-1-x","addresses":["10.99.0.1:2377"]})");
+                                R"({"token":"ESWTKN-1-x","addresses":["10.99.0.1:2377"]})");
   CHECK(response->status == 200);
   CHECK(response->json()["node"] == it.cluster.node_named("es4").to_string());
   CHECK(response->json()["manager"] == false);

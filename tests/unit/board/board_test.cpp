@@ -8,8 +8,8 @@
 #include "doctest/doctest.h"
 #include "platform/linux-arm/arm_board.h"
 #include "platform/linux/board/health_conditions.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/x86/x86_board.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
@@ -72,7 +72,8 @@ TEST_CASE("Zero 2 W: the memory controller is off, and nothing watches the volta
   CHECK(info.memory_controller_remedy ==
         "Add cgroup_enable=memory to the line in " + tree.root() + "/boot/cmdline.txt and reboot");
   tree.put("/proc/cmdline", "cgroup_enable=memory cgroup_memory=1 cgroup_disable=memory\n");
-  CHECK(board.host_info().memory_controller_remedy.starts_with("Move cgroup_enable=memory to the end"));
+  CHECK(board.host_info().memory_controller_remedy.starts_with(
+      "Move cgroup_enable=memory to the end"));
   tree.put("/proc/cmdline", "cgroup_disable=memory quiet cgroup_enable=memory\n");
   CHECK(board.host_info().memory_controller_remedy.ends_with("update the kernel"));
   CHECK(board.host_info().boot_file_to_fix.empty());

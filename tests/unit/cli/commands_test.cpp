@@ -182,7 +182,8 @@ TEST_CASE("text from users and nodes is sanitized for the terminal") {
   const auto service = cluster.run({"service", "inspect", "--pretty", "web"});
   CHECK(service.has("Labels:\n k [31m=v ]0;x \n"));
   CHECK(service.has("Mounts:\n /t [2J:                bind /s\n"));
-  REQUIRE(cluster.run({"node", "update", "--label-add", "n\033[31m=v\u202e", "es4"}).code == kExitSuccess);
+  REQUIRE(cluster.run({"node", "update", "--label-add", "n\033[31m=v\u202e", "es4"}).code ==
+          kExitSuccess);
   CHECK(cluster.run({"node", "inspect", "--pretty", "es4"}).has("Labels:\n - n [31m=v \n"));
 }
 
@@ -372,7 +373,8 @@ TEST_CASE("an empty name matches nothing") {
     CHECK(result.code == kExitUsage);
     CHECK(result.err.find(": argument 1 is empty\n\nUsage:") != std::string::npos);
   }
-  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kExitSuccess);
+  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code ==
+          kExitSuccess);
   CHECK(cluster.run({"service", "rm", "web", ""}).err.find(": argument 2 is empty") !=
         std::string::npos);
   CHECK(cluster.run({"service", "inspect", "web"}).code == kExitSuccess);
@@ -399,7 +401,8 @@ TEST_CASE("errors name the flag, not the field of the API") {
             .run({"service", "create", "-d", "--limit-memory", "64m", "--limit-pids", kTooMany,
                   "busybox"})
             .err == "edgeswarm: --limit-pids: the number is out of range\n");
-  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kExitSuccess);
+  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code ==
+          kExitSuccess);
   CHECK(cluster.run({"service", "update", "-d", "--limit-pids", kTooMany, "web"}).err ==
         "edgeswarm: --limit-pids: the number is out of range\n");
 }
@@ -434,7 +437,8 @@ TEST_CASE("invalid UTF-8 is refused, because JSON would change it") {
 
 TEST_CASE("an invalid image reference is a usage error") {
   const Cluster cluster;
-  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code == kExitSuccess);
+  REQUIRE(cluster.run({"service", "create", "-d", "--name", "web", "busybox"}).code ==
+          kExitSuccess);
   for (const std::string image : {"", ":latest", "@sha256:zz", "UPPER/../x", "a b"}) {
     CAPTURE(image);
     const std::string wrong = "\"" + image +
@@ -462,8 +466,7 @@ std::string advice_on(const std::string& line) {
              : recorder.err.substr(quote + 3, recorder.err.find('\n') - quote - 3);
 }
 
-TEST_CASE(
-    "a Docker-only command gets a hint or a reason") {
+TEST_CASE("a Docker-only command gets a hint or a reason") {
   CHECK(advice_on("run -it busybox") == "use `edgeswarm service create`");
   CHECK(advice_on("compose up") == "use `edgeswarm stack deploy`");
   CHECK(advice_on("image push busybox") == advice_on("push busybox"));

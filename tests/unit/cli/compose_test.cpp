@@ -3,8 +3,8 @@
 
 #include <doctest.h>
 
-#include "services/cli/compose/stack.h"
 #include "services/cli/client/document.h"
+#include "services/cli/compose/stack.h"
 
 namespace es::cli::compose {
 
@@ -27,12 +27,12 @@ std::string web_with(const std::string& line) {
 
 TEST_CASE("variables have defaults, alternatives and errors") {
   for (const auto& [text, expected] : {std::pair("$SET${SET}$$SET", "11$SET"),
-                                     {"${NONE}", ""},
-                                     {"${EMPTY:-a}${EMPTY-b}${NONE-c}", "ac"},
-                                     {"${EMPTY:+a}${EMPTY+b}${NONE+c}", "b"},
-                                     {"${NONE:-${ALSO:-${SET}}}", "1"},
-                                     {"${NONE:-$2y$SET$$}", "$2y$SET$$"},
-                                     {"${SET:-${NONE:?}}", "1"}}) {
+                                       {"${NONE}", ""},
+                                       {"${EMPTY:-a}${EMPTY-b}${NONE-c}", "ac"},
+                                       {"${EMPTY:+a}${EMPTY+b}${NONE+c}", "b"},
+                                       {"${NONE:-${ALSO:-${SET}}}", "1"},
+                                       {"${NONE:-$2y$SET$$}", "$2y$SET$$"},
+                                       {"${SET:-${NONE:?}}", "1"}}) {
     CHECK(planned({web_with("command: ['" + std::string(text) + "']")}, "/Args/0") ==
           Json(expected).dump());
   }

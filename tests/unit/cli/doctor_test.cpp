@@ -4,15 +4,15 @@
 
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/format/board_text.h"
 #include "services/cli/doctor/report.h"
+#include "services/cli/format/board_text.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::cli {
 namespace {
 
 Finding find_finding(const ports::HostInfo& host_info, const BoardDescription& board,
-                std::string_view topic) {
+                     std::string_view topic) {
   Report report{EngineClient("/nosuch"), {}, {}, host_info, board};
   check_system(report);
   check_storage(report);

@@ -7,10 +7,10 @@
 #include <sstream>
 
 #include "doctest/doctest.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/cli.h"
 #include "services/cli/commands.h"
 #include "services/cli/format/human.h"
-#include "services/cli/args/syntax.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

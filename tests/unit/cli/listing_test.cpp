@@ -7,8 +7,8 @@
 
 #include "doctest/doctest.h"
 #include "services/cli/args/advice.h"
-#include "services/cli/format/human.h"
 #include "services/cli/args/image_name.h"
+#include "services/cli/format/human.h"
 #include "services/cli/format/table.h"
 #include "services/cli/format/text_template.h"
 #include "services/json/json.h"
@@ -220,7 +220,8 @@ TEST_CASE(
   }
   CHECK(printable_json("\"\u061c\u200b\U000e0041\U0001f469\"") ==
         "\"\\u061c\\u200b\\udb40\\udc41\U0001f469\"");
-  CHECK(printable_json("{\"a\": \"\u009b\u202e\x7f\"}\n") == "{\"a\": \"\\u009b\\u202e\\u007f\"}\n");
+  CHECK(printable_json("{\"a\": \"\u009b\u202e\x7f\"}\n") ==
+        "{\"a\": \"\\u009b\\u202e\\u007f\"}\n");
   Table table;
   table.columns = {{"HOSTNAME", 0}, {"STATUS", 0}};
   table.rows = {{"evil\n0123   m2", "Ready\033[8m"}};

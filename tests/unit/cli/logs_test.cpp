@@ -16,8 +16,8 @@ std::string encode_frame(char stream, const std::string& payload) {
 }
 
 TEST_CASE("frames are complete, however the bytes are split") {
-  const std::string bytes =
-      encode_frame(1, "one\n") + encode_frame(2, "two\n") + encode_frame(1, "") + encode_frame(1, std::string(300, 'x') + "\n");
+  const std::string bytes = encode_frame(1, "one\n") + encode_frame(2, "two\n") +
+                            encode_frame(1, "") + encode_frame(1, std::string(300, 'x') + "\n");
   for (size_t step = 1; step <= bytes.size(); step += step < 16 ? 1 : 61) {
     CAPTURE(step);
     StreamDecoder decoder;
@@ -39,8 +39,9 @@ TEST_CASE("frames are complete, however the bytes are split") {
 
 TEST_CASE("invalid frames are refused at once") {
   const auto ignore = [](const StreamFrame&) -> Status { return {}; };
-  for (const std::string& bytes : {std::string("HTTP/1.1 200"), std::string(8, '\0'), encode_frame(3, "x"),
-                                   std::string("\1\0\0\0\xff\xff\xff\xff", 8)}) {
+  for (const std::string& bytes :
+       {std::string("HTTP/1.1 200"), std::string(8, '\0'), encode_frame(3, "x"),
+        std::string("\1\0\0\0\xff\xff\xff\xff", 8)}) {
     StreamDecoder decoder;
     const Status fed = decoder.feed(bytes, ignore);
     REQUIRE(!fed.ok());

@@ -3,8 +3,8 @@
 #include <map>
 
 #include "doctest/doctest.h"
-#include "services/cli/commands.h"
 #include "services/cli/args/mount_text.h"
+#include "services/cli/commands.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
 #include "tests/unit/cli/recorder.h"
@@ -230,7 +230,7 @@ TEST_CASE("update changes only what its flags say") {
     CHECK(edited.spec.at(Json::json_pointer(one.where)).dump() == one.becomes);
   }
   const EditResult job = edit("service update", {"--max-concurrent", "2"},
-                        R"({"Mode":{"ReplicatedJob":{"TotalCompletions":4}}})");
+                              R"({"Mode":{"ReplicatedJob":{"TotalCompletions":4}}})");
   CHECK(job.spec.dump() ==
         R"({"Mode":{"ReplicatedJob":{"TotalCompletions":4,"MaxConcurrent":2}}})");
   CHECK(edit("service update", {"--replicas", "2"}, kSpec).message ==

@@ -24,8 +24,7 @@ struct SignerFixture {
     char name[] = "/tmp/edgeswarm-signer-XXXXXX";
     directory = mkdtemp(name);
     auto key = crypto::PrivateKey::generate();
-    auto certificate =
-        ca.sign(key.make_csr(), self, {kDates.not_before, kDates.not_after});
+    auto certificate = ca.sign(key.make_csr(), self, {kDates.not_before, kDates.not_after});
     auto identity = crypto::NodeIdentity::make(std::move(certificate).value(), std::move(key),
                                                {ca.certificate()});
     signer = std::make_unique<CertificateSigner>(
@@ -70,7 +69,7 @@ TEST_CASE("the old certificate stays in use until the new one is on the disk") {
   SignerFixture fixture;
   std::optional<Status> installed;
   fixture.signer->install(fixture.promotion(), NodeRole::kManager, {},
-                        [&](Status status) { installed = std::move(status); });
+                          [&](Status status) { installed = std::move(status); });
   CHECK_FALSE(installed.has_value());
   CHECK(fixture.signer->role() == NodeRole::kWorker);
   fixture.turn();

@@ -68,7 +68,8 @@ TEST_CASE("lines that did not fit into a full queue are sent when there is room"
   fixture.relay.receive(kOther, wire::LogSubscribe{7, request});
   fixture.loop.run_until(fixture.loop.now() + milliseconds(50), [] { return false; });
   fixture.is_full = false;
-  CHECK(fixture.loop.run_until(fixture.loop.now() + seconds(5), [&] { return !fixture.chunks.empty(); }));
+  CHECK(fixture.loop.run_until(fixture.loop.now() + seconds(5),
+                               [&] { return !fixture.chunks.empty(); }));
   REQUIRE(fixture.chunks.size() == 1);
   CHECK(fixture.chunks[0].stream == 7);
   CHECK(fixture.chunks[0].batch.end);
@@ -102,7 +103,7 @@ TEST_CASE("a quiet task's log stays open as long as its node sends keepalives") 
   request.follow = true;
   fixture.relay.receive(kOther, wire::LogSubscribe{7, request});
   CHECK(fixture.loop.run_until(fixture.loop.now() + seconds(5),
-                             [&] { return fixture.chunks.size() >= 3; }));
+                               [&] { return fixture.chunks.size() >= 3; }));
   for (const wire::LogChunk& chunk : fixture.chunks) {
     CHECK(chunk.batch.records.empty());
     CHECK_FALSE(chunk.batch.end);
@@ -159,7 +160,7 @@ TEST_CASE("a followed log ends with an error when the node leaves the cluster") 
   wire::LogRequest request;
   request.follow = true;
   fixture->relay.open(kSelf, request,
-                    [&](const wire::LogBatch& batch) { ended = ended || batch.end; });
+                      [&](const wire::LogBatch& batch) { ended = ended || batch.end; });
   fixture.reset();
   CHECK(ended);
 }

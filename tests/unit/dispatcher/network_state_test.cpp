@@ -53,15 +53,14 @@ TEST_CASE("a node gets the tasks in its networks, and forgets them when it leave
   CHECK(known.empty());
   f.apply({own});
   f.receive(known);
-  CHECK(known == std::set{wire::NetworkStateId{f.network.id.bits}, wire::NetworkStateId{own.id.bits},
-                          wire::NetworkStateId{other.id.bits}});
+  CHECK(known == std::set{wire::NetworkStateId{f.network.id.bits},
+                          wire::NetworkStateId{own.id.bits}, wire::NetworkStateId{other.id.bits}});
   f.apply({NetworkFixture::end_of(own)});
   f.receive(known);
   CHECK(known.empty());
 }
 
-TEST_CASE(
-    "a node gets the changes of a network that it left and joined again during a gap") {
+TEST_CASE("a node gets the changes of a network that it left and joined again during a gap") {
   NetworkFixture f;
   const Task own = f.member(f.board, 2);
   const Task other = f.member(NodeId::draw(f.prng), 3);
@@ -103,7 +102,8 @@ TEST_CASE("all nodes get the tasks of a service that publishes a port") {
   service.endpoint.ports = {{{}, PortProtocol::kTcp, 80, 8080, PublishMode::kIngress}};
   f.apply({service});
   f.receive(known);
-  CHECK(known == std::set{wire::NetworkStateId{ingress.id.bits}, wire::NetworkStateId{service.id.bits},
+  CHECK(known == std::set{wire::NetworkStateId{ingress.id.bits},
+                          wire::NetworkStateId{service.id.bits},
                           wire::NetworkStateId{task.id.bits}});
   f.apply({state::Removal{state::kKind<Service>, state::ObjectId{service.id.bits}, {}},
            NetworkFixture::removal_of(task)});

@@ -75,8 +75,8 @@ TEST_CASE("a malformed or unsupported query is rejected with an RCODE") {
   std::string notification = good;
   notification[2] = 4 << 3;
   CHECK(rejection_of(notification) == Rcode::kNotImp);
-  CHECK(rejection_of(query("web", 252)) == Rcode::kNotImp);  // zone transfer
-  CHECK(rejection_of(query("web", 1, 3)) == Rcode::kRefused);        // CHAOS
+  CHECK(rejection_of(query("web", 252)) == Rcode::kNotImp);    // zone transfer
+  CHECK(rejection_of(query("web", 1, 3)) == Rcode::kRefused);  // CHAOS
 }
 
 TEST_CASE("a response repeats the question as it was asked") {

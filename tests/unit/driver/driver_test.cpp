@@ -121,8 +121,8 @@ class Bench final : private ports::Transport,
   void write(ports::Batch, std::function<void(Status)> done) override {
     writes.push_back(std::move(done));
   }
-  Result<std::string> sign(const std::string&, const PeerIdentity&, const ports::CertificateValidity&,
-                           const RootCa&) override {
+  Result<std::string> sign(const std::string&, const PeerIdentity&,
+                           const ports::CertificateValidity&, const RootCa&) override {
     return std::string("certificate");
   }
   std::string make_request() override { return "request"; }
@@ -149,12 +149,14 @@ class Bench final : private ports::Transport,
   void probe(TaskId, std::function<void(Probe)>) override {}
   void stop(TaskId) override {}
   void remove(TaskId) override {}
-  void update_network(const std::vector<wire::NetworkState>&, const std::vector<wire::NetworkStateId>&,
-                      wire::NetworkStateScope) override {}
+  void update_network(const std::vector<wire::NetworkState>&,
+                      const std::vector<wire::NetworkStateId>&, wire::NetworkStateScope) override {}
   void mark_node(NodeId, bool) override {}
-  void log(std::string line) override { lines.push_back(std::move(line)); }
+  void log(LogRecord record) override { lines.push_back(format_log_record(record)); }
   void changed(const state::Event&) override {}
-  void received_out_of_band(NodeId, Envelope envelope) override { logs.push_back(std::move(envelope)); }
+  void received_out_of_band(NodeId, Envelope envelope) override {
+    logs.push_back(std::move(envelope));
+  }
   void bulk_lost(NodeId) override {}
   void ended(std::string) override {}
   void before_event(const node::Event& event) override { handled.push_back(event.body.index()); }

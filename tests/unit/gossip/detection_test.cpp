@@ -182,8 +182,7 @@ TEST_CASE("a node that can send but not receive is found dead") {
   }
 }
 
-TEST_CASE(
-    "local health degrades if all acks are missing, but not if only a dead member's are") {
+TEST_CASE("local health degrades if all acks are missing, but not if only a dead member's are") {
   VirtualNetwork network(8);
   network.form(7);
   network.power_off(6);

@@ -137,8 +137,8 @@ TEST_CASE("forged rumours cannot remove a member that replies, and a real death 
   for (const bool counted : {false, true}) {
     for (const MemberState state :
          {MemberState::kSuspect, MemberState::kDead, MemberState::kLeft}) {
-      for (const uint64_t above :
-           {uint64_t{0}, uint64_t{1}, kMaxIncarnationJump, kMaxIncarnationJump + 1, kMaxIncarnation}) {
+      for (const uint64_t above : {uint64_t{0}, uint64_t{1}, kMaxIncarnationJump,
+                                   kMaxIncarnationJump + 1, kMaxIncarnation}) {
         CAPTURE(counted);
         CAPTURE(static_cast<int>(state));
         CAPTURE(above);

@@ -164,7 +164,8 @@ class Impostor {
     network.on_datagram = [this](size_t challenger, const Datagram& one) {
       const auto packet = decode_datagram(one.bytes);
       const auto* ping = std::get_if<Ping>(&packet->body);
-      if (one.to == address_of(100) && ping != nullptr) challenges_.emplace_back(challenger, ping->sequence);
+      if (one.to == address_of(100) && ping != nullptr)
+        challenges_.emplace_back(challenger, ping->sequence);
     };
   }
   void send(size_t to, Body body, std::vector<Rumour> rumours) {
@@ -221,11 +222,10 @@ TEST_CASE("an impostor cannot reply for a live member, and its replies have no l
   CHECK(network.at(0).members().at(node_id(1)).record.address == network.at(1).self().address);
 }
 
-TEST_CASE(
-    "an ack from an address where the member is not known to be does not count as its own") {
+TEST_CASE("an ack from an address where the member is not known to be does not count as its own") {
   Gossip gossip = lone_node();
   const auto receive = [&](size_t from, Body body, std::vector<Rumour> rumours, uint64_t start,
-                        uint64_t number) {
+                           uint64_t number) {
     gossip.receive(kStart, address_of(from),
                    wire::encode(Packet{kCluster, node_id(from), std::move(body), std::move(rumours),
                                        start, number}));
@@ -308,7 +308,7 @@ TEST_CASE("a forged table does not block the member's own tables") {
   gossip.receive(kStart, address_of(1),
                  wire::encode(Packet{kCluster, node_id(1), Spread{}, {{record_of(1), {}}}}));
   const auto is_applied = [&](size_t about, bool reply_wanted, uint64_t start, uint64_t number,
-                        uint64_t sequence) {
+                              uint64_t sequence) {
     const TableSync sync{kCluster, node_id(1), reply_wanted, {record_of(about)},
                          start,    number,     sequence};
     gossip.receive_sync(gossip.next_deadline(), wire::encode(sync));

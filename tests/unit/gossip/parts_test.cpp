@@ -140,9 +140,9 @@ namespace {
 Gossip suspecting_node(Instant now) {
   Gossip gossip = lone_node(now);
   const Packet packet{kCluster,
-                    node_id(2),
-                    Spread{},
-                    {rumour(1), rumour(2), rumour(1, MemberState::kSuspect, 0, node_id(2))}};
+                      node_id(2),
+                      Spread{},
+                      {rumour(1), rumour(2), rumour(1, MemberState::kSuspect, 0, node_id(2))}};
   gossip.receive(now, address_of(2), wire::encode(packet));
   (void)gossip.take_output();
   return gossip;

@@ -106,7 +106,8 @@ void check_growth(const std::string& name, size_t size, int doublings, const Pre
     }
     before = cost;
   }
-  const double allowed = std::pow(kMaxGrowthPerDoubling, doublings) * smallest.cpu_seconds + kIgnoredSeconds;
+  const double allowed =
+      std::pow(kMaxGrowthPerDoubling, doublings) * smallest.cpu_seconds + kIgnoredSeconds;
   CAPTURE(smallest.cpu_seconds);
   CAPTURE(before.cpu_seconds);
   CHECK(before.cpu_seconds <= allowed);

@@ -54,7 +54,8 @@ TEST_CASE("requests parse the same however the bytes are split") {
       "POST /c HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: "
       "chunked\r\n\r\n3\r\nabc\r\n2;ext=1\r\nde\r\n0\r\nTrailer: t\r\n\r\n"
       "HEAD /_ping HTTP/1.0\r\n\r\n";
-  for (const size_t chunk_size : {size_t{1}, size_t{2}, size_t{3}, size_t{7}, size_t{64}, text.size()}) {
+  for (const size_t chunk_size :
+       {size_t{1}, size_t{2}, size_t{3}, size_t{7}, size_t{64}, text.size()}) {
     CAPTURE(chunk_size);
     Recorder recorder;
     const Outcome outcome = parse_in_chunks(text, chunk_size, recorder);

@@ -121,8 +121,8 @@ TEST_CASE("docker save and OCI archives load, however they are packed") {
         CHECK(found.config.exposed_ports == std::vector<std::string>{"80/tcp"});
         CHECK(found.config.volumes == std::vector<std::string>{"/data"});
         CHECK(found.config.labels == Labels{{"who", "me"}});
-        const std::string layer =
-            store.library.layers().layers_dir() + "/" + layers::LayerStore::layer_name(found.layers[0]);
+        const std::string layer = store.library.layers().layers_dir() + "/" +
+                                  layers::LayerStore::layer_name(found.layers[0]);
         CHECK(read_file(layer + "/bin/sh") == "shell");
         CHECK(entries_in(store.images_dir() + "/blobs/sha256") == 1);  // only the configuration
       }
@@ -156,7 +156,8 @@ TEST_CASE("layers and archives of umoci, which end with the last byte of their l
   const auto loaded = store.load(archive.substr(0, archive.rfind("{}") + 2));
   REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
   const auto& layers = store.library.layers();
-  CHECK(read_file(layers.layers_dir() + "/" + layers::LayerStore::layer_name(layers::digest_of(layer)) + "/a") ==
+  CHECK(read_file(layers.layers_dir() + "/" +
+                  layers::LayerStore::layer_name(layers::digest_of(layer)) + "/a") ==
         std::string(700, 'x'));
   image.layers = {layer.substr(0, layer.size() - 1)};
   CHECK(contains(cannot_load(docker_archive(image)), "not a complete tar archive"));
@@ -176,8 +177,8 @@ TEST_CASE("an OCI layout whose image names are only tags") {
   const auto loaded =
       store.load(skopeo_archive({named("first", "amd64"), named("second", "amd64"), nameless}));
   REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
-  CHECK(*loaded ==
-        std::vector<std::string>{"first:latest", "second:latest", layers::digest_of(nameless.config())});
+  CHECK(*loaded == std::vector<std::string>{"first:latest", "second:latest",
+                                            layers::digest_of(nameless.config())});
 
   // Images with the same name are one image for several platforms. Their configurations contain the
   // platforms.
@@ -291,8 +292,8 @@ TEST_CASE("from an image for several platforms the node's variant is loaded") {
     const auto& layers = store.library.layers();
     CHECK(entries_in(layers.layers_dir()) == 1);
     CHECK(read_file(layers.layers_dir() + "/" +
-                    layers::LayerStore::layer_name(store.library.images()[0].layers[0]) + "/which") ==
-          one.expected);
+                    layers::LayerStore::layer_name(store.library.images()[0].layers[0]) +
+                    "/which") == one.expected);
     store.reopen();
     CHECK(store.library.images()[0].platforms == std::vector<Platform>{{"arm64", "linux", "v8"},
                                                                        {"arm", "linux", "v6"},
@@ -543,7 +544,8 @@ TEST_CASE("an image that the disk cannot read is back when the disk works") {
   Library store;
   const TestImage image;
   REQUIRE(store.load(docker_archive(image)).ok());
-  const std::string config = store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(image.config()));
+  const std::string config =
+      store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(image.config()));
   std::filesystem::rename(config, store.dir.path() + "/config");
   std::filesystem::create_symlink(config, config);  // a file that cannot be opened
   store.reopen();
@@ -592,7 +594,8 @@ TEST_CASE("a load that fails at the end leaves no layers") {
   if (!is_root()) return;
   Library store;
   const TestImage image;
-  const std::string config = store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(image.config()));
+  const std::string config =
+      store.images_dir() + "/blobs/sha256/" + hex(layers::digest_of(image.config()));
   std::filesystem::create_directories(config + ".new/in the way");
   CHECK(contains(store.load(docker_archive(image)).error().message, "cannot replace"));
   CHECK(entries_in(store.library.layers().layers_dir()) == 0);

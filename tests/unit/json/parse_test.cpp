@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "doctest/doctest.h"
-#include "services/json/response.h"
 #include "services/json/json.h"
+#include "services/json/response.h"
 #include "services/json/time_text.h"
 
 namespace es::json {

@@ -10,8 +10,8 @@
 #include "platform/linux/cgroup/limits.h"
 #include "platform/linux/cgroup/self_protection.h"
 #include "platform/linux/cgroup/tree.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "tests/unit/linux_cgroup/directory.h"
 #include "tests/unit/skip.h"
 

@@ -88,7 +88,7 @@ TEST_CASE("a CA is valid for twenty years and signs node certificates") {
 TEST_CASE("a board without a clock creates a CA and signs in 1970") {
   const Ca ca = Ca::create(WallTime{0});
   const auto certificate = ca.sign(PrivateKey::generate().make_csr(), random_identity(),
-                                          {WallTime{0}, WallTime{} + hours(1)});
+                                   {WallTime{0}, WallTime{} + hours(1)});
   REQUIRE(certificate.ok());
   CHECK(certificate->is_signed_by(ca.certificate()));
   CHECK(certificate->validity().not_before == WallTime{0});
@@ -97,8 +97,8 @@ TEST_CASE("a board without a clock creates a CA and signs in 1970") {
 TEST_CASE("PEM and DER keep certificates and keys") {
   const Ca ca = Ca::create(kNow);
   const Certificate& root = ca.certificate();
-  const std::string both = "text before\n" + root.to_pem() +
-                           std::string(ca.key().to_pem().view()) + root.to_pem();
+  const std::string both =
+      "text before\n" + root.to_pem() + std::string(ca.key().to_pem().view()) + root.to_pem();
   const auto parsed = Certificate::parse_pem(both);
   REQUIRE(parsed.ok());
   CHECK(*parsed == std::vector{root, root});
@@ -170,8 +170,7 @@ TEST_CASE("an identity is one file, private and whole") {
   CHECK(loaded->issuer() == ca.certificate());
   CHECK(belongs_to(loaded->certificate(), loaded->key()));
 
-  CHECK_FALSE(
-      NodeIdentity::make(certificate, PrivateKey::generate(), {ca.certificate()}).ok());
+  CHECK_FALSE(NodeIdentity::make(certificate, PrivateKey::generate(), {ca.certificate()}).ok());
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {next.certificate()}).ok());
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {}).ok());
   CHECK_FALSE(NodeIdentity::make(certificate, key.copy(), {certificate}).ok());

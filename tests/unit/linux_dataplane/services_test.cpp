@@ -10,7 +10,7 @@ TEST_CASE("a task queries its name server at port 53, and can bind this port its
   const NetworkAddress address{{{1, 1}}, kFirst, 24};
   const std::string task = bed.create(task_number(1), std::vector<NetworkAddress>{address});
   const auto resolve = [&](
-                        int type, const std::function<void()>& meanwhile = [] {}) {
+                           int type, const std::function<void()>& meanwhile = [] {}) {
     os::FileHandle socket;
     bed.inside(task, [&] {
       const os::FileHandle own(::socket(AF_INET, type | SOCK_CLOEXEC, 0));
@@ -55,7 +55,7 @@ TEST_CASE("a task queries its name server at port 53, and can bind this port its
     bed.restart(std::exchange(copy, {}));
     CHECK(bed.tasks().update({}, {}, wire::NetworkStateScope::kDnsOnly).ok());
     bed.loop().run_until(bed.loop().now() + seconds(5),
-                          [&] { return bed.tasks().name_server().counters().queries == 1; });
+                         [&] { return bed.tasks().name_server().counters().queries == 1; });
     CHECK(bed.tasks().update(state, {}, wire::NetworkStateScope::kComplete).ok());
   };
   CHECK(resolve(SOCK_DGRAM, restarts) == "10.0.0.2");
@@ -83,12 +83,11 @@ TEST_CASE("a VIP sends UDP packets of the same client to another task after a ch
   }
   const std::vector<wire::NetworkState> state = {
       wire::NetworkRange{front, *parse_subnet("10.1.0.0/24")},
-      wire::ServiceEntry{{{3, 3}}, "dns", {{front, {}, *parse_ipv4(vip)}}, {}},
-      endpoint(0)};
+      wire::ServiceEntry{{{3, 3}}, "dns", {{front, {}, *parse_ipv4(vip)}}, {}}, endpoint(0)};
   CHECK(bed.tasks().update(state, {}).ok());
   os::FileHandle sender;
   bed.inside(client,
-              [&] { sender = os::FileHandle(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)); });
+             [&] { sender = os::FileHandle(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)); });
   // Returns the listener that gets the next packet.
   const auto receiver = [&] {
     const sockaddr_in to = native(vip, kPort);
@@ -118,7 +117,7 @@ TEST_CASE("a client that is connecting to a task on a lost node reaches another 
       task_number(3), {}, web, 2, true, {{front, *parse_ipv4("10.1.0.3"), 24}}, {}};
   const std::string client = bed.create(task_number(1), {{front, *parse_ipv4("10.1.0.9"), 24}});
   bed.inside(bed.create(silent.id, silent.addresses),
-              [] { CHECK(std::system("ip addr flush eth0") == 0); });
+             [] { CHECK(std::system("ip addr flush eth0") == 0); });
   os::FileHandle listener;
   bed.inside(bed.create(other.id, other.addresses), [&] { listener = listen_everywhere(); });
   CHECK(bed.tasks()

@@ -18,11 +18,11 @@
 #include "core/base/prng.h"
 #include "core/model/ipv4.h"
 #include "doctest.h"
-#include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/dataplane/namespace.h"
-#include "platform/linux/dataplane/reserved_ports.h"
 #include "platform/linux/dataplane/netlink/route.h"
+#include "platform/linux/dataplane/nftables/foreign_tables.h"
+#include "platform/linux/dataplane/reserved_ports.h"
 #include "platform/linux/dataplane/task_network.h"
 #include "platform/linux/os/file.h"
 #include "tests/unit/skip.h"
@@ -79,7 +79,8 @@ inline bool connects(ConnectTimeout timeout, const char* ip, const char* from = 
   if (errno != EINTR) return false;
   // libuv uses io_uring, which interrupts system calls. The socket goes on connecting.
   pollfd done{socket.get(), POLLOUT, 0};
-  while (poll(&done, 1, timeout == ConnectTimeout::kManyPackets ? 5'000 : 300) < 0 && errno == EINTR) {
+  while (poll(&done, 1, timeout == ConnectTimeout::kManyPackets ? 5'000 : 300) < 0 &&
+         errno == EINTR) {
   }
   int error = ETIMEDOUT;
   socklen_t size = sizeof error;

@@ -133,7 +133,8 @@ TEST_CASE("hostile layers are refused with a clear error, and nothing outside is
   };
   const Case cases[] = {
       {"traversal", TarBuilder().file("../victim", "x"), "\"..\""},
-      {"traversal in the middle", TarBuilder().directory("a").file("a/../../victim", "x"), "\"..\""},
+      {"traversal in the middle", TarBuilder().directory("a").file("a/../../victim", "x"),
+       "\"..\""},
       {"through an absolute symlink", TarBuilder().symlink("out", outside).file("out/victim", "x"),
        "symbolic link"},
       {"through a relative symlink",

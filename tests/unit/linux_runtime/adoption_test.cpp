@@ -114,11 +114,13 @@ ES_CONTAINER_TEST("the next daemon reports how containers ended without a daemon
   wrong.args = {"/bin/nope"};
   run_and_kill_daemon(sandbox, {failing, out_of_memory, wrong}, [&] {
     return has_record(sandbox, failing.task, "started") &&
-           has_record(sandbox, out_of_memory.task, "started") && has_record(sandbox, wrong.task, "exit");
+           has_record(sandbox, out_of_memory.task, "started") &&
+           has_record(sandbox, wrong.task, "exit");
   });
   std::filesystem::create_directory(sandbox.rootfs() + "/data/go");
   REQUIRE(sandbox.wait_until([&] {
-    return has_record(sandbox, failing.task, "exit") && has_record(sandbox, out_of_memory.task, "exit");
+    return has_record(sandbox, failing.task, "exit") &&
+           has_record(sandbox, out_of_memory.task, "exit");
   }));
 
   const auto adopted = sandbox.restart();
@@ -128,7 +130,8 @@ ES_CONTAINER_TEST("the next daemon reports how containers ended without a daemon
   CHECK(exited->exit_code == 42);
   CHECK(exited->at.ns > 0);
   CHECK(sandbox.output(failing.task) == "end\n");
-  const auto* killed = std::get_if<ports::ContainerExited>(&find(adopted, out_of_memory.task)->last);
+  const auto* killed =
+      std::get_if<ports::ContainerExited>(&find(adopted, out_of_memory.task)->last);
   REQUIRE(killed);
   CHECK(killed->oom_killed);
   const auto* failed = std::get_if<ports::ContainerStartFailed>(&find(adopted, wrong.task)->last);

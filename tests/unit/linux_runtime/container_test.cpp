@@ -346,7 +346,8 @@ ES_CONTAINER_TEST("an ended container keeps its result and its log, and needs li
   Sandbox sandbox;
   const auto config = sandbox.script("echo done");
   CHECK(sandbox.run(config) == "done\n");
-  const std::string directory = sandbox.options().run_directory + "/tasks/" + config.task.to_string();
+  const std::string directory =
+      sandbox.options().run_directory + "/tasks/" + config.task.to_string();
   std::set<std::string> kept;
   for (const auto& entry : std::filesystem::directory_iterator(directory))
     kept.insert(entry.path().filename());
@@ -369,7 +370,8 @@ class SilentServer {
     std::filesystem::create_directories(directory);
     const std::string options =
         "fd=" + std::to_string(device_) + ",rootmode=40000,user_id=0,group_id=0";
-    is_mounted_ = device_ >= 0 && mount("silent", directory.c_str(), "fuse", 0, options.c_str()) == 0;
+    is_mounted_ =
+        device_ >= 0 && mount("silent", directory.c_str(), "fuse", 0, options.c_str()) == 0;
   }
   ~SilentServer() {
     if (device_ >= 0) close(device_);  // pending requests fail

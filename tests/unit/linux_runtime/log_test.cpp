@@ -86,8 +86,8 @@ TEST_CASE("reading continues across segments, and reports missing lines") {
   CHECK(reader.read(batch.next_offset)->lines.empty());
 
   directory.write("0000000000000000",
-               // the shim has written only part of the frame
-               frame(3, 'o', 'P', "hal").substr(0, 12));
+                  // the shim has written only part of the frame
+                  frame(3, 'o', 'P', "hal").substr(0, 12));
   CHECK(reader.read(batch.next_offset)->lines.empty());
   std::filesystem::resize_file(directory.path + "/log.0000000000000000", a.size());
 
@@ -130,7 +130,8 @@ TEST_CASE("tail and since") {
 TEST_CASE("garbage in a log is skipped, strange files in its directory are not read") {
   const Directory directory;
   directory.write("0000000000000000", "garbage\n\n" + frame(1, 'o', 'F', "one") +
-                                       std::string(5000, 'x') + "\n" + frame(2, 'o', 'F', "two"));
+                                          std::string(5000, 'x') + "\n" +
+                                          frame(2, 'o', 'F', "two"));
   directory.write("zzzzzzzzzzzzzzzz", frame(9, 'o', 'F', "no"));
   directory.write("1", frame(9, 'o', 'F', "no"));
   CHECK(texts(LogReader(directory.path).read(0)->lines) == "one|two|");

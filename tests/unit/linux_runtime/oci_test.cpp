@@ -8,8 +8,8 @@
 #include "doctest/doctest.h"
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/capabilities.h"
-#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/oci_config.h"
+#include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/seccomp_cache.h"
 #include "platform/linux/runtime/task_records.h"
 
@@ -64,8 +64,9 @@ TEST_CASE("signals by name and number") {
 TEST_CASE("an OCI runtime's last output becomes one error message") {
   CHECK(parse_runtime_error("executable file `x` not found in $PATH \n") ==
         "executable file `x` not found in $PATH");
-  CHECK(parse_runtime_error("time=\"2024\" level=warning msg=\"w\" time=\"2024\" level=error msg=\"exec: "
-                      "\\\"x\\\": not found\" ") == "exec: \"x\": not found");
+  CHECK(parse_runtime_error(
+            "time=\"2024\" level=warning msg=\"w\" time=\"2024\" level=error msg=\"exec: "
+            "\\\"x\\\": not found\" ") == "exec: \"x\": not found");
   CHECK(parse_runtime_error("msg=\"cut off").starts_with("cut off"));
   CHECK(parse_runtime_error("").empty());
 }

@@ -10,7 +10,7 @@ namespace es::store {
 namespace {
 
 struct Outcomes {
-  int intact = 0;   // harmless, or repaired from a copy
+  int intact = 0;  // harmless, or repaired from a copy
   int healed = 0;  // Raft learns what is missing
   int refused = 0;
   int torn = 0;  // the last commit looked as if it was never complete
@@ -76,7 +76,7 @@ enum class Second { kIntact, kCorrupt, kGone };
 
 // Commits an entry that is too large for a copy, and then `batch`. Corrupts the first record.
 Files corrupt_first_record(const Sample& sample, const ports::Batch& batch,
-                 Second second_is = Second::kIntact) {
+                           Second second_is = Second::kIntact) {
   PowerDisk disk(sample.files);
   ports::Loaded loaded;
   const auto store = open_on(disk, loaded).value();
@@ -148,7 +148,8 @@ TEST_CASE("after corruption in the log, the later vote and the end of the Raft l
 TEST_CASE("a corrupt log is refused if a key-value record or the last root is lost") {
   ports::Batch later;
   later.records["task/1"] = "changed";
-  const Files hides_root = corrupt_first_record(crashed_sample(), entries(72, 72, 4, 5000), Second::kCorrupt);
+  const Files hides_root =
+      corrupt_first_record(crashed_sample(), entries(72, 72, 4, 5000), Second::kCorrupt);
   for (const Files& files : {corrupt_first_record(crashed_sample(), later), hides_root}) {
     PowerDisk disk(files);
     ports::Loaded loaded;

@@ -198,8 +198,7 @@ TEST_CASE("slow: the alignment is changed, with a power cut after any operation"
   }
 }
 
-TEST_CASE(
-    "slow: a repair with a power cut after any operation still reports the loss") {
+TEST_CASE("slow: a repair with a power cut after any operation still reports the loss") {
   for (const std::string name : {kLogFile, kPagesFile}) {
     CAPTURE(name);
     Sample sample = crashed_sample(5000);

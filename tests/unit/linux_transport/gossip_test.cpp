@@ -45,8 +45,9 @@ TEST_CASE("datagrams arrive unchanged, with their sender") {
   CHECK(a.received[0].first == b.address);
   CHECK(a.received[0].second == "ping");
   CHECK(a.received[2].second.size() == GossipSocket::kMaxPayloadBytes);
-  CHECK(b.socket.send(a.address, std::string(GossipSocket::kMaxPayloadBytes + 1, 'm')).error().code ==
-        Errc::kLimit);
+  CHECK(
+      b.socket.send(a.address, std::string(GossipSocket::kMaxPayloadBytes + 1, 'm')).error().code ==
+      Errc::kLimit);
   CHECK(b.socket.send({"board-7", 7946}, "ping").error().code == Errc::kInvalid);
 
   CHECK(a.socket.send(b.address, "sealed with a key that b has not heard of").ok());
@@ -93,11 +94,10 @@ TEST_CASE("a gossip port that is already in use gives a clear error") {
 
 TEST_CASE("requests over TCP get replies, up to 256 KiB both ways") {
   loop::Loop loop;
-  GossipExchange a(loop, {}, ring({kKey}),
-                   [](const SocketAddress& from, std::string_view request) {
-                     CHECK(from.ip == "127.0.0.1");
-                     return std::string(request.rbegin(), request.rend());
-                   });
+  GossipExchange a(loop, {}, ring({kKey}), [](const SocketAddress& from, std::string_view request) {
+    CHECK(from.ip == "127.0.0.1");
+    return std::string(request.rbegin(), request.rend());
+  });
   const SocketAddress address = a.listen({"127.0.0.1", 0}).value();
   GossipExchange b(loop, {}, ring({kKey}),
                    [](const SocketAddress&, std::string_view) { return std::string(); });

@@ -12,16 +12,16 @@ namespace es::transport::test {
 namespace {
 
 Result<std::string> call_manager(loop::Loop& loop, const SocketAddress& manager,
-                        const crypto::Digest& ca_digest, std::string request,
-                        Duration timeout = seconds(5)) {
+                                 const crypto::Digest& ca_digest, std::string request,
+                                 Duration timeout = seconds(5)) {
   std::optional<Result<std::string>> result;
   std::unique_ptr<JoinCall> call;
   call = std::make_unique<JoinCall>(loop, manager, ca_digest, std::move(request), timeout,
-                                        [&](Result<std::string> reply) {
-                                          CHECK_FALSE(result.has_value());
-                                          result = std::move(reply);
-                                          call.reset();
-                                        });
+                                    [&](Result<std::string> reply) {
+                                      CHECK_FALSE(result.has_value());
+                                      result = std::move(reply);
+                                      call.reset();
+                                    });
   CHECK_FALSE(result.has_value());
   REQUIRE(soon(loop, [&] { return result.has_value(); }));
   return *result;
@@ -43,7 +43,8 @@ TEST_CASE("a joiner's request gets a reply or an error") {
 
   CHECK(call_manager(loop, manager.address, other.ca.certificate().digest(), "join").error().code ==
         Errc::kUnauthorized);
-  CHECK(call_manager(loop, manager.address, digest, std::string(65'537, 'x')).error().code == Errc::kLimit);
+  CHECK(call_manager(loop, manager.address, digest, std::string(65'537, 'x')).error().code ==
+        Errc::kLimit);
   CHECK(call_manager(loop, {"board-1", 2377}, digest, "join").error().code == Errc::kUnavailable);
   manager.handler = nullptr;
   CHECK(call_manager(loop, manager.address, digest, "join", milliseconds(100)).error().code ==

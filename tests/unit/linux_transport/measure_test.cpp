@@ -104,10 +104,9 @@ TEST_CASE("measure memory" * doctest::skip()) {
   const long before = private_kib();
   const size_t allocated = mallinfo2().uordblks;
   connect(400);
-  std::printf(
-      "memory of a used connection, per end: %.1f KiB resident, %.1f KiB allocated\n",
-      static_cast<double>(private_kib() - before) / 800,
-      static_cast<double>(mallinfo2().uordblks - allocated) / 800 / 1024);
+  std::printf("memory of a used connection, per end: %.1f KiB resident, %.1f KiB allocated\n",
+              static_cast<double>(private_kib() - before) / 800,
+              static_cast<double>(mallinfo2().uordblks - allocated) / 800 / 1024);
 }
 
 }  // namespace es::transport::test

@@ -39,8 +39,7 @@ struct Cluster {
     crypto::PrivateKey key = crypto::PrivateKey::generate();
     auto certificate = ca.sign(key.make_csr(), who, validity);
     REQUIRE(certificate.ok());
-    auto identity =
-        crypto::NodeIdentity::make(*certificate, std::move(key), {ca.certificate()});
+    auto identity = crypto::NodeIdentity::make(*certificate, std::move(key), {ca.certificate()});
     REQUIRE(identity.ok());
     return std::move(identity).value();
   }

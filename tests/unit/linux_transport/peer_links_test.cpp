@@ -43,8 +43,10 @@ struct Member {
                      down.emplace_back(node, channel);
                      ends.push_back(why);
                    },
-               .on_member_found = [this](const PeerIdentity& peer,
-                                const SocketAddress& where) { found.emplace_back(peer.node, where); },
+               .on_member_found =
+                   [this](const PeerIdentity& peer, const SocketAddress& where) {
+                     found.emplace_back(peer.node, where);
+                   },
                .on_unauthenticated =
                    [this](ConnectionId connection, const SocketAddress&, std::string_view payload) {
                      CHECK(links.reply(connection, "you said " + std::string(payload)).ok());

@@ -56,12 +56,11 @@ TEST_CASE("a certificate of another cluster is refused, on either side") {
   // A peer that also trusts the server's CA, but has a certificate from another one.
   crypto::PrivateKey key = crypto::PrivateKey::generate();
   crypto::OsRandom source;
-  const auto certificate = other.ca.sign(
-      key.make_csr(), {cluster.id, NodeId::draw(source), NodeRole::kManager},
-      {kCreatedAt, kCreatedAt + hours(1)});
-  Port forger(loop, crypto::NodeIdentity::make(
-                        *certificate, std::move(key),
-                        {cluster.ca.certificate(), other.ca.certificate()})
+  const auto certificate =
+      other.ca.sign(key.make_csr(), {cluster.id, NodeId::draw(source), NodeRole::kManager},
+                    {kCreatedAt, kCreatedAt + hours(1)});
+  Port forger(loop, crypto::NodeIdentity::make(*certificate, std::move(key),
+                                               {cluster.ca.certificate(), other.ca.certificate()})
                         .value());
   const ConnectionId forged = forger.transport.dial(server.address, {});
   REQUIRE(soon(
@@ -97,8 +96,8 @@ TEST_CASE("a joiner is unauthenticated, and finds its cluster by the digest alon
   CHECK_FALSE(server.opened[0].peer.has_value());
   CHECK(joiner.opened[0].peer->role == NodeRole::kManager);
 
-  const ConnectionId bad = joiner.transport.dial(
-      server.address, {.ca_digest = other.ca.certificate().digest()});
+  const ConnectionId bad =
+      joiner.transport.dial(server.address, {.ca_digest = other.ca.certificate().digest()});
   REQUIRE(soon(loop, [&] { return joiner.closed.size() == 1; }));
   CHECK(joiner.end_of(bad).kind == CloseKind::kRefused);
   CHECK(joiner.end_of(bad).reason.find("join token") != std::string::npos);
@@ -125,8 +124,8 @@ TEST_CASE("a forged certificate is refused even if the right CA certificate is s
       crypto::NodeIdentity::make(*certificate, std::move(key), {forger.certificate()});
   REQUIRE(identity.ok());
   Port server(loop, *identity), joiner(loop);
-  const ConnectionId id = joiner.transport.dial(
-      server.address, {.ca_digest = cluster.ca.certificate().digest()});
+  const ConnectionId id =
+      joiner.transport.dial(server.address, {.ca_digest = cluster.ca.certificate().digest()});
   REQUIRE(soon(loop, [&] { return joiner.closed.size() == 1; }));
   CHECK(joiner.end_of(id).kind == CloseKind::kRefused);
 }
@@ -154,8 +153,9 @@ TEST_CASE("new connections use a new identity") {
   client.transport.dial(server.address, {});
   REQUIRE(soon(loop, [&] { return server.opened.size() == 1; }));
   const PeerIdentity promoted{cluster.id, worker.self().node, NodeRole::kManager};
-  REQUIRE(client.transport.set_identity(cluster.member(promoted, {kCreatedAt, kCreatedAt + hours(1)}))
-              .ok());
+  REQUIRE(
+      client.transport.set_identity(cluster.member(promoted, {kCreatedAt, kCreatedAt + hours(1)}))
+          .ok());
   client.transport.dial(server.address, {});
   REQUIRE(soon(loop, [&] { return server.opened.size() == 2; }));
   CHECK(server.opened[0].peer->role == NodeRole::kWorker);

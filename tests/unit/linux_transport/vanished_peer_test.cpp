@@ -25,7 +25,8 @@ int serve(const crypto::NodeIdentity& identity, const std::function<void()>& sig
 }
 
 // Returns 0 if the loss was noticed in time.
-int send_heartbeats(const crypto::NodeIdentity& identity, const std::function<void()>& signal_ready) {
+int send_heartbeats(const crypto::NodeIdentity& identity,
+                    const std::function<void()>& signal_ready) {
   loop::Loop loop;
   bool lost = false;
   Instant opened_at = kNever;
@@ -58,16 +59,17 @@ int send_heartbeats(const crypto::NodeIdentity& identity, const std::function<vo
 // Returns 0 if both channels noticed the loss in time, although nothing is sent on the bulk
 // channel.
 int send_on_both_channels(const crypto::NodeIdentity& identity, NodeId server,
-                 const std::function<void()>& signal_ready) {
+                          const std::function<void()>& signal_ready) {
   loop::Loop loop;
   int down = 0;
   bool is_ready = false;
   const SocketAddress address{"10.77.0.1", 2377};
-  PeerLinks links(loop, {},
-                  {.on_message = [](const PeerIdentity&, Channel, std::string_view) {},
-                   .on_down = [&](NodeId, Channel, const Closed&) { ++down; },
-                   .on_unauthenticated = [](ConnectionId, const SocketAddress&, std::string_view) {}},
-                  nullptr);
+  PeerLinks links(
+      loop, {},
+      {.on_message = [](const PeerIdentity&, Channel, std::string_view) {},
+       .on_down = [&](NodeId, Channel, const Closed&) { ++down; },
+       .on_unauthenticated = [](ConnectionId, const SocketAddress&, std::string_view) {}},
+      nullptr);
   if (!links.set_identity(identity).ok()) return 96;
   if (!links.send(server, address, "append", Channel::kBulk).ok()) return 95;
   loop::Timer heartbeat(loop, [&] {
@@ -110,7 +112,8 @@ TEST_CASE("a peer that vanishes is noticed within seconds") {
   const Cluster cluster;
   const auto server_identity = cluster.member(), client_identity = cluster.member();
   Board server([&](const auto& signal_ready) { return serve(server_identity, signal_ready); });
-  Board client([&](const auto& signal_ready) { return send_heartbeats(client_identity, signal_ready); });
+  Board client(
+      [&](const auto& signal_ready) { return send_heartbeats(client_identity, signal_ready); });
   if (!can_connect(server, client)) return;
   server.start();
   REQUIRE(server.wait_ready());

@@ -195,7 +195,7 @@ TEST_CASE("a replaced leader sends no replies from its tables, neither results n
     // Ask in a batch of its own, because replies in a batch with a write wait for the log anyway.
     cluster.run(milliseconds(50));
     clients.submit(old, orchestrator::UpdateNode{worker.id(), known->meta.version, known->spec},
-                "write");
+                   "write");
     CHECK(clients.all_completed(seconds(20)));
     CHECK(clients.acknowledged.empty());
     for (const Error& error : clients.errors) CHECK(error.code == Errc::kUnavailable);

@@ -139,7 +139,8 @@ TEST_CASE("the leader moves while workers are off: they are down within the boun
     cluster.power_off(*cluster.find("w5"));
     cluster.readdress(leader, next_ip());
     cluster.start(leader);
-    CHECK(cluster.run_until(node::kSessionTimeout + seconds(6), [&] { return has_converged(cluster); }));
+    CHECK(cluster.run_until(node::kSessionTimeout + seconds(6),
+                            [&] { return has_converged(cluster); }));
   }
 }
 

@@ -248,7 +248,8 @@ TEST_CASE("every message from every kind of certificate to every kind of node") 
         const bool is_own = rig.identity_of(sender).node == kSelf;
         const bool allowed =
             identity::authorize(sender, kind, receiver) && (!is_own || is_identity_message(kind));
-        CHECK(rig.node().authorize(rig.identity_of(sender), kind, Instant{0} + hours(1)) == allowed);
+        CHECK(rig.node().authorize(rig.identity_of(sender), kind, Instant{0} + hours(1)) ==
+              allowed);
         CHECK(rig.refuses(rig.identity_of(sender), body) == !allowed);
         ++tried;
       }
@@ -266,7 +267,8 @@ TEST_CASE("an unauthenticated peer may only ask to join") {
       rig.effects.clear();
       rig.step(node::UnauthenticatedMessage{1, "10.0.0.77", {body}});
       CAPTURE(index);
-      const bool allowed = identity::authorize(Sender::kUnauthenticated, node::kind_of(body), receiver);
+      const bool allowed =
+          identity::authorize(Sender::kUnauthenticated, node::kind_of(body), receiver);
       CHECK((rig.node().refused_messages() == before) == allowed);
       CHECK(rig.count<node::InstallCertificate>() + rig.count<node::ForgetCluster>() +
                 rig.count<agent::MountImage>() ==

@@ -161,7 +161,8 @@ TEST_CASE(
   fixture.detector.peer_lost(kNode);  // one of the two connections; it is unknown which
   CHECK(fixture.detector.authorize_raft(kNode, kOriginal));
   CHECK_FALSE(fixture.detector.authorize_raft(kNode, kClone));
-  REQUIRE(fixture.detector.on_reply(fixture.now, kNode, fixture.challenge(), kOriginal).has_value());
+  REQUIRE(
+      fixture.detector.on_reply(fixture.now, kNode, fixture.challenge(), kOriginal).has_value());
   fixture.detector.peer_lost(kNode);
   CHECK_FALSE(fixture.detector.authorize_raft(kNode, kClone));  // once fenced, it stays fenced
   CHECK(fixture.detector.authorize_raft(kNode, kOriginal));
@@ -183,7 +184,8 @@ TEST_CASE("messages before the first registration do not override the tables") {
   registration.incarnation = kOriginal;
   // The original: if it replies, the clone is fenced
   CHECK(detector.on_register(now, kNode, registration, prng) == Verdict::kWait);
-  const auto clone = detector.on_reply(now, kNode, detector.take_challenges(now).front().nonce, kOriginal);
+  const auto clone =
+      detector.on_reply(now, kNode, detector.take_challenges(now).front().nonce, kOriginal);
   REQUIRE(clone.has_value());
   CHECK(clone->registration.incarnation == kClone);
 }
@@ -194,7 +196,8 @@ TEST_CASE("only the newest of several claimants is checked, and the memory of cl
   for (uint64_t incarnation = 1'000; incarnation < 1'000 + 3 * kMaxFenced; ++incarnation) {
     CHECK(fixture.on_register(incarnation + 500) == Verdict::kWait);
     CHECK(fixture.on_register(incarnation) == Verdict::kWait);
-    const auto clone = fixture.detector.on_reply(fixture.now, kNode, fixture.challenge(), kOriginal);
+    const auto clone =
+        fixture.detector.on_reply(fixture.now, kNode, fixture.challenge(), kOriginal);
     REQUIRE(clone.has_value());
     CHECK(clone->registration.incarnation == incarnation);
   }

@@ -60,7 +60,8 @@ TEST_CASE(
     lan.start(clone);
     lan.run(seconds(10));
     CHECK(lan.at(clone).node->fence_reason().has_value());
-    CHECK(lan.count(clone, "this one is fenced from the cluster; run `edgeswarm leave --force`") == 1);
+    CHECK(lan.count(clone, "this one is fenced from the cluster; run `edgeswarm leave --force`") ==
+          1);
     CHECK(lan.count(lan.manager, kLoggedByOriginal) == 1);
     CHECK_FALSE(lan.at(lan.manager).node->fence_reason().has_value());
     CHECK(lan.at(lan.manager).node->leads());
@@ -138,8 +139,8 @@ TEST_CASE("an only manager ignores orders under its own identity") {
        ++kind) {
     const auto one = static_cast<identity::MessageKind>(kind);
     const bool is_identity_message = one == identity::MessageKind::kIdentityChallenge ||
-                                one == identity::MessageKind::kIdentityReply ||
-                                one == identity::MessageKind::kFenceClone;
+                                     one == identity::MessageKind::kIdentityReply ||
+                                     one == identity::MessageKind::kFenceClone;
     CHECK(node.authorize(itself, one, lan.now) == is_identity_message);
   }
 }

@@ -12,7 +12,8 @@ TEST_CASE(
   lan.start(clone);
   lan.run(seconds(10));
   CHECK(lan.at(clone).node->fence_reason().has_value());
-  CHECK(lan.count(clone, "this one is fenced from the cluster; run `edgeswarm leave --force`") == 1);
+  CHECK(lan.count(clone, "this one is fenced from the cluster; run `edgeswarm leave --force`") ==
+        1);
   CHECK(lan.count(lan.manager,
                   "another board at 10.0.0.3:2377 uses its identity (a copied SD card?)") == 1);
   CHECK(lan.count(lan.worker, "another board uses a copy of this node's identity") == 1);

@@ -112,7 +112,8 @@ TEST_CASE(
   CHECK(manager.last_refusal == "the data disk is not responding");
   pass(kRequestTimeout);
   CHECK(manager.refusals == 2);
-  CHECK(manager.last_refusal == std::string("the data disk is not responding. ") + kCheckOutcomeAdvice);
+  CHECK(manager.last_refusal ==
+        std::string("the data disk is not responding. ") + kCheckOutcomeAdvice);
   manager.complete_writes();
   CHECK_FALSE(manager.node->disk_error());
   CHECK(has_logged(manager, "the data disk is responding again"));

@@ -51,10 +51,10 @@ TEST_CASE("the first registration does not change the version that a client has 
   REQUIRE(before != nullptr);
   CHECK(before->incarnation == kFirstStart);
   worker.send(wire::Register{worker.request.description, worker.request.address, kFirstStart, 1,
-                            kFeatureLevel});
+                             kFeatureLevel});
   CHECK(worker.row()->meta.version == before->meta.version);
   worker.send(wire::Register{worker.request.description, worker.request.address, kFirstStart + 1, 2,
-                            kFeatureLevel});
+                             kFeatureLevel});
   manager.run(kConflictTimeout + seconds(1));
   CHECK(worker.row()->meta.version > before->meta.version);
 }

@@ -138,8 +138,9 @@ struct Lan {
     }
     const NodeRole role = at(from).identity == kWorkerNode ? NodeRole::kWorker : NodeRole::kManager;
     const PeerIdentity identity{kCluster, at(from).identity, role};
-    for (const size_t board :
-         sent.on_all_connections ? open : std::vector{prefers_oldest ? open.front() : open.back()}) {
+    for (const size_t board : sent.on_all_connections
+                                  ? open
+                                  : std::vector{prefers_oldest ? open.front() : open.back()}) {
       at(board).assignments += std::holds_alternative<wire::Assignments>(sent.message.body);
       at(board).inbox.push_back(PeerMessage{identity, at(from).address, sent.message});
     }

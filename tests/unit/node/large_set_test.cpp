@@ -97,13 +97,15 @@ TEST_CASE(
       count += task->status.state == state;
     return count;
   };
-  REQUIRE(pair.cluster.run_until(seconds(60), [&] { return count_reported(TaskState::kComplete) == kJobs; }));
+  REQUIRE(pair.cluster.run_until(seconds(60),
+                                 [&] { return count_reported(TaskState::kComplete) == kJobs; }));
   pair.create(40, 0);
   REQUIRE(pair.all_run(seconds(20), 40));
   pair.cluster.kill_daemon(pair.worker());
   for (const TaskId task : pair.worker().runtime().running()) pair.worker().runtime().kill(task, 1);
   pair.cluster.start(pair.worker());
-  CHECK(pair.cluster.run_until(seconds(4), [&] { return count_reported(TaskState::kFailed) == 40; }));
+  CHECK(
+      pair.cluster.run_until(seconds(4), [&] { return count_reported(TaskState::kFailed) == 40; }));
 }
 
 TEST_CASE(

@@ -96,7 +96,7 @@ struct LoneLeader {
       again = false;
       for (Effect& effect : std::exchange(out.list, {})) {
         if (auto* persist = std::get_if<Persist>(&effect)) {
-          for (const WriteQueue::Done& done : writes.done(now, persist->id, {})) {
+          for (const WriteQueue::Completion& done : writes.done(now, persist->id, {})) {
             for (const uint64_t batch : done.raft_batches) replica->write_done(batch, done.status);
           }
           again = true;
@@ -236,8 +236,9 @@ TEST_CASE(
     });
     alone.complete_writes();
     CHECK(alone.take<wire::Assignments>().empty());
-    alone.in_step(
-        [&](Step& step) { CHECK(alone.leader->assignments_acknowledged(step, kWorker, {session, 0})); });
+    alone.in_step([&](Step& step) {
+      CHECK(alone.leader->assignments_acknowledged(step, kWorker, {session, 0}));
+    });
     alone.complete_writes();
     CHECK(alone.take<wire::Assignments>().size() == 1);
 
@@ -271,7 +272,8 @@ TEST_CASE("commands queue up to a bound of bytes") {
   NodeSpec spec;
   spec.labels["large"] = std::string(1'300'000, 'x');
   const size_t fit = kMaxQueuedCommandBytes / 1'300'000;
-  for (uint64_t i = 0; i < fit + 5; ++i) alone.submit(i, orchestrator::UpdateNode{kWorker, {}, spec});
+  for (uint64_t i = 0; i < fit + 5; ++i)
+    alone.submit(i, orchestrator::UpdateNode{kWorker, {}, spec});
   const auto replies = alone.take<CommandReply>();
   REQUIRE(replies.size() >= 5);
   CHECK(static_cast<Errc>(replies.back().error_code - 1) == Errc::kLimit);
@@ -296,7 +298,8 @@ TEST_CASE("new messages for the same state of a task are stored at a limited rat
     return alone.replica->tables().task(id)->status.message == words;
   };
   int written = 0;
-  for (int i = 0; i < kStatusMessageBurst + 100; ++i) written += report_message("words " + std::to_string(i));
+  for (int i = 0; i < kStatusMessageBurst + 100; ++i)
+    written += report_message("words " + std::to_string(i));
   CHECK(written == kStatusMessageBurst);
   alone.pass(kStatusMessageInterval);
   CHECK(report_message("after a delay"));

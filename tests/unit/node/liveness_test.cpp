@@ -25,7 +25,7 @@ struct Row {
   const char* name;
   GossipState gossip;
   double gossip_since;  // seconds since the term began; may be negative
-  double last_contact;         // negative: never
+  double last_contact;  // negative: never
   double now;
   NodeState state;
 };
@@ -95,8 +95,8 @@ TEST_CASE("with a heartbeat above the default, a dead node keeps its tasks for t
 }
 
 TEST_CASE("without messages every node is down in the end, whatever its state was") {
-  for (const GossipState gossip : {GossipState::kNotSeen, GossipState::kAlive,
-                                     GossipState::kDead, GossipState::kLeft}) {
+  for (const GossipState gossip :
+       {GossipState::kNotSeen, GossipState::kAlive, GossipState::kDead, GossipState::kLeft}) {
     for (const double last_contact : {-1.0, 0.0, 30.0}) {
       CAPTURE(static_cast<int>(gossip));
       CAPTURE(last_contact);

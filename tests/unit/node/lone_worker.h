@@ -27,7 +27,8 @@ struct Worker {
   // Starts the node with this membership on its disk, and completes its first writes.
   void start(const wire::Membership& known) {
     ports::Loaded loaded;
-    for (const auto& [name, value] : LocalNode::joined(known).records) loaded.records[name] = *value;
+    for (const auto& [name, value] : LocalNode::joined(known).records)
+      loaded.records[name] = *value;
     LocalNodeOptions options;
     options.address = membership.address;
     options.seed = 9;

@@ -13,7 +13,8 @@ size_t quiescent_managers(Cluster& cluster) {
   size_t count = 0;
   for (size_t i = 0; i < cluster.size(); ++i) {
     const node::LocalNode* node = cluster.board(i).node();
-    count += node != nullptr && node->replica() != nullptr && node->replica()->raft().is_quiescent();
+    count +=
+        node != nullptr && node->replica() != nullptr && node->replica()->raft().is_quiescent();
   }
   return count;
 }

@@ -1,6 +1,6 @@
 // How much work a node can cause on others with its messages alone.
 
-#include "core/node/rate_limiter.h"
+#include "core/base/rate_limiter.h"
 
 #include "tests/unit/node/lan.h"
 
@@ -29,7 +29,7 @@ struct Flood {
 }  // namespace
 
 TEST_CASE("a rate limiter allows a burst, then one per interval, for each node separately") {
-  RateLimiter limiter(3, seconds(5));
+  RateLimiter<NodeId> limiter(3, seconds(5));
   const NodeId other{{9, 9}};
   const Instant start{seconds(100).ns};
   for (int i = 0; i < 3; ++i) CHECK(limiter.allow(start, kWorkerNode));

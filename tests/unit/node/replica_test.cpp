@@ -37,7 +37,8 @@ struct Writes {
     std::vector<ports::Batch> batches;
     for (node::Effect& effect : effects.list) {
       if (auto* persist = std::get_if<node::Persist>(&effect)) batches.push_back(persist->batch);
-      if (auto* log = std::get_if<node::Log>(&effect)) logged.push_back(log->text);
+      if (auto* log = std::get_if<node::Log>(&effect))
+        logged.push_back(format_log_record(log->record));
     }
     return batches;
   }

@@ -83,7 +83,8 @@ TEST_CASE("a manager that is downgraded stops before data that it cannot read, a
 
     Board& old = *others(cluster, 3).front();
     install(cluster, old, kFeatureLevel);
-    REQUIRE(cluster.run_until(seconds(20), [&] { return old.node()->service_error().has_value(); }));
+    REQUIRE(
+        cluster.run_until(seconds(20), [&] { return old.node()->service_error().has_value(); }));
     CHECK(old.node()->service_error()->message == node::kOutdated);
     std::optional<Error> refusal;
     old.command(orchestrator::CreateService{service("asked-the-old-one")}, [&](const auto& result) {

@@ -33,7 +33,7 @@ struct Bench {
   // Raft's batches that this result completes.
   std::vector<uint64_t> done(uint64_t id, const Status& status = {}) {
     std::vector<uint64_t> completed;
-    for (const WriteQueue::Done& one : queue.done(now, id, status)) {
+    for (const WriteQueue::Completion& one : queue.done(now, id, status)) {
       completed.insert(completed.end(), one.raft_batches.begin(), one.raft_batches.end());
     }
     return completed;

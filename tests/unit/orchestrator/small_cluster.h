@@ -81,7 +81,7 @@ class SmallCluster {
   std::unique_ptr<scheduler::Scheduler> scheduler_;
   Instant wake_ = kNever;
   std::map<TaskId, Instant> since_;     // when the task last changed its state
-  std::set<NodeId> shrunk_nodes_;           // nodes that lost resources since they were added
+  std::set<NodeId> shrunk_nodes_;       // nodes that lost resources since they were added
   std::map<TaskId, Instant> stopping_;  // when the agent began to stop the task
 };
 

@@ -42,7 +42,9 @@ struct Trio {
       deliver();
     }
   }
-  int quiescent_count() { return at(1).is_quiescent() + at(2).is_quiescent() + at(3).is_quiescent(); }
+  int quiescent_count() {
+    return at(1).is_quiescent() + at(2).is_quiescent() + at(3).is_quiescent();
+  }
   void quiesce() {
     tick(2 * Options{}.heartbeats_before_quiescence);
     REQUIRE(quiescent_count() == 3);

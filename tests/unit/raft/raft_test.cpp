@@ -69,8 +69,7 @@ TEST_CASE("a node with an impossible log does not start") {
 
 // There are two leaders in one term only if a member voted twice: with a copied disk, or one that
 // forgot its vote.
-TEST_CASE(
-    "two leaders in one term: each ends it on a message from the other, and reports it") {
+TEST_CASE("two leaders in one term: each ends it on a message from the other, and reports it") {
   const auto elected = [](PeerId id, PeerId voter) {
     Raft raft = started(options_of(id), initial_state({1, 2, 3}));
     raft.campaign();

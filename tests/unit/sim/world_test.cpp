@@ -44,7 +44,8 @@ TEST_CASE("a crash keeps the first few pending writes, without reporting them") 
   Schedule schedule;
   Disk disk(schedule, milliseconds(5));
   int completed = 0;
-  for (const char* name : {"a", "b", "c"}) disk.write(record_batch(name), [&](const Status&) { ++completed; });
+  for (const char* name : {"a", "b", "c"})
+    disk.write(record_batch(name), [&](const Status&) { ++completed; });
   schedule.run_until(Instant{milliseconds(6).ns});
   CHECK(completed == 1);
   disk.crash(1);
@@ -64,7 +65,8 @@ TEST_CASE("a daemon can die at each write, before or after it is durable") {
       died = true;
       disk.crash(0);
     });
-    for (const char* name : {"a", "b", "c"}) disk.write(record_batch(name), [&](const Status&) { ++completed; });
+    for (const char* name : {"a", "b", "c"})
+      disk.write(record_batch(name), [&](const Status&) { ++completed; });
     schedule.run_until(Instant{seconds(1).ns});
     CHECK(died);
     CHECK(completed == 1);

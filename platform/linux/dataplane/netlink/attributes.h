@@ -63,7 +63,7 @@ std::optional<ParsedMessage<Body>> take_next(std::string_view& messages) {
   const auto header = native<nlmsghdr>(messages);
   if (header.nlmsg_len < kHeaders || header.nlmsg_len > messages.size()) return std::nullopt;
   const ParsedMessage<Body> next{header.nlmsg_type, native<Body>(messages.substr(NLMSG_HDRLEN)),
-                          messages.substr(kHeaders, header.nlmsg_len - kHeaders)};
+                                 messages.substr(kHeaders, header.nlmsg_len - kHeaders)};
   messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
   return next;
 }

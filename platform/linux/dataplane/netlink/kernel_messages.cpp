@@ -18,8 +18,8 @@
 #include <optional>
 
 #include "core/base/big_endian.h"
-#include "platform/linux/dataplane/netlink/attributes.h"
 #include "platform/linux/dataplane/names.h"
+#include "platform/linux/dataplane/netlink/attributes.h"
 
 namespace es::dataplane {
 
@@ -162,7 +162,8 @@ bool has_rule_that_drops_all(std::string_view messages) {
   return false;
 }
 
-std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale, std::string_view messages) {
+std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale,
+                                                std::string_view messages) {
   std::vector<std::string> found;
   while (const auto entry = take_next(messages)) {
     // The source of the reply tuple is the destination after DNAT.
@@ -170,8 +171,8 @@ std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale, st
     const bool has_reply =
         (ntohl(native<uint32_t>(attribute(entry->attributes, CTA_STATUS))) & IPS_SEEN_REPLY) != 0;
     if ((!has_reply && stale.unreplied.contains(source_of(reply))) ||
-        (is_udp(reply) &&
-         (stale.backends.contains(source_of(reply)) || stale.ports.contains(source_port_of(reply)))))
+        (is_udp(reply) && (stale.backends.contains(source_of(reply)) ||
+                           stale.ports.contains(source_port_of(reply)))))
       found.emplace_back(attribute(entry->attributes, CTA_TUPLE_ORIG));
   }
   return found;

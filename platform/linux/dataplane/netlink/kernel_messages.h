@@ -52,12 +52,13 @@ WireGuardKeys wireguard_keys(std::string_view messages);
 // given by their last 32 bits.
 struct ConntrackFilter {
   std::set<uint32_t> backends;  // UDP flows to these removed backends
-  std::set<uint16_t> ports;  // UDP flows to these newly published ports
+  std::set<uint16_t> ports;     // UDP flows to these newly published ports
   // Unreplied flows of any protocol to these tasks, whose node is lost.
   std::set<uint32_t> unreplied = {};
 };
 
 // Returns the original tuple (CTA_TUPLE_ORIG) of each matching entry in a conntrack dump.
-std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale, std::string_view messages);
+std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale,
+                                                std::string_view messages);
 
 }  // namespace es::dataplane

@@ -9,8 +9,8 @@
 
 #include <utility>
 
-#include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/dataplane/names.h"
+#include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/os/file.h"
 
 namespace es::dataplane {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/dataplane/names.h"
+#include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/dataplane/nftables/nft_message.h"
 
 namespace es::dataplane {

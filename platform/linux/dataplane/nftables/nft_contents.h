@@ -28,7 +28,7 @@ struct Contents {
   };
 
   std::map<Name, std::string> declarations;  // tables, named sets and counters, with their settings
-  std::set<Name> sets;                // those with a name
+  std::set<Name> sets;                       // those with a name
   std::map<Name, Chain> chains;
   std::map<std::pair<Name, std::string>, std::string> elements;  // of named sets, by key
 

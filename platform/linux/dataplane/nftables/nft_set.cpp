@@ -85,7 +85,8 @@ Message new_set(Family family, const std::string& set, const SetType& type) {
 }
 
 Message new_anonymous_map(Family family, const SetType& type, uint32_t id, size_t size) {
-  Message message = new_set(family, kAnonymousMapName, type, NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, id);
+  Message message =
+      new_set(family, kAnonymousMapName, type, NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, id);
   // The kernel then uses a small hash table that cannot grow.
   message.add_nested(NFTA_SET_DESC,
                      [&] { add_u32(message, NFTA_SET_DESC_SIZE, static_cast<uint32_t>(size)); });

@@ -23,7 +23,8 @@ void add_native(Message& message, uint16_t attribute, uint32_t value) {
 }
 
 // Bits of ct state.
-constexpr uint32_t kEstablishedOrRelated = 1u << (IP_CT_ESTABLISHED + 1) | 1u << (IP_CT_RELATED + 1);
+constexpr uint32_t kEstablishedOrRelated =
+    1u << (IP_CT_ESTABLISHED + 1) | 1u << (IP_CT_RELATED + 1);
 constexpr uint32_t kNewState = 1u << (IP_CT_NEW + 1);
 
 uint32_t hook_number(Hook::Point point) {
@@ -143,24 +144,18 @@ Rule& Rule::cmp_address(AddressField which, const IpRange& range, uint32_t op) {
         .cmp(op, first.substr(0, size));
   }
   const Subnet subnet{range.first.last, range.prefix_bits};
-  return load_address(which, kRegister)
-      .bitwise(htonl(~subnet.host_bits()), 0)
-      .cmp(op, first);
+  return load_address(which, kRegister).bitwise(htonl(~subnet.host_bits()), 0).cmp(op, first);
 }
 
 Rule& Rule::daddr_not(const IpRange& range) {
   return cmp_address(kDestination, range, NFT_CMP_NEQ);
 }
 
-Rule& Rule::saddr_not(const IpRange& range) {
-  return cmp_address(kSource, range, NFT_CMP_NEQ);
-}
+Rule& Rule::saddr_not(const IpRange& range) { return cmp_address(kSource, range, NFT_CMP_NEQ); }
 
 Rule& Rule::saddr(const IpRange& range) { return cmp_address(kSource, range, NFT_CMP_EQ); }
 
-Rule& Rule::daddr(const IpRange& range) {
-  return cmp_address(kDestination, range, NFT_CMP_EQ);
-}
+Rule& Rule::daddr(const IpRange& range) { return cmp_address(kDestination, range, NFT_CMP_EQ); }
 
 Rule& Rule::vxlan_vni(const Vtep& vtep) {
   const uint32_t wanted_vni = htonl(vtep.vni << 8);  // it has 24 bits
@@ -172,7 +167,8 @@ Rule& Rule::vxlan_vni(const Vtep& vtep) {
 
 Rule& Rule::vxlan_vni_and_mac(const Vtep& vtep) {
   return vxlan_vni(vtep)
-      .load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanInnerDestinationMac, sizeof vtep.mac, kRegister)
+      .load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kVxlanInnerDestinationMac, sizeof vtep.mac,
+                    kRegister)
       .cmp(NFT_CMP_EQ, bytes_of(vtep.mac));
 }
 

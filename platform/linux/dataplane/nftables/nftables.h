@@ -72,15 +72,15 @@ class Rule {
   Rule& ct_status_dnat();
   // ct state established,related
   Rule& ct_state_established();
-  Rule& ct_state_new();  // ct state new
-  Rule& ct_mark_any(uint32_t bits);  // ct mark & BITS != 0
+  Rule& ct_state_new();                   // ct state new
+  Rule& ct_mark_any(uint32_t bits);       // ct mark & BITS != 0
   Rule& ct_mark_set_bits(uint32_t bits);  // ct mark set ct mark | BITS
   // Sets ct mark to the last two bytes of ether saddr, and these bits.
   Rule& ct_mark_set_ether_saddr(uint32_t bits);
-  Rule& meta_mark_set_ct_mark();  // meta mark set ct mark, for policy routing
-  Rule& meta_mark_any(uint32_t bit);  // meta mark & BIT != 0
-  Rule& meta_mark_clear();  // meta mark set 0
-  Rule& saddr_in(const std::string& addresses);  // ip saddr @SET (kAddresses)
+  Rule& meta_mark_set_ct_mark();                   // meta mark set ct mark, for policy routing
+  Rule& meta_mark_any(uint32_t bit);               // meta mark & BIT != 0
+  Rule& meta_mark_clear();                         // meta mark set 0
+  Rule& saddr_in(const std::string& addresses);    // ip saddr @SET (kAddresses)
   Rule& counter_name(const std::string& counter);  // counter name COUNTER; see new_counter()
   // ip saddr . ip daddr @SET (kAddressPairs); compares the last 32 bits of each.
   Rule& saddr_daddr_in(const std::string& pairs);
