@@ -91,7 +91,7 @@ struct RootCa {
   bool operator==(const RootCa&) const = default;
 };
 
-// The current step of the gossip key rotation (core/node/gossip_keys.h).
+// The current step of the gossip key rotation (core/node/leader/gossip_keys.h).
 enum class GossipKeyStep : uint8_t {
   kSteady = 0,      // one key
   kIntroduced = 1,  // nodes get the last key, but do not encrypt with it yet
@@ -120,7 +120,7 @@ struct Cluster {
   uint32_t feature_level = kFirstFeatureLevel;  // the lowest of all managers
   NetworkPlan network_plan;
   std::string unlock_key;  // only with spec.auto_lock
-  // During a CA rotation (core/node/ca_rotation.h): the next CA, or the previous one without its
+  // During a CA rotation (core/node/leader/ca_rotation.h): the next CA, or the previous one without its
   // key
   RootCa other_ca;
   bool is_rotating_ca = false;

@@ -36,7 +36,7 @@
 #include "core/base/id.h"
 #include "core/base/prng.h"
 #include "core/base/time.h"
-#include "core/node/node_liveness.h"
+#include "core/node/leader/node_liveness.h"
 #include "core/wire/session.h"
 
 namespace es::node {

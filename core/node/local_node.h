@@ -21,7 +21,7 @@
 #include "core/identity/authorization.h"
 #include "core/node/clone_detector.h"
 #include "core/node/event.h"
-#include "core/node/leader.h"
+#include "core/node/leader/leader.h"
 #include "core/node/leader_link.h"
 #include "core/node/replica.h"
 #include "core/node/request_forwarder.h"

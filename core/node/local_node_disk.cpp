@@ -8,8 +8,8 @@
 
 #include <algorithm>
 
+#include "core/node/leader/versions.h"
 #include "core/node/local_node.h"
-#include "core/node/versions.h"
 
 namespace es::node {
 

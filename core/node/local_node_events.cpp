@@ -1,8 +1,8 @@
 // How a node handles each event.
 
 #include "core/identity/node_validation.h"
+#include "core/node/leader/versions.h"
 #include "core/node/local_node.h"
-#include "core/node/versions.h"
 
 namespace es::node {
 

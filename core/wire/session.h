@@ -47,7 +47,7 @@ struct ManagerAddress {
 };
 
 // A node's state depends on two signals, gossip and its session. This is the missing one
-// (core/node/node_liveness.h).
+// (core/node/leader/node_liveness.h).
 enum class NodeStatusReason : uint8_t { kNone = 0, kGossipSilent = 1, kSessionSilent = 2 };
 
 // The status of a node, according to the leader.

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/node/node_liveness.h"
+#include "core/node/leader/node_liveness.h"
 #include "tests/unit/node/swarm.h"
 
 namespace es::sim {

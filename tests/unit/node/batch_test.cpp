@@ -1,6 +1,6 @@
 // A batch: the results of its commands when its parts are applied, refused, or too large.
 
-#include "core/node/batch.h"
+#include "core/node/leader/batch.h"
 
 #include <doctest.h>
 

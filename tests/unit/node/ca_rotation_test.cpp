@@ -1,6 +1,6 @@
 // The steps in which a cluster replaces its CA.
 
-#include "core/node/ca_rotation.h"
+#include "core/node/leader/ca_rotation.h"
 
 #include <doctest.h>
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "core/node/gossip_keys.h"
+#include "core/node/leader/gossip_keys.h"
 #include "tests/sim/cluster.h"
 
 namespace es::node {

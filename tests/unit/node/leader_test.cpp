@@ -1,7 +1,7 @@
 // A single leader with its replica. The test writes to the log before the leader does, so parts of
 // the leader's batches are refused, which normally never happens.
 
-#include "core/node/leader.h"
+#include "core/node/leader/leader.h"
 
 #include <doctest.h>
 

@@ -1,11 +1,11 @@
-// Which nodes count as alive: each row of the table in core/node/node_liveness.h, and whole
+// Which nodes count as alive: each row of the table in core/node/leader/node_liveness.h, and whole
 // clusters in which one of the two inputs is missing.
 
 #include <doctest.h>
 
 #include <string>
 
-#include "core/node/node_liveness.h"
+#include "core/node/leader/node_liveness.h"
 #include "core/wire/codec.h"
 #include "tests/unit/node/swarm.h"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "core/node/versions.h"
+#include "core/node/leader/versions.h"
 #include "tests/unit/node/swarm.h"
 
 namespace es::sim {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "core/base/planted_bug.h"
-#include "core/node/leader.h"
+#include "core/node/leader/leader.h"
 
 namespace es::node {
 

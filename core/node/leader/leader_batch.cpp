@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/planted_bug.h"
-#include "core/node/leader.h"
+#include "core/node/leader/leader.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/state/bounds.h"

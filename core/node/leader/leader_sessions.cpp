@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/node/leader.h"
-#include "core/node/versions.h"
+#include "core/node/leader/leader.h"
+#include "core/node/leader/versions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/wire/codec.h"
 

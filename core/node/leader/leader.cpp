@@ -1,11 +1,11 @@
-#include "core/node/leader.h"
+#include "core/node/leader/leader.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "core/base/planted_bug.h"
-#include "core/node/ca_rotation.h"
-#include "core/node/versions.h"
+#include "core/node/leader/ca_rotation.h"
+#include "core/node/leader/versions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/state/bounds.h"
 

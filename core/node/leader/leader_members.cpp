@@ -7,7 +7,7 @@
 #include <iterator>
 #include <utility>
 
-#include "core/node/leader.h"
+#include "core/node/leader/leader.h"
 
 namespace es::node {
 

@@ -1,4 +1,4 @@
-#include "core/node/node_liveness.h"
+#include "core/node/leader/node_liveness.h"
 
 #include <algorithm>
 #include <utility>

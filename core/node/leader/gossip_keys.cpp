@@ -1,4 +1,4 @@
-#include "core/node/gossip_keys.h"
+#include "core/node/leader/gossip_keys.h"
 
 #include <algorithm>
 #include <utility>

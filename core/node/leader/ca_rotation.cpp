@@ -1,4 +1,4 @@
-#include "core/node/ca_rotation.h"
+#include "core/node/leader/ca_rotation.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "core/node/batch.h"
+#include "core/node/leader/batch.h"
 
 #include <algorithm>
 #include <utility>

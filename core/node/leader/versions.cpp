@@ -1,4 +1,4 @@
-#include "core/node/versions.h"
+#include "core/node/leader/versions.h"
 
 #include <algorithm>
 #include <string>
