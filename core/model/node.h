@@ -123,7 +123,7 @@ struct Node {
   std::optional<ManagerInfo> manager;
   NodeRole certificate_role = NodeRole::kWorker;  // the role in its certificate; follows spec.role
   // The incarnations of the last two starts of its daemon that were admitted
-  // (core/node/clone_detector.h). 0: none yet.
+  // (core/node/fencing/clone_detector.h). 0: none yet.
   uint64_t incarnation = 0;
   uint64_t earlier_incarnation = 0;
   uint32_t feature_level = kFirstFeatureLevel;  // of the version that it runs

@@ -19,12 +19,12 @@
 #include "core/agent/agent.h"
 #include "core/gossip/gossip.h"
 #include "core/identity/authorization.h"
-#include "core/node/clone_detector.h"
+#include "core/node/fencing/clone_detector.h"
 #include "core/node/event.h"
 #include "core/node/leader/leader.h"
-#include "core/node/leader_link.h"
-#include "core/node/replica.h"
-#include "core/node/request_forwarder.h"
+#include "core/node/session/leader_link.h"
+#include "core/node/manager/replica.h"
+#include "core/node/manager/request_forwarder.h"
 #include "core/wire/join.h"
 
 namespace es::node {

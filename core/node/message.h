@@ -96,7 +96,7 @@ struct Leaving {
 };
 
 // Two boards claim to be this node. Each one replies with the incarnation of its own start
-// (core/node/clone_detector.h).
+// (core/node/fencing/clone_detector.h).
 struct IdentityChallenge {
   // A random number: a reply proves that the node was alive after the challenge was sent
   uint64_t nonce = 0;
@@ -137,7 +137,7 @@ struct FenceClone {
   bool operator==(const FenceClone&) const = default;
 };
 
-// The leader's tables have this state hash at this index (core/node/state_hash_log.h). Managers
+// The leader's tables have this state hash at this index (core/node/manager/state_hash_log.h). Managers
 // whose state hash differs drop their tables.
 struct StateHashCheck {
   uint64_t term = 0;
@@ -173,7 +173,7 @@ using Body = std::variant<raft::Message, wire::JoinRequest, wire::JoinReply,
 
 struct Message {
   Body body;
-  uint64_t incarnation = 0;  // of the sender's start (core/node/clone_detector.h); 0: unknown
+  uint64_t incarnation = 0;  // of the sender's start (core/node/fencing/clone_detector.h); 0: unknown
 
   static constexpr auto fields() {
     return field_list(field(1, "Body", &Message::body),

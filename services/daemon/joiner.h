@@ -12,7 +12,7 @@
 
 #include "core/base/done.h"
 #include "core/identity/join_token.h"
-#include "core/node/request_forwarder.h"
+#include "core/node/manager/request_forwarder.h"
 #include "core/wire/join.h"
 #include "platform/linux/crypto/node_identity.h"
 #include "platform/linux/transport/discovery.h"

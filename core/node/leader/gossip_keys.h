@@ -12,7 +12,7 @@
 
 #include "core/base/time.h"
 #include "core/model/cluster.h"
-#include "core/node/leader_link.h"
+#include "core/node/session/leader_link.h"
 #include "core/node/step.h"
 
 namespace es::node {

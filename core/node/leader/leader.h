@@ -31,7 +31,7 @@
 #include "core/node/leader/batch.h"
 #include "core/node/leader/gossip_keys.h"
 #include "core/node/leader/node_liveness.h"
-#include "core/node/replica.h"
+#include "core/node/manager/replica.h"
 #include "core/node/step.h"
 #include "core/orchestrator/control_loop.h"
 #include "core/scheduler/scheduler.h"

@@ -34,7 +34,7 @@
 #include "core/base/time.h"
 #include "core/model/cluster.h"
 #include "core/model/node.h"
-#include "core/node/leader_link.h"
+#include "core/node/session/leader_link.h"
 #include "core/state/liveness.h"
 #include "core/wire/session.h"
 

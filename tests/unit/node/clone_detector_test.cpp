@@ -3,7 +3,7 @@
 
 #include <doctest.h>
 
-#include "core/node/clone_detector.h"
+#include "core/node/fencing/clone_detector.h"
 
 namespace es::node {
 

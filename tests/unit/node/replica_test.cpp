@@ -1,6 +1,6 @@
 // Replica: it passes the disk's results to Raft, and Raft's writes to the disk.
 
-#include "core/node/replica.h"
+#include "core/node/manager/replica.h"
 
 #include "core/node/local_node.h"
 #include "core/wire/codec.h"

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "core/node/replica.h"
-#include "core/node/state_hash_log.h"
+#include "core/node/manager/replica.h"
+#include "core/node/manager/state_hash_log.h"
 #include "core/state/draft.h"
 #include "core/wire/codec.h"
 #include "tests/unit/node/swarm.h"

@@ -1,7 +1,7 @@
 // The queue between a node and its store: order, merging of writes, bounds, and a store whose queue
 // is full.
 
-#include "core/node/write_queue.h"
+#include "core/node/storage/write_queue.h"
 
 #include <doctest.h>
 

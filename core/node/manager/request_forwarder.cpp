@@ -1,4 +1,4 @@
-#include "core/node/request_forwarder.h"
+#include "core/node/manager/request_forwarder.h"
 
 #include <algorithm>
 #include <utility>

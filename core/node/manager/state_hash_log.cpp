@@ -1,4 +1,4 @@
-#include "core/node/state_hash_log.h"
+#include "core/node/manager/state_hash_log.h"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 #include <map>
 #include <variant>
 
-#include "core/node/replica.h"
+#include "core/node/manager/replica.h"
 #include "core/node/step.h"
 
 namespace es::node {

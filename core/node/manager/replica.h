@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "core/base/result.h"
-#include "core/node/state_hash_log.h"
+#include "core/node/manager/state_hash_log.h"
 #include "core/node/step.h"
-#include "core/node/write_queue.h"
+#include "core/node/storage/write_queue.h"
 #include "core/ports/store.h"
 #include "core/raft/raft.h"
 #include "core/state/bounds.h"

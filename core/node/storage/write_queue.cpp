@@ -1,4 +1,4 @@
-#include "core/node/write_queue.h"
+#include "core/node/storage/write_queue.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "core/node/replica.h"
+#include "core/node/manager/replica.h"
 
 #include <algorithm>
 

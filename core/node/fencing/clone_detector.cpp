@@ -1,4 +1,4 @@
-#include "core/node/clone_detector.h"
+#include "core/node/fencing/clone_detector.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "core/node/leader_link.h"
+#include "core/node/session/leader_link.h"
 
 #include <algorithm>
 #include <utility>
