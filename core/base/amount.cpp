@@ -9,6 +9,19 @@
 
 namespace es {
 
+namespace {
+
+template <class Number>
+Result<Number> parse_decimal_integer(std::string_view text, const char* expected) {
+  Number number = 0;
+  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (text.empty() || code != std::errc() || end != text.data() + text.size())
+    return invalid(expected);
+  return number;
+}
+
+}  // namespace
+
 std::optional<Decimal> read_decimal(std::string_view text, size_t max_fraction_digits) {
   Decimal number;
   const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), number.whole);
@@ -94,6 +107,23 @@ Result<Duration> parse_duration(std::string_view text) {
     text = number->rest.substr(unit.size());
   }
   return sum;
+}
+
+Result<int64_t> parse_cpus(std::string_view text) {
+  const std::string padded = text.starts_with('.') ? "0" + std::string(text) : std::string(text);
+  const auto number = read_decimal(padded, 9);
+  const auto nano =
+      number && number->rest.empty() ? multiply(*number, 1'000'000'000) : std::nullopt;
+  if (!nano) return invalid("must be a number with at most 9 decimal places, for example 0.25");
+  return *nano;
+}
+
+Result<uint64_t> parse_count(std::string_view text) {
+  return parse_decimal_integer<uint64_t>(text, "must be a whole number, 0 or more");
+}
+
+Result<int64_t> parse_integer(std::string_view text) {
+  return parse_decimal_integer<int64_t>(text, "must be a whole number");
 }
 
 }  // namespace es

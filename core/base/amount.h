@@ -38,4 +38,12 @@ Result<int64_t> parse_size(std::string_view text);
 // "1.5h", "0". Errors: kInvalid.
 Result<Duration> parse_duration(std::string_view text);
 
+// Parses a number of CPUs with at most 9 digits after the point: "0.25" is 250,000,000 nano-CPUs.
+// Errors: kInvalid.
+Result<int64_t> parse_cpus(std::string_view text);
+
+// Both parse a decimal integer; a count is not negative. Errors: kInvalid.
+Result<uint64_t> parse_count(std::string_view text);
+Result<int64_t> parse_integer(std::string_view text);
+
 }  // namespace es

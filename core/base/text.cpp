@@ -31,4 +31,10 @@ std::string joined_with(const std::vector<std::string>& texts, std::string_view 
   return all;
 }
 
+KeyValue split_key_value(std::string_view text) {
+  const size_t equals = text.find('=');
+  if (equals == std::string_view::npos) return {std::string(text), "", false};
+  return {std::string(text.substr(0, equals)), std::string(text.substr(equals + 1)), true};
+}
+
 }  // namespace es

@@ -20,4 +20,12 @@ std::pair<std::string_view, std::string_view> cut_at(std::string_view text, char
 
 std::string joined_with(const std::vector<std::string>& texts, std::string_view separator);
 
+struct KeyValue {
+  std::string key;
+  std::string value;
+  bool has_value = false;  // the text has a '='
+};
+// Splits "KEY=VALUE" at the first '='.
+KeyValue split_key_value(std::string_view text);
+
 }  // namespace es

@@ -4,12 +4,13 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "core/base/closest_match.h"
+#include "core/base/printable.h"
 #include "services/cli/args/advice.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/commands.h"
-#include "services/cli/format/human.h"
-#include "services/daemon/version.h"
+#include "services/version/version.h"
 
 namespace es::cli {
 
@@ -119,7 +120,7 @@ int dispatch(std::vector<std::string> words, const std::string& host, Console& c
     return kExitSuccess;
   }
   if (words.front() == "--version") {
-    console.out("edgeswarm " + std::string(daemon::kVersion) + "\n");
+    console.out("edgeswarm " + std::string(version::kVersion) + "\n");
     return kExitSuccess;
   }
   std::string name = words.front();

@@ -15,7 +15,6 @@ constexpr int kExitFailure = 1;  // an error of the daemon or the system
 constexpr int kExitUsage = 2;    // an invalid command line
 
 constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
-inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
 
 struct Call;
 

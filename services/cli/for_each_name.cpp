@@ -1,6 +1,6 @@
 #include "services/cli/for_each_name.h"
 
-#include "services/cli/format/human.h"
+#include "core/base/printable.h"
 
 namespace es::cli {
 

@@ -1,16 +1,7 @@
 # Connects core, platform and services.
-es_module(daemon DEPS driver node linux board json http images distribution container_api logs api cli version EXCEPT main.cpp)
+es_module(daemon DEPS driver node linux board json http images distribution container_api logs api config version EXCEPT main.cpp)
 
-# Each build looks up the commit. This file is compiled only if the commit has changed.
-set(commit ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp)
-add_custom_target(es_commit BYPRODUCTS ${commit}
-                  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUT=${commit} -P ${CMAKE_SOURCE_DIR}/toolchains/cmake/commit.cmake VERBATIM)
-add_library(es_version STATIC ${commit})
-es_own_target(es_version)
-set_target_properties(es_version PROPERTIES UNITY_BUILD OFF)
-add_dependencies(es_version es_commit)
-
-es_program(edgeswarm . es_daemon es_embedded_shim)
+es_program(edgeswarm . es_daemon es_cli es_embedded_shim)
 if(ES_PRODUCT)
   es_split_debug_symbols(edgeswarm)
 endif()

@@ -11,7 +11,7 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/daemon/daemon.h"
-#include "services/daemon/version.h"
+#include "services/version/version.h"
 
 namespace es::daemon {
 
@@ -107,9 +107,9 @@ BoardReadings Control::read_board() const { return daemon_.read_board(); }
 
 api::DaemonInfo Control::daemon_info() const {
   api::DaemonInfo info;
-  info.version = kVersion;
-  info.git_commit = kGitCommit;
-  info.build_time = kCommitTime;
+  info.version = version::kVersion;
+  info.git_commit = version::kGitCommit;
+  info.build_time = version::kCommitTime;
   info.program = os::program_path();
   info.data_directory = daemon_.options().data_dir;
   info.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "core/base/printable.h"
 #include "core/identity/node_validation.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/board/health_conditions.h"
@@ -21,10 +22,8 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/systemd.h"
-#include "services/cli/command.h"
-#include "services/cli/format/human.h"
 #include "services/daemon/control.h"
-#include "services/daemon/version.h"
+#include "services/version/version.h"
 
 namespace es::daemon {
 
@@ -78,7 +77,7 @@ std::string machine_name() {
 
 }  // namespace
 
-Daemon::Daemon(loop::Loop& loop, cli::Settings options, std::string_view shim)
+Daemon::Daemon(loop::Loop& loop, config::Settings options, std::string_view shim)
     : loop_(loop), options_(std::move(options)), listen_(options_.listen), shim_(shim) {}
 
 Daemon::~Daemon() {
@@ -96,7 +95,7 @@ Daemon::~Daemon() {
   if (version_thread_.joinable()) version_thread_.join();
 }
 
-Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, cli::Settings options,
+Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, config::Settings options,
                                               std::string_view shim) {
   auto daemon = std::unique_ptr<Daemon>(new Daemon(loop, std::move(options), shim));
   ES_CHECK(daemon->open());
@@ -200,7 +199,7 @@ void Daemon::describe() {
   read_board();
   description_.hostname = options_.hostname.empty() ? machine_name() : options_.hostname;
   description_.platform = board_.platform;
-  description_.engine_version = kVersion;
+  description_.engine_version = version::kVersion;
   description_.engine_labels = options_.engine_labels;
   description_.memory_controller = board_.memory_controller;
   description_.cpu_controller = board_.cpu_controller;
@@ -262,7 +261,7 @@ Result<ports::Loaded> Daemon::load_store() {
     if (std::exchange(logged, loaded.error().message) != loaded.error().message) {
       log(logged + "; retrying every " + std::to_string(kDiskRetryInterval.ms() / 1'000) + " s");
     }
-    os::notify_systemd("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + cli::one_line(logged));
+    os::notify_systemd("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + one_line(logged));
     loop_.run_until(loop_.now() + kDiskRetryInterval, [] { return false; });
   }
 }
@@ -337,10 +336,10 @@ Status Daemon::open_api() {
                                                                 [this] { return runtime_.get(); });
   api_ = std::make_unique<api::DockerApi>(*control_, container_api::routes());
   http::ServerOptions server_options;
-  server_options.path = cli::socket_in(options_.run_dir);
+  server_options.path = config::socket_in(options_.run_dir);
   server_options.common_headers = api::DockerApi::common_headers(*control_);
   ES_TRY(server_, http::Server::open(loop_, std::move(server_options), *api_));
-  log("API listening on " + cli::socket_in(options_.run_dir));
+  log("API listening on " + config::socket_in(options_.run_dir));
   return {};
 }
 
@@ -364,7 +363,7 @@ std::function<void(std::function<void()>)> Daemon::poster() {
 
 // Lines can contain names and messages from other nodes, so one_line() removes control characters.
 void Daemon::log(const std::string& line) const {
-  std::fprintf(stderr, "edgeswarm: %s\n", cli::one_line(line).c_str());
+  std::fprintf(stderr, "edgeswarm: %s\n", one_line(line).c_str());
 }
 
 // The runtime repeats its warnings each time it is opened.

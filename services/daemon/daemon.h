@@ -18,7 +18,7 @@
 #include "platform/linux/runtime/container_runtime.h"
 #include "platform/linux/store/sqlite_store.h"
 #include "services/api/docker_api.h"
-#include "services/cli/settings/settings.h"
+#include "services/config/settings.h"
 #include "services/container_api/container_api.h"
 #include "services/daemon/join_rollback.h"
 #include "services/daemon/joiner.h"
@@ -34,7 +34,7 @@ class Daemon final : private distribution::ClusterLink {
  public:
   // `shim` is the executable file of the task monitor. Errors: kIo, kCorrupt, kPrecondition; one
   // sentence for the operator.
-  static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, cli::Settings options,
+  static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, config::Settings options,
                                                std::string_view shim);
   ~Daemon() override;
 
@@ -64,7 +64,7 @@ class Daemon final : private distribution::ClusterLink {
   const api::ClusterControl& control() const;
 
   loop::Loop& loop() { return loop_; }
-  const cli::Settings& options() const { return options_; }
+  const config::Settings& options() const { return options_; }
   const ports::HostInfo& board() const { return board_; }
   // Reads the board's sensors, and adds undervoltage and throttling to the description.
   BoardReadings read_board();
@@ -100,7 +100,7 @@ class Daemon final : private distribution::ClusterLink {
     kLocked,  // the disk is encrypted; containers keep running unsupervised
   };
 
-  Daemon(loop::Loop& loop, cli::Settings options, std::string_view shim);
+  Daemon(loop::Loop& loop, config::Settings options, std::string_view shim);
 
   Status open();
   Status open_images();
@@ -157,7 +157,7 @@ class Daemon final : private distribution::ClusterLink {
   Status send(NodeId to, const driver::Envelope& envelope, const SocketAddress& address) override;
 
   loop::Loop& loop_;
-  const cli::Settings options_;
+  const config::Settings options_;
   SocketAddress listen_;   // of this membership
   std::string_view shim_;  // lives as long as the program
   std::unique_ptr<ports::Board> hardware_;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "platform/linux/transport/interfaces.h"
-#include "services/cli/settings/config_file.h"
+#include "services/config/config_file.h"
 #include "services/daemon/daemon.h"
 
 namespace es::daemon {
@@ -24,12 +24,12 @@ constexpr Duration kMaxEnrollErrorBackoff = hours(24);
 
 Enrollment::Enrollment(Daemon& daemon)
     : daemon_(daemon), backoff_(kMinEnrollBackoff), timer_(daemon.loop(), [this] { attempt(); }) {
-  const cli::Settings& settings = daemon.options();
+  const config::Settings& settings = daemon.options();
   if (settings.is_first_board || !settings.join_token.empty()) timer_.after({});
 }
 
 void Enrollment::attempt() {
-  const cli::Settings& settings = daemon_.options();
+  const config::Settings& settings = daemon_.options();
   if (daemon_.member() != nullptr) return finish();
   if (daemon_.is_locked() || daemon_.is_joining()) return timer_.after(kMaxEnrollBackoff);
   if (!settings.is_first_board) {
@@ -60,14 +60,14 @@ void Enrollment::on_attempt_done(const Status& outcome) {
 
 // Also runs at a later start, if the power failed before the line was removed.
 void Enrollment::finish() {
-  const cli::Settings& settings = daemon_.options();
+  const config::Settings& settings = daemon_.options();
   if (!is_in_wanted_cluster()) {
     return daemon_.log("the join token in " + settings.config_file +
                        " is for another cluster; to use it, run `edgeswarm leave` and "
                        "restart the daemon");
   }
-  const std::string key(settings.is_first_board ? cli::kFirstBoardKey : cli::kJoinTokenKey);
-  const Status removed = cli::erase_setting(settings.config_file, key);
+  const std::string key(settings.is_first_board ? config::kFirstBoardKey : config::kJoinTokenKey);
+  const Status removed = config::erase_setting(settings.config_file, key);
   daemon_.log(removed.ok() ? "removed " + key + " from " + settings.config_file
                            : removed.error().message + "; remove the " + key + " line by hand");
 }

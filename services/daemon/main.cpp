@@ -1,5 +1,6 @@
 // The edgeswarm program: the daemon, and the command line that controls it.
 
+#include "services/cli/args/settings_flags.h"
 #include "services/cli/cli.h"
 #include "services/daemon/run.h"
 
@@ -8,9 +9,11 @@ extern "C" const unsigned char es_embedded_shim_begin[], es_embedded_shim_end[];
 namespace {
 
 es::Result<int> run_daemon(es::cli::Call& call) {
+  es::config::Settings settings;
+  if (const auto code = es::cli::read_daemon_flags(call, settings)) return *code;
   const auto* begin = reinterpret_cast<const char*>(es_embedded_shim_begin);
   const auto* end = reinterpret_cast<const char*>(es_embedded_shim_end);
-  return es::daemon::run(call, {begin, static_cast<size_t>(end - begin)});
+  return es::daemon::run(std::move(settings), {begin, static_cast<size_t>(end - begin)});
 }
 
 constexpr es::cli::Command kDaemon{

@@ -7,7 +7,6 @@
 #include "platform/linux/loop/signal_watch.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/systemd.h"
-#include "services/cli/settings/config_file.h"
 #include "services/daemon/daemon.h"
 #include "services/daemon/enrollment.h"
 #include "services/daemon/watchdog.h"
@@ -32,9 +31,7 @@ void arm_stop_timeout() {
 
 }  // namespace
 
-Result<int> run(cli::Call& call, std::string_view shim) {
-  cli::Settings options;
-  if (const auto code = cli::read_daemon_flags(call, options)) return *code;
+Result<int> run(config::Settings options, std::string_view shim) {
   // Otherwise, a client that disconnects would end the daemon
   std::signal(SIGPIPE, SIG_IGN);
   os::raise_descriptor_limit(kMaxDescriptors);

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "core/base/printable.h"
 #include "platform/linux/os/systemd.h"
-#include "services/cli/format/human.h"
 #include "services/daemon/daemon.h"
 
 namespace es::daemon {
@@ -35,7 +35,7 @@ void Watchdog::check() {
   if (is_stuck(before, then, progress_))
     daemon_.log("Raft is stuck; systemd will restart the daemon");
   else
-    os::notify_systemd("WATCHDOG=1\nSTATUS=" + cli::one_line(status_line()));
+    os::notify_systemd("WATCHDOG=1\nSTATUS=" + one_line(status_line()));
   timer_.after(*timeout_ / kChecksPerTimeout);
 }
 

@@ -7,9 +7,9 @@ Prints "path:line: what is wrong" for each violation, and exits with 1 if there 
 
 Includes (docs/HACKING.md): core includes only the standard library and itself, and inside core
 base <- model <- wire <- {everything else} <- node <- driver. platform includes
-core/{base,model,wire,dns,ports}. services include core and platform. Nothing includes services. Unit
-tests of core, scenarios and the simulator include only core. tests/check/test_rules.py proves that
-each rule can fail.
+core/{base,model,wire,dns,ports}. services include core and platform. Inside services,
+includes follow the table SERVICES. Nothing else includes services. Unit tests of core, scenarios and
+the simulator include only core. tests/check/test_rules.py proves that each rule can fail.
 """
 import os
 import re
@@ -28,6 +28,22 @@ CORE["agent"].add("ports")  # the agent uses the types of the ports
 CORE["orchestrator"].add("allocator")  # a command must know whether a range is free
 CORE["node"] = set(CORE) | {"node"}
 CORE["driver"] = set(CORE) | {"driver"}  # runs the node
+
+# Which directories of services each directory of services may include, besides itself. Each names only
+# those above it, so there is no cycle.
+SERVICES = {
+    "json": set(), "http": set(), "shim": set(), "version": set(),
+    "logs": {"json"},
+    "images": {"json"},
+    "registry": {"json", "http", "images"},
+    "distribution": {"images", "registry"},
+    "config": {"registry"},
+    "api": {"json", "http", "logs", "images"},
+    "container_api": {"json", "http", "logs", "images", "api"},
+    "cli": {"json", "http", "version", "images", "registry", "config"},
+}
+SERVICES["daemon"] = set(SERVICES) - {"cli", "shim"}
+MAIN = "services/daemon/main.cpp"  # joins the daemon and the command line into one program
 
 PLATFORM_MAY_INCLUDE = {"base", "model", "wire", "dns", "ports"}
 PURE_TESTS = ("scenario", "sim", "linearizability")
@@ -86,6 +102,16 @@ def core_include_violation(path, module, target):
     return None
 
 
+def services_include_violation(path, module, target):
+    """Why a file in services/`module` may not include `target`, another file of services, or None."""
+    other = target.split("/")[1]
+    if module not in SERVICES:
+        return f"services/{module} is not a module of services; add it to tests/check/rules.py"
+    if other != module and other not in SERVICES[module] and (path, other) != (MAIN, "cli"):
+        return f"services/{module} may not include services/{other}"
+    return None
+
+
 def include_violation(path, kind, target, exists):
     """Why `path` may not include `target`, or None. kind is '<' or '"'."""
     parts = path.split("/")
@@ -116,6 +142,8 @@ def layering_violation(path, parts, target):
             return f"platform may not include core/{target.split('/')[1]}, only base, model, wire, dns and ports"
         return None if top in ("core", "platform") else f"platform may not include {top}"
     if parts[0] == "services":
+        if top == "services":
+            return services_include_violation(path, parts[1], target)
         return f"services may not include {top}" if top == "tests" else None
     # tests
     pure = parts[1] in PURE_TESTS or core_module_of_test(parts)

@@ -41,13 +41,12 @@ es_fuzz(http_response
 file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/cli/compose/*.cpp
      ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/args/*_text.cpp)
 es_fuzz(compose
-        SOURCES ${stack_sources} services/cli/args/advice.cpp services/cli/client/document.cpp services/cli/format/human.cpp
+        SOURCES ${stack_sources} services/cli/client/document.cpp services/cli/format/human.cpp
                 services/cli/args/image_name.cpp services/cli/args/values.cpp services/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(settings
-        SOURCES services/cli/settings/config_file.cpp services/cli/settings/daemon_flags.cpp
-                services/cli/settings/file_keys.cpp services/cli/settings/board_files.cpp services/cli/args/advice.cpp
-                services/cli/format/human.cpp services/cli/args/values.cpp services/registry/url.cpp
+        SOURCES services/config/config_file.cpp services/config/daemon_flags.cpp
+                services/config/file_keys.cpp services/config/board_files.cpp services/registry/url.cpp
                 services/http/message.cpp
         LIBS es_identity es_json es_linux_os)
 es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_layers)

@@ -2,15 +2,15 @@
 
 #include <algorithm>
 
-#include "services/cli/settings/board_files.h"
-#include "services/cli/settings/config_file.h"
+#include "services/config/board_files.h"
+#include "services/config/config_file.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  es::cli::Settings settings;
-  static_cast<void>(es::cli::apply_config(es::fuzz::Input(data, size).view(), settings));
-  const es::cli::BoardSettings& board = settings.board;
-  for (const es::cli::BoardFile& file : es::cli::board_files(board)) {
+  es::config::Settings settings;
+  static_cast<void>(es::config::apply_config(es::fuzz::Input(data, size).view(), settings));
+  const es::config::BoardSettings& board = settings.board;
+  for (const es::config::BoardFile& file : es::config::board_files(board)) {
     const auto lines = static_cast<size_t>(std::ranges::count(file.text, '\n'));
     ES_ASSERT(lines <= 11 + board.name_servers.size() + board.ssh_keys.size());
     ES_ASSERT(file.text.find_first_of(std::string_view("\r\0", 2)) == std::string::npos);

@@ -40,14 +40,14 @@ if(changes OR version STREQUAL "")
 endif()
 
 file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[
-#include "services/daemon/version.h"
+#include "services/version/version.h"
 
-namespace es::daemon {
+namespace es::version {
 
 const char* const kVersion = "@version@";
 const char* const kGitCommit = "@commit@";
 constexpr char kMarkedTime[] = ES_COMMIT_TIME_MARK "@time@";
 const char* const kCommitTime = kMarkedTime + sizeof ES_COMMIT_TIME_MARK - 1;
 
-}  // namespace es::daemon
+}  // namespace es::version
 ]])

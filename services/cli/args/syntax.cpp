@@ -2,11 +2,12 @@
 
 #include <algorithm>
 
+#include "core/base/closest_match.h"
+#include "core/base/printable.h"
 #include "core/base/utf8.h"
-#include "services/cli/args/advice.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/values.h"
-#include "services/cli/format/human.h"
+#include "services/config/settings.h"
 
 namespace es::cli {
 
@@ -192,7 +193,7 @@ Syntax::Syntax(Call& call, std::initializer_list<std::string_view> examples)
   });
   state.add("run-dir", true, [&call](const std::string& text) -> Status {
     if (text.empty()) return invalid("must be the directory of the daemon socket");
-    call.socket_path = socket_in(text);
+    call.socket_path = config::socket_in(text);
     return {};
   });
 }

@@ -16,35 +16,9 @@ namespace {
 // Guards against reading the wrong file into memory. The error message names this limit.
 constexpr size_t kMaxEnvFileBytes = 1 << 20;
 
-template <class Number>
-Result<Number> parse_decimal_integer(std::string_view text, const char* expected) {
-  Number number = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || code != std::errc() || end != text.data() + text.size())
-    return invalid(expected);
-  return number;
-}
-
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
 
 }  // namespace
-
-Result<int64_t> parse_cpus(std::string_view text) {
-  const std::string padded = text.starts_with('.') ? "0" + std::string(text) : std::string(text);
-  const auto number = read_decimal(padded, 9);
-  const auto nano =
-      number && number->rest.empty() ? multiply(*number, 1'000'000'000) : std::nullopt;
-  if (!nano) return invalid("must be a number with at most 9 decimal places, for example 0.25");
-  return *nano;
-}
-
-Result<uint64_t> parse_count(std::string_view text) {
-  return parse_decimal_integer<uint64_t>(text, "must be a whole number, 0 or more");
-}
-
-Result<int64_t> parse_integer(std::string_view text) {
-  return parse_decimal_integer<int64_t>(text, "must be a whole number");
-}
 
 Result<bool> parse_bool(std::string_view text) {
   for (const std::string_view one : {"1", "t", "T", "true", "TRUE", "True"}) {
@@ -97,12 +71,6 @@ Result<std::vector<std::string>> split_csv(std::string_view line) {
   }
   if (is_quoted) return invalid("unclosed quote");
   return fields;
-}
-
-KeyValue split_key_value(std::string_view text) {
-  const size_t equals = text.find('=');
-  if (equals == std::string_view::npos) return {std::string(text), "", false};
-  return {std::string(text.substr(0, equals)), std::string(text.substr(equals + 1)), true};
 }
 
 std::map<std::string, std::string> key_values(const std::vector<std::string>& texts) {

@@ -10,16 +10,11 @@
 
 #include "core/base/amount.h"
 #include "core/base/result.h"
+#include "core/base/text.h"
 #include "core/base/time.h"
 
 namespace es::cli {
 
-using es::parse_duration;
-using es::parse_size;
-// "0.25" -> 250,000,000 nano-CPUs; at most 9 digits after the point.
-Result<int64_t> parse_cpus(std::string_view text);
-Result<uint64_t> parse_count(std::string_view text);
-Result<int64_t> parse_integer(std::string_view text);
 // "true", "1", "false", "0" …, as Go's ParseBool.
 Result<bool> parse_bool(std::string_view text);
 
@@ -29,13 +24,6 @@ Result<std::vector<std::string>> split_words(std::string_view line);
 // Splits a line of comma-separated values. A field in double quotes can contain commas, and "" for
 // a quote.
 Result<std::vector<std::string>> split_csv(std::string_view line);
-
-struct KeyValue {
-  std::string key;
-  std::string value;
-  bool has_value = false;  // the text has a '='
-};
-KeyValue split_key_value(std::string_view text);
 
 // Converts "KEY=VALUE" strings, as from --label, to a map. The last value of a key wins.
 std::map<std::string, std::string> key_values(const std::vector<std::string>& texts);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/layers/layer_store.h"
@@ -18,7 +19,6 @@
 #include "services/cli/bundle/program_update.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/image_loading.h"
-#include "services/cli/format/human.h"
 #include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"

@@ -6,18 +6,18 @@
 
 #include <algorithm>
 
+#include "core/base/printable.h"
 #include "platform/linux/layers/archive_reader.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
 #include "services/cli/stack/deployment.h"
-#include "services/daemon/version.h"
 #include "services/images/image_config.h"
 #include "services/json/json.h"
 #include "services/json/time_text.h"
+#include "services/version/version.h"
 
 namespace es::cli::bundle {
 

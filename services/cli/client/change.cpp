@@ -1,7 +1,7 @@
 #include "services/cli/client/change.h"
 
+#include "core/base/printable.h"
 #include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
 #include "services/cli/progress/wait.h"
 #include "services/json/json.h"
 

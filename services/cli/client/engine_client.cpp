@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <optional>
 
+#include "core/base/printable.h"
 #include "core/base/utf8.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"

@@ -1,8 +1,8 @@
 #include "services/cli/client/image_loading.h"
 
+#include "core/base/printable.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -4,12 +4,12 @@
 #include <cstdlib>
 
 #include "core/base/base64.h"
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
 #include "services/images/reference.h"
 #include "services/json/json.h"
 

@@ -1,9 +1,11 @@
 #include <algorithm>
 #include <map>
 
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/bundle/installer.h"
@@ -12,7 +14,7 @@
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/table.h"
-#include "services/cli/settings/config_file.h"
+#include "services/config/config_file.h"
 
 namespace es::cli {
 
@@ -27,11 +29,11 @@ Result<crypto::PrivateKey> read_signing_key(const std::string& path) {
 }
 
 // Invalid lines cause only a warning: the bundle may contain the version that knows their keys.
-Result<Settings> settings_in(const Console& console, const std::string& path) {
-  Settings settings;
+Result<config::Settings> settings_in(const Console& console, const std::string& path) {
+  config::Settings settings;
   if (path.empty()) return settings;
-  ES_TRY(const auto problems, apply_config_file(path, settings));
-  for (const ConfigError& problem : problems)
+  ES_TRY(const auto problems, config::apply_config_file(path, settings));
+  for (const config::ConfigError& problem : problems)
     console.err("WARNING: " + one_line(path + ": " + problem.message) + "\n");
   return settings;
 }
@@ -160,7 +162,7 @@ Result<int> bundle_apply(Call& call) {
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(const Settings settings, settings_in(call.console, config));
+  ES_TRY(const config::Settings settings, settings_in(call.console, config));
   ES_TRY(const auto file, bundle::BundleFile::open(paths[0], &settings.bundle_keys));
   // A daemon at a socket that the user has chosen may not be the one that systemd runs.
   options.may_restart = call.socket_path == kDefaultSocket;

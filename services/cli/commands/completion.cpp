@@ -1,12 +1,12 @@
 #include <set>
 
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli {

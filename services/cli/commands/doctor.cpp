@@ -3,14 +3,16 @@
 
 #include <algorithm>
 
+#include "core/base/printable.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/human.h"
-#include "services/cli/settings/config_file.h"
+#include "services/config/config_file.h"
 
 namespace es::cli {
 
@@ -24,13 +26,14 @@ bool is_world_readable(const std::string& path) {
 void check_settings(Report& report, const std::string& path) {
   if (path.empty()) return;
   std::vector<std::string> errors;
-  const auto problems = apply_config_file(path, report.settings);
+  const auto problems = config::apply_config_file(path, report.settings);
   if (!problems.ok()) {
     if (problems.error().code != Errc::kIo || report.require_root("settings"))
       report.add_result("settings", problems.error().message, {});
     return;
   }
-  for (const ConfigError& problem : *problems) errors.push_back(path + ": " + problem.message);
+  for (const config::ConfigError& problem : *problems)
+    errors.push_back(path + ": " + problem.message);
   const bool has_secret =
       !report.settings.join_token.empty() || !report.settings.board.wifi_password.empty();
   const bool is_exposed = has_secret && is_world_readable(path);

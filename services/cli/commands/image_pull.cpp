@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "core/base/printable.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"

@@ -1,9 +1,9 @@
+#include "core/base/printable.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
-#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,3 +1,4 @@
+#include "core/base/printable.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"

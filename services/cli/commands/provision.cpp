@@ -1,16 +1,17 @@
 #include <unistd.h>
 
 #include "core/base/ascii.h"
+#include "core/base/printable.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
-#include "services/cli/settings/board_files.h"
-#include "services/cli/settings/config_file.h"
+#include "services/config/board_files.h"
+#include "services/config/config_file.h"
 
 namespace es::cli {
 
@@ -30,7 +31,7 @@ std::string default_hostname() {
   return "edgeswarm";
 }
 
-Status put_board_file(const std::string& directory, const BoardFile& file) {
+Status put_board_file(const std::string& directory, const config::BoardFile& file) {
   const std::string path = directory + "/" + file.path;
   if (file.text.empty()) return os::remove_file(path);
   ES_CHECK(os::make_directories(path.substr(0, path.rfind('/')), 0755));
@@ -48,17 +49,17 @@ Result<int> provision(Call& call) {
   syntax.text(directory, "output", "DIR", "Write the files below DIR (default /run)");
   if (const auto code = syntax.parse()) return *code;
 
-  if (path.empty()) path = kDefaultConfigFile;
-  Settings settings;
+  if (path.empty()) path = config::kDefaultConfigFile;
+  config::Settings settings;
   std::vector<Error> errors;
-  auto problems = apply_config_file(path, settings);
+  auto problems = config::apply_config_file(path, settings);
   if (!problems.ok()) errors.push_back(problems.error());
-  for (const ConfigError& problem : std::move(problems).value_or({}))
+  for (const config::ConfigError& problem : std::move(problems).value_or({}))
     errors.push_back(invalid(path + ": " + problem.message));
   const std::string name = settings.hostname.empty() ? default_hostname() : settings.hostname;
   if (sethostname(name.data(), name.size()) != 0)
     errors.push_back(os::os_error("cannot set the host name"));
-  for (const BoardFile& file : board_files(settings.board)) {
+  for (const config::BoardFile& file : config::board_files(settings.board)) {
     if (const Status put = put_board_file(directory, file); !put.ok())
       errors.push_back(put.error());
   }

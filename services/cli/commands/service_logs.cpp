@@ -1,11 +1,11 @@
 #include <optional>
 
+#include "core/base/printable.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/logs/task_prefix.h"
 #include "services/json/json.h"

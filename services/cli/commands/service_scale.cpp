@@ -1,12 +1,12 @@
 #include <algorithm>
 
+#include "core/base/printable.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
-#include "services/cli/format/human.h"
 #include "services/cli/progress/wait.h"
 #include "services/json/json.h"
 

@@ -1,3 +1,4 @@
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"

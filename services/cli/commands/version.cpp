@@ -1,4 +1,4 @@
-#include "services/daemon/version.h"
+#include "services/version/version.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
@@ -15,12 +15,12 @@ Result<int> version(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   // Client and daemon are the same program, unless it was replaced while the daemon ran.
-  if (options.format.empty()) call.console.out(pretty_line(0, "Client", daemon::kVersion, 18));
+  if (options.format.empty()) call.console.out(pretty_line(0, "Client", version::kVersion, 18));
   EngineClient engine(call.socket_path);
   ES_TRY(const Json document, engine.get("/version"));
   if (!options.format.empty()) {
     // Like Docker's client: one object for the client, and one for the server.
-    Json both{{"Client", {{"Version", daemon::kVersion}}}, {"Server", document}};
+    Json both{{"Client", {{"Version", version::kVersion}}}, {"Server", document}};
     both["Server"]["APIVersion"] = document.value("ApiVersion", "");
     ES_CHECK(print_document(call.console, both, options.format));
     return kExitSuccess;

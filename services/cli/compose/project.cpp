@@ -6,11 +6,11 @@
 #include <climits>
 
 #include "core/base/ascii.h"
+#include "core/base/closest_match.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/args/advice.h"
 #include "services/cli/args/values.h"
 
 namespace es::cli::compose {

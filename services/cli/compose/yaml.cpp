@@ -8,9 +8,9 @@
 #include <span>
 
 #include "core/base/ascii.h"
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
-#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli::compose {

@@ -8,7 +8,7 @@
 
 #include "core/ports/board.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/settings/settings.h"
+#include "services/config/settings.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -28,7 +28,7 @@ struct Finding {
 
 struct Report {
   EngineClient engine;
-  Settings settings = {};
+  config::Settings settings = {};
   Json info = {};  // the daemon's /info; null if it does not respond
   ports::HostInfo host_info = {};
   BoardDescription board = {};

@@ -14,8 +14,8 @@
 #include "platform/linux/runtime/oci_runtime.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/board_text.h"
-#include "services/daemon/version.h"
 #include "services/json/time_text.h"
+#include "services/version/version.h"
 
 namespace es::cli {
 
@@ -88,7 +88,7 @@ void check_clock(Report& report) {
   const std::string time_text =
       "it is " + json::rfc3339(now).substr(0, 16).replace(10, 1, " ") + " UTC";
   // The clock of the machine that made the commit may have been a little ahead.
-  if (now + hours(24) < json::parse_rfc3339(daemon::kCommitTime).value_or({})) {
+  if (now + hours(24) < json::parse_rfc3339(version::kCommitTime).value_or({})) {
     return report.add_result("clock",
                              time_text +
                                  ", before this version was built, so logs have wrong times; "

@@ -19,38 +19,6 @@ std::string formatted(const char* format, Values... values) {
   return buffer.data();
 }
 
-struct Range {
-  uint32_t first;
-  uint32_t last;
-};
-
-// Control characters, line separators, marks that change the writing direction, and invisible
-// characters (Unicode's Default_Ignorable_Code_Point). With any of them, a text could look
-// different from what it is. This includes joiners, so Persian text and some emoji are shown in
-// separate parts, but stay readable.
-constexpr std::array kUnprintable{
-    Range{0x00, 0x1f},       Range{0x7f, 0x9f},       Range{0xad, 0xad},
-    Range{0x34f, 0x34f},     Range{0x61c, 0x61c},     Range{0x115f, 0x1160},
-    Range{0x17b4, 0x17b5},   Range{0x180b, 0x180f},   Range{0x200b, 0x200f},
-    Range{0x2028, 0x202e},   Range{0x2060, 0x206f},   Range{0x3164, 0x3164},
-    Range{0xfe00, 0xfe0f},   Range{0xfeff, 0xfeff},   Range{0xffa0, 0xffa0},
-    Range{0xfff0, 0xfffb},   Range{0x1bca0, 0x1bca3}, Range{0x1d173, 0x1d17a},
-    Range{0xe0000, 0xe0fff},
-};
-
-bool is_unprintable(uint32_t c) {
-  return std::ranges::any_of(
-      kUnprintable, [c](const Range& range) { return c >= range.first && c <= range.last; });
-}
-
-// Returns the escape sequence of JSON. A character above U+FFFF becomes a surrogate pair (RFC 8259
-// section 7).
-std::string json_escape(uint32_t c) {
-  if (c < 0x10000) return formatted("\\u%04x", c);
-  return formatted("\\u%04x\\u%04x", 0xd800 + ((c - 0x10000) >> 10),
-                   0xdc00 + ((c - 0x10000) & 0x3ff));
-}
-
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_continuation(char c) { return (static_cast<unsigned char>(c) & 0xc0) == 0x80; }
 
@@ -136,35 +104,6 @@ std::string ellipsis(std::string_view text, size_t width) {
     if (!is_continuation(text[end]) && ++characters == width) break;
   }
   return std::string(text.substr(0, end)) + "…";
-}
-
-std::string one_line(std::string_view text) {
-  std::string line;
-  while (!text.empty()) {
-    const CodePoint next = first_code_point(text);
-    if (next.value == kInvalidCodePoint)
-      line += "?";
-    else if (is_unprintable(next.value))
-      line += " ";
-    else
-      line += text.substr(0, next.size);
-    text.remove_prefix(next.size);
-  }
-  return line;
-}
-
-std::string printable_json(std::string_view document) {
-  std::string out;
-  while (!document.empty()) {
-    const CodePoint next = first_code_point(document);
-    const bool is_layout = next.value == '\n';  // inside a string it is escaped already
-    if (is_unprintable(next.value) && !is_layout)
-      out += json_escape(next.value);
-    else
-      out += document.substr(0, next.size);
-    document.remove_prefix(next.size);
-  }
-  return out;
 }
 
 std::vector<std::string> wrap(std::string_view text, size_t width) {

@@ -31,12 +31,6 @@ size_t text_width(std::string_view text);
 bool is_utf8(std::string_view text);
 // Returns at most `width` characters. A shortened text ends with "…".
 std::string ellipsis(std::string_view text, size_t width);
-// Makes untrusted text safe to print. Replaces characters that break a line, move the cursor,
-// change the writing direction or are invisible with spaces, and bytes that are not UTF-8 with "?".
-std::string one_line(std::string_view text);
-// Makes a JSON document safe to print. Escapes the characters that one_line() replaces as \uXXXX,
-// except newlines, so the values stay the same.
-std::string printable_json(std::string_view document);
 // Splits text at spaces into lines of at most `width` characters. A longer word gets a line of its
 // own. Returns at least one line.
 std::vector<std::string> wrap(std::string_view text, size_t width);

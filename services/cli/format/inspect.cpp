@@ -1,7 +1,7 @@
 #include "services/cli/format/inspect.h"
 
+#include "core/base/printable.h"
 #include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
 #include "services/cli/format/text_template.h"
 #include "services/json/json.h"
 

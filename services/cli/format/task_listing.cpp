@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "core/base/printable.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"

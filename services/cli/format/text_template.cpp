@@ -1,9 +1,9 @@
 #include "services/cli/format/text_template.h"
 
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "services/cli/args/values.h"
-#include "services/cli/format/human.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,5 +1,6 @@
 #include "services/cli/logs/task_prefix.h"
 
+#include "core/base/printable.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/json/json.h"

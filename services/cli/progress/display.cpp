@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/printable.h"
 #include "services/cli/format/human.h"
 
 namespace es::cli {

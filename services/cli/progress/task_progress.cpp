@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "core/base/printable.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/json/json.h"

@@ -2,10 +2,10 @@
 
 #include <map>
 
+#include "core/base/printable.h"
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/registry_auth.h"
-#include "services/cli/format/human.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
 

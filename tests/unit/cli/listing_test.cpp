@@ -5,8 +5,9 @@
 #include <algorithm>
 #include <sstream>
 
+#include "core/base/closest_match.h"
+#include "core/base/printable.h"
 #include "doctest/doctest.h"
-#include "services/cli/args/advice.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/table.h"

@@ -3,17 +3,13 @@
 // be edited on any system, so it may have a byte order mark and CRLF. Double quotes around a value
 // keep the blanks at its ends, and allow ' #' in it.
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "services/cli/command.h"
-#include "services/cli/settings/settings.h"
+#include "services/config/settings.h"
 
-namespace es::cli {
-
-class Syntax;
+namespace es::config {
 
 constexpr const char* kDefaultConfigFile = "/etc/edgeswarm.conf";
 
@@ -30,19 +26,8 @@ std::vector<ConfigError> apply_config(std::string_view text, Settings& to);
 // Errors: kNotFound, kIo, kLimit.
 Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Settings& to);
 
-// Reads the flags of `edgeswarm daemon`, which override its file. Returns nothing if the daemon can
-// start, or an exit code after help or an error.
-std::optional<int> read_daemon_flags(Call& call, Settings& to);
-
-// Declares --config for commands other than `daemon`. After parsing, `path` is empty if the flag
-// was not used and kDefaultConfigFile does not exist.
-void declare_config(Syntax& syntax, std::string& path);
-
-// Points `call` to the socket in the run directory of `settings`, unless the user has chosen one.
-void use_configured_socket(Call& call, const Settings& settings);
-
 // Turns each line with this key into a comment without its value, durably. Overwrites the bytes in
 // place: a new file would leave the old one on the card. Errors: kNotFound, kIo, kLimit.
 Status erase_setting(const std::string& path, std::string_view key);
 
-}  // namespace es::cli
+}  // namespace es::config

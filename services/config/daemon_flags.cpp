@@ -2,13 +2,14 @@
 
 #include <array>
 
+#include "core/base/amount.h"
+#include "core/base/text.h"
 #include "core/identity/node_validation.h"
 #include "core/model/ipv4.h"
 #include "platform/linux/store/geometry.h"
-#include "services/cli/args/values.h"
-#include "services/cli/settings/settings.h"
+#include "services/config/settings.h"
 
-namespace es::cli {
+namespace es::config {
 
 namespace {
 
@@ -145,4 +146,4 @@ constexpr std::array kDaemonFlags{
 
 std::span<const Setting> daemon_flags() { return kDaemonFlags; }
 
-}  // namespace es::cli
+}  // namespace es::config

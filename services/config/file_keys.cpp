@@ -3,16 +3,16 @@
 
 #include <array>
 
+#include "core/base/amount.h"
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
 #include "core/model/image_reference.h"
 #include "core/model/ipv4.h"
-#include "services/cli/args/values.h"
-#include "services/cli/settings/settings.h"
+#include "services/config/settings.h"
 
-namespace es::cli {
+namespace es::config {
 
 namespace {
 
@@ -138,4 +138,4 @@ std::vector<const char*> drop_conflicting_settings(Settings& settings) {
   return messages;
 }
 
-}  // namespace es::cli
+}  // namespace es::config

@@ -14,9 +14,12 @@
 #include "core/model/meta.h"
 #include "services/registry/settings.h"
 
-namespace es::cli {
+namespace es::config {
 
 constexpr std::string_view kOpenWifi = "none";  // too short for a password
+
+// Returns the path of the API socket.
+inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
 
 // How a board reaches its network, and who can log in. `edgeswarm provision` applies these.
 struct BoardSettings {
@@ -82,4 +85,4 @@ std::span<const Setting> file_keys();
 // each problem.
 std::vector<const char*> drop_conflicting_settings(Settings& settings);
 
-}  // namespace es::cli
+}  // namespace es::config

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "services/cli/settings/settings.h"
+#include "services/config/settings.h"
 
-namespace es::cli {
+namespace es::config {
 
 struct BoardFile {
   std::string path;  // below /run
@@ -17,4 +17,4 @@ struct BoardFile {
 
 std::vector<BoardFile> board_files(const BoardSettings& board);
 
-}  // namespace es::cli
+}  // namespace es::config

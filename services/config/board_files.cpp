@@ -1,6 +1,6 @@
-#include "services/cli/settings/board_files.h"
+#include "services/config/board_files.h"
 
-namespace es::cli {
+namespace es::config {
 
 namespace {
 
@@ -48,4 +48,4 @@ std::vector<BoardFile> board_files(const BoardSettings& board) {
           {"edgeswarm-board/authorized_keys", 0644, keys}};
 }
 
-}  // namespace es::cli
+}  // namespace es::config

@@ -1,19 +1,17 @@
-#include "services/cli/settings/config_file.h"
+#include "services/config/config_file.h"
 
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 
+#include "core/base/closest_match.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/args/advice.h"
-#include "services/cli/args/syntax.h"
-#include "services/cli/format/human.h"
 
-namespace es::cli {
+namespace es::config {
 
 namespace {
 
@@ -108,38 +106,6 @@ Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Sett
   return apply_config(text, to);
 }
 
-std::optional<int> read_daemon_flags(Call& call, Settings& to) {
-  Syntax syntax(call, {"daemon", "daemon --data-dir /mnt/usb/edgeswarm --hostname pi-kitchen",
-                       "daemon --config /etc/edgeswarm.conf"});
-  // Values are applied in the order of these declarations, so the other flags override the file.
-  syntax.value("config", "FILE",
-               "Read settings from FILE, one KEY = VALUE per line; each flag is also a key",
-               [&](const std::string& path) -> Status {
-                 ES_TRY(const auto problems, apply_config_file(path, to));
-                 for (const ConfigError& problem : problems) {
-                   if (problem.is_fatal) return invalid(problem.message);
-                 }
-                 for (const ConfigError& problem : problems)
-                   call.console.err("edgeswarm: " + one_line(path + ": " + problem.message) + "\n");
-                 return {};
-               });
-  for (const Setting& flag : daemon_flags()) {
-    syntax.value(flag.key, flag.metavar, flag.help,
-                 [&flag, &to](const std::string& text) { return flag.apply(text, to); });
-  }
-  to.registries.proxies = registry::Proxies::from_environment();
-  return syntax.parse();
-}
-
-void declare_config(Syntax& syntax, std::string& path) {
-  if (os::exists(kDefaultConfigFile)) path = kDefaultConfigFile;
-  syntax.text(path, "config", "FILE", "Configuration file (default /etc/edgeswarm.conf)");
-}
-
-void use_configured_socket(Call& call, const Settings& settings) {
-  if (call.socket_path == kDefaultSocket) call.socket_path = socket_in(settings.run_dir);
-}
-
 Status erase_setting(const std::string& path, std::string_view key) {
   ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
   for (const ConfigLine& line : config_lines(text)) {
@@ -156,4 +122,4 @@ Status erase_setting(const std::string& path, std::string_view key) {
   return {};
 }
 
-}  // namespace es::cli
+}  // namespace es::config

@@ -1,7 +1,7 @@
 #pragma once
 // The version of this program, and the commit that it was built from.
 
-namespace es::daemon {
+namespace es::version {
 
 // "1.2.3" for the git tag v1.2.3; otherwise the last tag and the time of the commit, such as
 // "1.2.3+20261225215753". toolchains/cmake/commit.cmake writes the definitions.
@@ -16,4 +16,4 @@ extern const char* const kCommitTime;  // RFC 3339
 // the program for another processor.
 #define ES_COMMIT_TIME_MARK "edgeswarm commit time: "
 
-}  // namespace es::daemon
+}  // namespace es::version

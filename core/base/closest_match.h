@@ -1,0 +1,16 @@
+#pragma once
+// Suggests a word for one that was mistyped.
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace es {
+
+// Returns the candidate that is closest to `given`, for "did you mean" hints. Returns nothing if
+// more than a third of `given` (at least one character) would have to change.
+std::optional<std::string> closest_match(std::string_view given,
+                                         const std::vector<std::string>& candidates);
+
+}  // namespace es

@@ -1,0 +1,1 @@
+es_module(config DEPS base model identity linux registry)

@@ -1,0 +1,1 @@
+es_unit_test(config LIBS es_config)

@@ -1,0 +1,113 @@
+// edgeswarm.conf, and the files that are made from it.
+
+#include "services/config/config_file.h"
+
+#include "core/base/text.h"
+#include "core/identity/join_token.h"
+#include "doctest/doctest.h"
+#include "platform/linux/os/file.h"
+#include "services/config/board_files.h"
+#include "tests/unit/config/config_file.h"
+
+namespace es::config::settings_test {
+namespace {
+
+const std::string kToken = identity::JoinToken{
+    NodeRole::kWorker,
+    std::string(32, 'a'),
+    std::string(16, 's'),
+    {}}.to_string();
+const std::string kSshKey =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@home";
+
+TEST_CASE("the file that we ship sets nothing, and names every key") {
+  const std::string text = os::read_small_file("config/edgeswarm.conf").value();
+  Settings settings;
+  CHECK(apply_config(text, settings).empty());
+  for (const auto table : {daemon_flags(), file_keys()}) {
+    for (const Setting& setting : table) {
+      CAPTURE(setting.key);
+      const size_t at = text.find("\n#" + std::string(setting.key) + " = ");
+      REQUIRE(at != text.npos);
+      const std::string_view example = cut_at(std::string_view(text).substr(at + 2), '\n').first;
+      const bool is_accepted =
+          setting.apply(std::string(trimmed(cut_at(example, '=').second)), settings).ok();
+      CHECK(is_accepted == (example.find("...") == example.npos));
+    }
+  }
+}
+
+TEST_CASE("a file from Windows; a wrong line does not hide the others") {
+  Settings settings;
+  const auto errors = apply_config(
+      "\xef\xbb\xbfwifi-ssid = \" my #1 = best \"\r\nwifi-pasword = x\r\nwifi-password = "
+      "none\r\nwifi-country = gb\r\nssh-key=" +
+          kSshKey + "\r\n",
+      settings);
+  REQUIRE(errors.size() == 1);
+  CHECK(errors[0].message == "line 2: unknown key \"wifi-pasword\"; did you mean wifi-password?");
+  CHECK(settings.board.wifi_ssid == " my #1 = best ");
+  CHECK(settings.board.wifi_country == "GB");
+  CHECK(settings.board.ssh_keys == std::vector{kSshKey});
+  CHECK(apply_config(std::string("\xff\xfe#\0", 4), settings).at(0).message ==
+        "the file is in UTF-16; save it as UTF-8");
+}
+
+TEST_CASE("errors in the file describe a valid value, and quote no secret") {
+  for (const auto& [line, message] : std::initializer_list<std::pair<std::string, const char*>>{
+           {kToken, "line 1: must be KEY = VALUE"},
+           {kToken + "=", "line 1: must be KEY = VALUE"},
+           {"wifi-password hush=hush", "line 1: must be KEY = VALUE"},
+           {"wifi-password = hush",
+            "line 1: wifi-password: must have 8 to 63 characters, or 64 hexadecimal digits"},
+           {"wifi-password = hushhush\rx", "line 1: wifi-password: contains a control character"},
+           {"wifi-ssid = Home # upstairs",
+            "line 1: wifi-ssid: "
+            "put a comment on its own line, or a value with '#' in double quotes"},
+           {"first-board = 1", "line 1: first-board: must be yes or no"},
+           {"first-board = yes\njoin-token = " + kToken,
+            "a board cannot have both join-token and first-board; remove one of them"},
+           {"address = 10.0.0.2",
+            "line 1: address: must be an IPv4 address with the length of its prefix, such as "
+            "192.168.1.10/24"},
+           {"ssh-key = ssh-rsa" + kSshKey.substr(11),
+            "line 1: ssh-key: must be the line in a file such as ~/.ssh/id_ed25519.pub"}}) {
+    Settings settings;
+    CHECK(apply_config(line, settings).at(0).message == message);
+  }
+  Settings settings;
+  const std::string result =
+      apply_config("join-token = " + kToken.substr(0, 60), settings).at(0).message;
+  CHECK(result.starts_with("line 1: join-token: "));
+  CHECK(result.find(kToken.substr(12, 8)) == result.npos);
+}
+
+TEST_CASE("a used line becomes a comment of the same length") {
+  const std::string line = "join-token=" + kToken;
+  const ConfigFile file("#join-token = example\r\n  " + line + "\r\nhostname = a\r\n" + line);
+  REQUIRE(erase_setting(file.path, kJoinTokenKey).ok());
+  const std::string comment = "#join-token used" + std::string(line.size() - 16, ' ');
+  CHECK(os::read_small_file(file.path).value() ==
+        "#join-token = example\r\n  " + comment + "\r\nhostname = a\r\n" + comment);
+}
+
+TEST_CASE("the static address is for Wi-Fi if there is one") {
+  BoardSettings board{"", "", "", "10.0.0.2/24", "10.0.0.1", {"10.0.0.53"}, {}};
+  const auto has = [&board](size_t file, const char* text) {
+    return board_files(board).at(file).text.find(text) != std::string::npos;
+  };
+  CHECK(has(0, "DNS=10.0.0.53\nAddress=10.0.0.2/24\n\n[Route]\nGateway=10.0.0.1\n"));
+  CHECK(has(1, "DHCP=ipv4\nLinkLocalAddressing=yes\n"));
+  CHECK(board_files(board).at(2).text.empty());
+  board.wifi_ssid = "a\"}";
+  board.wifi_password = kOpenWifi;
+  CHECK(has(0, "DHCP=ipv4"));
+  CHECK(has(1, "Address=10.0.0.2/24"));
+  CHECK(has(2, "ssid=61227d\nkey_mgmt=NONE\n"));
+  board.wifi_password = "hush hush";
+  CHECK(has(2, "psk=\"hush hush\"\n"));
+  CHECK(board_files(board).at(2).mode == 0600);
+}
+
+}  // namespace
+}  // namespace es::config::settings_test
