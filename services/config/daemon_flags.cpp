@@ -68,6 +68,13 @@ Status set_store_alignment(const std::string& text, Settings& to) {
   return {};
 }
 
+Status set_log_level(const std::string& text, Settings& to) {
+  const auto level = parse_log_level(text);
+  if (!level) return invalid("must be debug, info, warn or error");
+  to.log_level = *level;
+  return {};
+}
+
 constexpr std::array kDaemonFlags{
     Setting{
         "data-dir",
@@ -103,6 +110,8 @@ constexpr std::array kDaemonFlags{
               return {};
             },
             "IP[:PORT]", "Listen address for cluster management traffic (default 0.0.0.0:2377)"},
+    Setting{"log-level", set_log_level, "LEVEL",
+            "Lowest level to log: debug, info, warn or error (default info)"},
     Setting{"node-generic-resource",
             [](const std::string& text, Settings& to) {
               return add_offered_resource(text, to.generic_resources);

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/model/address.h"
 #include "core/model/meta.h"
 #include "services/registry/settings.h"
@@ -42,6 +43,7 @@ struct Settings {
   std::string hostname;  // empty: the machine's
   SocketAddress listen{"0.0.0.0", 2377};
   uint16_t gossip_port = 7946;
+  LogLevel log_level = LogLevel::kInfo;
   Labels engine_labels;
   // Allocatable resources; if not set, the board's total minus a reserve for the system.
   std::optional<int64_t> offered_memory_bytes;

@@ -15,6 +15,7 @@
 #include "platform/linux/board/board.h"
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/cgroup/host.h"
+#include "platform/linux/cgroup/self_protection.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/os/atomic_file.h"
@@ -77,8 +78,12 @@ std::string machine_name() {
 
 }  // namespace
 
-Daemon::Daemon(loop::Loop& loop, config::Settings options, std::string_view shim)
-    : loop_(loop), options_(std::move(options)), listen_(options_.listen), shim_(shim) {}
+Daemon::Daemon(loop::Loop& loop, config::Settings options, std::string_view shim, Logger logger)
+    : loop_(loop),
+      log_(std::move(logger)),
+      options_(std::move(options)),
+      listen_(options_.listen),
+      shim_(shim) {}
 
 Daemon::~Daemon() {
   server_.reset();
@@ -96,8 +101,9 @@ Daemon::~Daemon() {
 }
 
 Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, config::Settings options,
-                                              std::string_view shim) {
-  auto daemon = std::unique_ptr<Daemon>(new Daemon(loop, std::move(options), shim));
+                                              std::string_view shim, Logger logger) {
+  auto daemon =
+      std::unique_ptr<Daemon>(new Daemon(loop, std::move(options), shim, std::move(logger)));
   ES_CHECK(daemon->open());
   return daemon;
 }
@@ -130,7 +136,7 @@ Status Daemon::open_images() {
   image_distribution_ = std::make_unique<distribution::ImageDistribution>(
       loop_, poster(), link, *images_,
       distribution::DistributionOptions{options_.registries, options_.share_bytes_per_second},
-      [this](const std::string& line) { log(line); });
+      log_.with_component("images"));
   return {};
 }
 
@@ -280,7 +286,7 @@ Status Daemon::open_store() {
   store_options.dir = options_.store_dir();
   store_options.aead = &*aead_;
   store_options.post = poster();
-  store_options.log = [this](const std::string& line) { log(line); };
+  store_options.log = log_.with_component("store");
   store_options.geometry.alignment_bytes = options_.store_alignment_bytes;
   store_ = std::make_unique<store::SqliteStore>(std::move(store_options));
   return {};
@@ -296,10 +302,12 @@ Status Daemon::open_runtime() {
   runtime_options.shim = shim_;
   runtime_options.has_ipv6 = description_.ipv6_networks;
   runtime_options.cpu_count = board_.cpu_count;
-  runtime_options.daemon_memory_bytes = kOwnMemoryBytes;
-  runtime_options.log = [this](std::string_view message) { log(std::string(message)); };
-  runtime_options.warn = [this](std::string_view message) { warn(std::string(message)); };
+  runtime_options.log = log_.with_component("runtime");
   ES_TRY(runtime_, runtime::ContainerRuntime::open(loop_, std::move(runtime_options)));
+  for (const std::string& warning : runtime_->warnings()) warn(warning);
+  for (const std::string& warning :
+       cgroup::protect_daemon(runtime_->cgroups().host(), kOwnMemoryBytes))
+    warn(warning);
   runtime_->set_listener([this](TaskId task, ports::ContainerEvent event) {
     if (orphans_.contains(task)) {
       if (std::holds_alternative<ports::ContainerStarted>(event)) return;

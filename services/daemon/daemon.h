@@ -35,7 +35,7 @@ class Daemon final : private distribution::ClusterLink {
   // `shim` is the executable file of the task monitor. Errors: kIo, kCorrupt, kPrecondition; one
   // sentence for the operator.
   static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, config::Settings options,
-                                               std::string_view shim);
+                                               std::string_view shim, Logger logger);
   ~Daemon() override;
 
   // Closes the API's socket, but leaves the cluster's containers running. Calls `done` in a later
@@ -100,7 +100,7 @@ class Daemon final : private distribution::ClusterLink {
     kLocked,  // the disk is encrypted; containers keep running unsupervised
   };
 
-  Daemon(loop::Loop& loop, config::Settings options, std::string_view shim);
+  Daemon(loop::Loop& loop, config::Settings options, std::string_view shim, Logger logger);
 
   Status open();
   Status open_images();
@@ -157,6 +157,7 @@ class Daemon final : private distribution::ClusterLink {
   Status send(NodeId to, const driver::Envelope& envelope, const SocketAddress& address) override;
 
   loop::Loop& loop_;
+  const Logger log_;
   const config::Settings options_;
   SocketAddress listen_;   // of this membership
   std::string_view shim_;  // lives as long as the program

@@ -20,7 +20,7 @@ Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity id
     : ports_(std::move(ports)),
       options_(std::move(options)),
       clock_(ports_.loop, [this] { driver_->wake(); }),
-      transport_(ports_.loop, ports_.log),
+      transport_(ports_.loop, ports_.log.with_component("transport")),
       signer_(
           std::move(identity),
           [this](const crypto::NodeIdentity& renewed) {

@@ -34,7 +34,7 @@ struct MemberPorts {
   std::function<std::string(crypto::Secret)> use_tunnel_key;
   // Runs a function on the loop's thread. Called from any thread; must not lose any
   std::function<void(std::function<void()>)> post;
-  std::function<void(std::string)> log;                           // a line for the operator
+  Logger log;
   std::function<void(const api::Notification&)> on_notification;  // for clients that watch events
   std::function<void(std::string reason)> on_end;                 // the membership has ended
 };
@@ -74,7 +74,7 @@ class Member final : private driver::Host {
   Status use_identity(const crypto::NodeIdentity& renewed);
   void describe(const crypto::NodeIdentity& identity);
 
-  void log(LogRecord record) override { ports_.log(format_log_record(record)); }
+  void log(LogRecord record) override { ports_.log.write(std::move(record)); }
   void changed(const state::Event& change) override { ports_.on_notification(change); }
   void node_statuses_changed() override { ports_.on_notification(api::NodeStatusChanged{}); }
   void before_event(const node::Event& event) override;

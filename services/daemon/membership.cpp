@@ -286,7 +286,7 @@ Status Daemon::begin_membership(crypto::NodeIdentity identity, const ports::Load
                            [this](TaskId task) { return runtime_->log_directory(task); },
                            [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
                            poster(),
-                           [this](const std::string& line) { log(line); },
+                           log_,
                            [this](const api::Notification& notification) {
                              reconcile_lock();
                              watchers_.notify(notification);

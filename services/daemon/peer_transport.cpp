@@ -13,11 +13,8 @@ transport::Channel linux_channel(ports::Channel channel) {
 
 }  // namespace
 
-PeerTransport::PeerTransport(loop::Loop& loop, std::function<void(std::string)> log)
-    : loop_(loop),
-      log_(std::move(log)),
-      links_(loop, {}, link_callbacks(),
-             [this](transport::LogLevel, std::string_view line) { log_(std::string(line)); }) {}
+PeerTransport::PeerTransport(loop::Loop& loop, Logger log)
+    : loop_(loop), log_(std::move(log)), links_(loop, {}, link_callbacks(), log_) {}
 
 transport::PeerLinks::Callbacks PeerTransport::link_callbacks() {
   transport::PeerLinks::Callbacks callbacks;
@@ -112,7 +109,7 @@ void PeerTransport::serve_discovery(Managers managers) {
   responder_ =
       std::make_unique<transport::DiscoveryResponder>(loop_, ca_digest_, std::move(managers));
   if (const Status opened = responder_->start(); !opened.ok()) {
-    log_("other nodes cannot find this manager on the LAN: " + opened.error().message);
+    log_.warn("other nodes cannot find this manager on the LAN", {{"error", opened.error()}});
   }
 }
 

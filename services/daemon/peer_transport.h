@@ -20,7 +20,7 @@ namespace es::daemon {
 
 class PeerTransport final : public ports::Transport {
  public:
-  PeerTransport(loop::Loop& loop, std::function<void(std::string)> log);
+  PeerTransport(loop::Loop& loop, Logger log);
 
   // Starts to call `listener`, which outlives this object. `listen` is the control port; gossip
   // uses the same address. Errors: kIo (a port is in use, or this machine does not have the
@@ -49,7 +49,7 @@ class PeerTransport final : public ports::Transport {
   transport::PeerLinks::Callbacks link_callbacks();
 
   loop::Loop& loop_;
-  std::function<void(std::string)> log_;
+  Logger log_;
   Listener* listener_ = nullptr;
   crypto::Digest ca_digest_{};
   Managers managers_;  // for the discovery responder

@@ -9,6 +9,7 @@
 #include "platform/linux/os/systemd.h"
 #include "services/daemon/daemon.h"
 #include "services/daemon/enrollment.h"
+#include "services/daemon/log_writer.h"
 #include "services/daemon/watchdog.h"
 
 namespace es::daemon {
@@ -35,9 +36,10 @@ Result<int> run(config::Settings options, std::string_view shim) {
   // Otherwise, a client that disconnects would end the daemon
   std::signal(SIGPIPE, SIG_IGN);
   os::raise_descriptor_limit(kMaxDescriptors);
+  LogWriter log_writer(options.log_level);
   loop::Loop loop;
   {
-    auto daemon = Daemon::start(loop, std::move(options), shim);
+    auto daemon = Daemon::start(loop, std::move(options), shim, log_writer.logger("daemon"));
     if (!daemon.ok()) return daemon.error();
     Watchdog watchdog(**daemon);
     Enrollment enrollment(**daemon);

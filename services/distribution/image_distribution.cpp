@@ -8,7 +8,7 @@ namespace es::distribution {
 
 ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
                                      images::LocalImages& images, DistributionOptions options,
-                                     std::function<void(const std::string&)> log)
+                                     Logger log)
     : images_(images),
       options_(std::move(options)),
       log_(std::move(log)),
@@ -43,8 +43,8 @@ void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status 
   pending_pulls_.erase(pending);
   const std::string& reference = ended.request.reference;
   if (!fetched.ok() && images_.find(reference)) {  // as Docker does
-    log_("cannot update image " + reference +
-         ", so tasks use the one on this node: " + fetched.error().message);
+    log_.warn("cannot update image; using the local copy",
+              {{"image", reference}, {"error", fetched.error()}});
     fetched = {};
   }
   if (!fetched.ok())

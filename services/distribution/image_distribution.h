@@ -23,8 +23,7 @@ class ImageDistribution final : public ports::ImageDistribution {
   static constexpr size_t kMaxThreads = 16;
 
   ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
-                    images::LocalImages& images, DistributionOptions options,
-                    std::function<void(const std::string&)> log);
+                    images::LocalImages& images, DistributionOptions options, Logger log);
 
   void ensure_image(TaskId task, ports::PullRequest request, Done<void> done) override;
   void cancel(TaskId task) override;
@@ -48,7 +47,7 @@ class ImageDistribution final : public ports::ImageDistribution {
 
   images::LocalImages& images_;
   const DistributionOptions options_;
-  std::function<void(const std::string&)> log_;
+  Logger log_;
   Exchange exchange_;
   Installer installer_;
   const Fetch::Context context_{options_.registries, exchange_, installer_};

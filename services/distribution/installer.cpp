@@ -112,8 +112,9 @@ Status Installer::fetch(const Request& request, const images::LayerBlob& blob) {
 void Installer::evict_oldest(const Done<void>& done) {
   for (const ports::Image& image : images_.list()) {
     if (!image.is_copy || images_.count_users(image.id) > 0) continue;
-    log_("the disk is almost full; removing the unused image " +
-         (image.tags.empty() ? image.id : image.tags.front()));
+    log_.info("removing an unused image",
+              {{"image", image.tags.empty() ? image.id : image.tags.front()},
+               {"reason", "the disk is almost full"}});
     ++evictions_;
     return images_.remove(image.id, true, done);
   }

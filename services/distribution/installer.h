@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "core/base/log.h"
 #include "core/ports/image_distribution.h"
 #include "platform/linux/loop/jobs.h"
 #include "services/images/image_source.h"
@@ -18,8 +19,7 @@ class Installer {
   // each needs a megabyte of memory.
   static constexpr size_t kMaxConcurrentLayers = 3;
 
-  Installer(images::LocalImages& images, std::function<void(const std::string&)> log)
-      : images_(images), log_(std::move(log)) {}
+  Installer(images::LocalImages& images, Logger log) : images_(images), log_(std::move(log)) {}
 
   struct Request {
     const loop::Job& job;
@@ -40,8 +40,8 @@ class Installer {
   void evict_oldest(const Done<void>& done);
 
   images::LocalImages& images_;
-  std::function<void(const std::string&)> log_;  // on the loop's thread
-  uint64_t evictions_ = 0;                       // on the loop's thread
+  const Logger log_;
+  uint64_t evictions_ = 0;  // on the loop's thread
   std::mutex mutex_;
   std::set<std::string> fetching_;  // diff IDs; guarded by mutex_
 };

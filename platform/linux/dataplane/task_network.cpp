@@ -125,8 +125,8 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
   return redirect_dns_port();
 }
 
-TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Log log,
-                         bool has_ipv6)
+TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers,
+                         Logger log, bool has_ipv6)
     : directory_(std::move(directory)),
       log_(std::move(log)),
       has_ipv6_(has_ipv6),
@@ -137,8 +137,7 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
       retry_(loop,
              [this] {
                balancer_.retry();
-               if (const Status reconciled = reconcile(); !reconciled.ok())
-                 log_(reconciled.error().message);
+               reconcile_or_log();
              }),
       table_watch_(loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }),
       forwarding_watch_(loop, forwarding_changes(),
@@ -192,6 +191,11 @@ Status TaskNetwork::reconcile() {
   return reconciled;
 }
 
+void TaskNetwork::reconcile_or_log() {
+  if (const Status reconciled = reconcile(); !reconciled.ok())
+    log_.error("cannot apply the network state", {{"error", reconciled.error()}});
+}
+
 // The rules come first: without them, a node that forwarded nothing before would become a router
 // for everybody.
 Status TaskNetwork::install_all() {
@@ -206,8 +210,7 @@ Status TaskNetwork::install_all() {
 Status TaskNetwork::install_rules() {
   is_clean_ = false;
   if (table_watch_.has_changes()) {
-    if (installed_ && !std::exchange(has_logged_rule_repair_, true))
-      log_("somebody has changed the firewall rules of edgeswarm; it restores them each time");
+    if (installed_) log_.warn("restoring firewall rules that another program has changed");
     installed_.reset();
     has_udp_flows_ = true;  // or not: the counter may be gone
   }
@@ -241,8 +244,7 @@ Status TaskNetwork::install_rules() {
 
 Status TaskNetwork::install_routes() {
   if (tunnel_watch_.has_changes()) {
-    if (!std::exchange(has_logged_route_repair_, true))
-      log_("somebody has removed routes to other nodes; edgeswarm restores them each time");
+    log_.warn("restoring routes that another program has removed");
     overlay_.forget_installed();
   }
   Status reconciled = overlay_.reconcile();
@@ -255,7 +257,7 @@ void TaskNetwork::log_refused_ports() {
   std::erase_if(logged_ports_, [&](const std::string& port) { return !refused.contains(port); });
   for (const auto& [port, service] : refused) {
     if (logged_ports_.insert(port).second)
-      log_("another program on this node uses port " + port + ", so this node does not publish it");
+      log_.warn("cannot publish a port that another program uses", {{"port", port}});
   }
 }
 
@@ -329,7 +331,7 @@ void TaskNetwork::adopt(TaskId task, os::FileHandle name_socket) {
   const auto netns = NetworkNamespace::open(path_of(task));
   if (!netns.ok()) return;
   if (const Status served = serve_names(task, *netns, std::move(name_socket)); !served.ok())
-    log_(served.error().message);
+    log_.error("cannot serve DNS to a task", {{"task", task}, {"error", served.error()}});
 }
 
 void TaskNetwork::remove(TaskId task) {
@@ -349,14 +351,14 @@ void TaskNetwork::remove_existing(TaskId task) {
 
 void TaskNetwork::use_tunnel_key(crypto::Secret key) {
   if (const Status used = overlay_.use_tunnel_key(std::move(key)); !used.ok())
-    log_(used.error().message);
+    log_.error("cannot set the WireGuard key", {{"error", used.error()}});
 }
 
 void TaskNetwork::mark_node(NodeId node, bool is_lost) {
   const std::set<ServiceId> services = names_.mark_node(node, is_lost);
   balancer_.mark_changed(services);
   if (!has_state_) return;  // the rules of an earlier daemon stay as they are
-  if (const Status reconciled = reconcile(); !reconciled.ok()) log_(reconciled.error().message);
+  reconcile_or_log();
   if (!is_lost || services.empty()) return;
   // A client that is still connecting repeats its first packet, which then goes to another task.
   ConntrackFilter stale;

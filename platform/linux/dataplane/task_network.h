@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/base/id.h"
+#include "core/base/log.h"
 #include "core/base/result.h"
 #include "core/model/network.h"
 #include "core/wire/network.h"
@@ -28,13 +29,12 @@ namespace es::dataplane {
 
 class TaskNetwork {
  public:
-  using Log = std::function<void(std::string_view message)>;
   // Returns the name servers that the service of a task names, as in resolv.conf(5); empty: none.
   using OwnServers = std::function<std::string(TaskId task)>;
 
   // `directory`: absolute; holds a file for each namespace. `has_ipv6`: this kernel has it.
   // Otherwise, the IPv6 addresses in the network state are ignored.
-  TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Log log,
+  TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own_servers, Logger log,
               bool has_ipv6);
 
   // Without a key, packets of encrypted networks do not leave the node.
@@ -80,6 +80,7 @@ class TaskNetwork {
   bool is_needed() const;
   void refresh_forwarding();
   Status reconcile();
+  void reconcile_or_log();
   Status install_all();
   Status install_rules();
   Status install_routes();
@@ -92,7 +93,7 @@ class TaskNetwork {
   std::string path_of(TaskId task) const;
 
   const std::string directory_;
-  const Log log_;
+  const Logger log_;
   const bool has_ipv6_;
   dns::NameServer names_;
   NetlinkSocket netfilter_{NETLINK_NETFILTER};
@@ -100,8 +101,6 @@ class TaskNetwork {
   Balancer balancer_;
   loop::Timer retry_;
   std::set<std::string> logged_ports_;
-  bool has_logged_rule_repair_ = false;
-  bool has_logged_route_repair_ = false;
   KernelWatch table_watch_;
   KernelWatch forwarding_watch_;
   KernelWatch tunnel_watch_;

@@ -1,11 +1,13 @@
 #include "platform/linux/os/systemd.h"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <cstddef>
 #include <cstdlib>
+#include <string>
 
 #include "platform/linux/os/file_handle.h"
 
@@ -40,6 +42,13 @@ std::optional<Duration> watchdog_timeout() {
   if (timeout_us <= 0 || timeout_us > INT64_MAX / 1'000 || (watched != 0 && watched != getpid()))
     return std::nullopt;
   return microseconds(timeout_us);
+}
+
+bool is_journal_stream(int file) {
+  const char* const stream = std::getenv("JOURNAL_STREAM");
+  struct stat found = {};
+  return stream != nullptr && fstat(file, &found) == 0 &&
+         stream == std::to_string(found.st_dev) + ":" + std::to_string(found.st_ino);
 }
 
 }  // namespace es::os

@@ -16,4 +16,7 @@ void notify_systemd(std::string_view lines);
 // watchdog is off.
 std::optional<Duration> watchdog_timeout();
 
+// True if systemd has connected this descriptor to the journal ($JOURNAL_STREAM, systemd.exec(5)).
+bool is_journal_stream(int file);
+
 }  // namespace es::os

@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "core/model/signal_name.h"
-#include "platform/linux/cgroup/self_protection.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -110,18 +109,10 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
   ES_TRY(ShimProgram shim, ShimProgram::make(options.shim, options.run_directory));
   cgroup::Tree cgroups(cgroup::detect(), options.cgroup_parent);
   ES_CHECK(cgroups.prepare(options.cpu_count));
-  std::unique_ptr<ContainerRuntime> runtime(new ContainerRuntime(
+  options.log.info("using OCI runtime",
+                   {{"path", oci_runtime.path}, {"cgroups", describe(cgroups.host())}});
+  return std::unique_ptr<ContainerRuntime>(new ContainerRuntime(
       loop, std::move(options), std::move(cgroups), std::move(oci_runtime), std::move(shim)));
-  const cgroup::Host& host = runtime->cgroups_.host();
-  runtime->log("running containers with " + runtime->oci_runtime_.path + " on " + describe(host));
-  for (const std::string& missing : cgroup::controller_warnings(host)) runtime->warn(missing);
-  for (const std::string& refused :
-       cgroup::protect_daemon(host, runtime->options_.daemon_memory_bytes))
-    runtime->warn(refused);
-  if (!runtime->context_.recursive_read_only)
-    runtime->warn(
-        "submounts of a read-only bind mount stay writable: update to Linux 5.12 or later");
-  return runtime;
 }
 
 ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
@@ -138,7 +129,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
             const std::string own = TaskDirectory(options_, task).path() + "/" + kNameServersFile;
             return os::read_small_file(own).value_or("");
           },
-          [this](std::string_view message) { log(message); }, options_.has_ipv6),
+          options_.log.with_component("network"), options_.has_ipv6),
       volumes_(loop, options_.volumes_directory),
       queue_timer_(loop, [this] { process_queue(); }),
       cgroup_timer_(loop, [this] {
@@ -148,12 +139,12 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
 
 ContainerRuntime::~ContainerRuntime() = default;
 
-void ContainerRuntime::log(std::string_view message) const {
-  if (options_.log) options_.log(message);
-}
-
-void ContainerRuntime::warn(std::string_view message) const {
-  if (options_.warn) options_.warn(message);
+std::vector<std::string> ContainerRuntime::warnings() const {
+  std::vector<std::string> sentences = cgroup::controller_warnings(cgroups_.host());
+  if (!context_.recursive_read_only)
+    sentences.emplace_back(
+        "submounts of a read-only bind mount stay writable: update to Linux 5.12 or later");
+  return sentences;
 }
 
 void ContainerRuntime::emit_later(TaskId task, ports::ContainerEvent event) {
@@ -284,7 +275,8 @@ Status ContainerRuntime::kill_stale_container(const TaskDirectory& directory) {
   const std::string& name = directory.name();
   for (int i = 0; i < kMaxStaleKillAttempts; ++i) {
     if (cgroups_.remove(name).ok()) return os::remove_tree(directory.runtime_state_path());
-    if (i == 0) log("stopping a container of task " + name + ", which has lost its directory");
+    if (i == 0)
+      options_.log.warn("stopping a container that has lost its directory", {{"task", name}});
     cgroups_.kill(name);
     poll(nullptr, 0, kStaleKillIntervalMs);
   }
@@ -391,14 +383,16 @@ void ContainerRuntime::update_network(const std::vector<wire::NetworkState>& sta
                                       const std::vector<wire::NetworkStateId>& removed,
                                       wire::NetworkStateScope scope) {
   if (const Status updated = network_.update(states, removed, scope); !updated.ok())
-    log(updated.error().message);
+    options_.log.error("cannot apply the network state", {{"error", updated.error()}});
 }
 
 // The kernel needs a moment to release the last process.
 void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
   if (cgroups_.remove(name).ok()) return cgroups_.update_memory_min();
   cgroups_.kill(name);
-  if (tries == 0) return log("cannot kill a process in cgroup " + cgroups_.task_path(name));
+  if (tries == 0)
+    return options_.log.error("cannot kill a process in a cgroup",
+                              {{"path", cgroups_.task_path(name)}});
   busy_cgroups_[name] = tries - 1;
   cgroup_timer_.after(kCgroupRetryInterval);
 }

@@ -54,6 +54,8 @@ class ContainerRuntime final : public ports::Runtime {
 
   // The program that creates the containers: "crun" or "runc".
   std::string_view oci_runtime_name() const { return name_of(oci_runtime_.kind); }
+  // What this host cannot do for containers, one sentence each.
+  std::vector<std::string> warnings() const;
   // Where LogReader finds the output of a task, from the task's start to its removal.
   std::string log_directory(TaskId task) const;
 
@@ -75,8 +77,6 @@ class ContainerRuntime final : public ports::Runtime {
   ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
                    OciRuntime oci_runtime, ShimProgram shim);
 
-  void log(std::string_view message) const;
-  void warn(std::string_view message) const;
   Result<RunningContainer*> running(TaskId task) const;
   // Calls the listener in the next iteration of the loop, never from inside a call of the port.
   void emit_later(TaskId task, ports::ContainerEvent event);

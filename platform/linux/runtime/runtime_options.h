@@ -2,10 +2,10 @@
 // RuntimeOptions: the daemon's settings for containers.
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 
+#include "core/base/log.h"
 #include "core/base/time.h"
 #include "core/model/log_driver.h"
 
@@ -27,13 +27,9 @@ struct RuntimeOptions {
   uint32_t max_queued_starts = 512;    // at least 1; bounds the memory, further starts fail
   // A start that takes longer is killed. Only a hanging OCI runtime or file server should reach it.
   Duration start_timeout = seconds(60);
-  bool has_ipv6 = true;                    // the kernel can give containers IPv6 addresses
-  int64_t cpu_count = 1;                   // determines the weight of the tasks' cgroup
-  int64_t daemon_memory_bytes = 16 << 20;  // guaranteed to the daemon, if cgroups are v2
-  // Both receive a message for the operator. `log`: what was found and done. `warn`: what this host
-  // cannot do, at each open().
-  std::function<void(std::string_view)> log;
-  std::function<void(std::string_view)> warn;
+  bool has_ipv6 = true;   // the kernel can give containers IPv6 addresses
+  int64_t cpu_count = 1;  // determines the weight of the tasks' cgroup
+  Logger log;
 };
 
 }  // namespace es::runtime

@@ -58,9 +58,8 @@ Result<ports::Loaded> SqliteStore::open_database() {
   if (options_.disk == nullptr) ES_CHECK(os::make_directories(options_.dir, 0700));
   ports::Loaded loaded;
   ES_TRY(edge_, EdgeDb::open(disk_, *options_.aead, options_.geometry, loaded));
-  if (options_.log) {
-    for (const std::string& notice : edge_->notices()) options_.log(notice);
-  }
+  for (const std::string& notice : edge_->notices())
+    options_.log.warn("recovering", {{"reason", notice}});
   return loaded;
 }
 

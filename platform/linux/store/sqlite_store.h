@@ -23,6 +23,7 @@
 #include <string>
 #include <thread>
 
+#include "core/base/log.h"
 #include "core/ports/store.h"
 #include "platform/linux/crypto/aead.h"
 #include "platform/linux/store/directory_disk.h"
@@ -38,8 +39,7 @@ struct StoreOptions {
   // Runs a function on the loop's thread, in the order of the calls. The store calls this from its
   // own thread.
   std::function<void(std::function<void()>)> post;
-  // Receives messages about corruption and recovery, on any thread. May be empty.
-  std::function<void(const std::string&)> log = nullptr;
+  Logger log = {};  // for corruption and recovery; used on any thread
 
   Geometry geometry = {};
   // These bound the memory while the disk is slow; beyond them, write() fails with kLimit.

@@ -15,7 +15,7 @@ constexpr Duration kPendingDialGracePeriod = seconds(1);
 
 }  // namespace
 
-PeerLinks::PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log)
+PeerLinks::PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log)
     : loop_(loop),
       limits_(limits),
       callbacks_(std::move(callbacks)),

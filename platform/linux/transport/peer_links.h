@@ -48,7 +48,7 @@ class PeerLinks {
         on_unauthenticated;
   };
 
-  PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log);
+  PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log);
   PeerLinks(const PeerLinks&) = delete;
   PeerLinks& operator=(const PeerLinks&) = delete;
 

@@ -17,10 +17,6 @@ constexpr size_t kNetworkBytes = 8;
 
 // Twice the default of Limits::max_inbound_handshakes.
 constexpr int kBacklog = 64;
-// A peer that is always refused may dial for months, and log lines wear out the card. So after a
-// burst that shows the problem, one line is logged per interval.
-constexpr int kLogBurst = 10;
-constexpr Duration kLogInterval = minutes(1);
 
 // The IPv4 address or IPv6 network of a peer. All its addresses probably have one owner.
 std::string origin_of(const sockaddr* native) {
@@ -71,11 +67,11 @@ class TlsTransport::Entry final : public TlsConnection::Listener {
   TlsConnection connection;  // last, because it calls back
 };
 
-TlsTransport::TlsTransport(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log)
+TlsTransport::TlsTransport(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log)
     : loop_(loop),
       limits_(limits),
       callbacks_(std::move(callbacks)),
-      log_(std::move(log), kLogBurst, kLogInterval),
+      log_(std::move(log)),
       reaper_(loop, [this] { reap(); }) {}
 
 TlsTransport::~TlsTransport() = default;
@@ -99,9 +95,7 @@ Result<SocketAddress> TlsTransport::listen(const SocketAddress& address) {
 }
 
 void TlsTransport::on_connection(int status) {
-  if (status != 0)
-    return log_.line(loop_.now(), LogLevel::kWarning,
-                     std::string("cannot accept: ") + uv_strerror(status));
+  if (status != 0) return log_.warn("cannot accept a connection", {{"error", uv_strerror(status)}});
   ++counters_.accepted;
   auto session = new_session(TlsSession::Side::kServer, {});
   loop::Handle<uv_tcp_t> accepted(loop_.native(), nullptr, uv_tcp_init);
@@ -113,7 +107,7 @@ void TlsTransport::on_connection(int status) {
   const std::string origin = origin_of(native);
   if (!session.ok() || !make_room_for_handshake(origin)) {
     ++counters_.rejected;
-    log_.line(loop_.now(), LogLevel::kWarning, "refused a connection: too many connections");
+    log_.warn("refused a connection", {{"reason", "too many connections"}});
     return;
   }
   Entry& entry = add(std::move(session).value(), TlsSession::Side::kServer);
@@ -243,10 +237,11 @@ void TlsTransport::report_closed(const Entry& entry, const Closed& closed) {
   if (closed.kind == CloseKind::kRefused) ++counters_.refused;
   if (closed.kind == CloseKind::kProtocol) ++counters_.protocol_errors;
   if (closed.kind != CloseKind::kRefused && closed.kind != CloseKind::kProtocol) return;
-  const char* direction = entry.side == TlsSession::Side::kServer ? "from " : "to ";
-  log_.line(loop_.now(), LogLevel::kWarning,
-            "connection " + (direction + entry.connection.address().to_string()) +
-                " closed: " + closed.reason);
+  const LogFields fields = {{"address", entry.connection.address()}, {"reason", closed.reason}};
+  // Two messages, so that a flood of inbound connections cannot suppress the other one.
+  if (entry.side == TlsSession::Side::kServer)
+    return log_.warn("inbound connection closed", fields);
+  log_.warn("outbound connection closed", fields);
 }
 
 // The connection may be on the stack, in one of its own callbacks. So reap() destroys it and

@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/base/result.h"
 #include "core/model/address.h"
 #include "core/model/peer_identity.h"
-#include "platform/linux/transport/log.h"
 #include "platform/linux/transport/tls_connection.h"
 
 namespace es::transport {
@@ -80,7 +80,7 @@ class TlsTransport {
     uint64_t messages_received = 0, messages_sent = 0;
   };
 
-  TlsTransport(loop::Loop& loop, Limits limits, Callbacks callbacks, Log log);
+  TlsTransport(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log);
   ~TlsTransport();
   TlsTransport(const TlsTransport&) = delete;
   TlsTransport& operator=(const TlsTransport&) = delete;
@@ -132,7 +132,7 @@ class TlsTransport {
   loop::Loop& loop_;
   Limits limits_;
   Callbacks callbacks_;
-  LogLimit log_;
+  Logger log_;
   std::shared_ptr<const TlsContext> context_;
   Counters counters_;
   ConnectionId last_id_ = 0;

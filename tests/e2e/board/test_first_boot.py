@@ -121,7 +121,7 @@ def test_own_crun(lab):
         board.stop_daemon()
         since = board.log_size()
         board.start_daemon()
-        assert f"running containers with {expected} " in board.log_tail(since=since)
+        assert f"using OCI runtime path={expected} " in board.log_tail(since=since)
     lab.wait_ready(("m1", "m2"), 2)
     board.es("load", "-i", lab.image())
     board.es("service", "create", "-d", "--name", "web", "--constraint", "node.hostname==m2", *SLEEPER)

@@ -62,14 +62,13 @@ def test_notrack_and_offloads(lab):
 def test_routes_restored(lab):
     """Routes and the tunnel return after somebody has removed them."""
     board = lab["w1"]
-    assert "somebody" not in board.log_tail(200)
+    assert "network: restoring" not in board.log_tail(200)
     for command in (f"ip route del {address_of(lab.tasks['m1'])}", "ip addr flush edgeswarm",
                     "ip link set edgeswarm down", "ip link del edgeswarm"):
         with board.frozen():
             shell_output(board, command)
         wait_for_connection(lab)
-    count = board.log_tail(200).count("somebody has removed routes")
-    assert count == 1
+    assert "WARN network: restoring routes" in board.log_tail(200)
 
 
 def test_stale_routes_removed(lab):

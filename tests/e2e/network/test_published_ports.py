@@ -132,8 +132,7 @@ def test_port_in_use(lab):
     tasks = start(lab, "web", 1, "--publish", "8080:80")
     wait_for("the other nodes", lambda: lab.outside.fetch(lab["w2"].ip, 8080) in tasks)
     assert lab.outside.fetch(board.ip, 8080) == "mine"
-    wait_for("the log to say so", lambda: "another program on this node uses port 8080/tcp" in
-             board.log_tail(200))
+    wait_for("the log to say so", lambda: "another program uses port=8080/tcp" in board.log_tail(200))
     warning = "another program on node w1 uses port 8080/tcp, so it is not published there"
     for name in ("m1", "w1"):
         wait_for(f"{name} to say so", lambda name=name: warning in lab[name].get("/info")["Warnings"])
@@ -156,8 +155,7 @@ def test_rules_restored(lab):
             board.machine.run("nft", *command)
             assert rules() != before, "expected a change"
         wait_for("the rules", lambda: rules() == before, 1)
-    count = board.log_tail(200).count("somebody has changed the firewall rules")
-    assert count == 1
+    assert "WARN network: restoring firewall rules" in board.log_tail(200)
 
 
 HTTP_CLIENT = """

@@ -28,9 +28,9 @@ def lab(lab):
 def test_warnings(lab):
     """`info` shows no warning without a problem."""
     info = lab["m1"].get("/info")
-    assert not any("running containers with" in warning for warning in info["Warnings"]), \
+    assert not any("using OCI runtime" in warning for warning in info["Warnings"]), \
         ("no log line among the warnings", info["Warnings"])
-    assert "running containers with" in lab["m1"].log_tail()
+    assert "using OCI runtime" in lab["m1"].log_tail()
 
 
 def test_runtime(lab):

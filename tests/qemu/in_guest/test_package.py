@@ -42,7 +42,7 @@ def test_install(lab):
     sh("edgeswarm service create -d --name kept --no-resolve-image --reserve-memory 8m busybox sleep 100000")
     lab.processes = wait_for("the task", task_and_shim, 60, interval=1)
     lab.task = os.path.basename(sh(f"cat /proc/{lab.processes[0]}/cgroup"))
-    assert "with /usr/lib/edgeswarm/crun" in sh("journalctl -u edgeswarm -o cat")
+    assert "path=/usr/lib/edgeswarm/crun" in sh("journalctl -u edgeswarm -o cat")
 
 
 def test_upgrade(lab):

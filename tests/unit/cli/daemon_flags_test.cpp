@@ -55,7 +55,7 @@ TEST_CASE("flags before and after \"daemon\" are the same") {
 TEST_CASE("every flag of the daemon") {
   REQUIRE(run({"daemon", "--data-dir", "/d", "--gossip-port", "7", "--hostname", "pi-1", "--label",
                "a=1", "--label", "b", "--listen-addr", "10.0.0.1", "--offer-cpus", "1.5",
-               "--offer-memory", "64m", "--runtime", "/usr/bin/runc"})
+               "--offer-memory", "64m", "--runtime", "/usr/bin/runc", "--log-level", "warn"})
               .code == 0);
   CHECK(started.data_dir == "/d");
   CHECK(started.gossip_port == 7);
@@ -65,6 +65,7 @@ TEST_CASE("every flag of the daemon") {
   CHECK(started.offered_cpu_nano == 1'500'000'000);
   CHECK(started.offered_memory_bytes == 64 << 20);
   CHECK(started.runtime == "/usr/bin/runc");
+  CHECK(started.log_level == LogLevel::kWarn);
 }
 
 TEST_CASE("the command line overrides the file") {
@@ -90,6 +91,7 @@ TEST_CASE("errors name the flag, or the line of the file") {
                 "--offer-memory: \"lots\": must be a size such as 4096, 512m or 1.5GiB"},
            Case{{"--listen-addr", "1.2.3.4:0"},
                 "--listen-addr: \"1.2.3.4:0\": the port must be between 1 and 65535"},
+           Case{{"--log-level", "all"}, "--log-level: \"all\": must be debug, info, warn or error"},
            Case{{"words"}, "unexpected argument \"words\""},
        }) {
     CAPTURE(c.message);

@@ -51,7 +51,7 @@ TEST_CASE("the next daemon installs the rules for its tasks, too") {
   if (!can_make_networks()) return;
   Testbed bed;
   bed.create(task_number(1), kFirst);
-  TaskNetwork next(bed.loop(), bed.directory() + "/tasks", no_servers, no_log, true);
+  TaskNetwork next(bed.loop(), bed.directory() + "/tasks", no_servers, Logger(), true);
   CHECK(next.update({wire::NetworkRange{{{1, 1}}, *parse_subnet("10.1.0.0/24")}}, {}).ok());
   CHECK(std::system("nft list table ip edgeswarm | grep -q 10.1.0.0/24") == 0);
 }

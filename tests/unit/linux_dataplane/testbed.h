@@ -102,7 +102,6 @@ inline std::string accepted_from(const os::FileHandle& listener) {
 }
 
 inline std::string no_servers(TaskId) { return {}; }
-inline void no_log(std::string_view) {}
 
 // A node at 192.0.2.1 with a neighbour at 192.0.2.9, each in a namespace of its own.
 class Testbed {
@@ -117,7 +116,7 @@ class Testbed {
         {1500, "uplink", {2, 0, 0, 0, 0, 1}, "eth0", {2, 0, 0, 0, 0, 9}, outside_->descriptor()}));
     connect_to("uplink", "192.0.2.1", "192.0.2.9");
     REQUIRE(outside([&] { connect_to("eth0", "192.0.2.9", "192.0.2.1"); }).ok());
-    tasks_.emplace(loop_, directory_ + "/tasks", no_servers, no_log, true);
+    tasks_.emplace(loop_, directory_ + "/tasks", no_servers, Logger(), true);
     CHECK(tasks_->update({}, {}).ok());
   }
   ~Testbed() {
@@ -174,7 +173,7 @@ class Testbed {
   void restart(os::FileHandle name_socket = {}) {
     tasks_.reset();
     loop_.run_until(loop_.now() + milliseconds(1), [] { return false; });  // sockets close
-    tasks_.emplace(loop_, directory_ + "/tasks", no_servers, no_log, true);
+    tasks_.emplace(loop_, directory_ + "/tasks", no_servers, Logger(), true);
     for (const TaskId task : made_) tasks_->adopt(task, std::exchange(name_socket, {}));
   }
   loop::Loop& loop() { return loop_; }

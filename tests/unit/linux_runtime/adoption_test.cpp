@@ -29,9 +29,7 @@ void run_and_kill_daemon(const Sandbox& sandbox, const std::vector<ports::Contai
   const pid_t daemon = fork();
   if (daemon == 0) {
     loop::Loop loop;
-    RuntimeOptions options = sandbox.options();
-    options.log = nullptr;
-    auto runtime = ContainerRuntime::open(loop, options).value();
+    auto runtime = ContainerRuntime::open(loop, sandbox.options()).value();
     runtime->set_listener([](TaskId, const ports::ContainerEvent&) {});
     for (const auto& config : configs) runtime->start(config);
     loop.run();

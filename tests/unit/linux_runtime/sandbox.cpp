@@ -83,7 +83,6 @@ Sandbox::Sandbox(const std::string& oci_runtime, Duration start_timeout) {
   options_.start_timeout = start_timeout;
   options_.cgroup_parent = "/" + directory_.substr(directory_.rfind('/') + 1);
   options_.shim = embedded_shim();
-  options_.log = [this](std::string_view message) { log_messages_.emplace_back(message); };
   open_runtime();
 }
 

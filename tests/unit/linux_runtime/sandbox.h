@@ -57,7 +57,6 @@ class Sandbox {
   const std::string& rootfs() const { return rootfs_; }
   const RuntimeOptions& options() const { return options_; }
   const std::vector<SeenEvent>& events() const { return events_; }
-  const std::vector<std::string>& log_messages() const { return log_messages_; }
 
  private:
   void open_runtime();
@@ -68,7 +67,6 @@ class Sandbox {
   loop::Loop loop_;
   std::unique_ptr<ContainerRuntime> runtime_;
   std::vector<SeenEvent> events_;
-  std::vector<std::string> log_messages_;
 };
 
 }  // namespace es::runtime

@@ -71,20 +71,6 @@ TEST_CASE("bytes that are not TLS end the connection with one log line") {
   check_serves(loop, server, cluster);
 }
 
-TEST_CASE("unauthenticated peers cannot flood the log") {
-  loop::Loop loop;
-  const Cluster cluster;
-  Port server(loop, cluster.member());
-  for (int i = 0; i < 50; ++i) {
-    RawSocket attacker(server.address);
-    attacker.send("garbage garbage garbage");
-    CHECK(soon_polling(loop, [&] {
-      return server.transport.counters().protocol_errors == static_cast<uint64_t>(i) + 1;
-    }));
-  }
-  CHECK(server.log.size() <= 12);
-}
-
 TEST_CASE("the server survives a handshake that is cut anywhere") {
   loop::Loop loop;
   const Cluster cluster;

@@ -62,7 +62,7 @@ TEST_CASE("measure throughput" * doctest::skip()) {
                         {.on_open = [&](const Opened&) { pump(); },
                          .on_message = [](ConnectionId, std::string_view) {},
                          .on_closed = [](ConnectionId, const Closed&) {}},
-                        nullptr);
+                        Logger());
     REQUIRE(client.set_identity(cluster.member()).ok());
     sender = &client;
     const auto on_received = [&] {
@@ -73,7 +73,7 @@ TEST_CASE("measure throughput" * doctest::skip()) {
                       {.on_open = [](const Opened&) {},
                        .on_message = [&](ConnectionId, std::string_view) { on_received(); },
                        .on_closed = [](ConnectionId, const Closed&) {}},
-                      nullptr);
+                      Logger());
     REQUIRE(sink.set_identity(cluster.member()).ok());
     const auto address = sink.listen({"127.0.0.1", 0});
     id = client.dial(*address, {});

@@ -60,16 +60,18 @@ struct Port {
   SocketAddress address;
 
   explicit Port(loop::Loop& loop, TlsTransport::Limits limits = {})
-      : transport(loop, limits,
-                  {.on_open = [this](const Opened& one) { opened.push_back(one); },
-                   .on_message =
-                       [this](ConnectionId id, std::string_view payload) {
-                         messages.emplace_back(id, payload);
-                         if (handler) handler(id, payload);
-                       },
-                   .on_closed = [this](ConnectionId id,
-                                       const Closed& why) { closed.emplace_back(id, why); }},
-                  [this](LogLevel, std::string_view line) { log.emplace_back(line); }) {}
+      : transport(
+            loop, limits,
+            {.on_open = [this](const Opened& one) { opened.push_back(one); },
+             .on_message =
+                 [this](ConnectionId id, std::string_view payload) {
+                   messages.emplace_back(id, payload);
+                   if (handler) handler(id, payload);
+                 },
+             .on_closed = [this](ConnectionId id,
+                                 const Closed& why) { closed.emplace_back(id, why); }},
+            Logger([this](const LogRecord& record) { log.push_back(format_log_record(record)); },
+                   "transport")) {}
 
   Port(loop::Loop& loop, const crypto::NodeIdentity& identity, TlsTransport::Limits limits = {})
       : Port(loop, limits) {

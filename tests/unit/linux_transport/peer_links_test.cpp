@@ -51,7 +51,8 @@ struct Member {
                    [this](ConnectionId connection, const SocketAddress&, std::string_view payload) {
                      CHECK(links.reply(connection, "you said " + std::string(payload)).ok());
                    }},
-              [this](LogLevel, std::string_view line) { log.emplace_back(line); }) {
+              Logger([this](const LogRecord& record) { log.push_back(format_log_record(record)); },
+                     "transport")) {
     REQUIRE(links.set_identity(identity).ok());
     const auto bound = links.listen({"127.0.0.1", port});
     REQUIRE(bound.ok());

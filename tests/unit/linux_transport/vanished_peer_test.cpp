@@ -16,7 +16,7 @@ int serve(const crypto::NodeIdentity& identity, const std::function<void()>& sig
   TlsTransport transport(loop, {},
                          {[](const Opened&) {}, [](ConnectionId, std::string_view) {},
                           [](ConnectionId, const Closed&) {}},
-                         nullptr);
+                         Logger());
   if (!transport.set_identity(identity).ok() || !transport.listen({"10.77.0.1", 2377}).ok())
     return 97;
   signal_ready();
@@ -39,7 +39,7 @@ int send_heartbeats(const crypto::NodeIdentity& identity,
            },
        .on_message = [](ConnectionId, std::string_view) {},
        .on_closed = [&](ConnectionId, const Closed& why) { lost = why.kind == CloseKind::kLost; }},
-      nullptr);
+      Logger());
   if (!transport.set_identity(identity).ok()) return 96;
   const ConnectionId id = transport.dial({"10.77.0.1", 2377}, {});
   loop::Timer heartbeat(loop, [&] {
@@ -69,7 +69,7 @@ int send_on_both_channels(const crypto::NodeIdentity& identity, NodeId server,
       {.on_message = [](const PeerIdentity&, Channel, std::string_view) {},
        .on_down = [&](NodeId, Channel, const Closed&) { ++down; },
        .on_unauthenticated = [](ConnectionId, const SocketAddress&, std::string_view) {}},
-      nullptr);
+      Logger());
   if (!links.set_identity(identity).ok()) return 96;
   if (!links.send(server, address, "append", Channel::kBulk).ok()) return 95;
   loop::Timer heartbeat(loop, [&] {

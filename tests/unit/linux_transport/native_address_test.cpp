@@ -1,4 +1,4 @@
-// Small parts: lines of the log, and addresses.
+// Conversion of socket addresses.
 
 #include <doctest.h>
 
@@ -6,24 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "platform/linux/transport/log.h"
 #include "platform/linux/transport/native_address.h"
 
 namespace es::transport {
-
-TEST_CASE("log lines: a burst, then one for each period, with the number of omitted lines") {
-  std::vector<std::string> lines;
-  LogLimit limit([&](LogLevel, std::string_view line) { lines.emplace_back(line); }, 2,
-                 seconds(10));
-  Instant now = Instant{} + hours(1);
-  for (int i = 0; i < 5; ++i) limit.line(now, LogLevel::kWarning, "x");
-  CHECK(lines.size() == 2);
-  now = now + seconds(10);
-  limit.line(now, LogLevel::kWarning, "y");
-  limit.line(now, LogLevel::kWarning, "z");
-  REQUIRE(lines.size() == 3);
-  CHECK(lines[2] == "y (and 3 lines like this were left out)");
-}
 
 TEST_CASE("converting the kernel's addresses") {
   struct Case {
