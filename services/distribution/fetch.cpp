@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/backoff.h"
 #include "core/model/image_reference.h"
 #include "platform/linux/crypto/random.h"
 #include "services/distribution/peer_source.h"
@@ -77,9 +78,10 @@ Status Fetch::by_tag(const std::optional<ports::Image>& copy) {
   auto found = search(name);
   // Waits for an election or a slow manager: an unrelated image on Docker Hub may have the same
   // name.
+  Backoff backoff(seconds(1), seconds(2));
   for (int attempt = 1; attempt < kMaxAttempts && !copy && (!found.ok() || found->lacks_manager);
        ++attempt) {
-    ES_CHECK(job_.cancellation().sleep(seconds(attempt)));
+    ES_CHECK(job_.cancellation().sleep(backoff.next()));
     found = search(name);
   }
   if (!found.ok() && copy) return {};

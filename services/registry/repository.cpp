@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/backoff.h"
 #include "core/base/text.h"
 #include "platform/linux/layers/layer_store.h"
 #include "services/registry/challenge.h"
@@ -14,6 +15,7 @@ constexpr const char* kAcceptedMediaTypes =
     "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
     "application/vnd.docker.distribution.manifest.list.v2+json, "
     "application/vnd.docker.distribution.manifest.v2+json, */*";
+constexpr Backoff kRetryBackoff{milliseconds(250), seconds(64)};
 // Consecutive retries of a download. The backoffs add up to 128 s, to outlast a short outage.
 constexpr int kMaxRetries = 9;
 // Retries of the first request to a server. Few (1.75 s in all), because a user may be waiting.
@@ -22,8 +24,6 @@ constexpr int kMaxResolveRetries = 3;
 bool is_transient(const Error& error) {
   return error.code == Errc::kUnavailable || error.code == Errc::kTimeout;
 }
-
-Duration backoff(int failures) { return milliseconds(250 << failures); }
 
 }  // namespace
 
@@ -34,11 +34,12 @@ class Repository::ResumingDownload final : public layers::ByteSource {
       : repository_(repository), path_(std::move(path)), max_bytes_(max_bytes) {}
 
   Result<std::string_view> next() override {
+    Backoff backoff = kRetryBackoff;
     for (int failures = 0;; ++failures) {
       auto chunk = try_next();
       if (chunk.ok() || !is_transient(chunk.error()) || failures == kMaxRetries) return chunk;
       download_.reset();
-      ES_CHECK(repository_.cancellation_.sleep(backoff(failures)));
+      ES_CHECK(repository_.cancellation_.sleep(backoff.next()));
     }
   }
 
@@ -102,13 +103,14 @@ Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint6
 Result<std::unique_ptr<Download>> Repository::get_from(const Url& server, const std::string& path) {
   server_ = server;
   authorization_.clear();
+  Backoff backoff = kRetryBackoff;
   for (int failures = 0;; ++failures) {
     has_responded_ = false;
     auto download = get(path, 0);
     if (download.ok() || !has_responded_ || !is_transient(download.error()) ||
         failures == kMaxResolveRetries)
       return download;
-    ES_CHECK(cancellation_.sleep(backoff(failures)));
+    ES_CHECK(cancellation_.sleep(backoff.next()));
   }
 }
 

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/backoff.h"
 #include "core/base/result.h"
 #include "core/model/address.h"
 #include "platform/linux/crypto/sha256.h"
@@ -114,7 +115,7 @@ class DiscoveryFinder {
   std::function<void()> on_end_;
   DiscoveryQuery query_;
   Instant deadline_;
-  Duration backoff_;
+  Backoff backoff_;
   std::set<SocketAddress> found_;
   LanSocket socket_;
   loop::Timer next_;

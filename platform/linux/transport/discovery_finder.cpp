@@ -33,7 +33,7 @@ DiscoveryFinder::DiscoveryFinder(loop::Loop& loop, crypto::Digest ca_digest,
       on_found_(std::move(on_found)),
       on_end_(std::move(on_end)),
       query_(make_query(ca_digest)),
-      backoff_(kMinQueryBackoff),
+      backoff_(kMinQueryBackoff, kMaxQueryBackoff),
       socket_(loop,
               [this](const SocketAddress&, std::string_view datagram) { on_datagram(datagram); }),
       next_(loop, [this] { send_query(); }) {}
@@ -60,8 +60,7 @@ void DiscoveryFinder::send_query() {
     socket_.send(at_discovery_port(group), one.index, datagram);
     socket_.send(at_discovery_port({INADDR_BROADCAST}), one.index, datagram);
   }
-  next_.at(earlier(loop_.now() + backoff_, deadline_));
-  backoff_ = std::min(backoff_ * 2, kMaxQueryBackoff);
+  next_.at(earlier(loop_.now() + backoff_.next(), deadline_));
 }
 
 void DiscoveryFinder::on_datagram(std::string_view datagram) {

@@ -7,8 +7,6 @@ namespace es::transport {
 
 namespace {
 
-// Prevents an overflow of the shift. Must be enough for min_backoff to reach max_backoff.
-constexpr int kMaxDoublings = 16;
 // If the peer connects first, our own dial continues only if it is younger than this. On a LAN, a
 // dial takes much less. Must stay below TlsConnection::Limits::handshake_timeout.
 constexpr Duration kPendingDialGracePeriod = seconds(1);
@@ -137,7 +135,7 @@ void PeerLinks::on_open(const Opened& opened) {
                              .last_used = loop_.now(),
                              .begun = loop_.now()};
   Link& link = links_[key];
-  link.failures = 0;
+  link.backoff = std::nullopt;
   replace_older(link, opened);
   link.open.push_back(opened.id);
   abandon_dial(link, opened.id, !unknown_dial.empty());
@@ -210,11 +208,10 @@ void PeerLinks::close_bulk(NodeId node) {
 }
 
 void PeerLinks::back_off(Link& link, const Closed& closed) {
+  if (!link.backoff) link.backoff.emplace(limits_.min_backoff, limits_.max_backoff);
+  const Duration delay = link.backoff->next();
   // A node that refuses us now will also refuse us in 50 ms.
-  const int doublings = closed.kind == CloseKind::kRefused ? kMaxDoublings : link.failures;
-  link.failures = std::min(link.failures + 1, kMaxDoublings);
-  link.next_dial =
-      loop_.now() + std::min(limits_.min_backoff * (int64_t{1} << doublings), limits_.max_backoff);
+  link.next_dial = loop_.now() + (closed.kind == CloseKind::kRefused ? limits_.max_backoff : delay);
 }
 
 // Closes connections that were unused for a while, and forgets links without a connection.

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/backoff.h"
 #include "platform/linux/transport/tls_transport.h"
 
 namespace es::transport {
@@ -99,7 +100,7 @@ class PeerLinks {
     SocketAddress address;
     std::vector<ConnectionId> open;  // oldest first
     ConnectionId sending = 0;        // one of `open`, or being dialed; 0: none
-    int failures = 0;                // failed dials in a row
+    std::optional<Backoff> backoff;  // while dials fail
     Instant next_dial;
     Instant last_sent;
   };
