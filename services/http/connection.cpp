@@ -86,11 +86,7 @@ void Connection::notify_gone() {
 
 void Connection::begin_request() {
   phase_ = Phase::kReading;
-  streams_body_ = is_body_paused_ = wants_continue_ = head_was_sent_ = is_streamed_ = is_chunked_ =
-      false;
-  is_head_request_ = is_http_1_0_ = false;
-  keep_alive_ = true;
-  discarded_bytes_ = 0;
+  current_ = {};
   arm(owner_.timeouts().idle_ms);
 }
 
@@ -134,13 +130,15 @@ void Connection::on_input_end() {
   update_reading();
   if (phase_ == Phase::kReading && parser_.has_begun())
     return reject(400, "the request is incomplete");
-  if (phase_ != Phase::kResponding || (head_was_sent_ && is_responding_ && !is_upgraded_)) close();
+  if (phase_ != Phase::kResponding ||
+      (current_.head_was_sent && is_responding_ && !current_.is_upgraded))
+    close();
 }
 
 void Connection::pump() {
   if (is_pumping_) return;
   is_pumping_ = true;
-  while (phase_ == Phase::kReading && !input_.empty() && !is_body_paused_) {
+  while (phase_ == Phase::kReading && !input_.empty() && !current_.is_body_paused) {
     const RequestParser::FeedResult fed = parser_.feed(input_);
     if (phase_ == Phase::kClosed) break;
     input_.erase(0, fed.consumed);
@@ -148,7 +146,7 @@ void Connection::pump() {
       reject(fed.error->status, fed.error->message);
     } else if (fed.complete) {
       on_request_complete();
-    } else if (std::exchange(wants_continue_, false)) {
+    } else if (std::exchange(current_.wants_continue, false)) {
       output_ += "HTTP/1.1 100 Continue\r\n\r\n";
       flush();
     }
@@ -158,44 +156,45 @@ void Connection::pump() {
 }
 
 bool Connection::on_head(const Request& head, bool has_body) {
-  is_head_request_ = head.method == "HEAD";
-  is_http_1_0_ = head.is_http_1_0;
-  keep_alive_ = head.keep_alive;
+  current_.is_head_request = head.method == "HEAD";
+  current_.is_http_1_0 = head.is_http_1_0;
+  current_.keep_alive = head.keep_alive;
   if (!has_body) return true;
   is_responding_ = true;
   const auto pending = std::make_shared<PendingResponse>(this);
   pending_ = pending;
   sink_ = owner_.handler().stream(head, Responder(pending));
   const bool has_responded = !is_responding_;
-  streams_body_ = sink_ != nullptr || has_responded;
-  if (!streams_body_) {
+  current_.streams_body = sink_ != nullptr || has_responded;
+  if (!current_.streams_body) {
     pending->exchange = nullptr;
     is_responding_ = false;
   }
   const auto expect = find_header(head.headers, "Expect");
-  wants_continue_ = !has_responded && expect && equal_ignoring_case(*expect, "100-continue");
-  return !streams_body_;
+  current_.wants_continue =
+      !has_responded && expect && equal_ignoring_case(*expect, "100-continue");
+  return !current_.streams_body;
 }
 
 void Connection::on_body(std::string_view chunk) {
   if (phase_ != Phase::kReading) return;
   if (!sink_ || !is_responding_) return discard(chunk.size());
-  if (!is_body_paused_) arm(owner_.timeouts().idle_ms);
+  if (!current_.is_body_paused) arm(owner_.timeouts().idle_ms);
   sink_->on_chunk(chunk);
 }
 
 // Drops input after a response that came before the end of the body. It must still be read:
 // otherwise the client fails to write before it reads the response.
 void Connection::discard(size_t byte_count) {
-  discarded_bytes_ += byte_count;
-  if (discarded_bytes_ > kMaxDiscardedBytes) close();
+  current_.discarded_bytes += byte_count;
+  if (current_.discarded_bytes > kMaxDiscardedBytes) close();
 }
 
 void Connection::on_request_complete() {
   Request request = parser_.take();
   phase_ = Phase::kResponding;
   timer_.cancel();
-  if (streams_body_) {
+  if (current_.streams_body) {
     if (const auto sink = std::move(sink_); sink && is_responding_) sink->on_end();
     if (!is_responding_ && queued_bytes() == 0) on_response_sent();
     return;
@@ -207,8 +206,8 @@ void Connection::on_request_complete() {
 }
 
 void Connection::pause_body(bool paused) {
-  if (is_body_paused_ == paused || phase_ != Phase::kReading) return;
-  is_body_paused_ = paused;
+  if (current_.is_body_paused == paused || phase_ != Phase::kReading) return;
+  current_.is_body_paused = paused;
   if (paused) {
     timer_.cancel();
   } else {
@@ -220,24 +219,25 @@ void Connection::pause_body(bool paused) {
 void Connection::reject(int status, std::string_view message) {
   notify_gone();  // first: the sink may own the last responder, which responds when destroyed
   sink_.reset();
-  if (head_was_sent_ || phase_ == Phase::kClosed) return close();
+  if (current_.head_was_sent || phase_ == Phase::kClosed) return close();
   phase_ = Phase::kResponding;
-  keep_alive_ = false;
+  current_.keep_alive = false;
   send(error_response(status, message));
 }
 
 // --- responding ---
 
 void Connection::put_head(int status, const Headers& headers, const std::string& framing) {
-  head_was_sent_ = true;
+  current_.head_was_sent = true;
   output_ += "HTTP/1.1 " + std::to_string(status) + " ";
   output_ += reason_phrase(status);
   output_ += "\r\n";
   for (const Header& header : owner_.common_headers()) put_header(output_, header);
   for (const Header& header : headers) put_header(output_, header);
   output_ += framing;
-  if (!keep_alive_)
-    output_ += is_upgraded_ ? "Connection: Upgrade\r\nUpgrade: tcp\r\n" : "Connection: close\r\n";
+  if (!current_.keep_alive)
+    output_ +=
+        current_.is_upgraded ? "Connection: Upgrade\r\nUpgrade: tcp\r\n" : "Connection: close\r\n";
   output_ += "\r\n";
 }
 
@@ -246,35 +246,36 @@ void Connection::send(Response response) {
   const std::string length = "Content-Length: " + std::to_string(response.body.size()) + "\r\n";
   put_head(response.status, response.headers,
            has_no_body(response.status) ? std::string() : length);
-  if (!is_head_request_ && !has_no_body(response.status)) output_ += response.body;
+  if (!current_.is_head_request && !has_no_body(response.status)) output_ += response.body;
   flush();
 }
 
 void Connection::start(int status, Headers headers) {
-  is_streamed_ = true;
-  is_upgraded_ = status == 101;
-  is_chunked_ = !is_http_1_0_ && !is_upgraded_;
-  if (!is_chunked_) keep_alive_ = false;  // the end of the connection is the end of the body
-  put_head(status, headers, is_chunked_ ? "Transfer-Encoding: chunked\r\n" : std::string());
+  current_.is_streamed = true;
+  current_.is_upgraded = status == 101;
+  current_.is_chunked = !current_.is_http_1_0 && !current_.is_upgraded;
+  if (!current_.is_chunked)
+    current_.keep_alive = false;  // the end of the connection is the end of the body
+  put_head(status, headers, current_.is_chunked ? "Transfer-Encoding: chunked\r\n" : std::string());
   flush();
 }
 
 void Connection::write(std::string_view chunk) {
-  if (is_head_request_) return;
+  if (current_.is_head_request) return;
   if (queued_bytes() + chunk.size() > kMaxQueuedBytes) return close();
-  if (is_chunked_) {
+  if (current_.is_chunked) {
     std::array<char, 24> size{};
     std::snprintf(size.data(), size.size(), "%zx\r\n", chunk.size());
     output_ += size.data();
   }
   output_ += chunk;
-  if (is_chunked_) output_ += "\r\n";
+  if (current_.is_chunked) output_ += "\r\n";
   flush();
 }
 
 void Connection::finish() {
   is_responding_ = false;
-  if (is_chunked_ && !is_head_request_) output_ += "0\r\n\r\n";
+  if (current_.is_chunked && !current_.is_head_request) output_ += "0\r\n\r\n";
   if (queued_bytes() == 0)
     on_response_sent();
   else
@@ -282,7 +283,7 @@ void Connection::finish() {
 }
 
 void Connection::abandon() {
-  if (head_was_sent_) return close();
+  if (current_.head_was_sent) return close();
   send(error_response(500, "internal error: the request got no response"));
 }
 
@@ -300,7 +301,7 @@ Hijacked Connection::hijack() {
 }
 
 void Connection::pass_input(os::FileHandle to) {
-  keep_alive_ = false;  // no request can follow
+  current_.keep_alive = false;  // no request can follow
   input_to_ = std::move(to);
   write_input();
 }
@@ -318,7 +319,7 @@ void Connection::flush() {
   in_flight_bytes_ = output_.size();
   if (loop::write<&Connection::on_written>(pipe_, std::exchange(output_, {})) != 0) return close();
   if (phase_ == Phase::kResponding)
-    arm(is_streamed_ ? owner_.timeouts().stream_write_ms : owner_.timeouts().idle_ms);
+    arm(current_.is_streamed ? owner_.timeouts().stream_write_ms : owner_.timeouts().idle_ms);
 }
 
 void Connection::on_written(int status) {
@@ -327,7 +328,7 @@ void Connection::on_written(int status) {
   if (!output_.empty()) return flush();
   if (!is_responding_) return on_response_sent();
   if (phase_ == Phase::kResponding) timer_.cancel();
-  if (is_upgraded_) arm(kHangUpCheckIntervalMs);
+  if (current_.is_upgraded) arm(kHangUpCheckIntervalMs);
   if (const auto pending = pending_.lock(); pending && pending->drained_callback) {
     const auto callback = pending->drained_callback;  // the callback may replace itself
     callback();
@@ -337,7 +338,7 @@ void Connection::on_written(int status) {
 // Called when the whole response has been written.
 void Connection::on_response_sent() {
   if (phase_ != Phase::kResponding) return;  // the request's body is not complete
-  if (!keep_alive_ || input_ended_) return linger();
+  if (!current_.keep_alive || input_ended_) return linger();
   begin_request();
   pump();
 }
@@ -356,7 +357,7 @@ void Connection::arm(int64_t timeout_ms) {
 }
 
 void Connection::on_timeout() {
-  if (is_upgraded_ && is_responding_ && queued_bytes() == 0) {
+  if (current_.is_upgraded && is_responding_ && queued_bytes() == 0) {
     pollfd client{descriptor(), 0, 0};
     if (poll(&client, 1, 0) == 0) return arm(kHangUpCheckIntervalMs);
   }

@@ -58,6 +58,20 @@ class Connection final : public Exchange, private RequestParser::Events {
     kLingering,   // the last response is sent; further input is dropped
     kClosed,
   };
+  // What starts afresh with each request.
+  struct RequestState {
+    bool is_head_request = false;
+    bool is_http_1_0 = false;
+    bool keep_alive = true;
+    bool wants_continue = false;  // the client waits for "100 Continue"
+    bool streams_body = false;
+    bool is_body_paused = false;
+    uint64_t discarded_bytes = 0;
+    bool head_was_sent = false;
+    bool is_streamed = false;  // the response is sent in chunks
+    bool is_chunked = false;
+    bool is_upgraded = false;
+  };
 
   void send(Response response) override;
   void start(int status, Headers headers) override;
@@ -101,21 +115,10 @@ class Connection final : public Exchange, private RequestParser::Events {
   bool is_pumping_ = false;
   bool input_ended_ = false;
 
-  // State of the current request.
+  RequestState current_;
   std::unique_ptr<BodySink> sink_;
-  bool streams_body_ = false;
-  bool is_body_paused_ = false;
-  bool wants_continue_ = false;  // the client waits for "100 Continue"
-  uint64_t discarded_bytes_ = 0;
   std::weak_ptr<PendingResponse> pending_;
   bool is_responding_ = false;  // the response is expected or in progress
-  bool head_was_sent_ = false;
-  bool is_streamed_ = false;  // the response is sent in chunks
-  bool is_chunked_ = false;
-  bool is_upgraded_ = false;
-  bool is_head_request_ = false;
-  bool is_http_1_0_ = false;
-  bool keep_alive_ = true;
 
   std::string output_;
   size_t in_flight_bytes_ = 0;  // of the write in progress
