@@ -1,1 +1,1 @@
-es_module(images DEPS base model wire ports json linux_layers)
+es_module(images DEPS base model wire ports json linux_layers linux_loop)

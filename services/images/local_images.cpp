@@ -1,7 +1,6 @@
 #include "services/images/local_images.h"
 
 #include <algorithm>
-#include <system_error>
 
 #include "services/images/reference.h"
 
@@ -11,8 +10,6 @@ namespace {
 
 // A shorter prefix of an ID matches no image. It would hardly ever be unique.
 constexpr size_t kMinIdPrefixDigits = 2;
-
-Error too_busy() { return {Errc::kLimit, "the image store is busy; try again"}; }
 
 }  // namespace
 
@@ -57,7 +54,8 @@ Result<std::unique_ptr<LocalImages>> LocalImages::open(LocalImagesOptions option
 
 LocalImages::LocalImages(LocalImagesOptions options, ImageLibrary library, layers::Overlay overlay)
     : options_(std::move(options)),
-      images_(library.images()),
+      stored_images_(library.images()),
+      images_(stored_images_),
       warnings_(library.warnings()),
       library_(std::move(library)),
       overlay_(std::move(overlay)) {
@@ -65,9 +63,8 @@ LocalImages::LocalImages(LocalImagesOptions options, ImageLibrary library, layer
 }
 
 LocalImages::~LocalImages() {
-  for (const auto& [number, load] : loads_)
-    load.pipe->abort({Errc::kUnavailable, "the daemon is stopping"});
-  while (!loads_.empty()) end_load(loads_.begin()->first);
+  for (const auto& pipe : loads_) pipe->abort({Errc::kUnavailable, "the daemon is stopping"});
+  for (loop::Jobs* jobs : {&loaders_, &disk_, &mounter_}) jobs->wait_until_idle();
 }
 
 std::function<void()> LocalImages::on_loop(std::function<void()> function) {
@@ -125,15 +122,16 @@ void LocalImages::mount(TaskId task, const std::string& image_id,
   for (const std::string& diff_id : image->layers)
     names.push_back(layers::LayerStore::layer_name(diff_id));
   const uint64_t mount = ++mounts_;
-  const bool posted = mounter_.post([this, task, mount, image_id, names = std::move(names), done] {
-    auto rootfs = overlay_.mount(task, image_id, names);
-    if (!rootfs.ok()) (void)overlay_.unmount(task);  // removes an incomplete mount
-    options_.post(on_loop([this, task, mount, done, rootfs = std::move(rootfs)] {
-      if (!rootfs.ok() && last_mount(task) == mount) used_.erase(task);
-      done(rootfs);
-    }));
-  });
-  if (!posted) return options_.post(on_loop([done] { done(too_busy()); }));
+  mounter_.start<std::string>(
+      [this, task, image_id, names = std::move(names)](const loop::Job&) {
+        auto rootfs = overlay_.mount(task, image_id, names);
+        if (!rootfs.ok()) (void)overlay_.unmount(task);  // removes an incomplete mount
+        return rootfs;
+      },
+      [this, task, mount, done](Result<std::string> rootfs) {
+        if (!rootfs.ok() && last_mount(task) == mount) used_.erase(task);
+        done(std::move(rootfs));
+      });
   used_[task] = {image_id, mount};
 }
 
@@ -142,20 +140,15 @@ uint64_t LocalImages::last_mount(TaskId task) const {
   return use == used_.end() ? 0 : use->second.mount;
 }
 
+// If the root cannot be removed, the daemon tries again at its next start.
 void LocalImages::unmount(TaskId task) {
-  const uint64_t mount = last_mount(task);
-  const bool posted = mounter_.post([this, task, mount] {
-    const Status status = overlay_.unmount(task);
-    // If it cannot be removed, the daemon tries again at its next start.
-    if (!status.ok()) return;
-    options_.post(on_loop([this, task, mount] {
-      if (last_mount(task) == mount) used_.erase(task);
-    }));
-  });
-  if (posted) return;
-  options_.post(on_loop([this, task, mount] {
-    if (last_mount(task) == mount) unmount(task);
-  }));
+  mounter_.start<bool>([this, task](const loop::Job&) { return overlay_.unmount(task).ok(); },
+                       [this, task, mount = last_mount(task)](const Result<bool>& is_removed) {
+                         if (last_mount(task) != mount) return;
+                         if (is_removed.ok() && *is_removed) used_.erase(task);
+                         if (!is_removed.ok() && is_removed.error().code == Errc::kLimit)
+                           unmount(task);
+                       });
 }
 
 size_t LocalImages::count_users(const std::string& image_id) const {
@@ -170,8 +163,8 @@ void LocalImages::keep_tasks(const std::set<TaskId>& tasks) {
 }
 
 void LocalImages::after_unmounts(std::function<void()> done) {
-  const auto notify = [this, done = std::move(done)] { options_.post(on_loop(done)); };
-  if (!mounter_.post(notify)) notify();
+  mounter_.start([](const loop::Job&) { return Status(); },
+                 [done = std::move(done)](const Status&) { done(); });
 }
 
 void LocalImages::tag(const std::string& reference, const std::string& name,
@@ -220,17 +213,24 @@ void LocalImages::remove(const std::string& reference, bool force,
   std::erase_if(images_, [&](const ports::Image& one) { return one.id == image.id; });
 }
 
-// After the change, even a failed one, copies the list of images from the library.
 void LocalImages::change(const std::function<Status(ImageLibrary&)>& change,
                          const std::function<void(Status)>& done) {
-  const bool posted = disk_.post([this, change, done] {
-    const Status changed = change(library_);
-    options_.post(on_loop([this, changed, done, images = library_.images()] {
-      images_ = images;
-      done(changed);
-    }));
-  });
-  if (!posted) options_.post(on_loop([this, change, done] { this->change(change, done); }));
+  disk_.start([this, change](const loop::Job&) { return apply(change); },
+              [this, done](const Status& changed) {
+                if (!changed.ok()) images_ = stored_images_;  // the job may not have run
+                done(changed);
+              });
+}
+
+Status LocalImages::change_and_wait(const std::function<Status(ImageLibrary&)>& change) {
+  return disk_.run_and_wait([&] { return apply(change); });
+}
+
+// Runs on the library's thread. After the change, even a failed one, copies the list of images.
+Status LocalImages::apply(const std::function<Status(ImageLibrary&)>& change) {
+  Status changed = change(library_);
+  options_.post(on_loop([this, images = library_.images()] { images_ = stored_images_ = images; }));
+  return changed;
 }
 
 std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
@@ -241,33 +241,33 @@ std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
       if (!listener->closed && listener->events.flow) listener->events.flow(false);
     }));
   });
-  if (const Status started = start_load(pipe, listener); !started.ok()) {
-    pipe->close_reader();
-    options_.post(on_loop([listener, started] { listener->complete(started.error()); }));
-  }
+  start_load(pipe, listener);
   return std::unique_ptr<ImageUpload>(new ImageUpload(std::move(pipe), std::move(listener)));
 }
 
-Status LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
-                               const std::shared_ptr<ImageUpload::Listener>& listener) {
-  if (loads_.size() >= kMaxLoads) {
-    return Error{Errc::kLimit, "this node is already loading " + std::to_string(kMaxLoads) +
-                                   " archives; try again when one of them has finished"};
-  }
-  const auto run = [this, number = ++last_load_, pipe, listener] {
-    auto loaded = read_load(*pipe);
+void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
+                             const std::shared_ptr<ImageUpload::Listener>& listener) {
+  // The sender may be paused, so it must be resumed before it gets the error.
+  const auto fail = [this, pipe, listener](const Error& error) {
     pipe->close_reader();
-    options_.post(on_loop([this, number, listener, loaded = std::move(loaded)] {
-      end_load(number);
-      listener->complete(loaded);
-    }));
+    options_.post(on_loop([listener, error] { listener->complete(error); }));
   };
-  try {
-    loads_[last_load_] = {pipe, std::thread(run)};
-  } catch (const std::system_error& error) {  // tasks may have used up the board's processes
-    return unavailable(std::string("cannot start a thread for the archive: ") + error.what());
+  if (loads_.size() >= kMaxLoads) {
+    return fail({Errc::kLimit, "this node is already loading " + std::to_string(kMaxLoads) +
+                                   " archives; try again when one of them has finished"});
   }
-  return {};
+  loads_.insert(pipe);
+  loaders_.start<std::vector<std::string>>(
+      [this, pipe](const loop::Job&) {
+        auto loaded = read_load(*pipe);
+        pipe->close_reader();
+        return loaded;
+      },
+      [this, pipe, listener, fail](Result<std::vector<std::string>> loaded) {
+        loads_.erase(pipe);
+        if (!loaded.ok()) return fail(loaded.error());
+        listener->complete(std::move(loaded));
+      });
 }
 
 // Runs on the load's own thread. That thread also deletes the temporary files, which can take long.
@@ -280,22 +280,6 @@ Result<std::vector<std::string>> LocalImages::read_load(layers::ByteSource& sour
     return {};
   }));
   return names;
-}
-
-Status LocalImages::change_and_wait(const std::function<Status(ImageLibrary&)>& change) {
-  Status changed = too_busy();
-  (void)disk_.post_and_wait([&] {
-    changed = change(library_);
-    options_.post(on_loop([this, images = library_.images()] { images_ = images; }));
-  });
-  return changed;
-}
-
-// Pre: its thread is about to end, or its pipe is aborted.
-void LocalImages::end_load(uint64_t number) {
-  const auto load = loads_.find(number);
-  load->second.reader.join();
-  loads_.erase(load);
 }
 
 }  // namespace es::images

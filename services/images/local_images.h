@@ -1,9 +1,9 @@
 #pragma once
 // LocalImages: implements the images port, and accepts archives. It runs on the loop's thread and
-// never blocks it. One thread manages the library on disk, another one mounts images, and each
-// archive is unpacked by a thread of its own, so that no one has to wait for a slow client. All
-// threads return their results through `post`. Queries use a copy of the list of images, which is
-// replaced after each change.
+// never blocks it. One serial queue of jobs manages the library on disk, another one mounts images,
+// and each archive is unpacked by a job of its own, so that no one has to wait for a slow client.
+// Queries use a copy of the list of images, which is replaced after each change. Operations can
+// also fail with the errors of loop::Jobs.
 
 #include <cstdint>
 #include <functional>
@@ -12,14 +12,13 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "core/ports/images.h"
 #include "platform/linux/layers/archive_reader.h"
 #include "platform/linux/layers/chunk_pipe.h"
 #include "platform/linux/layers/overlay.h"
-#include "platform/linux/layers/worker.h"
+#include "platform/linux/loop/jobs.h"
 #include "services/images/image_library.h"
 
 namespace es::images {
@@ -27,9 +26,7 @@ namespace es::images {
 struct LocalImagesOptions {
   std::string dir;  // <data-dir>/images, absolute; created if it does not exist
   Platform node;
-  // Runs a function on the loop's thread. Called from any thread. Must keep the order of the calls,
-  // and must not lose any.
-  std::function<void(std::function<void()>)> post;
+  loop::Post post;
   layers::ArchiveLimits limits = {};
 };
 
@@ -81,8 +78,8 @@ class LocalImages final : public ports::Images {
   // Called at the start. Unmounts and removes the root file systems of all other tasks.
   void keep_tasks(const std::set<TaskId>& tasks);
 
-  // Calls `done` after the unmounts that were requested before this call, or immediately if the
-  // thread that mounts has too many jobs.
+  // Calls `done` after the unmounts that were requested before this call, or earlier if no job
+  // can start.
   void after_unmounts(std::function<void()> done);
 
   // At most kMaxLoads archives can be loaded at a time; another one fails with kLimit. Each takes a
@@ -90,8 +87,8 @@ class LocalImages final : public ports::Images {
   static constexpr size_t kMaxLoads = 4;
   std::unique_ptr<ImageUpload> load(ImageUpload::Events events);
 
-  // For other threads. Makes the change on the library's thread, and waits for it. Errors: kLimit
-  // if that thread has too many jobs; those of `change`.
+  // For other threads. Makes the change on the library's thread, and waits for it. Errors: those
+  // of `change` and of loop::Jobs::run_and_wait().
   Status change_and_wait(const std::function<Status(ImageLibrary&)>& change);
   const layers::LayerStore& store() const { return library_.layers(); }
   const Platform& platform() const { return options_.node; }
@@ -108,10 +105,10 @@ class LocalImages final : public ports::Images {
   uint64_t last_mount(TaskId task) const;
   void change(const std::function<Status(ImageLibrary&)>& change,
               const std::function<void(Status)>& done);
-  Status start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
-                    const std::shared_ptr<ImageUpload::Listener>& listener);
+  Status apply(const std::function<Status(ImageLibrary&)>& change);
+  void start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
+                  const std::shared_ptr<ImageUpload::Listener>& listener);
   Result<std::vector<std::string>> read_load(layers::ByteSource& source);
-  void end_load(uint64_t number);
   std::function<void()> on_loop(std::function<void()> function);
 
   // Mounts are numbered: a task can be mounted again while its last root is still being removed.
@@ -121,24 +118,21 @@ class LocalImages final : public ports::Images {
   };
 
   LocalImagesOptions options_;
-  std::vector<ports::Image> images_;
-  std::multiset<std::string> removing_;  // ids of images that are being removed
+  std::vector<ports::Image> stored_images_;  // as in the library after its last change
+  std::vector<ports::Image> images_;         // also reflects removals that are still queued
+  std::multiset<std::string> removing_;      // ids of images that are being removed
   std::map<TaskId, Use> used_;
   uint64_t mounts_ = 0;
-  struct Load {
-    std::shared_ptr<layers::ChunkPipe> pipe;
-    std::thread reader;
-  };
-  std::map<uint64_t, Load> loads_;  // by their numbers
-  uint64_t last_load_ = 0;
+  std::set<std::shared_ptr<layers::ChunkPipe>> loads_;
   std::vector<std::string> warnings_;
   // Posted functions do nothing once this is destroyed.
   std::shared_ptr<int> alive_ = std::make_shared<int>();
 
-  ImageLibrary library_;     // changed only by disk_
-  layers::Overlay overlay_;  // used only by mounter_
-  layers::Worker mounter_;   // last: the threads end first
-  layers::Worker disk_;
+  ImageLibrary library_;                  // changed only by disk_
+  layers::Overlay overlay_;               // used only by mounter_
+  loop::Jobs mounter_{options_.post, 1};  // last: their threads use all of the above
+  loop::Jobs disk_{options_.post, 1};
+  loop::Jobs loaders_{options_.post, kMaxLoads};
 };
 
 }  // namespace es::images

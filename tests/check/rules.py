@@ -55,12 +55,17 @@ cstdarg cstddef cstdint cstdio cstdlib cstring deque exception forward_list func
 list map memory new numeric optional queue ranges ratio set source_location span stack stdexcept string string_view tuple
 type_traits typeindex typeinfo unordered_map unordered_set utility valarray variant vector version""".split())
 
+# Only the thread pool and the store start threads.
+THREAD_START = r"\b(std::j?thread\b(?!::)|std::async\b|pthread_create\b|uv_thread_create\w*|uv_queue_work\b)"
+EXEMPT = {THREAD_START: ("platform/linux/loop/jobs.", "platform/linux/store/sqlite_store.")}
+
 # Words that are not allowed in code (except in comments and strings), where, and the reason or the
 # replacement.
 BANNED = [
     (r"\b(std::)?random_device\b", ("core", "tests/scenario", "tests/sim"), "entropy is a seed handed in (core/base/prng.h)"),
     (r"\b(system|steady|high_resolution)_clock\b", ("core", "tests/scenario", "tests/sim"), "an event carries the time"),
     (r"\bstd::(thread|jthread|mutex|atomic\w*|async|condition_variable)\b", ("core",), "the core is one function on one thread"),
+    (THREAD_START, ("platform", "services"), "run blocking work with loop::Jobs (platform/linux/loop/jobs.h)"),
     (r"\b(throw|try|catch)\b(?!\w)", ("core",), "core returns Result or a value, it throws nothing"),
     (r"\b(rand|srand|time|clock_gettime|gettimeofday)\s*\(", ("core",), "time and entropy are inputs"),
     (r"\b(getaddrinfo|uv_getaddrinfo|gethostbyname|getpwnam|getpwuid|getgrnam|getgrgid)(_r)?\s*\(", ("core", "platform", "services"),
@@ -206,6 +211,8 @@ def file_violations(root, path):
             yield number, "unfinished work is an issue, not a comment"
     for pattern, directories, instead in BANNED:
         if not any(path.startswith(directory + "/") for directory in directories):
+            continue
+        if path.startswith(EXEMPT.get(pattern, ())):
             continue
         for match in re.finditer(pattern, code):
             yield code.count("\n", 0, match.start()) + 1, f"'{match.group(0).strip()}' is banned here: {instead}"

@@ -83,6 +83,8 @@ CASES = [
     ("our file in angle brackets", "services/json/x.cpp", "#include <core/base/id.h>\n", 1, "included as"),
     ("a file that does not exist", "core/raft/x.cpp", '#include "core/raft/gone.h"\n', 1, "does not exist"),
     ("getaddrinfo", "platform/linux/x.cpp", "int f() { return getaddrinfo(a, b, c, d); }\n", 1, "name service"),
+    ("services start a thread", "services/api/x.cpp", "std::thread worker;\n", 1, "loop::Jobs"),
+    ("platform starts a thread", "platform/linux/loop/x.cpp", "int a = pthread_create(b, c, d, e);\n", 1, "loop::Jobs"),
     ("streams", "services/api/x.cpp", "#include <sstream>\n", 1, "cost the product 1 MB"),
     ("a header without pragma once", "core/raft/x.h", "int f();\n", 1, "#pragma once"),
     ("a file too long", "services/api/x.cpp", "int a;\n" * 801, 801, "at most 800 lines"),
@@ -110,7 +112,10 @@ FALSE_POSITIVES = [
     ("two functions of 40 lines", "services/api/x.cpp", ("int f(int a) {\n" + "  ++a;\n" * 38 + "}\n") * 2),
     ("a brace in a string", "services/api/x.cpp", 'void f() { puts("{"); }\n' + "int a;\n" * 100),
     ("the program's main includes cli", "services/daemon/main.cpp", '#include "services/cli/cli.h"\n'),
-    ("services may use threads", "services/api/x.cpp", "#include <thread>\nstd::thread worker;\n"),
+    ("the pool starts threads", "platform/linux/loop/jobs.cpp", "int a = pthread_create(b, c, d, e);\n"),
+    ("the store has a thread", "platform/linux/store/sqlite_store.cpp", "std::thread writer;\n"),
+    ("a thread's ID starts no thread", "platform/linux/x.cpp", "std::thread::id owner;\n"),
+    ("tests may start threads", "tests/unit/api/x.cpp", "std::thread client;\n"),
     ("a word that contains a banned one", "core/raft/x.cpp", "int retry_time(int catch_up); int runtime(int);\n"),
 ]
 

@@ -1,1 +1,1 @@
-es_module(linux_loop DEPS base linux_os LIBS tp_uv)
+es_module(linux_loop DEPS base linux_os LIBS tp_uv Threads::Threads)

@@ -1,9 +1,11 @@
 #include "platform/linux/loop/jobs.h"
 
 #include <poll.h>
+#include <pthread.h>
 #include <sys/eventfd.h>
 
 #include <atomic>
+#include <utility>
 
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
@@ -35,69 +37,101 @@ Status Job::wait_for(std::function<void(const std::function<void()>&)> work) con
 }
 
 Jobs::~Jobs() {
-  for (const auto& [id, entry] : entries_) entry.job.cancellation_->cancel();
-  for (const auto& [id, entry] : entries_) {
-    if (entry.thread) pthread_join(*entry.thread, nullptr);
+  {
+    const std::lock_guard lock(mutex_);
+    queue_.clear();
   }
+  for (const auto& [id, entry] : entries_) entry.job.cancellation_->cancel();
+  wait_until_idle();
 }
 
 uint64_t Jobs::start(std::function<Status(const Job&)> work, Done<void> done) {
   const uint64_t id = ++last_id_;
   Entry& entry = entries_[id];
   entry.job.post_ = post_;
+  entry.work = std::move(work);
   entry.done = std::move(done);
-  entry.end = [this, id, alive = std::weak_ptr<int>(alive_)](const Status& status) {
-    post_([this, id, alive, status] {
-      if (!alive.expired()) end(id, status);
-    });
-  };
-  if (entries_.size() > kMaxJobs)
-    entry.end(Error{Errc::kLimit, "this node is busy; try again"});
-  else
-    entry.work = std::move(work);
-  start_threads();
+  const Status submitted =
+      submit({id, [this, id, &entry] { post_end(id, entry.work(entry.job)); }});
+  if (!submitted.ok()) post_end(id, submitted);
   return id;
 }
 
-// std::thread would throw if tasks have used up the processes of the board.
-void Jobs::start_threads() {
-  const auto run = [](void* data) -> void* {
-    const Entry& entry = *static_cast<Entry*>(data);
-    entry.end(entry.work(entry.job));
-    return nullptr;
+Status Jobs::run_and_wait(const std::function<Status()>& work) {
+  std::optional<Status> result;
+  const auto run = [&] {
+    Status status = work();
+    const std::lock_guard lock(mutex_);
+    result = std::move(status);
+    ended_.notify_all();
   };
-  for (auto next = entries_.upper_bound(last_started_);
-       next != entries_.end() && threads_ < max_threads_; ++next) {
-    last_started_ = next->first;
-    Entry& entry = next->second;
-    if (!entry.work) continue;
-    pthread_t thread{};
-    if (const int code = pthread_create(&thread, nullptr, run, &entry); code != 0) {
-      entry.end(os::os_error("cannot start a thread", code));
-      continue;
-    }
-    entry.thread = thread;
-    ++threads_;
-  }
+  ES_CHECK(submit({0, run}));
+  std::unique_lock lock(mutex_);
+  ended_.wait(lock, [&] { return result.has_value(); });
+  return *result;
+}
+
+void Jobs::wait_until_idle() {
+  std::unique_lock lock(mutex_);
+  ended_.wait(lock, [this] { return threads_ == 0; });
 }
 
 void Jobs::cancel(uint64_t id) {
   const auto entry = entries_.find(id);
   if (entry == entries_.end()) return;
   entry->second.job.cancellation_->cancel();
-  if (!entry->second.thread) entries_.extract(entry);
+  std::unique_lock lock(mutex_);
+  const bool was_queued = queue_.remove_if([id](const Runnable& one) { return one.id == id; }) > 0;
+  lock.unlock();
+  if (was_queued) entries_.extract(entry);
 }
 
-void Jobs::end(uint64_t id, const Status& status) {
-  const auto ended = entries_.extract(id);
-  if (!ended) return;
-  const Entry& entry = ended.mapped();
-  if (entry.thread) {
-    pthread_join(*entry.thread, nullptr);
-    --threads_;
+// std::thread would throw if tasks have used up the processes of the board.
+Status Jobs::submit(Runnable runnable) {
+  const std::lock_guard lock(mutex_);
+  if (threads_ + queue_.size() >= kMaxJobs)
+    return Error{Errc::kLimit, "this node is busy; try again"};
+  if (threads_ >= max_threads_) {
+    queue_.push_back(std::move(runnable));
+    return {};
   }
-  start_threads();
-  if (entry.job.cancellation().check().ok()) entry.done(status);
+  using Start = std::pair<Jobs*, std::function<void()>>;
+  const auto thread_main = [](void* data) -> void* {
+    const std::unique_ptr<Start> own(static_cast<Start*>(data));
+    own->first->run_thread(std::move(own->second));
+    return nullptr;
+  };
+  auto* const argument = new Start(this, std::move(runnable.run));
+  pthread_t thread{};
+  if (const int code = pthread_create(&thread, nullptr, thread_main, argument); code != 0) {
+    delete argument;
+    return os::os_error("cannot start a thread", code);
+  }
+  pthread_detach(thread);
+  ++threads_;
+  return {};
+}
+
+void Jobs::run_thread(std::function<void()> run) {
+  for (;;) {
+    run();
+    const std::lock_guard lock(mutex_);
+    if (queue_.empty()) {
+      --threads_;
+      ended_.notify_all();  // while locked: afterwards, the pool may be gone
+      return;
+    }
+    run = std::move(queue_.front().run);
+    queue_.pop_front();
+  }
+}
+
+void Jobs::post_end(uint64_t id, const Status& status) {
+  post_([this, id, status, alive = std::weak_ptr<int>(alive_)] {
+    if (alive.expired()) return;
+    const auto ended = entries_.extract(id);
+    if (ended.mapped().job.cancellation().check().ok()) ended.mapped().done(status);
+  });
 }
 
 }  // namespace es::loop

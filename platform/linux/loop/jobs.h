@@ -1,13 +1,15 @@
 #pragma once
-// Jobs: runs functions that block, each on a thread of its own. A node without jobs has none of
-// these threads.
+// Jobs: the thread pool, for functions that block. Jobs start in the order of the calls, so a pool
+// with one thread is a serial queue. A thread ends when the queue is empty: a node without jobs has
+// none of these threads.
 
-#include <pthread.h>
-
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 
 #include "core/base/done.h"
@@ -57,7 +59,7 @@ class Jobs {
   static constexpr size_t kMaxJobs = 4096;
 
   Jobs(Post post, size_t max_threads) : post_(std::move(post)), max_threads_(max_threads) {}
-  // Cancels all jobs, and waits for their threads.
+  // Drops the queued jobs, cancels the running ones, and waits for them. Calls no `done`.
   ~Jobs();
 
   // Runs `work` as soon as fewer than `max_threads` jobs run, then calls `done` in a later
@@ -81,6 +83,16 @@ class Jobs {
   // Cancels a job; its `done` is not called. Does nothing if the job has ended.
   void cancel(uint64_t id);
 
+  // Runs `work` as a job, in its turn, and blocks until it has ended. Unlike the other functions,
+  // this one is for other threads than the loop's, and it works while the loop does not run. Pre:
+  // not called by a job of this pool; the pool outlives the call. Errors: those of `work`, kLimit,
+  // kIo (no thread).
+  Status run_and_wait(const std::function<Status()>& work);
+  // Blocks until all jobs have run; their `done` still needs the loop. An owner calls it at its end
+  // if queued jobs must not be cancelled. Pre: no job waits for the loop.
+  void wait_until_idle();
+
+  // The jobs of start() whose result has not yet reached the loop.
   size_t count() const { return entries_.size(); }
 
  private:
@@ -88,19 +100,25 @@ class Jobs {
     Job job;
     std::function<Status(const Job&)> work;
     Done<void> done;
-    Done<void> end;  // from any thread
-    std::optional<pthread_t> thread;
+  };
+  struct Runnable {
+    uint64_t id;  // 0: of run_and_wait()
+    std::function<void()> run;
   };
 
-  void start_threads();
-  void end(uint64_t id, const Status& status);
+  Status submit(Runnable runnable);
+  void run_thread(std::function<void()> run);
+  void post_end(uint64_t id, const Status& status);
 
-  Post post_;
-  size_t max_threads_;
-  size_t threads_ = 0;
+  const Post post_;
+  const size_t max_threads_;
+  // Only the loop's thread changes this, so only it destroys what the callbacks of a job hold.
   std::map<uint64_t, Entry> entries_;
   uint64_t last_id_ = 0;
-  uint64_t last_started_ = 0;
+  std::mutex mutex_;
+  std::condition_variable ended_;  // a thread, or a job of run_and_wait()
+  std::list<Runnable> queue_;      // guarded by mutex_; empty unless max_threads_ threads run
+  size_t threads_ = 0;             // guarded by mutex_
   std::shared_ptr<int> alive_ = std::make_shared<int>();
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 // LocalVolumes: implements the Volumes port, and prepares the volumes of containers. It runs on the
-// loop's thread. One other thread does the work on the disk, in the order of the calls.
+// loop's thread. A serial queue of jobs does the work on the disk, in the order of the calls.
 
 #include <functional>
 #include <map>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/ports/volumes.h"
-#include "platform/linux/layers/worker.h"
+#include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/volumes/volume_store.h"
 
@@ -17,6 +17,8 @@ namespace es::volumes {
 class LocalVolumes final : public ports::Volumes {
  public:
   LocalVolumes(loop::Loop& loop, std::string directory);
+  // Waits for the work that was requested.
+  ~LocalVolumes() override;
 
   void list(Done<std::vector<Volume>> done) override;
   void find(std::string name, Done<Volume> done) override;
@@ -26,7 +28,7 @@ class LocalVolumes final : public ports::Volumes {
   std::string data_path(const std::string& name) const override { return store_.data_path(name); }
 
   // Returns the mounts with a bind mount in place of each volume; see VolumeStore::attach(). Errors
-  // of `done`: those of VolumeStore::attach(); kLimit if too many requests wait.
+  // of `done`: those of VolumeStore::attach() and loop::Jobs::start().
   void attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
               Done<std::vector<Mount>> done);
   // Records that an earlier daemon has attached these volumes to the task.
@@ -36,13 +38,10 @@ class LocalVolumes final : public ports::Volumes {
   void release(TaskId task);
 
  private:
-  template <class T>
-  void run_on_disk_thread(std::function<Result<T>()> work, Done<T> done);
-
   const VolumeStore store_;
   std::map<TaskId, std::vector<std::string>> uses_;  // no list is empty
   loop::Mailbox results_;
-  layers::Worker disk_;  // last: its thread ends first
+  loop::Jobs disk_;  // last: its thread ends first
 };
 
 }  // namespace es::volumes

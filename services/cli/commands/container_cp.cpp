@@ -1,11 +1,11 @@
 #include <fcntl.h>
 #include <signal.h>
 
-#include <thread>
-
 #include "core/base/text.h"
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/layers/tree_extractor.h"
+#include "platform/linux/loop/jobs.h"
+#include "platform/linux/loop/mailbox.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/syntax.h"
@@ -50,10 +50,24 @@ Status through_pipe(const std::function<Status(int)>& write,
   int ends[2];
   if (pipe(ends) != 0) return os::os_error("cannot create a pipe");
   signal(SIGPIPE, SIG_IGN);
+  os::FileHandle files[] = {os::FileHandle(ends[0]), os::FileHandle(ends[1])};
+  Status was_read;
   Status written;
-  std::thread writer([&] { written = write(os::FileHandle(ends[1]).get()); });
-  const Status was_read = read(os::FileHandle(ends[0]).get());
-  writer.join();
+  loop::Loop loop;
+  loop::Mailbox mailbox(loop, 2);
+  loop::Jobs jobs([&](std::function<void()> work) { mailbox.post(std::move(work)); }, 2);
+  // Each end is closed when its job has ended, or could not start. That ends the other job.
+  const auto start = [&](const std::function<Status(int)>& work, size_t end, Status& result) {
+    jobs.start([&, end](const loop::Job&) { return work(ends[end]); },
+               [&, end](const Status& status) {
+                 result = status;
+                 files[end] = os::FileHandle();
+                 if (jobs.count() == 0) loop.stop();
+               });
+  };
+  start(read, 0, was_read);
+  start(write, 1, written);
+  loop.run();
   return written.ok() ? was_read : written;
 }
 
