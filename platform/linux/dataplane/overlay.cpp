@@ -130,7 +130,7 @@ void Overlay::forget_unknown_routes() {
   std::set<uint32_t> nodes{here_.address};
   for (const auto& [id, peer] : peers_) nodes.insert(peer.address);
   for (const char* device : {kOverlayDevice, kEncryptedDevice}) {
-    for (const auto& [address, prefix_bits] : routes_through(device)) {
+    for (const auto& [address, prefix_bits] : routes_through(device, RouteTables::kMain)) {
       if (prefix_bits == address.bits() && !nodes.contains(address.last) &&
           !names_.has_task_at(address.last))
         removals_.push_back(remove_route(address));

@@ -44,6 +44,17 @@ uint16_t source_port_of(std::string_view tuple) {
   return ntohs(native<uint16_t>(attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT)));
 }
 
+// A multipath route has a device for each next hop.
+bool has_output_device(std::string_view route, int device) {
+  for (std::string_view hops = attribute(route, RTA_MULTIPATH); !hops.empty();) {
+    const auto hop = native<rtnexthop>(hops);
+    if (hop.rtnh_len < sizeof hop || hop.rtnh_len > hops.size()) break;
+    if (hop.rtnh_ifindex == device) return true;
+    hops.remove_prefix(hop.rtnh_len);
+  }
+  return native<int>(attribute(route, RTA_OIF)) == device;
+}
+
 }  // namespace
 
 int first_error(std::string_view messages) {
@@ -77,10 +88,14 @@ bool is_about_table(std::string_view messages) {
   return false;
 }
 
-std::vector<IpRange> route_destinations(std::string_view messages) {
+std::vector<IpRange> route_destinations(std::string_view messages, int device, RouteTables tables) {
   std::vector<IpRange> ranges;
   while (const auto route = take_next<rtmsg>(messages)) {
     if (route->type != RTM_NEWROUTE || route->body.rtm_type != RTN_UNICAST) continue;
+    // The header has RT_TABLE_COMPAT for tables above 255, so it suffices for the main one.
+    if (tables == RouteTables::kMain && route->body.rtm_table != RT_TABLE_MAIN) continue;
+    const bool is_cached = (route->body.rtm_flags & RTM_F_CLONED) != 0;  // such as a path MTU
+    if (is_cached || !has_output_device(route->attributes, device)) continue;
     const auto family = static_cast<Family>(route->body.rtm_family);
     std::string bytes(attribute(route->attributes, RTA_DST));
     bytes.resize(address_size(family));  // a default route has none

@@ -29,8 +29,10 @@ std::vector<BaseChain> chains_at_hook(std::string_view messages, uint32_t hook);
 // True if a rule in a dump drops or rejects packets without any condition.
 bool has_rule_that_drops_all(std::string_view messages);
 
-// The destinations of the unicast routes in a dump.
-std::vector<IpRange> route_destinations(std::string_view messages);
+enum class RouteTables { kMain, kAll };
+// The destinations of the unicast routes in a dump that are in `tables`, and lead through the
+// device with this index.
+std::vector<IpRange> route_destinations(std::string_view messages, int device, RouteTables tables);
 
 // The devices that were removed, are down, or have lost a route.
 std::set<int> failed_devices(std::string_view messages);

@@ -65,8 +65,12 @@ Status NetlinkSocket::request(Message message, std::string_view what) {
 // Sends the messages, and calls take(replies) until the socket is empty.
 template <class Take>
 Status NetlinkSocket::exchange(std::vector<Message> messages, std::string_view what, Take take) {
-  if (!socket_) socket_ = os::FileHandle(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol_));
-  if (!socket_) return os::os_error("cannot open a netlink socket");
+  if (!socket_) {
+    socket_ = os::FileHandle(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol_));
+    if (!socket_) return os::os_error("cannot open a netlink socket");
+    const int on = 1;  // otherwise, the kernel ignores the attributes of a request for routes
+    setsockopt(socket_.get(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on);
+  }
   std::string bytes;
   for (Message& message : messages) {
     message.put_at(offsetof(nlmsghdr, nlmsg_seq), ++sequence_);
@@ -111,8 +115,6 @@ Result<std::string> NetlinkSocket::list(Message message) {
 }
 
 Status NetlinkSocket::list(Message message, const std::function<void(std::string_view)>& take) {
-  const int on = 1;  // otherwise, the kernel ignores the attributes of a request for routes
-  setsockopt(socket_.get(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on);
   std::vector<Message> messages;
   messages.push_back(std::move(message));
   return exchange(std::move(messages), "cannot list objects of the kernel", take);

@@ -75,7 +75,7 @@ class NetlinkSocket {
   // Sends a get or dump request, and returns its replies, cut off after about 16 MiB. Errors: kIo.
   Result<std::string> list(Message message);
   // Sends a dump request of any length, and calls `take` with some complete replies at a time. The
-  // attributes of the request filter the dump. Errors: kIo.
+  // kernel may ignore a filter in the request's attributes, so check the replies. Errors: kIo.
   Status list(Message message, const std::function<void(std::string_view replies)>& take);
 
  private:

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "platform/linux/dataplane/names.h"
-#include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/os/file.h"
 
 namespace es::dataplane {
@@ -229,19 +228,19 @@ Status change_routes(Message message, std::string_view what) {
   return change_routes(std::move(messages), what);
 }
 
-std::vector<IpRange> routes_through(const std::string& device) {
+std::vector<IpRange> routes_through(const std::string& device, RouteTables tables) {
+  const auto index = static_cast<int>(if_nametoindex(device.c_str()));
   std::vector<IpRange> ranges;
   const auto take = [&](std::string_view replies) {
-    for (const IpRange& range : route_destinations(replies)) ranges.push_back(range);
+    for (const IpRange& range : route_destinations(replies, index, tables)) ranges.push_back(range);
   };
-  const uint32_t index = if_nametoindex(device.c_str());
   NetlinkSocket socket(NETLINK_ROUTE);
   if (index == 0) return ranges;
   for (const Family family : kFamilies) {
     rtmsg header{};
     header.rtm_family = static_cast<unsigned char>(family);
     Message message(RTM_GETROUTE, NLM_F_DUMP, header);
-    message.add_number(RTA_OIF, index);
+    message.add_number(RTA_OIF, index);  // only shortens the dump
     static_cast<void>(socket.list(std::move(message), take).ok());
   }
   return ranges;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "platform/linux/dataplane/ip_address.h"
+#include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
 #include "platform/linux/dataplane/vtep.h"
 
@@ -69,8 +70,9 @@ Message add_ipv6_loopback(int device);
 Status change_routes(std::vector<Message> messages, std::string_view what);
 Status change_routes(Message message, std::string_view what);
 
-// The destinations of the routes through a device, in all routing tables. Empty after an error.
-std::vector<IpRange> routes_through(const std::string& device);
+// The destinations of the routes through a device. Empty after an error.
+std::vector<IpRange> routes_through(const std::string& device,
+                                    RouteTables tables = RouteTables::kAll);
 
 // Sets the sysctls of a task or tunnel device, before it is up. Errors: kNotFound, kIo.
 Status prepare_device(const std::string& device, bool has_ipv6);
