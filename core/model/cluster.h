@@ -120,8 +120,8 @@ struct Cluster {
   uint32_t feature_level = kFirstFeatureLevel;  // the lowest of all managers
   NetworkPlan network_plan;
   std::string unlock_key;  // only with spec.auto_lock
-  // During a CA rotation (core/node/leader/ca_rotation.h): the next CA, or the previous one without its
-  // key
+  // During a CA rotation (core/node/leader/ca_rotation.h): the next CA, or the previous one
+  // without its key
   RootCa other_ca;
   bool is_rotating_ca = false;
 

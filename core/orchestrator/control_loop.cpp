@@ -23,7 +23,8 @@ struct ControlLoop::Impl {
 
   WorkQueue<ServiceId> services;
   WorkQueue<NodeId> nodes;
-  std::set<ServiceId> global_services;  // they depend on every node
+  std::set<ServiceId> global_services;             // they depend on every node
+  std::vector<RestartDecision> restart_decisions;  // of the last run
   bool started = false;
   bool needs_resync = true;
   bool above_high_water = false;
@@ -99,6 +100,10 @@ ControlLoop::~ControlLoop() = default;
 
 const state::Successors& ControlLoop::successors() const { return impl_->updates.successors(); }
 
+std::vector<RestartDecision> ControlLoop::take_restart_decisions() {
+  return std::exchange(impl_->restart_decisions, {});
+}
+
 void ControlLoop::on_event(const state::Event& event) {
   std::visit([&](const auto& altered) { impl_->track(altered); }, event);
 }
@@ -127,6 +132,7 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
     for (const ServiceId id : impl.updates.in_progress()) impl.services.add(id);
   }
   for (const ServiceId id : impl.services.take(now)) impl.reconcile_service(round, id);
+  impl.restart_decisions = std::move(round.restart_decisions);
   return earlier(impl.nodes.next_deadline(), impl.services.next_deadline());
 }
 

@@ -17,9 +17,11 @@
 // the scheduler.
 
 #include <memory>
+#include <vector>
 
 #include "core/base/prng.h"
 #include "core/base/time.h"
+#include "core/orchestrator/restart_decision.h"
 #include "core/state/draft.h"
 #include "core/state/event.h"
 #include "core/state/liveness.h"
@@ -45,6 +47,8 @@ class ControlLoop {
   // Tasks that an update created to replace others, and that have no node yet. They may use the
   // resources that these release.
   const state::Successors& successors() const;
+  // Returns the decisions of the last run, once.
+  std::vector<RestartDecision> take_restart_decisions();
 
  private:
   struct Impl;

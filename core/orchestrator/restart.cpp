@@ -13,11 +13,12 @@ namespace {
 // boards without a real-time clock save the time.
 constexpr Duration kMaxClockLag = hours(2);
 
-RestartCondition condition_of(const Service& service, const Task& task) {
+bool condition_allows_restart(const Service& service, const Task& task) {
   const RestartCondition condition = task.spec->restart.condition;
+  if (condition == RestartCondition::kNone) return false;
   // A job that has completed must not run again.
-  return is_job(service) && condition == RestartCondition::kAny ? RestartCondition::kOnFailure
-                                                                : condition;
+  return task.status.state != TaskState::kComplete ||
+         (condition == RestartCondition::kAny && !is_job(service));
 }
 
 Duration window_of(const RestartPolicy& policy) { return policy.window.value_or(Duration{}); }
@@ -85,10 +86,7 @@ void RestartSupervisor::record(const Service& service, const Task& successor, In
 bool RestartSupervisor::should_restart(const Round& round, const Service& service,
                                        const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
-  const RestartCondition condition = condition_of(service, task);
-  if (condition == RestartCondition::kNone) return false;
-  if (condition == RestartCondition::kOnFailure && task.status.state == TaskState::kComplete)
-    return false;
+  if (!condition_allows_restart(service, task)) return false;
   if (policy.max_attempts == 0 || is_being_drained(round, task) ||
       ES_PLANTED(restart_ignores_max_attempts))
     return true;
@@ -113,6 +111,7 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   round.set_desired(task, TaskState::kShutdown);
   if (!replace) {
     histories_[service.id].refused.insert(task.id);
+    round.restart_decisions.push_back({task, {}, condition_allows_restart(service, task)});
     return;
   }
 
@@ -127,6 +126,7 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
       successor.start_delay = std::max(successor.start_delay, kMinRestartDelay);
   }
   if (!is_drain) record(service, successor, round.now);
+  round.restart_decisions.push_back({task, successor.id});
   round.draft.put(std::move(successor));
 }
 

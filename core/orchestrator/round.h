@@ -1,8 +1,11 @@
 #pragma once
 // Round: the data of one run of the control loop.
 
+#include <vector>
+
 #include "core/base/prng.h"
 #include "core/base/time.h"
+#include "core/orchestrator/restart_decision.h"
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
 
@@ -15,6 +18,7 @@ struct Round {
   WallTime wall;  // only for timestamps
   Prng& prng;
   Instant wake = kNever;
+  std::vector<RestartDecision> restart_decisions = {};
 
   void wake_at(Instant at) { wake = earlier(wake, at); }
 

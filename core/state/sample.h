@@ -1,7 +1,7 @@
 #pragma once
 // Sample: a kind of object that exists only in builds with mutants, at a feature level that no
 // release has reached. Tests use it to let an older and a newer version meet in one cluster
-// (tests/unit/node/versions_test.cpp).
+// (tests/unit/node/leader/versions_test.cpp).
 
 #include <string>
 

@@ -218,6 +218,7 @@ void Board::before_effect(const node::Effect& effect) {
 
 void Board::log(LogRecord record) {
   world_.add_to_trace(name_, [&] { return "log: " + format_log_record(record); });
+  if (world_.log) world_.log(std::move(record));
 }
 
 void Board::touch() {

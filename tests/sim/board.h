@@ -28,6 +28,7 @@ struct World {
   uint64_t steps = 0;
   std::vector<size_t> touched;      // boards with unchecked events
   std::unique_ptr<Trace> readable;  // null: no trace is kept
+  LogSink log;                      // gets the records of all boards; may be empty
   std::map<std::string, size_t> board_by_ip;
   // More than one board: copies of one card, in the order of their last start
   std::map<NodeId, std::vector<size_t>> boards_by_node;

@@ -18,7 +18,8 @@
 namespace es::sim {
 
 // How long the leader's status of a node (ready or down) may be wrong while nothing else changes.
-// Must exceed the time that the leader takes to notice a dead node (core/node/leader/node_liveness.h).
+// Must exceed the time that the leader takes to notice a dead node
+// (core/node/leader/node_liveness.h).
 constexpr Duration kMaxLivenessLag = seconds(15);
 
 class Invariants {

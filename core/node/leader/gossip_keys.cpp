@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/planted_bug.h"
+
 namespace es::node {
 
 namespace {
@@ -29,6 +31,18 @@ void GossipKeys::secret_drawn(Instant now, std::string secret) {
   drawing_ = false;
   next_step_ = earlier(next_step_, now);
   secret_ = std::move(secret);
+}
+
+void GossipKeys::process(Step& step, state::Draft& draft) {
+  const auto before = draft.base().cluster();
+  const auto drafted = draft.cluster();
+  const bool removal = drafted != before && drafted->removed_nodes != before->removed_nodes &&
+                       !ES_PLANTED(removed_key_kept);
+  if (!removal && step.now < next_step_) return;
+  Cluster cluster = *drafted;
+  const bool is_newly_exposed = removal && !std::exchange(cluster.gossip_keys_compromised, true);
+  if (removal) removed(step.now, cluster);
+  if (advance(step, cluster) || is_newly_exposed) draft.put(std::move(cluster));
 }
 
 bool GossipKeys::advance(Step& step, Cluster& cluster) {

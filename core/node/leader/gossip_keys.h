@@ -14,6 +14,7 @@
 #include "core/model/cluster.h"
 #include "core/node/session/leader_link.h"
 #include "core/node/step.h"
+#include "core/state/draft.h"
 
 namespace es::node {
 
@@ -30,6 +31,8 @@ class GossipKeys {
   // For a new leader.
   GossipKeys(Instant now, WallTime wall, const Cluster& cluster);
 
+  // Writes the next step to the draft if it is due, or if the draft removes a node.
+  void process(Step& step, state::Draft& draft);
   // Takes the next step if it is due. Returns true if it changed `cluster`. Requests a secret if it
   // needs one.
   bool advance(Step& step, Cluster& cluster);

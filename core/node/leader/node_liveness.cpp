@@ -82,6 +82,18 @@ wire::NodeStatusReason compute_reason(const LivenessInfo& info, Instant now) {
              : wire::NodeStatusReason::kNone;
 }
 
+const char* state_cause(const LivenessInfo& info, NodeState state) {
+  if (state == NodeState::kReady) {
+    const bool by_gossip =
+        is_alive(info) && info.last_contact && *info.last_contact < info.gossip_since;
+    return by_gossip ? "gossip reports it alive" : "its session is active";
+  }
+  if (info.has_left) return "it left the cluster";
+  if (gossip_reports_dead(info))
+    return info.gossip == GossipState::kDead ? "gossip reports it dead" : "it left gossip";
+  return info.last_contact ? "its session timed out" : "it has no session with this leader";
+}
+
 std::string reason_text(wire::NodeStatusReason reason, uint16_t gossip_port) {
   const std::string port = std::to_string(gossip_port);
   switch (reason) {
@@ -103,6 +115,11 @@ void NodeLiveness::admit(Instant now, NodeId node) {
   if (node == self_ || !admitted_.insert(node).second) return;
   nodes_[node].known_since = now;
   dirty_ = true;
+}
+
+LivenessInfo NodeLiveness::info_of(NodeId node) const {
+  const auto known = nodes_.find(node);
+  return known == nodes_.end() ? LivenessInfo() : known->second;
 }
 
 void NodeLiveness::forget(NodeId node) {

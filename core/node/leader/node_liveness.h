@@ -80,6 +80,8 @@ NodeState compute_state(const LivenessInfo& info, Instant now);
 Instant next_transition(const LivenessInfo& info, Instant now);
 // Returns which input, gossip or the session, does not confirm the other one.
 wire::NodeStatusReason compute_reason(const LivenessInfo& info, Instant now);
+// Why a node with this info is in `state`, as a phrase for the log.
+const char* state_cause(const LivenessInfo& info, NodeState state);
 // A sentence for the operator; empty for kNone.
 std::string reason_text(wire::NodeStatusReason reason, uint16_t gossip_port);
 
@@ -107,6 +109,8 @@ class NodeLiveness {
   Instant next_deadline() const { return next_deadline_; }
 
   const state::Liveness& states() const { return states_; }
+  // The inputs for the node; defaults for the leader itself.
+  LivenessInfo info_of(NodeId node) const;
   // The status of every node in the tables; the leader first, then by id.
   const std::vector<wire::NodeStatus>& node_statuses() const { return node_statuses_; }
   // Returns true once after each change of node_statuses().

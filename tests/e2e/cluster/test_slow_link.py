@@ -54,7 +54,7 @@ def expect_no_failover(sizes):
     """Checks that there was no election, and that no node counted as dead."""
     for board, size in sizes.items():
         lines = board.log_tail(500, since=size)
-        for text in ("now leads the cluster", "is down", "silent on"):
+        for text in ("now leads the cluster", "leader: node is down", "silent on"):
             assert text not in lines, f"{board.name}: {lines[-2000:]}"
 
 

@@ -8,127 +8,26 @@
 #include <memory>
 #include <string>
 
-#include "core/wire/codec.h"
+#include "tests/unit/node/leader/lone_replica.h"
 
-namespace es::node {
+namespace es::node::lone {
 
 namespace {
 
-constexpr NodeId kSelf{{1, 1}};
-constexpr NodeId kWorker{{1, 2}};
-
-ports::Loaded first_disk() {
-  Cluster cluster;
-  cluster.id = ClusterId{{9, 9}};
-  cluster.next_raft_id = 2;
-  es::Node self;
-  self.id = kSelf;
-  self.spec.role = NodeRole::kManager;
-  self.certificate_role = NodeRole::kManager;
-  self.manager = ManagerInfo{1};
-  self.address = {"10.0.0.1", 2377};
-  es::Node worker;
-  worker.id = kWorker;
-  worker.description.hostname = "w";
-  Service service;
-  service.id = ServiceId{{2, 1}};
-  service.spec.name = "web";
-  service.spec.mode.replicated = ReplicatedMode{1};
-  Task task;
-  task.id = TaskId{{3, 1}};
-  task.service_id = service.id;
-  task.slot = 1;
-  task.node_id = kWorker;
-  task.status.state = TaskState::kAssigned;
-  task.desired_state = TaskState::kRunning;
-  const ports::Batch batch = Replica::first_batch(
-      1, state::Change{{kSelf, 1}, WallTime{1}, {cluster, self, worker, service, task}});
-  ports::Loaded loaded;
-  loaded.snapshot = batch.snapshot;
-  loaded.hard_state = *batch.hard_state;
-  return loaded;
-}
-
-struct LoneLeader {
-  Instant now{0};
-  Prng prng{5};
-  Effects out;
-  WriteQueue writes;
-  std::deque<Message> sent;  // messages from the leader to its own node
-  std::unique_ptr<Replica> replica;
+struct LoneLeader : LoneReplica {
   std::unique_ptr<Leader> leader;
 
   LoneLeader() {
-    auto started = Replica::start(1, 7, first_disk());
-    REQUIRE(started.ok());
-    replica = std::move(started).value();
-    complete_writes();
-    REQUIRE(replica->leads());
-    NodeLiveness liveness(kSelf);
-    for (const NodeId node : {kSelf, kWorker}) liveness.admit(now, node);
-    in_step([&](Step& step) {
-      leader = std::make_unique<Leader>(step, *replica, std::move(liveness), 7946);
-    });
+    in_step([&](Step& step) { leader = std::make_unique<Leader>(step, *replica, liveness, 7946); });
+    on_output = [this](Step& step, const ReplicaOutput& output) {
+      leader->applied(step, output);
+      leader->advance(step);
+    };
     complete_writes();
   }
 
-  template <class Action>
-  void in_step(Action action) {
-    Step step{now, WallTime{1}, kSelf, prng, out, {}};
-    action(step);
-    for (Message& message : step.to_self) sent.push_back(std::move(message));
-  }
-  void pump() {
-    in_step([&](Step& step) {
-      replica->tick(now);
-      do {
-        const ReplicaOutput output = replica->pump(step, writes);
-        if (leader) leader->applied(step, output);
-        if (leader) leader->advance(step);
-      } while (replica->raft().has_output());
-      writes.advance(step);
-    });
-  }
-  // Completes all writes at once.
-  void complete_writes() {
-    for (bool again = true; again;) {
-      pump();
-      again = false;
-      for (Effect& effect : std::exchange(out.list, {})) {
-        if (auto* persist = std::get_if<Persist>(&effect)) {
-          for (const WriteQueue::Completion& done : writes.done(now, persist->id, {})) {
-            for (const uint64_t batch : done.raft_batches) replica->write_done(batch, done.status);
-          }
-          again = true;
-        } else if (auto* send = std::get_if<SendMessage>(&effect)) {
-          sent.push_back(std::move(send->message));
-        }
-      }
-    }
-  }
-  void pass(Duration time) {
-    now = now + time;
-    complete_writes();
-  }
-
-  // Changes the worker in the log. The leader does not know this yet when it makes its next batch.
-  void write_before_it(const std::string& label) {
-    es::Node node = *replica->tables().node(kWorker);
-    node.spec.labels[label] = "1";
-    REQUIRE(replica->propose({{kSelf, 1}, WallTime{2}, {node}}).ok());
-  }
   void submit(uint64_t request, orchestrator::Command command) {
     in_step([&](Step& step) { leader->command(step, kSelf, {request, std::move(command)}); });
-  }
-  template <class Kind>
-  std::vector<Kind> take() {
-    std::vector<Kind> found;
-    std::erase_if(sent, [&](const Message& message) {
-      const auto* one = std::get_if<Kind>(&message.body);
-      if (one != nullptr) found.push_back(*one);
-      return one != nullptr;
-    });
-    return found;
   }
 };
 
@@ -179,7 +78,7 @@ TEST_CASE(
 
   const auto sessions = alone.take<wire::SessionInfo>();
   const uint64_t session = infos.empty() ? sessions.front().session : infos.front().session;
-  wire::StatusReport report{session, 1, {{TaskId{{3, 1}}, {}}}};
+  wire::StatusReport report{session, 1, {{kTask, {}}}};
   report.observations[0].status.state = TaskState::kRunning;
   report.observations[0].status.message = std::string(1'000'000, 'm');
   alone.in_step([&](Step& step) { alone.leader->report(step, kWorker, report); });
@@ -196,7 +95,7 @@ TEST_CASE(
   const auto acknowledged = alone.take<wire::StatusAck>();
   REQUIRE(acknowledged.size() == 1);
   CHECK(acknowledged[0].sequence == 2);
-  const auto task = alone.replica->tables().task(TaskId{{3, 1}});
+  const auto task = alone.replica->tables().task(kTask);
   CHECK(task->status.state == TaskState::kRunning);
   CHECK(task->status.message.size() <= kMaxObservedTextBytes);
 }
@@ -207,12 +106,12 @@ TEST_CASE("a report after a missing one is ignored, because its acknowledgement 
   alone.complete_writes();
   const auto sessions = alone.take<wire::SessionInfo>();
   REQUIRE(!sessions.empty());
-  wire::StatusReport report{sessions.back().session, 2, {{TaskId{{3, 1}}, {}}}};
+  wire::StatusReport report{sessions.back().session, 2, {{kTask, {}}}};
   report.observations[0].status.state = TaskState::kRunning;
   alone.in_step([&](Step& step) { alone.leader->report(step, kWorker, report); });
   alone.complete_writes();
   CHECK(alone.take<wire::StatusAck>().empty());
-  CHECK(alone.replica->tables().task(TaskId{{3, 1}})->status.state < TaskState::kRunning);
+  CHECK(alone.replica->tables().task(kTask)->status.state < TaskState::kRunning);
   // The agent learns this at once and opens a new session.
   const auto states = alone.take<wire::SessionState>();
   REQUIRE(states.size() == 1);
@@ -308,4 +207,4 @@ TEST_CASE("new messages for the same state of a task are stored at a limited rat
   CHECK(report_message("another state"));
 }
 
-}  // namespace es::node
+}  // namespace es::node::lone

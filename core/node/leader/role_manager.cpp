@@ -1,26 +1,24 @@
-// Members of Raft: the tables say which nodes should be managers, and the leader changes the
-// configuration accordingly, one change at a time (thesis §4.1). A new manager starts as a learner
-// and is promoted when it has caught up (thesis §4.2.1), so that it never delays a commit while it
-// copies the log.
+#include "core/node/leader/role_manager.h"
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
-
-#include "core/node/leader/leader.h"
 
 namespace es::node {
 
+namespace {
+
 // The node needs its certificate first: a member that the others refuse to talk to would only
 // weaken the quorum.
-bool Leader::should_be_member(const Node& node) const {
+bool should_be_member(const Node& node) {
   return node.manager && node.spec.role == NodeRole::kManager &&
          node.certificate_role == NodeRole::kManager;
 }
 
-// Gives a Raft ID to each node that should be a manager. A demoted node loses its id after Raft has
-// removed it.
-void Leader::appoint_managers(state::Draft& draft) const {
+}  // namespace
+
+void RoleManager::appoint_managers(state::Draft& draft) const {
   for (const auto& known : draft.managers()) {
     const bool is_wanted = known->spec.role == NodeRole::kManager;
     if (is_wanted && !known->manager) {
@@ -40,7 +38,7 @@ void Leader::appoint_managers(state::Draft& draft) const {
 }
 
 // A peer is active if Raft has received a message from it since the last check, or shortly before.
-void Leader::track_peer_activity(Instant now) {
+bool RoleManager::observe(Instant now) {
   const auto watch = [&](const std::vector<raft::PeerId>& peers) {
     for (const raft::PeerId peer : peers) {
       const auto status = replica_.raft().progress(peer);
@@ -49,9 +47,10 @@ void Leader::track_peer_activity(Instant now) {
   };
   watch(replica_.raft().config().voters);
   watch(replica_.raft().config().learners);
+  return std::exchange(members_changing_, replica_.raft().change_pending()) && !members_changing_;
 }
 
-bool Leader::is_active(Instant now, raft::PeerId peer) const {
+bool RoleManager::is_active(Instant now, raft::PeerId peer) const {
   if (peer == replica_.raft().id()) return true;
   const auto at = last_active_.find(peer);
   return at != last_active_.end() && now < at->second + kPeerActivityTimeout;
@@ -60,8 +59,8 @@ bool Leader::is_active(Instant now, raft::PeerId peer) const {
 // Like Swarm, refuses a demotion that would leave the managers without an active majority. Only
 // voters that the draft still wants as managers count: earlier demotions in this batch, and those
 // that Raft has not carried out yet, are treated as done.
-std::optional<Error> Leader::quorum_error(Instant now, const state::Draft& draft,
-                                          const orchestrator::Command& command) const {
+std::optional<Error> RoleManager::quorum_error(Instant now, const state::Draft& draft,
+                                               const orchestrator::Command& command) const {
   const auto* update = std::get_if<orchestrator::UpdateNode>(&command);
   if (update == nullptr || update->spec.role == NodeRole::kManager) return std::nullopt;
   const auto node = draft.node(update->id);
@@ -84,40 +83,44 @@ std::optional<Error> Leader::quorum_error(Instant now, const state::Draft& draft
                "can't remove member from the raft: this would result in a loss of quorum"};
 }
 
-void Leader::change_members(Step& step) {
-  raft::Raft& raft = replica_.raft();
-  if (raft.change_pending()) return;
-  const raft::Configuration config = raft.config();
+// Raft refuses a change at a limit, or while leadership is being transferred. The next step tries
+// again.
+bool RoleManager::change_members(Step& step) {
+  const auto change = next_change(step);
+  const bool proposed = change && replica_.raft().propose_change(*change).ok();
+  members_changing_ = replica_.raft().change_pending();
+  return proposed;
+}
+
+std::optional<raft::MemberChange> RoleManager::next_change(Step& step) {
+  const raft::Raft& raft = replica_.raft();
+  if (raft.change_pending()) return std::nullopt;
+  const raft::Configuration& config = raft.config();
   std::set<raft::PeerId> wanted;
   for (const NodeId id : replica_.tables().managers()) {
     const auto node = replica_.tables().node(id);
     if (should_be_member(*node)) wanted.insert(node->manager->raft_id);
   }
-  // Raft refuses this at a limit, or while leadership is being transferred. The next step tries
-  // again.
-  const auto change = [&](raft::ChangeKind kind, raft::PeerId peer) {
-    if (raft.propose_change({kind, peer}).ok()) dirty_ = true;
-  };
   for (const raft::PeerId peer : wanted) {
     if (raft::is_voter(config, peer)) continue;
-    if (!raft::is_learner(config, peer)) return change(raft::ChangeKind::kAddLearner, peer);
+    if (!raft::is_learner(config, peer))
+      return raft::MemberChange{raft::ChangeKind::kAddLearner, peer};
     const auto status = raft.progress(peer);
     if (status && status->caught_up && status->recent_active)
-      return change(raft::ChangeKind::kPromote, peer);
+      return raft::MemberChange{raft::ChangeKind::kPromote, peer};
   }
   std::vector<raft::PeerId> unwanted;
   for (const auto* members : {&config.learners, &config.voters}) {
     std::copy_if(members->begin(), members->end(), std::back_inserter(unwanted),
                  [&](raft::PeerId peer) { return !wanted.contains(peer); });
   }
-  if (unwanted.empty())
-    removal_wait_logged_ = false;
-  else
-    remove_member(step, unwanted);
+  if (!unwanted.empty()) return next_removal(step, unwanted);
+  removal_wait_logged_ = false;
+  return std::nullopt;
 }
 
 // Checks the present state, because other managers may have gone since the demotion was accepted.
-bool Leader::keeps_quorum_without(raft::PeerId peer) const {
+bool RoleManager::keeps_quorum_without(raft::PeerId peer) const {
   const raft::Raft& raft = replica_.raft();
   if (raft::is_learner(raft.config(), peer)) return true;
   size_t staying = 0;
@@ -133,8 +136,9 @@ bool Leader::keeps_quorum_without(raft::PeerId peer) const {
 
 // Removes one member at a time. Inactive members go first, because this never costs the others
 // their majority.
-void Leader::remove_member(Step& step, const std::vector<raft::PeerId>& unwanted) {
-  raft::Raft& raft = replica_.raft();
+std::optional<raft::MemberChange> RoleManager::next_removal(
+    Step& step, const std::vector<raft::PeerId>& unwanted) {
+  const raft::Raft& raft = replica_.raft();
   std::vector<raft::PeerId> candidates = unwanted;
   std::erase(candidates, raft.id());
   std::stable_partition(candidates.begin(), candidates.end(), [&](raft::PeerId peer) {
@@ -143,43 +147,43 @@ void Leader::remove_member(Step& step, const std::vector<raft::PeerId>& unwanted
   });
   for (const raft::PeerId peer : candidates) {
     if (!keeps_quorum_without(peer)) continue;
-    if (raft.propose_change({raft::ChangeKind::kRemove, peer}).ok()) dirty_ = true;
     removal_wait_logged_ = false;
-    return;
+    return raft::MemberChange{raft::ChangeKind::kRemove, peer};
   }
   if (!candidates.empty()) {
-    if (std::exchange(removal_wait_logged_, true)) return;
+    if (std::exchange(removal_wait_logged_, true)) return std::nullopt;
     const auto waiting = replica_.address_of(candidates.front());
-    step.legacy_log("manager " +
-                    (waiting ? waiting->node.to_string() : std::to_string(candidates.front())) +
-                    " remains a Raft member for now: without it, too few managers respond");
-    return;
+    step.log("leader").warn("manager remains a Raft member for now",
+                            {{"node", waiting ? waiting->node : NodeId()},
+                             {"raft_id", candidates.front()},
+                             {"reason", "without it, too few managers respond"}});
+    return std::nullopt;
   }
   // Only this node is left to remove. Thesis §4.2.2 allows a leader to remove itself, but it is
   // faster to transfer leadership first.
   if (keeps_quorum_without(raft.id()))
     transfer_leadership(step, unwanted, "this node is being demoted or removed");
+  return std::nullopt;
 }
 
 // Chooses an active voter that has all committed entries. Any other one would make everybody wait
 // for its log, or could not win.
-void Leader::transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted,
-                                 const char* reason) {
+void RoleManager::transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted,
+                                      const char* reason) {
   raft::Raft& raft = replica_.raft();
   for (const raft::PeerId other : raft.config().voters) {
     const auto status = raft.progress(other);
     if (std::find(unwanted.begin(), unwanted.end(), other) != unwanted.end()) continue;
     if (!status || !status->recent_active || !status->caught_up || !raft.transfer(other).ok())
       continue;
-    if (!std::exchange(transfer_logged_, true)) {
-      step.legacy_log(std::string("handing leadership to another manager: ") + reason);
-    }
+    if (!std::exchange(transfer_logged_, true))
+      step.log("leader").info("handing leadership to another manager", {{"reason", reason}});
     return;
   }
 }
 
 // This node cannot vote until its disk responds, so the other voters must be a quorum.
-void Leader::disk_hangs(Step& step) {
+void RoleManager::disk_hangs(Step& step) {
   const raft::Raft& raft = replica_.raft();
   const auto& voters = raft.config().voters;
   const auto others = std::count_if(voters.begin(), voters.end(), [&](raft::PeerId voter) {

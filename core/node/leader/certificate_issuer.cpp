@@ -1,124 +1,21 @@
-// Sessions with agents, joining boards and certificates.
+#include "core/node/leader/certificate_issuer.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "core/node/leader/leader.h"
 #include "core/node/leader/versions.h"
 #include "core/orchestrator/commands/size.h"
-#include "core/wire/codec.h"
+#include "core/state/bounds.h"
 
 namespace es::node {
 
-namespace {
-
-// A new time floor alone is not sent.
-std::string comparable_bytes(wire::SessionInfo info) {
-  info.time_floor = {};
-  return wire::encode(info);
-}
-
-}  // namespace
-
-// Sends a hello to all nodes when the term starts, then only to nodes without a session, with
-// backoff. They may have missed the first hello, or know only old addresses of managers.
-void Leader::send_hellos(Step& step) {
-  if (step.now < next_hello_) return;
-  next_hello_ = kNever;
-  const auto self = replica_.address_of(replica_.raft().id());
-  ES_ASSERT(self.has_value());
-  for (const auto& [id, node] : replica_.tables().rows<Node>()) {
-    if (id == step.self ? hello_sent_to_self_ : liveness_.states().of(id) == NodeState::kReady)
-      continue;
-    step.send(id, node->address, LeaderHello{term_, *self});
-    if (id != step.self) next_hello_ = step.now + hello_backoff_;
-  }
-  hello_sent_to_self_ = true;
-  hello_backoff_ = std::min(hello_backoff_ * 2, kMaxHelloBackoff);
-}
-
-// At most once a second, and only if there is something new to compare.
-void Leader::send_state_hash(Step& step) {
-  const state::Tables& tables = replica_.tables();
-  if (state_hash_sent_index_ == tables.index() || step.now < next_state_hash_) return;
-  state_hash_sent_index_ = tables.index();
-  next_state_hash_ = step.now + kStateHashInterval;
-  const raft::Configuration& config = replica_.raft().config();
-  for (const auto* members : {&config.voters, &config.learners}) {
-    for (const raft::PeerId peer : *members) {
-      const auto manager = replica_.address_of(peer);
-      if (manager && manager->node != step.self)
-        step.send(*manager, StateHashCheck{term_, tables.index(), tables.state_hash()});
-    }
-  }
-}
-
-void Leader::register_node(Step& step, NodeId from, const wire::Register& registration) {
-  const auto node = replica_.tables().node(from);
-  if (!node) {
-    if (unknown_.size() < kMaxQueuedJoins) unknown_.insert(from);
-    return;
-  }
-  if (node->manager) state_hash_sent_index_ = 0;  // it may have missed the last check
-  if (node->manager && !registration.address.empty()) {
-    replica_.add_address({from, node->manager->raft_id, registration.address});
-  }
-  const auto held = held_registrations_.find(from);
-  (held == held_registrations_.end() ? registrations_[from] : held->second) = registration;
-  incarnations_[from] = registration.incarnation;
-  liveness_.record_contact(step.now, from);
-  if (!session_limiter_.allow(step.now, from)) return;  // it asks again
-  const uint64_t session = dispatcher_.open(from);
-  const wire::SessionInfo info = session_info(from, session);
-  sent_infos_[from] = comparable_bytes(info);
-  step.send(from, registration.address, info);
-}
-
-wire::SessionInfo Leader::session_info(NodeId node, uint64_t session) const {
-  wire::SessionInfo info;
-  info.session = session;
-  if (const auto known = incarnations_.find(node); known != incarnations_.end())
-    info.incarnation = known->second;
-  info.managers = replica_.managers();
-  const auto cluster = replica_.tables().cluster();
-  info.gossip_keys = cluster->gossip_keys;
-  info.time_floor = cluster->time_floor;
-  info.removed_nodes = cluster->removed_nodes;
-  if (cluster->is_rotating_ca || cluster->spec.force_rotate != 0)
-    info.trust_bundle_hash = trust_bundle_hash(cluster->ca_certificates());
-  if (const auto known = replica_.tables().node(node); known && known->manager) {
-    // A demoted manager keeps its role until Raft has removed it, because its vote counts until
-    // then.
-    info.role = NodeRole::kManager;
-    info.raft_id = known->manager->raft_id;
-    info.node_statuses = liveness_.node_statuses();
-  }
-  return info;
-}
-
-// Tells agents with a session when the managers, the keys or their own role change.
-void Leader::send_session_infos(Step& step) {
-  const bool to_managers = std::exchange(statuses_dirty_, false);
-  const bool to_all = std::exchange(infos_dirty_, false);
-  if (!to_all && !to_managers) return;
-  for (const auto& [node, session] : dispatcher_.sessions()) {
-    if (!to_all && !replica_.tables().managers().contains(node)) continue;
-    wire::SessionInfo info = session_info(node, session);
-    std::string encoded = comparable_bytes(info);
-    std::string& sent = sent_infos_[node];
-    if (sent == encoded) continue;
-    sent = std::move(encoded);
-    step.send(node, {}, std::move(info));
-  }
-}
-
-void Leader::join(Step& step, NodeId via, wire::JoinRequest request) {
+void CertificateIssuer::join(Step& step, NodeId via, wire::JoinRequest request) {
   const auto cluster = replica_.tables().cluster();
   const auto role = gate_.decide(step.now, request, cluster->join_secrets);
   JoinTicket ticket;
   ticket.via = via;
   ticket.request = std::move(request);
-  if (!role.ok() || signing_.size() >= kMaxQueuedJoins) {
+  if (!role.ok() || signing_.size() >= kMaxPendingSignatures) {
     reply_to_join(step, ticket,
                   role.ok() ? "too many nodes are joining at once; try again in a moment"
                             : role.error().message);
@@ -161,8 +58,8 @@ void Leader::join(Step& step, NodeId via, wire::JoinRequest request) {
   request_signature(step, signing_request, subject, std::move(ticket));
 }
 
-Leader::JoinTicket* Leader::find_join(const std::string& signing_request) {
-  const auto matching = [&](auto& of) {
+CertificateIssuer::JoinTicket* CertificateIssuer::find_join(const std::string& signing_request) {
+  const auto matching = [&](Ticket& of) {
     JoinTicket* ticket = std::get_if<JoinTicket>(&of);
     return ticket != nullptr && ticket->request.signing_request == signing_request ? ticket
                                                                                    : nullptr;
@@ -173,24 +70,25 @@ Leader::JoinTicket* Leader::find_join(const std::string& signing_request) {
   for (Ticket& ticket : signed_) {
     if (JoinTicket* found = matching(ticket)) return found;
   }
-  for (PendingReply& pending : pending_replies_) {
-    if (JoinTicket* found = matching(pending.what)) return found;
+  for (JoinTicket& ticket : proposed_joins_) {
+    if (ticket.request.signing_request == signing_request) return &ticket;
   }
   return nullptr;
 }
 
-void Leader::certificate_request(Step& step, NodeId from, const wire::CertificateRequest& request) {
+void CertificateIssuer::renew(Step& step, NodeId from, const wire::CertificateRequest& request) {
   const auto node = replica_.tables().node(from);
   // The agent asks again
-  if (!node || signing_.size() >= kMaxQueuedJoins || !certificate_limiter_.allow(step.now, from))
+  if (!node || signing_.size() >= kMaxPendingSignatures ||
+      !certificate_limiter_.allow(step.now, from))
     return;
   const NodeRole role = node->manager ? NodeRole::kManager : NodeRole::kWorker;
   const PeerIdentity subject{replica_.tables().cluster()->id, from, role};
   request_signature(step, request.signing_request, subject, CertificateTicket{from, role, {}});
 }
 
-void Leader::request_signature(Step& step, const std::string& signing_request,
-                               const PeerIdentity& subject, Ticket ticket) {
+void CertificateIssuer::request_signature(Step& step, const std::string& signing_request,
+                                          const PeerIdentity& subject, Ticket ticket) {
   const auto cluster = replica_.tables().cluster();
   SignCertificate sign;
   sign.request = ++last_ticket_;
@@ -198,7 +96,7 @@ void Leader::request_signature(Step& step, const std::string& signing_request,
   sign.subject = subject;
   // If the leader's own clock starts in 1970, it uses the latest time that the cluster has seen
   // (docs/principles.md). A certificate for a new role is newer than that, so that a node that was
-  // away can tell it from the old certificate (LocalNode::has_new_certificate).
+  // away can tell it from the old certificate (has_new_certificate).
   const auto known = replica_.tables().node(subject.node);
   const bool is_new_role = known && known->certificate_role != subject.role;
   const WallTime issued =
@@ -211,12 +109,12 @@ void Leader::request_signature(Step& step, const std::string& signing_request,
   step.out.add(std::move(sign));
 }
 
-void Leader::certificate_signed(Step& step, const CertificateSigned& outcome) {
+void CertificateIssuer::certificate_signed(Step& step, const CertificateSigned& outcome) {
   auto found = signing_.extract(outcome.request);
   if (found.empty()) return;  // from an earlier term
   Ticket& ticket = found.mapped();
   if (!outcome.certificate.ok()) {
-    step.legacy_log("cannot sign a certificate: " + outcome.certificate.error().message);
+    step.log("ca").warn("cannot sign a certificate", {{"error", outcome.certificate.error()}});
     if (const auto* join = std::get_if<JoinTicket>(&ticket)) {
       reply_to_join(step, *join, outcome.certificate.error().message);
     }
@@ -226,7 +124,61 @@ void Leader::certificate_signed(Step& step, const CertificateSigned& outcome) {
   signed_.push_back(std::move(ticket));
 }
 
-void Leader::reply_to_join(Step& step, const JoinTicket& ticket, const std::string& error) const {
+// The tables may contain a certificate for the other role that never arrived, although the node
+// should keep its role.
+void CertificateIssuer::observe_role(NodeId from, NodeRole certificate) {
+  const auto node = replica_.tables().node(from);
+  if (node && node->certificate_role != certificate && node->spec.role == certificate)
+    seen_roles_[from] = certificate;
+}
+
+void CertificateIssuer::process(Step& step, state::Draft& draft, Completions& completions) {
+  for (Ticket& ticket : std::exchange(signed_, {}))
+    std::visit([&](auto& any) { write(step, draft, completions, std::move(any)); }, ticket);
+  for (const auto& [id, role] : std::exchange(seen_roles_, {})) {
+    const auto known = draft.node(id);
+    if (!known || known->spec.role != role || known->certificate_role == role) continue;
+    Node node = *known;
+    node.certificate_role = role;
+    draft.put(std::move(node));
+  }
+}
+
+// After a refusal, the board asks again by itself, so nothing is kept.
+void CertificateIssuer::write(Step& step, state::Draft& draft, Completions& completions,
+                              JoinTicket ticket) {
+  if (state::is_full<Node>(draft))
+    return reply_to_join(step, ticket, "the cluster has reached its maximum number of nodes");
+  draft.put(ticket.node);
+  const auto proposed = proposed_joins_.insert(proposed_joins_.end(), std::move(ticket));
+  const auto done = [this, proposed](Step& later, const Status& written) {
+    reply_to_join(later, *proposed, written.ok() ? std::string() : written.error().message);
+    proposed_joins_.erase(proposed);
+  };
+  completions.push_back({{object_id(proposed->node.id)}, done});
+}
+
+void CertificateIssuer::write(Step&, state::Draft& draft, Completions& completions,
+                              CertificateTicket ticket) {
+  const auto known = draft.node(ticket.node);
+  if (!known) return;
+  if (known->certificate_role != ticket.role) {
+    Node node = *known;
+    node.certificate_role = ticket.role;
+    draft.put(std::move(node));
+  }
+  auto done = [this, kept = std::move(ticket)](Step& later, const Status& written) {
+    if (written.ok())
+      later.send(kept.node, {},
+                 wire::CertificateReply{kept.role, kept.certificate, kept.ca_certificates});
+    else
+      signed_.push_back(kept);
+  };
+  completions.push_back({{object_id(known->id)}, std::move(done)});
+}
+
+void CertificateIssuer::reply_to_join(Step& step, const JoinTicket& ticket,
+                                      const std::string& error) const {
   wire::JoinReply reply;
   reply.request = ticket.request.request;
   reply.error = error;

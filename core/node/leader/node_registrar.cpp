@@ -1,0 +1,113 @@
+#include "core/node/leader/node_registrar.h"
+
+#include <utility>
+
+#include "core/orchestrator/commands/size.h"
+
+namespace es::node {
+
+void NodeRegistrar::register_node(NodeId from, const wire::Register& registration) {
+  if (!replica_.tables().node(from)) {
+    if (unknown_.size() < kMaxUnknownNodes) unknown_.insert(from);
+    return;
+  }
+  const auto held = held_registrations_.find(from);
+  (held == held_registrations_.end() ? registrations_[from] : held->second) = registration;
+}
+
+bool NodeRegistrar::leaving(NodeId from, const Leaving& message) {
+  const auto node = replica_.tables().node(from);
+  if (!node) return false;
+  if (node->spec.role == NodeRole::kManager) departures_.insert(from);
+  if (message.never_started) never_started_.insert(from);
+  return message.never_started;
+}
+
+void NodeRegistrar::forget(NodeId node) {
+  held_registrations_.erase(node);
+  never_started_.erase(node);
+  registration_limiter_.forget(node);
+}
+
+bool NodeRegistrar::has_work(Instant now) const {
+  return now >= held_until_ || !registrations_.empty() || !departures_.empty() || !unknown_.empty();
+}
+
+void NodeRegistrar::process(Step& step, state::Draft& draft, Completions& completions) {
+  // Only a quorum can confirm that a node is not a member, because these tables may be older than
+  // the node.
+  for (const NodeId id : std::exchange(unknown_, {})) {
+    const auto done = [this, id](Step& later, const Status& confirmed) {
+      if (confirmed.ok() && !replica_.tables().node(id)) later.send(id, {}, Removed{});
+    };
+    completions.push_back({{}, done});
+  }
+  process_registrations(step, draft, completions);
+  process_departures(draft, completions);
+}
+
+void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
+                                          Completions& completions) {
+  if (step.now >= held_until_) {
+    held_until_ = kNever;
+    registrations_.merge(std::exchange(held_registrations_, {}));
+  }
+  for (auto& [id, registration] : std::exchange(registrations_, {})) {
+    const auto known = draft.node(id);
+    if (!known) continue;
+    Node node = *known;
+    node.description = registration.description;
+    node.feature_level = registration.feature_level;
+    if (!registration.address.empty()) node.address = registration.address;
+    if (registration.incarnation != 0 && registration.incarnation != node.incarnation) {
+      const uint64_t replaced = std::exchange(node.incarnation, registration.incarnation);
+      // If the earlier incarnation comes back, the one in between was a clone, and not an earlier
+      // start of this node.
+      node.earlier_incarnation =
+          node.earlier_incarnation == registration.incarnation ? 0 : replaced;
+    }
+    if (node == *known) continue;
+    if (const Result<size_t> size = orchestrator::checked_size(node); !size.ok()) {
+      step.log("leader").warn("ignoring the description of a node",
+                              {{"node", id}, {"error", size.error()}});
+      continue;
+    }
+    if (!registration_limiter_.allow(step.now, id)) {
+      held_until_ = earlier(held_until_, registration_limiter_.next_allowed(id));
+      held_registrations_[id] = std::move(registration);
+      continue;
+    }
+    draft.put(std::move(node));
+    auto done = [this, from = id, kept = std::move(registration)](Step&, const Status& written) {
+      if (!written.ok()) registrations_.try_emplace(from, kept);
+    };
+    completions.push_back({{object_id(id)}, std::move(done)});
+  }
+}
+
+// A manager that leaves voluntarily also leaves the quorum. A worker is only down.
+void NodeRegistrar::process_departures(state::Draft& draft, Completions& completions) {
+  for (const NodeId id : std::exchange(departures_, {})) {
+    const auto known = draft.node(id);
+    if (!known || known->spec.role == NodeRole::kWorker) continue;
+    Node node = *known;
+    node.spec.role = NodeRole::kWorker;
+    draft.put(std::move(node));
+    const auto done = [this, id](Step&, const Status& written) {
+      if (!written.ok()) departures_.insert(id);
+    };
+    completions.push_back({{object_id(id)}, done});
+  }
+}
+
+void NodeRegistrar::remove_never_started(Step& step, state::Draft& draft,
+                                         const state::Liveness& liveness) const {
+  size_t state_bytes = replica_.state_bytes();
+  for (const NodeId id : never_started_) {
+    const orchestrator::CommandContext context{liveness, step.wall, step.prng, state_bytes};
+    static_cast<void>(
+        orchestrator::execute(orchestrator::RemoveNode{id, true}, draft, context).ok());
+  }
+}
+
+}  // namespace es::node

@@ -1,0 +1,60 @@
+#pragma once
+// NodeRegistrar: writes what nodes say about themselves to the tables: their descriptions, and that
+// they leave.
+
+#include <map>
+#include <set>
+
+#include "core/base/rate_limiter.h"
+#include "core/node/leader/completion.h"
+#include "core/node/manager/replica.h"
+#include "core/state/draft.h"
+#include "core/state/liveness.h"
+
+namespace es::node {
+
+// Limit for the registrations of unknown nodes that wait for a batch. Senders retry.
+constexpr size_t kMaxUnknownNodes = 256;
+
+// The burst and the interval for changes of one node's description, which wear out the managers'
+// cards. The latest one waits for its turn. An honest node stays far below (docs/decisions/0005).
+constexpr int kRegistrationBurst = 8;
+constexpr Duration kRegistrationInterval = seconds(5);
+
+class NodeRegistrar {
+ public:
+  // `replica` outlives the registrar.
+  explicit NodeRegistrar(const Replica& replica) : replica_(replica) {}
+
+  // Queues the registration. A node that is not in the tables gets Removed after the next batch.
+  void register_node(NodeId from, const wire::Register& registration);
+  // Queues the demotion of a manager, and the removal of a node that never started. Returns true in
+  // the second case, which has_work() does not show.
+  bool leaving(NodeId from, const Leaving& message);
+  // The node was removed from the tables.
+  void forget(NodeId node);
+  const std::set<NodeId>& never_started() const { return never_started_; }
+
+  bool has_work(Instant now) const;
+  Instant next_deadline() const { return held_until_; }
+  // Writes registrations and demotions. Their completions queue them again after a refusal.
+  void process(Step& step, state::Draft& draft, Completions& completions);
+  // This fails while Raft still counts the node as a member. The next batch tries again.
+  void remove_never_started(Step& step, state::Draft& draft, const state::Liveness& liveness) const;
+
+ private:
+  void process_registrations(Step& step, state::Draft& draft, Completions& completions);
+  void process_departures(state::Draft& draft, Completions& completions);
+
+  const Replica& replica_;
+  std::map<NodeId, wire::Register> registrations_;
+  // Registrations that wait until the node may have another one written
+  std::map<NodeId, wire::Register> held_registrations_;
+  Instant held_until_ = kNever;
+  RateLimiter<NodeId> registration_limiter_{kRegistrationBurst, kRegistrationInterval};
+  std::set<NodeId> unknown_;  // registered, but are not in the tables
+  std::set<NodeId> departures_;
+  std::set<NodeId> never_started_;  // to be removed
+};
+
+}  // namespace es::node

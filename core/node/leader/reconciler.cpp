@@ -1,0 +1,57 @@
+#include "core/node/leader/reconciler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/state/bounds.h"
+
+namespace es::node {
+
+void Reconciler::on_event(const state::Event& event) {
+  if (at_task_limit_) loop_.resync();  // there may be room now
+  dirty_ = true;
+  loop_.on_event(event);
+  scheduler_.on_event(event);
+}
+
+void Reconciler::resync() {
+  dirty_ = true;
+  loop_.resync();
+  scheduler_.resync();
+}
+
+std::vector<orchestrator::RestartDecision> Reconciler::run(Step& step, state::Draft& draft,
+                                                           const state::Liveness& liveness) {
+  if (!has_work(step.now) && draft.empty()) return {};
+  loop_deadline_ = loop_.run(draft, liveness, step.now, step.wall);
+  scheduler_.run(draft, liveness, step.now, step.wall, loop_.successors());
+  allocator_.run(draft, step.prng, step.wall);
+  dirty_ = false;
+  return loop_.take_restart_decisions();
+}
+
+void Reconciler::hold_back_surplus_tasks(Step& step, const state::Tables& tables,
+                                         std::vector<state::Action>& actions) {
+  const auto& rows = tables.rows<Task>();
+  if (rows.size() + actions.size() <= state::kMaxRows) {
+    at_task_limit_ = false;
+    return;
+  }
+  size_t room = state::kMaxRows - std::min(state::kMaxRows, rows.size());
+  const size_t held_back = std::erase_if(actions, [&](const state::Action& action) {
+    const auto* whole = std::get_if<Task>(&action);
+    const bool is_new = std::holds_alternative<state::TaskOfService>(action) ||
+                        (whole != nullptr && whole->meta.version.index == 0);
+    if (!is_new) return false;
+    if (room == 0) return true;
+    --room;
+    return false;
+  });
+  if (held_back > 0 && !std::exchange(at_task_limit_, true)) {
+    step.log("orchestrator")
+        .warn("the cluster has reached its limit of tasks, history included; new tasks wait",
+              {{"tasks", rows.size()}, {"waiting", held_back}});
+  }
+}
+
+}  // namespace es::node

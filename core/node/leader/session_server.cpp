@@ -1,0 +1,214 @@
+#include "core/node/leader/session_server.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/planted_bug.h"
+#include "core/orchestrator/enforcer.h"
+#include "core/wire/codec.h"
+
+namespace es::node {
+
+namespace {
+
+// A new time floor alone is not sent.
+std::string comparable_bytes(wire::SessionInfo info) {
+  info.time_floor = {};
+  return wire::encode(info);
+}
+
+// Corrects the time in a node's report about its task. A board's clock may start in 1970, but no
+// state is older than the one before it, and repeating a state does not make it newer.
+TaskStatus recorded(const Task& task, const TaskStatus& reported, WallTime wall) {
+  TaskStatus seen = orchestrator::status_to_record(task, reported);
+  const WallTime before = task.status.timestamp;
+  if (seen.state == task.status.state)
+    seen.timestamp = before;
+  else if (seen.timestamp < before)
+    seen.timestamp = std::max(wall, before);
+  return seen;
+}
+
+}  // namespace
+
+void SessionServer::open(Step& step, NodeId from, const wire::Register& registration) {
+  incarnations_[from] = registration.incarnation;
+  liveness_.record_contact(step.now, from);
+  if (!session_limiter_.allow(step.now, from)) return;  // it asks again
+  const uint64_t session = dispatcher_.open(from);
+  const wire::SessionInfo info = session_info(from, session);
+  sent_infos_[from] = comparable_bytes(info);
+  step.send(from, registration.address, info);
+}
+
+bool SessionServer::report(Step& step, NodeId from, const wire::StatusReport& report) {
+  if (!dispatcher_.is_current(from, report.session)) return false;
+  liveness_.record_contact(step.now, from);
+  // An acknowledgement also covers all earlier reports.
+  if (!dispatcher_.received_report(from, report.sequence)) {
+    step.send(from, {}, dispatcher_.state(step.now, from, {report.session, report.sequence}));
+    return true;
+  }
+  Report received{report.session, report.sequence, {}};
+  for (const wire::TaskObservation& seen : report.observations) {
+    // Deleted in the meantime, or not a task of this node.
+    const auto task = replica_.tables().task(seen.task);
+    if (!task || task->node_id != from) continue;
+    TaskStatus& status = received.seen[seen.task];
+    status = seen.status;
+    for (std::string* text : {&status.message, &status.err, &status.container.container_id}) {
+      if (text->size() > kMaxObservedTextBytes) text->resize(kMaxObservedTextBytes);
+    }
+  }
+  queue_report(from, std::move(received));
+  return true;
+}
+
+// Keeps the report until it is in the log, because an agent reports everything only once per
+// session. Later reports about a task replace earlier ones.
+void SessionServer::queue_report(NodeId from, Report&& report) {
+  if (!dispatcher_.is_current(from, report.session)) return;
+  Report& kept = reports_[from];
+  if (kept.session != report.session) kept = {report.session, 0, {}};
+  const bool newer = report.sequence > kept.sequence;
+  for (auto& [task, status] : report.seen) {
+    if (newer)
+      kept.seen.insert_or_assign(task, std::move(status));
+    else
+      kept.seen.try_emplace(task, std::move(status));
+  }
+  kept.sequence = std::max(kept.sequence, report.sequence);
+}
+
+void SessionServer::process(Step& step, state::Draft& draft, Completions& completions) {
+  for (auto& [from, report] : std::exchange(reports_, {})) {
+    for (const auto& [id, reported] : report.seen) {
+      const auto task = draft.task(id);
+      if (!task) continue;
+      const TaskStatus seen = recorded(*task, reported, step.wall);
+      if (seen.state < task->status.state || seen == task->status) continue;
+      const bool is_progress =
+          seen.state > task->status.state || seen.container.health > task->status.container.health;
+      if (!is_progress && !status_message_limiter_.allow(step.now, from)) continue;
+      Task observed = *task;
+      observed.status = seen;
+      draft.put(std::move(observed));
+    }
+    auto done = [this, to = from, kept = std::move(report)](Step& later,
+                                                            const Status& written) mutable {
+      if (written.ok() || ES_PLANTED(report_acknowledged_unwritten))
+        later.send(to, {}, wire::StatusAck{kept.session, kept.sequence});
+      else
+        queue_report(to, std::move(kept));
+    };
+    completions.push_back({{}, std::move(done)});
+  }
+}
+
+bool SessionServer::acknowledged(Instant now, NodeId from, const wire::AssignmentsAck& ack) {
+  if (!dispatcher_.is_current(from, ack.session)) return false;
+  liveness_.record_contact(now, from);
+  dispatcher_.acknowledged(now, from, ack.sequence);
+  return true;
+}
+
+bool SessionServer::session_check(Step& step, NodeId from, const wire::SessionCheck& check) {
+  // A reply for another session makes the agent open a new one.
+  const bool current = dispatcher_.is_current(from, check.session);
+  if (current) {
+    liveness_.record_contact(step.now, from);
+    dispatcher_.acknowledged(step.now, from, check.assignment_sequence);
+  }
+  step.send(from, {}, current ? dispatcher_.state(step.now, from, check) : wire::SessionState{});
+  // If the certificate does not match the role, an earlier session info may be lost: send it again.
+  const auto node = replica_.tables().node(from);
+  const NodeRole role = node && node->manager ? NodeRole::kManager : NodeRole::kWorker;
+  if (current && node && node->certificate_role != role)
+    step.send(from, {}, session_info(from, check.session));
+  return current;
+}
+
+void SessionServer::bulk_lost(Step& step, NodeId node) {
+  if (dispatcher_.on_connection_lost(node))
+    step.send(node, {}, dispatcher_.state(step.now, node, {}));
+}
+
+void SessionServer::on_event(Step& step, const state::Event& event) {
+  dispatcher_.on_event(event);
+  // Sessions are told of managers, keys and removed nodes.
+  if (const auto* cluster = std::get_if<state::Altered<Cluster>>(&event)) {
+    infos_dirty_ = true;
+    if (cluster->before && cluster->after &&
+        cluster->before->feature_level < cluster->after->feature_level)
+      force_reregistration(step);
+  }
+  const auto* node = std::get_if<state::Altered<Node>>(&event);
+  if (node == nullptr) return;
+  infos_dirty_ = infos_dirty_ || (node->before && state::is_manager(*node->before)) ||
+                 (node->after && state::is_manager(*node->after));
+  if (!node->removed()) return;
+  const NodeId id = node->before->id;
+  incarnations_.erase(id);
+  sent_infos_.erase(id);
+  session_limiter_.forget(id);
+  status_message_limiter_.forget(id);
+  dispatcher_.close(id);
+  step.send(id, node->before->address, Removed{});
+}
+
+// The tables do not have those fields of the nodes' descriptions that are new in this feature
+// level.
+void SessionServer::force_reregistration(Step& step) {
+  for (const auto& [node, session] : dispatcher_.sessions()) {
+    dispatcher_.close(node);
+    step.send(node, {}, wire::SessionState{});
+  }
+}
+
+void SessionServer::flush(Step& step) {
+  for (dispatcher::Outgoing& out : dispatcher_.flush(step.now, replica_.tables())) {
+    const auto node = replica_.tables().node(out.to);
+    step.send(out.to, node ? node->address : SocketAddress{}, std::move(out.assignments));
+  }
+  send_session_infos(step);
+}
+
+wire::SessionInfo SessionServer::session_info(NodeId node, uint64_t session) const {
+  wire::SessionInfo info;
+  info.session = session;
+  if (const auto known = incarnations_.find(node); known != incarnations_.end())
+    info.incarnation = known->second;
+  info.managers = replica_.managers();
+  const auto cluster = replica_.tables().cluster();
+  info.gossip_keys = cluster->gossip_keys;
+  info.time_floor = cluster->time_floor;
+  info.removed_nodes = cluster->removed_nodes;
+  if (cluster->is_rotating_ca || cluster->spec.force_rotate != 0)
+    info.trust_bundle_hash = trust_bundle_hash(cluster->ca_certificates());
+  if (const auto known = replica_.tables().node(node); known && known->manager) {
+    // A demoted manager keeps its role until Raft has removed it, because its vote counts until
+    // then.
+    info.role = NodeRole::kManager;
+    info.raft_id = known->manager->raft_id;
+    info.node_statuses = liveness_.node_statuses();
+  }
+  return info;
+}
+
+// Tells agents with a session when the managers, the keys or their own role change.
+void SessionServer::send_session_infos(Step& step) {
+  const bool to_managers = std::exchange(statuses_dirty_, false);
+  const bool to_all = std::exchange(infos_dirty_, false);
+  if (!to_all && !to_managers) return;
+  for (const auto& [node, session] : dispatcher_.sessions()) {
+    if (!to_all && !replica_.tables().managers().contains(node)) continue;
+    wire::SessionInfo info = session_info(node, session);
+    std::string encoded = comparable_bytes(info);
+    std::string& sent = sent_infos_[node];
+    if (sent == encoded) continue;
+    sent = std::move(encoded);
+    step.send(node, {}, std::move(info));
+  }
+}
+
+}  // namespace es::node
