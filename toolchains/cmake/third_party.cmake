@@ -87,6 +87,7 @@ tp_library(yaml
 
 include(${ES_THIRD_PARTY_CONFIG}/uv.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/mbedtls.cmake)
+include(${ES_THIRD_PARTY_CONFIG}/curl.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/sqlite.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/archive.cmake) # and zlib, zstd
 if(ES_PRODUCT)
