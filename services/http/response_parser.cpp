@@ -139,9 +139,6 @@ Status ResponseParser::feed_end() {
   return unavailable("the daemon closed the connection before its response was complete");
 }
 
-const Response* ResponseParser::head() const {
-  return state_->head_ended && state_->response.status >= 200 ? &state_->response : nullptr;
-}
 bool ResponseParser::is_complete() const { return state_->complete; }
 bool ResponseParser::was_stopped() const { return state_->stopped; }
 bool ResponseParser::keep_alive() const { return state_->keeps_alive; }

@@ -23,8 +23,6 @@ class ResponseParser {
   // kUnavailable if the response is incomplete.
   Status feed_end();
 
-  // Null until the head of the response is complete.
-  const Response* head() const;
   bool is_complete() const;
   bool was_stopped() const;  // on_body returned false
   bool keep_alive() const;

@@ -1,1 +1,1 @@
-es_module(registry DEPS http images linux_tls_client)
+es_module(registry DEPS http images linux_http_client)

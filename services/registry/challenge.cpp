@@ -4,6 +4,7 @@
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "services/http/message.h"
 #include "services/images/lenient_json.h"
 
 namespace es::registry {
@@ -30,7 +31,7 @@ std::string take_value(std::string_view& text) {
 
 Result<std::string> fetch_token(WebClient& client, WebRequest request) {
   ES_TRY(const auto download, client.send(std::move(request)));
-  if (!download->is_ok()) return error_from_response(download->response());
+  if (!download->is_ok()) return error_from_response(download->status(), *download->next());
   ES_TRY(const std::string text, layers::read_all(*download, kMaxTokenResponseBytes));
   const json::Json response = json::parse(text).value_or({});
   for (const char* name : {"token", "access_token"}) {
@@ -73,12 +74,11 @@ Result<std::string> authorization_for(WebClient& client, const Url& registry, Ch
   return fetch_token(client, {.url = realm, .authorization = basic});
 }
 
-Error error_from_response(const http::Response& response) {
-  const json::Json body = json::parse(response.body).value_or({});
+Error error_from_response(int status, std::string_view response_body) {
+  const json::Json body = json::parse(response_body).value_or({});
   const auto errors = images::objects_member(body, "errors").value_or({});
   std::string text = errors.empty() ? "" : images::text_member(*errors[0], "message").value_or("");
   std::erase_if(text, [](unsigned char c) { return c < ' '; });
-  const int status = response.status;
   text = text.empty() ? "the server responded with status " + std::to_string(status)
                       : shortened(text, 256);
   if (status == 401 || status == 403) return {Errc::kUnauthorized, text};

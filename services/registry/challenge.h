@@ -25,6 +25,6 @@ Result<std::string> authorization_for(WebClient& client, const Url& registry, Ch
 
 // Converts a response that is not 2xx to an error: kUnauthorized (401, 403), kNotFound (404),
 // kUnavailable (408, 429, 5xx: worth a retry), or else kInvalid.
-Error error_from_response(const http::Response& response);
+Error error_from_response(int status, std::string_view response_body);
 
 }  // namespace es::registry

@@ -11,8 +11,8 @@ namespace es::registry {
 
 namespace {
 
-constexpr const char* kAcceptedMediaTypes =
-    "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
+constexpr const char* kAcceptHeader =
+    "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "
     "application/vnd.docker.distribution.manifest.list.v2+json, "
     "application/vnd.docker.distribution.manifest.v2+json, */*";
 constexpr Backoff kRetryBackoff{milliseconds(250), seconds(64)};
@@ -49,7 +49,7 @@ class Repository::ResumingDownload final : public layers::ByteSource {
     if (!download_) {
       if (offset_ == max_bytes_) return std::string_view();
       ES_TRY(download_, repository_.get(path_, offset_));
-      if (download_->response().status != 206) repeated_bytes = offset_;
+      if (download_->status() != 206) repeated_bytes = offset_;
     }
     for (;;) {
       ES_TRY(const std::string_view chunk, download_->next());
@@ -83,12 +83,12 @@ Repository::Repository(images::RemoteName name, RegistryLogin login, const Setti
 
 // A token expires after some minutes, so each request may need a new one.
 Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint64_t offset) {
-  WebRequest request{server_, {{"Accept", kAcceptedMediaTypes}}, authorization_};
+  WebRequest request{server_, {kAcceptHeader}, authorization_};
   request.url.target += (server_.target.ends_with('/') ? "v2/" : "/v2/") + path;
-  if (offset > 0) request.headers.push_back({"Range", "bytes=" + std::to_string(offset) + "-"});
+  if (offset > 0) request.headers.push_back("Range: bytes=" + std::to_string(offset) + "-");
   ES_TRY(auto download, client_.send(request));
   has_responded_ = true;
-  if (download->response().status == 401) {
+  if (download->status() == 401) {
     const std::string scope = name_.path.empty() ? "" : "repository:" + name_.path + ":pull";
     ES_TRY(authorization_, authorization_for(client_, server_,
                                              Challenge::parse(download->header("WWW-Authenticate")),
@@ -97,7 +97,7 @@ Result<std::unique_ptr<Download>> Repository::get(const std::string& path, uint6
     ES_TRY(download, client_.send(request));
   }
   if (download->is_ok()) return download;
-  return error_from_response(download->response());
+  return error_from_response(download->status(), *download->next());
 }
 
 Result<std::unique_ptr<Download>> Repository::get_from(const Url& server, const std::string& path) {

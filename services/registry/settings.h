@@ -14,7 +14,7 @@ struct Settings {
   std::vector<std::string> insecure;                        // patterns of is_host_in()
   std::vector<Url> mirrors;                                 // of docker.io
   Proxies proxies;
-  // Limit for a server that makes no progress (see tls_client::connect_tcp()). Must be long enough
+  // Limit for a server that makes no progress (see http_client::Request). Must be long enough
   // for a slow uplink; a stalled download is retried only after it.
   Duration timeout = seconds(30);
 

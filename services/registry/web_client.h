@@ -1,18 +1,21 @@
 #pragma once
-// WebClient: blocking HTTP and HTTPS, with proxies and redirects.
+// WebClient: applies a node's settings to requests, and follows redirects. It does not leave these
+// to libcurl, because each host has its own certificates, proxy and permission for plain HTTP.
 
 #include <memory>
 #include <string>
+#include <vector>
 
-#include "platform/linux/tls_client/secure_connection.h"
-#include "services/registry/download.h"
+#include "platform/linux/http_client/download.h"
 #include "services/registry/settings.h"
 
 namespace es::registry {
 
+using http_client::Download;
+
 struct WebRequest {
   Url url;
-  http::Headers headers = {};
+  std::vector<std::string> headers = {};  // "Name: value"
   // Only the origin of `url` gets these two.
   std::string authorization = {};
   std::string form = {};  // the body of a POST; empty: GET
@@ -29,18 +32,12 @@ class WebClient {
   Result<std::unique_ptr<Download>> send(WebRequest request);
 
  private:
-  using Connected = Result<std::unique_ptr<tls_client::Connection>>;
-
   Result<std::unique_ptr<Download>> send_once(const WebRequest& request);
-  Connected connect(const Url& url, const std::optional<Url>& proxy,
-                    tls_client::TlsVersions versions) const;
-  Connected secure(std::unique_ptr<tls_client::Connection> plain, const Url& url,
-                   tls_client::TlsVersions versions) const;
+  http_client::Endpoint endpoint_of(const Url& url) const;
 
   const Settings& settings_;
   const os::Cancellation& cancellation_;
-  std::string idle_origin_;
-  std::unique_ptr<tls_client::Connection> idle_;
+  http_client::ConnectionPool connections_;
 };
 
 }  // namespace es::registry

@@ -34,10 +34,10 @@ set(image_sources services/images/archive_plan.cpp services/images/image_config.
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
 es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
 es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_layers)
-es_fuzz(http_response
-        SOURCES services/http/response_parser.cpp services/http/message.cpp services/images/lenient_json.cpp
-                services/registry/challenge.cpp services/registry/download.cpp services/registry/url.cpp
-        LIBS es_json es_linux_layers tp_llhttp)
+es_fuzz(registry_response
+        SOURCES services/http/message.cpp services/images/lenient_json.cpp services/registry/challenge.cpp
+                services/registry/url.cpp
+        LIBS es_json es_linux_layers)
 file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/cli/compose/*.cpp
      ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/args/*_text.cpp)
 es_fuzz(compose

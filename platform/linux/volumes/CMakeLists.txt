@@ -1,1 +1,1 @@
-es_module(linux_volumes DEPS base model wire ports linux_layers linux_loop linux_os linux_tls_client)
+es_module(linux_volumes DEPS base model wire ports linux_layers linux_loop linux_os linux_transport LIBS tp_cares)

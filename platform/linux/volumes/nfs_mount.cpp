@@ -1,6 +1,7 @@
 #include "platform/linux/volumes/nfs_mount.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
@@ -10,15 +11,18 @@
 
 #include "core/base/text.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
-#include "platform/linux/tls_client/connection.h"
-#include "platform/linux/tls_client/host_lookup.h"
+#include "platform/linux/transport/native_address.h"
+#include "platform/linux/volumes/host_lookup.h"
 
 namespace es::volumes {
 
 namespace {
 
 constexpr uint16_t kNfsPort = 2049;
+// For each address. An NFS server is on the local network, and a task waits for the mount.
+constexpr int kConnectTimeoutMs = 750;
 
 // Other options go to the file system. The container's own mount handles "ro".
 constexpr std::pair<std::string_view, unsigned long> kMountFlags[] = {{"nosuid", MS_NOSUID},
@@ -39,14 +43,26 @@ bool is_mount_point(const std::string& path) {
          (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
+bool accepts_connections(const SocketAddress& server) {
+  const sockaddr_storage address = transport::to_native(server).value_or({});
+  const os::FileHandle probe(
+      socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 &&
+      errno != EINPROGRESS)
+    return false;
+  pollfd connected{probe.get(), POLLOUT, 0};
+  int count = 0;
+  do count = poll(&connected, 1, kConnectTimeoutMs);
+  while (count < 0 && errno == EINTR);
+  return connected.revents == POLLOUT;
+}
+
 // The kernel takes only addresses, and would wait minutes for a server that is off.
 Result<std::string> find_server(const Volume& volume) {
-  const os::Cancellation never;
   const auto port = static_cast<uint16_t>(std::atoi(volume.flag_value("port").c_str()));
-  ES_TRY(const auto addresses, tls_client::resolve_host(volume.flag_value("addr"), never));
+  ES_TRY(const auto addresses, resolve_host(volume.flag_value("addr")));
   for (const std::string& address : addresses) {
-    if (tls_client::connect_tcp(address, port == 0 ? kNfsPort : port, seconds(3), never).ok())
-      return address;
+    if (accepts_connections({address, port == 0 ? kNfsPort : port})) return address;
   }
   return unavailable("the NFS server " + volume.flag_value("addr") + " does not answer");
 }

@@ -1,4 +1,4 @@
-#include "platform/linux/tls_client/host_lookup.h"
+#include "platform/linux/volumes/host_lookup.h"
 
 #include <ares.h>
 #include <poll.h>
@@ -8,11 +8,11 @@
 
 #include "platform/linux/transport/native_address.h"
 
-namespace es::tls_client {
+namespace es::volumes {
 
 namespace {
 
-// Four addresses in all: connect_tcp() gives each a quarter of its timeout.
+// Few, because the caller waits for each address in turn.
 constexpr size_t kMaxAddressesPerFamily = 2;
 
 struct Lookup {
@@ -42,7 +42,7 @@ void on_addrinfo(void* data, int code, int /*timeouts*/, ares_addrinfo* result) 
 }
 
 // `sockets` is a copy, because c-ares changes the list.
-void process(ares_channel_t* channel, std::vector<pollfd> sockets) {
+void process_sockets(ares_channel_t* channel, std::vector<pollfd> sockets) {
   poll(sockets.data(), sockets.size(), 50);
   for (const pollfd& one : sockets) {
     ares_process_fd(channel, (one.revents & ~POLLOUT) != 0 ? one.fd : ARES_SOCKET_BAD,
@@ -53,8 +53,7 @@ void process(ares_channel_t* channel, std::vector<pollfd> sockets) {
 
 }  // namespace
 
-Result<std::vector<std::string>> resolve_host(const std::string& host,
-                                              const os::Cancellation& cancellation) {
+Result<std::vector<std::string>> resolve_host(const std::string& host) {
   if (is_numeric_ip(host)) return std::vector{host};
   Lookup lookup;
   ares_options options{};
@@ -69,12 +68,9 @@ Result<std::vector<std::string>> resolve_host(const std::string& host,
     ares_getaddrinfo(channel, host.c_str(), nullptr, &hints, on_addrinfo, &lookup);
   else
     lookup.code = opened;
-  while (!lookup.code) {
-    ES_CHECK(cancellation.check());
-    process(channel, lookup.sockets);
-  }
+  while (!lookup.code) process_sockets(channel, lookup.sockets);
   if (!lookup.addresses.empty()) return std::move(lookup.addresses);
   return unavailable("cannot find the address of " + host + ": " + ares_strerror(*lookup.code));
 }
 
-}  // namespace es::tls_client
+}  // namespace es::volumes

@@ -1,0 +1,100 @@
+#include "platform/linux/http_client/handshake.h"
+
+#include <cstdlib>
+
+#include "core/base/base64.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+
+namespace es::http_client {
+
+namespace {
+
+// Must exceed the CA bundles of distributions, which have a few hundred kilobytes.
+constexpr size_t kMaxBundleBytes = 4 << 20;
+
+std::string system_bundle() {
+  if (const char* path = std::getenv("SSL_CERT_FILE"))
+    return os::read_file(path, kMaxBundleBytes).value_or("");
+  for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                           "/etc/ssl/cert.pem"}) {
+    if (auto text = os::read_file(path, kMaxBundleBytes); text.ok()) return std::move(*text);
+  }
+  return {};
+}
+
+}  // namespace
+
+Status Handshake::configure(mbedtls_ssl_config& config) {
+  ES_CHECK(crypto::start_psa());
+  mbedtls_ssl_conf_cert_profile(&config, &mbedtls_x509_crt_profile_default);
+  mbedtls_ssl_conf_ca_cb(&config, find_issuers, this);
+  mbedtls_ssl_conf_verify(&config, on_verified, this);
+  ca_bundle_ = system_bundle();
+  std::string client_path;
+  os::DirectoryReader names(peer_.certificates_dir);
+  while (const dirent* entry = names ? names.next() : nullptr) {
+    const std::string path = peer_.certificates_dir + "/" + entry->d_name;
+    if (path.ends_with(".cert")) client_path = path;
+    if (!path.ends_with(".crt")) continue;
+    ES_TRY(const std::string text, os::read_file(path, kMaxBundleBytes));
+    ca_bundle_ += text;
+  }
+  return client_path.empty() ? Status() : use_client_certificate(client_path, config);
+}
+
+// mbedTLS erases its copy of the key's file.
+Status Handshake::use_client_certificate(const std::string& path, mbedtls_ssl_config& config) {
+  const std::string key_path = path.substr(0, path.rfind('.')) + ".key";
+  int code = mbedtls_x509_crt_parse_file(&client_certificate_.native, path.c_str());
+  if (code >= 0)
+    code = mbedtls_pk_parse_keyfile(&client_key_.native, key_path.c_str(), nullptr,
+                                    crypto::mbedtls_random, nullptr);
+  if (code == 0)
+    code = mbedtls_ssl_conf_own_cert(&config, &client_certificate_.native, &client_key_.native);
+  if (code == 0) return {};
+  return crypto::mbedtls_failure(
+      Errc::kInvalid, "cannot use the client certificate " + path + " with " + key_path, code);
+}
+
+// Parses only the CA certificates that contain the issuer's name: the whole bundle would take more
+// than half a megabyte. Skips those that mbedTLS cannot parse. mbedTLS frees the result.
+int Handshake::find_issuers(void* self, const mbedtls_x509_crt* child,
+                            mbedtls_x509_crt** issuers) noexcept {
+  constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
+  *issuers = static_cast<mbedtls_x509_crt*>(std::calloc(1, sizeof(mbedtls_x509_crt)));
+  if (*issuers == nullptr) return MBEDTLS_ERR_X509_ALLOC_FAILED;
+  const std::string_view name(reinterpret_cast<const char*>(child->issuer_raw.p),
+                              child->issuer_raw.len);
+  std::string_view rest = static_cast<Handshake*>(self)->ca_bundle_;
+  for (size_t at = rest.find(kBegin); at != rest.npos; at = rest.find(kBegin)) {
+    rest.remove_prefix(at + kBegin.size());
+    const auto der = from_base64(rest.substr(0, rest.find('-')));
+    if (der && der->find(name) != der->npos)
+      mbedtls_x509_crt_parse_der(*issuers, reinterpret_cast<const unsigned char*>(der->data()),
+                                 der->size());
+  }
+  return 0;
+}
+
+int Handshake::on_verified(void* self, mbedtls_x509_crt*, int /*depth*/, uint32_t* flags) noexcept {
+  Handshake& handshake = *static_cast<Handshake*>(self);
+  *flags &= handshake.peer_.skip_verify ? 0 : ~uint32_t{MBEDTLS_X509_BADCERT_FUTURE};
+  handshake.error_flags_ |= *flags;
+  return 0;
+}
+
+std::optional<Error> Handshake::verification_error() const {
+  if (error_flags_ == 0) return {};
+  std::string reason = "has a weak key or signature, or is not meant for a server";
+  if ((error_flags_ & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0)
+    reason = "is signed by an unknown authority; put its CA certificate into " +
+             peer_.certificates_dir + "/ca.crt";
+  else if ((error_flags_ & MBEDTLS_X509_BADCERT_CN_MISMATCH) != 0)
+    reason = "is for another host";
+  else if ((error_flags_ & MBEDTLS_X509_BADCERT_EXPIRED) != 0)
+    reason = "has expired, or the clock of this node is wrong";
+  return Error{Errc::kUnauthorized, "the certificate of " + peer_.host + " " + reason};
+}
+
+}  // namespace es::http_client

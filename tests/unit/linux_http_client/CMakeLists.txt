@@ -1,0 +1,1 @@
+es_unit_test(linux_http_client LIBS es_linux_http_client)
