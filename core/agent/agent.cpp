@@ -120,6 +120,7 @@ void Agent::accept(WallTime wall, const Task& task) {
     local.container = ContainerPhase::kGone;
   } else if (rejection) {
     update_status(wall, local, TaskState::kRejected, "rejected", *rejection);
+    log_decision("task rejected by this node", task, *rejection);
   } else {
     if (has_ended_in_reboot(local, task.status))
       fail_after_reboot(wall, local);
@@ -323,6 +324,12 @@ void Agent::update_status(WallTime wall, LocalTask& local, TaskState state, std:
 void Agent::save(const LocalTask& local) {
   effects_.push_back(SaveTask{local.task.id, wire::encode(TaskRecord{local.task, local.status})});
   network_.save_all(effects_);
+}
+
+void Agent::log_decision(Literal message, const Task& task, std::string_view reason) {
+  const LogFields fields{
+      {"service", task.service_name}, {"slot", task.slot}, {"task", task.id}, {"reason", reason}};
+  effects_.emplace_back(LogRecord{LogLevel::kInfo, "agent", message, fields});
 }
 
 }  // namespace es::agent

@@ -144,6 +144,7 @@ class Agent {
   void update_status(WallTime wall, LocalTask& local, TaskState state, std::string message,
                      std::string err = {});
   void save(const LocalTask& local);
+  void log_decision(Literal message, const Task& task, std::string_view reason);
 
   NodeDescription node_;
   std::map<TaskId, LocalTask> tasks_;

@@ -78,6 +78,9 @@ void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
   if (std::exchange(local.status.container.health, *state) != *state) local.mark_unreported();
   if (state == HealthState::kHealthy)
     return update_status(wall, local, TaskState::kRunning, "started");
+  const int64_t failures = health_.find(id)->failing_streak;
+  log_decision("stopping an unhealthy task", local.task,
+               "consecutive failures of its health check: " + std::to_string(failures));
   // The task gets no new connections from now on. It fails only when its processes have ended,
   // because it holds its slot and its reservations until then.
   update_status(wall, local, local.status.state, "stopping the unhealthy container");

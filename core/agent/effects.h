@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/base/id.h"
+#include "core/base/log.h"
 #include "core/model/registry_login.h"
 #include "core/ports/images.h"
 #include "core/ports/runtime.h"
@@ -93,6 +94,6 @@ struct MarkNode {
 
 using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
                             RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
-                            AnnounceHealth, CancelImagePull>;
+                            AnnounceHealth, CancelImagePull, LogRecord>;
 
 }  // namespace es::agent

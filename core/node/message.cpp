@@ -12,6 +12,14 @@ CommandReply refusal_of(uint64_t request, const Error& error) {
   return refusal;
 }
 
+wire::JoinReply ask_another(const wire::JoinRequest& request, std::string error) {
+  wire::JoinReply refusal;
+  refusal.request = request.request;
+  refusal.error = std::move(error);
+  refusal.ask_another = true;
+  return refusal;
+}
+
 // The first field of a Message is a variant, which is encoded as one field. Both tags are in the
 // first bytes.
 std::optional<identity::MessageKind> kind_of(std::string_view message) {

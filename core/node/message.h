@@ -53,6 +53,8 @@ struct CommandReply {
 
 // Returns the reply that fails `request` with `error`.
 CommandReply refusal_of(uint64_t request, const Error& error);
+// Returns the reply that refuses a join with `error`, and lets the joiner ask another manager.
+wire::JoinReply ask_another(const wire::JoinRequest& request, std::string error);
 
 // A new leader sends this to every node. The agents then open their sessions with it.
 struct LeaderHello {
@@ -137,8 +139,8 @@ struct FenceClone {
   bool operator==(const FenceClone&) const = default;
 };
 
-// The leader's tables have this state hash at this index (core/node/manager/state_hash_log.h). Managers
-// whose state hash differs drop their tables.
+// The leader's tables have this state hash at this index (core/node/manager/state_hash_log.h).
+// Managers whose state hash differs drop their tables.
 struct StateHashCheck {
   uint64_t term = 0;
   uint64_t index = 0;
@@ -173,7 +175,7 @@ using Body = std::variant<raft::Message, wire::JoinRequest, wire::JoinReply,
 
 struct Message {
   Body body;
-  uint64_t incarnation = 0;  // of the sender's start (core/node/fencing/clone_detector.h); 0: unknown
+  uint64_t incarnation = 0;  // of the sender's start (see CloneDetector); 0: unknown
 
   static constexpr auto fields() {
     return field_list(field(1, "Body", &Message::body),

@@ -21,6 +21,4 @@ Logger Step::log(Literal component) {
   return {[this](LogRecord record) { out.add(Log{std::move(record)}); }, component};
 }
 
-void Step::legacy_log(std::string text) { log("node").info("legacy", {{"text", text}}); }
-
 }  // namespace es::node

@@ -27,7 +27,6 @@ struct Step {
   void send_on_all_connections(NodeId to, const SocketAddress& address, Body body);
   // Returns a logger whose records become Log effects. It is valid during this step.
   Logger log(Literal component);
-  void legacy_log(std::string text);
 };
 
 }  // namespace es::node

@@ -24,7 +24,8 @@ constexpr Term kMaxTerm = Term{1} << 48;
 // How far a message may raise a node's term. 2^20 elections take three days at four per second,
 // which is more than any node misses. If a node accepted an impossibly high term, elections would
 // end, because no candidate could ask for votes in a higher one. Agents accept larger jumps
-// (core/node/session/leader_link.h). Otherwise they would refuse a leader after a jump that raft accepts.
+// (core/node/session/leader_link.h). Otherwise they would refuse a leader after a jump that raft
+// accepts.
 constexpr Term kMaxTermJump = Term{1} << 20;
 
 enum class EntryType : uint8_t {

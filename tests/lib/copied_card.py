@@ -6,7 +6,7 @@ from .waiting import wait_for
 
 # Log lines about an identity conflict: on the clone, and on a manager.
 FENCED_ON_CLONE = "another board uses this node's identity (a copied SD card?): this one is fenced"
-FENCED_ON_MANAGER = "uses its identity (a copied SD card?) and is fenced"
+FENCED_ON_MANAGER = "uses a node's identity (a copied SD card?) and is fenced"
 
 
 def copy_card(lab, original, name):

@@ -1,11 +1,10 @@
-// `init --force-new-cluster`: restarts a cluster when most managers are lost for good. Everything
-// on this manager's disk is kept. An entry may have been acknowledged even if this manager does not
-// know whether a majority had it, so it counts.
+#include "core/node/manager/forced_cluster.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "core/node/local_node.h"
+#include "core/node/manager/replica.h"
+#include "core/node/membership/local_membership.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -40,16 +39,10 @@ state::Change only_manager(const state::Tables& tables, NodeId self, const Socke
 
 }  // namespace
 
-Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
-                                                   const SocketAddress& address, WallTime wall) {
-  ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
-  if (!membership || membership->role != NodeRole::kManager) {
-    return Error{
-        Errc::kPrecondition,
-        "only a manager can force a new cluster; this node does not have the cluster's state"};
-  }
+Result<ports::Batch> only_manager_batch(wire::Membership membership, const ports::Loaded& loaded,
+                                        const SocketAddress& address, WallTime wall) {
   ES_TRY(state::Tables tables, Replica::tables_on(loaded));
-  if (!tables.cluster() || !tables.node(membership->node)) {
+  if (!tables.cluster() || !tables.node(membership.node)) {
     return Error{
         Errc::kPrecondition,
         "cannot force a new cluster: this manager has not received the cluster's state yet"};
@@ -58,17 +51,17 @@ Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
   uint64_t last_index = tables.index();
   if (loaded.snapshot) last_index = std::max(last_index, loaded.snapshot->index);
   if (!loaded.entries.empty()) last_index = std::max(last_index, loaded.entries.back().index);
-  const state::Change change = only_manager(tables, membership->node, address, wall);
+  const state::Change change = only_manager(tables, membership.node, address, wall);
   if (const state::Applied applied = tables.apply(last_index + 1, change); applied.refused)
     return *applied.refused;
 
-  const auto self = tables.node(membership->node);
-  membership->raft_id = self->manager->raft_id;
-  membership->address = self->address;
-  membership->managers = {{self->id, self->manager->raft_id, self->address}};
-  membership->gossip_keys = tables.cluster()->gossip_keys;
-  ports::Batch batch = Replica::only_member_batch(membership->raft_id, tables, loaded);
-  batch.records[kMembershipRecord] = wire::encode(*membership);
+  const auto self = tables.node(membership.node);
+  membership.raft_id = self->manager->raft_id;
+  membership.address = self->address;
+  membership.managers = {{self->id, self->manager->raft_id, self->address}};
+  membership.gossip_keys = tables.cluster()->gossip_keys;
+  ports::Batch batch = Replica::only_member_batch(membership.raft_id, tables, loaded);
+  batch.records[kMembershipRecord] = wire::encode(membership);
   return batch;
 }
 

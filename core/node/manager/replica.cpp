@@ -1,6 +1,7 @@
 #include "core/node/manager/replica.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/state/growth.h"
 #include "core/wire/codec.h"
@@ -246,33 +247,47 @@ ReplicaOutput Replica::pump(Step& step, WriteQueue& writes) {
   // A snapshot that had to wait for the disk is due even if nothing new was applied, because a full
   // log waits for it.
   compact_if_long(step, writes);
+  log_leader_change(step);
   backed_up_ = writes.is_full();
   return out;
+}
+
+std::string Replica::name_of(raft::PeerId peer) const {
+  const auto manager = address_of(peer);
+  return manager ? manager->node.to_string() : std::to_string(peer);
 }
 
 // Losing an acknowledged entry is the worst failure of a disk. An operator must check that board.
 void Replica::log_raft_anomalies(Step& step, const raft::Output& raft_out) const {
   for (const raft::LostEntries& lost : raft_out.lost) {
-    const std::string what =
-        " lost log entries that it had acknowledged (up to " + std::to_string(lost.acknowledged) +
-        ", but its log ends at " + std::to_string(lost.last) +
-        "): its disk is damaged, reports writes as finished too early, or is an older copy; "
-        "it cannot lead until a leader has sent the entries again";
-    const auto manager = address_of(lost.peer);
-    if (lost.peer == raft_.id())
-      step.legacy_log("this manager" + what);
-    else
-      step.legacy_log("manager " +
-                      (manager ? manager->node.to_string() : std::to_string(lost.peer)) + what);
+    step.log("raft").error(
+        "a manager lost log entries that it had acknowledged: its disk is damaged, reports writes "
+        "as finished too early, or is an older copy; it cannot lead until it has them again",
+        {{"node", name_of(lost.peer)}, {"acknowledged", lost.acknowledged}, {"last", lost.last}});
   }
   for (const raft::PeerId rival : raft_out.conflicting_leaders) {
-    const auto manager = address_of(rival);
-    step.legacy_log(
-        "manager " + (manager ? manager->node.to_string() : std::to_string(rival)) +
-        " leads in a term that already has a leader: two managers share one identity (a "
-        "copied SD card?); both step down");
+    step.log("raft").error(
+        "a manager leads in a term that already has a leader: two managers share one identity (a "
+        "copied SD card?); both step down",
+        {{"node", name_of(rival)}});
   }
-  if (raft_out.healed) step.legacy_log("this manager's log is complete again; it votes again");
+  if (raft_out.healed)
+    step.log("raft").info("this manager's log is complete again; it votes again");
+}
+
+// Manager logs when this node itself starts or stops leading.
+void Replica::log_leader_change(Step& step) {
+  const std::pair current{raft_.leader(), raft_.term()};
+  const auto before = std::exchange(logged_leader_, current);
+  if (before == current || current.first == raft_.id()) return;
+  if (current.first != raft::kNoPeer) {
+    step.log("raft").info("new leader", {{"node", name_of(current.first)}, {"term", raft_.term()}});
+  } else if (before.first != raft::kNoPeer && before.first != raft_.id()) {
+    const char* reason = before.second != raft_.term()
+                             ? "a later term has begun"
+                             : "it is unreachable, or sends no heartbeats";
+    step.log("raft").info("leader lost", {{"node", name_of(before.first)}, {"reason", reason}});
+  }
 }
 
 ports::Loaded Replica::without_log() const {
@@ -373,9 +388,10 @@ void Replica::compact_if_long(Step& step, const WriteQueue& writes) {
   std::string state = tables_.snapshot();
   reset_snapshot_counters(state.size());
   if (state.size() > kMaxSnapshotBytes) {
-    step.legacy_log("the cluster's state has " + std::to_string(state.size()) +
-                    " bytes, but a new manager can receive at most " +
-                    std::to_string(kMaxSnapshotBytes) + ": remove services that you do not need");
+    step.log("raft").error(
+        "the cluster's state is too large for a new manager to receive: remove services that you "
+        "do not need",
+        {{"bytes", state.size()}, {"max_bytes", kMaxSnapshotBytes}});
   }
   // Raft refuses this while this node has not reached the entry that made it a member. The next
   // snapshot is another chance.

@@ -24,7 +24,7 @@
 namespace es::node {
 
 // A tick of Raft. The timeouts below replace a silent leader within 0.75 to 1.5 s. An idle group
-// quiesces after three seconds, and then relies on gossip (local_node_quiescence.cpp).
+// quiesces after three seconds, and then relies on gossip (quiescence.h).
 constexpr Duration kRaftTickInterval = milliseconds(150);
 constexpr int kElectionTicks = 5;
 constexpr int kHeartbeatTicks = 2;
@@ -132,7 +132,7 @@ class Replica {
   // those in the tables.
   std::optional<wire::ManagerAddress> address_of(uint64_t raft_id) const;
   std::optional<uint64_t> raft_id_of(NodeId node) const;
-  // See LocalNode::set_managers.
+  // PeerDiscovery has learned where a manager is.
   void add_address(const wire::ManagerAddress& manager) { addresses_[manager.raft_id] = manager; }
   // All managers in the tables, including this one.
   std::vector<wire::ManagerAddress> managers() const;
@@ -164,6 +164,9 @@ class Replica {
   void apply(raft::Index index, const state::Change& change, ReplicaOutput& out);
   void halt_outdated();
   void log_raft_anomalies(Step& step, const raft::Output& raft_out) const;
+  void log_leader_change(Step& step);
+  // Returns the node ID of a member of Raft, or its Raft ID if the node is unknown.
+  std::string name_of(raft::PeerId peer) const;
   void reset_snapshot_counters(size_t snapshot_bytes);
   void compact_if_long(Step& step, const WriteQueue& writes);
   // This node is the only voter, leads, and has no learners. Raft then needs no ticks, so the board
@@ -183,14 +186,14 @@ class Replica {
 
   std::map<uint64_t, wire::ManagerAddress> addresses_;  // not from the tables
   Instant last_tick_ = Instant{} - kRaftTickInterval;
+  std::pair<raft::PeerId, raft::Term> logged_leader_{raft::kNoPeer, 0};
   bool was_quiescent_ = false;  // after the last call of tick()
   bool backed_up_ = false;
   bool halted_ = false;
   bool outdated_ = false;
 };
 
-// Names of records on disk.
-constexpr const char* kMembershipRecord = "membership";
+// Name of the record about entries that were corrupt on disk.
 constexpr const char* kLostRecord = "raft/lost";
 
 }  // namespace es::node

@@ -203,16 +203,8 @@ void RequestForwarder::fail(Step& step, const Waiting& waiting, const Error& err
     step.out.add(CompleteRead{read->client_request, error});
   } else {
     const PendingJoin& join = std::get<PendingJoin>(waiting.what);
-    wire::JoinReply refusal;
-    refusal.request = join.request.request;
-    refusal.error = error.message;
-    refusal.ask_another = true;
-    step.out.add(ReplyToJoiner{join.connection, {std::move(refusal)}});
+    step.out.add(ReplyToJoiner{join.connection, {ask_another(join.request, error.message)}});
   }
-}
-
-void RequestForwarder::close(Step& step) {
-  refuse_all(step, unavailable("this node is no longer a manager"));
 }
 
 void RequestForwarder::refuse_all(Step& step, const Error& reason, const char* advice) {

@@ -55,8 +55,6 @@ class RequestForwarder {
   // The command was not sent. It is sent again until its deadline.
   void command_unsent(Instant now, uint64_t request);
   void join_reply(Step& step, NodeId from, const wire::JoinReply& reply);
-  // This node is no longer a manager. Refuses all waiting requests.
-  void close(Step& step);
   // Fails all waiting requests with `reason`. `advice`: added to the errors of commands that may
   // have been executed.
   void refuse_all(Step& step, const Error& reason, const char* advice = kCheckOutcomeAdvice);

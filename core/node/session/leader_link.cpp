@@ -11,7 +11,7 @@ bool LeaderLink::hinted(Instant now, uint64_t term, const wire::ManagerAddress& 
   hint_ = leader;
   hint_attempts_ = 0;
   next_ask_ = std::max(now, hint_asked_ + kHintInterval);
-  backoff_ = kMinRegisterBackoff;
+  backoff_.reset();
   return true;
 }
 
@@ -34,7 +34,7 @@ bool LeaderLink::opened(Instant now, uint64_t session, const wire::ManagerAddres
   session_ = session;
   last_session_ = session;
   hint_.reset();
-  backoff_ = kMinRegisterBackoff;
+  backoff_.reset();
   next_check_ = now + kSessionCheckInterval;
   reply_deadline_ = kNever;
   return true;
@@ -57,7 +57,7 @@ bool LeaderLink::close_if_timed_out(Instant now) {
 
 bool LeaderLink::lost(Instant now, NodeId node) {
   if (hint_ && hint_->node == node) hint_.reset();
-  if (!leader_ || leader_->node != node) return false;
+  if (!follows(node)) return false;
   leader_.reset();
   const bool was_open = session_ != 0;
   close(now);
@@ -73,8 +73,7 @@ void LeaderLink::reopen(Instant now) {
 
 std::optional<wire::ManagerAddress> LeaderLink::next_to_ask(Instant now) {
   if ((session_ != 0 && !hint_) || now < next_ask_) return std::nullopt;
-  next_ask_ = now + backoff_;
-  backoff_ = std::min(backoff_ * 2, kMaxRegisterBackoff);
+  next_ask_ = now + backoff_.next();
   if (hint_) {
     const wire::ManagerAddress asked = *hint_;
     hint_asked_ = now;
@@ -84,7 +83,7 @@ std::optional<wire::ManagerAddress> LeaderLink::next_to_ask(Instant now) {
   if (leader_) {
     const wire::ManagerAddress asked = *leader_;
     // It does not reply, so ask the others from now on
-    if (backoff_ > kMinRegisterBackoff * 4) leader_.reset();
+    if (backoff_.peek() > kMinRegisterBackoff * 4) leader_.reset();
     return asked;
   }
   if (managers_.empty()) return std::nullopt;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/base/backoff.h"
 #include "core/base/time.h"
 #include "core/node/message.h"
 
@@ -89,6 +90,10 @@ class LeaderLink {
   // Term of the last session's leader; 0: there was no session.
   uint64_t term() const { return last_session_ >> 32; }
   const std::optional<wire::ManagerAddress>& leader() const { return leader_; }
+  // Returns true if `node` has the session, or had it until something was missing in it.
+  bool follows(NodeId node) const { return leader_ && leader_->node == node; }
+  // The leader of the open session; empty: none is open.
+  NodeId session_leader() const { return session_ != 0 ? leader_->node : NodeId{}; }
 
  private:
   bool is_older(uint64_t session, NodeId from) const;
@@ -106,7 +111,7 @@ class LeaderLink {
   uint64_t last_session_ = 0;  // the last session that was open; 0: there was none
   Instant closed_at_{0};       // when the last session was closed
   Instant next_ask_{0};
-  Duration backoff_ = kMinRegisterBackoff;
+  Backoff backoff_{kMinRegisterBackoff, kMaxRegisterBackoff};
   Instant next_check_ = kNever;
   Instant reply_deadline_ = kNever;
 };

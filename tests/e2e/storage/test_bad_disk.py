@@ -179,6 +179,6 @@ def test_log_gone(lab):
     os.remove(os.path.join(board.data_dir, "store", "edge.log"))
     start = board.log_size()
     board.start_daemon()
-    assert "edge.log is gone" in board.log_tail(9, since=start)
+    assert "edge.log is gone" in board.log_tail(100, since=start)
     lab.wait_ready((*MANAGERS, "w1"), 3)
     lab.leader().wait_running("runs-again", 1)

@@ -110,6 +110,10 @@ TEST_CASE("admission never overcommits, and ended tasks free their reservations"
   CHECK(bench.state(2) == TaskState::kRejected);
   CHECK(bench.agent.tasks().at(id_of(2)).status.err.find("125829120 bytes of the 104857600") !=
         std::string::npos);
+  const auto logged = taken<LogRecord>(bench.agent);
+  REQUIRE(logged.size() == 1);
+  CHECK(logged[0].message.view() == "task rejected by this node");
+  CHECK(logged[0].fields.back().value == bench.agent.tasks().at(id_of(2)).status.err);
   bench.run(1);
   bench.exit(1, 0);
   REQUIRE(bench.assign({reserving(3)}));

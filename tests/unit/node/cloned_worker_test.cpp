@@ -14,8 +14,8 @@ TEST_CASE(
   CHECK(lan.at(clone).node->fence_reason().has_value());
   CHECK(lan.count(clone, "this one is fenced from the cluster; run `edgeswarm leave --force`") ==
         1);
-  CHECK(lan.count(lan.manager,
-                  "another board at 10.0.0.3:2377 uses its identity (a copied SD card?)") == 1);
+  CHECK(lan.count(lan.manager, "then join it again node=" + kWorkerNode.to_string() +
+                                   " hostname=w1 address=10.0.0.3:2377") == 1);
   CHECK(lan.count(lan.worker, "another board uses a copy of this node's identity") == 1);
   CHECK(lan.at(clone).node->agent().session_check().session == 0);
   CHECK_FALSE(lan.at(lan.worker).node->fence_reason().has_value());
@@ -44,7 +44,7 @@ TEST_CASE(
     lan.run(seconds(10));
     CHECK(lan.at(clone).node->fence_reason().has_value());
     CHECK_FALSE(lan.at(lan.worker).node->fence_reason().has_value());
-    CHECK(lan.count(lan.manager, "uses its identity (a copied SD card?)") == 1);
+    CHECK(lan.count(lan.manager, "uses a node's identity (a copied SD card?)") == 1);
     CHECK(lan.count(lan.worker, "another board uses a copy of this node's identity") == 1);
     CHECK(lan.at(lan.worker).node->leader() == kManagerNode);
     CHECK(lan.at(lan.manager).node->liveness(kWorkerNode) == NodeState::kReady);

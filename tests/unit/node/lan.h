@@ -31,8 +31,8 @@ inline NodeDescription description(const std::string& name) {
 
 struct Lan {
   struct Machine {
-    Machine(sim::Schedule& schedule, NodeId who, std::string ip)
-        : identity(who), address{std::move(ip), 2377}, disk(schedule, {}) {}
+    Machine(sim::Schedule& clock, NodeId who, std::string ip)
+        : identity(who), address{std::move(ip), 2377}, disk(clock, {}) {}
     NodeId identity;
     SocketAddress address;
     sim::Disk disk;
@@ -163,7 +163,7 @@ struct Lan {
         const size_t to = board_at(sync->to.ip);
         if (to != machines.size()) at(to).inbox.push_back(GossipSync{sync->bytes});
       } else if (auto* line = std::get_if<Log>(&effect)) {
-        m.lines.push_back(std::move(line->text));
+        m.lines.push_back(format_log_record(line->record));
       } else if (std::holds_alternative<SignCertificate>(effect)) {
         ++m.signatures;
       } else if (std::holds_alternative<CloseTransport>(effect)) {

@@ -52,7 +52,7 @@ void LoneManager::step(EventBody body) {
       ++refusals;
       last_refusal = result->outcome.error().message;
     } else if (auto* line = std::get_if<Log>(&effect)) {
-      lines.push_back(std::move(line->text));
+      lines.push_back(format_log_record(line->record));
     } else if (const auto* sign = std::get_if<SignCertificate>(&effect)) {
       to_sign.push_back(sign->request);
     } else if (const auto* reply = std::get_if<ReplyToJoiner>(&effect)) {

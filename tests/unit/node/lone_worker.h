@@ -67,7 +67,7 @@ struct Worker {
       } else if (std::holds_alternative<ReopenStore>(effect)) {
         ++reopens;
       } else if (auto* line = std::get_if<Log>(&effect)) {
-        lines.push_back(std::move(line->text));
+        lines.push_back(format_log_record(line->record));
       }
     }
   }

@@ -56,8 +56,8 @@ TEST_CASE("a manager heals after its store reports damage, and the rest of the l
   Writes writes;
   const auto batches = writes.of(**replica);
   REQUIRE(writes.logged.size() == 1);
-  CHECK(writes.logged[0].find("lost log entries that it had acknowledged (up to 7") !=
-        std::string::npos);
+  CHECK(writes.logged[0].find("lost log entries that it had acknowledged") != std::string::npos);
+  CHECK(writes.logged[0].find("acknowledged=7") != std::string::npos);
   REQUIRE(batches.size() == 1);
   CHECK(batches[0].truncate_from == 4);
   CHECK(batches[0].records.count(node::kLostRecord) == 1);

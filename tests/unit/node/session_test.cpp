@@ -52,7 +52,8 @@ TEST_CASE(
   CHECK(worker.registers_within(kMaxRegisterBackoff) > 0);
   worker.open(kSession);
   CHECK(worker.registers_within(seconds(2)) == 0);
-  CHECK(worker.lines.back().find("the leader's term went back from 90 to 3") == 0);
+  CHECK(worker.lines.back().starts_with("session: the leader's term went back"));
+  CHECK(worker.lines.back().ends_with("from=90 to=3"));
   // Within one term, the worker accepts the same leader or another one as long as it does not know
   // who leads.
   worker.step(PeerLost{worker.manager.node});

@@ -1,0 +1,131 @@
+// The first records of a node, and its start from the content of its disk.
+
+#include <utility>
+
+#include "core/node/local_node.h"
+#include "core/node/manager/forced_cluster.h"
+#include "core/node/storage/agent_records.h"
+#include "core/wire/codec.h"
+
+namespace es::node {
+
+namespace {
+
+// Gossip also numbers the starts; see gossip::ReplayGuard.
+gossip::Options gossip_options(const LocalNodeOptions& options, const LocalMembership& membership) {
+  gossip::Options out;
+  out.self = membership.record().node;
+  out.cluster = membership.record().cluster;
+  out.address = {options.address.ip, options.gossip_port};
+  out.seed = options.seed;
+  out.start = membership.start_count();
+  return out;
+}
+
+// Corrupt entries are restored from a leader, so there must be another manager. The log may not be
+// readable up to the entry that adds it, so the membership is checked, too.
+Status check_can_heal(const Replica& replica, const wire::Membership& membership) {
+  if (!replica.raft().is_healing() || replica.raft().config().voters.size() > 1) return {};
+  for (const wire::ManagerAddress& manager : membership.managers) {
+    if (manager.node != membership.node) return {};
+  }
+  return Error{Errc::kCorrupt,
+               "log entries up to " + std::to_string(replica.raft().hard_state().lost_index) +
+                   " are corrupt on disk, and this node knows no other manager to get them from"};
+}
+
+Result<Starts> starts_on(const ports::Loaded& loaded) {
+  const auto row = loaded.records.find(kStartsRecord);
+  if (row == loaded.records.end()) return Starts{};
+  return wire::decode<Starts>(row->second);
+}
+
+}  // namespace
+
+ports::Batch LocalNode::first_manager(const Cluster& cluster, const es::Node& self, WallTime wall,
+                                      std::string advertise, SocketAddress listen,
+                                      std::string data_path) {
+  ES_ASSERT(self.manager.has_value());
+  state::Change change;
+  change.id = {self.id, 1};
+  change.stamped_at = wall;
+  Cluster first_cluster = cluster;
+  es::Node first_node = self;
+  first_cluster.feature_level = first_node.feature_level = kFeatureLevel;
+  change.actions = {std::move(first_cluster), std::move(first_node)};
+  ports::Batch batch = Replica::first_batch(self.manager->raft_id, change);
+  wire::Membership membership;
+  membership.cluster = cluster.id;
+  membership.node = self.id;
+  membership.role = NodeRole::kManager;
+  membership.raft_id = self.manager->raft_id;
+  membership.address = self.address;
+  membership.managers = {{self.id, self.manager->raft_id, self.address}};
+  membership.gossip_keys = cluster.gossip_keys;
+  membership.time_floor = wall;
+  membership.advertise = std::move(advertise);
+  membership.listen = std::move(listen);
+  membership.data_path = std::move(data_path);
+  batch.records[kMembershipRecord] = wire::encode(membership);
+  batch.records[kStartsRecord] = wire::encode(Starts{0, self.incarnation});
+  return batch;
+}
+
+ports::Batch LocalNode::joined(const wire::Membership& membership, uint64_t incarnation) {
+  ports::Batch batch;
+  batch.reset_log = true;
+  batch.records[kMembershipRecord] = wire::encode(membership);
+  batch.records[kStartsRecord] = wire::encode(Starts{0, incarnation});
+  return batch;
+}
+
+Result<std::optional<wire::Membership>> LocalNode::membership_on(const ports::Loaded& loaded) {
+  const auto row = loaded.records.find(kMembershipRecord);
+  if (row == loaded.records.end()) return std::optional<wire::Membership>();
+  ES_TRY(wire::Membership membership, wire::decode<wire::Membership>(row->second));
+  return std::optional(std::move(membership));
+}
+
+Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
+                                                   const SocketAddress& address, WallTime wall) {
+  ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
+  if (membership && membership->role == NodeRole::kManager)
+    return only_manager_batch(std::move(*membership), loaded, address, wall);
+  return Error{
+      Errc::kPrecondition,
+      "only a manager can force a new cluster; this node does not have the cluster's state"};
+}
+
+LocalNode::LocalNode(LocalNodeOptions options, wire::Membership record, const Starts& starts,
+                     Instant now)
+    : options_(std::move(options)),
+      prng_(options_.seed),
+      disk_(writes_),
+      membership_(std::move(record), starts, options_.seed, writes_),
+      gossip_(gossip_options(options_, membership_), now),
+      agent_(options_.description),
+      session_(options_, membership_, writes_, disk_, agent_),
+      manager_(options_, prng_, membership_, writes_, disk_, gossip_),
+      renewer_(membership_.record(), options_.description,
+               options_.certificate_role.value_or(membership_.record().role)),
+      authorizer_(membership_.record(), session_.link(), manager_, now),
+      discovery_(options_.gossip_port, membership_, gossip_, session_, manager_),
+      arbiter_(manager_),
+      resolver_(membership_, gossip_, session_, manager_, now) {}
+
+Result<std::unique_ptr<LocalNode>> LocalNode::start(
+    LocalNodeOptions options, Instant now, WallTime wall, const ports::Loaded& loaded,
+    const std::vector<ports::AdoptedContainer>& containers) {
+  ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
+  if (!membership) return invalid("this node is not part of a cluster");
+  ES_TRY(const Starts starts, starts_on(loaded));
+  auto node = std::unique_ptr<LocalNode>(
+      new LocalNode(std::move(options), std::move(*membership), starts, now));
+  ES_CHECK(node->manager_.start(loaded));
+  if (node->replica()) ES_CHECK(check_can_heal(*node->replica(), node->membership()));
+  ES_CHECK(restore_agent(node->agent_, now, wall, loaded, containers));
+  node->discovery_.start(now, node->options_.address);
+  return node;
+}
+
+}  // namespace es::node
