@@ -77,6 +77,9 @@ BANNED = [
 MAX_FILE_LINES = 800
 PREFERRED_FILE_LINES = 400
 MAX_FUNCTION_LINES = 70
+MAX_DATA_MEMBERS = 20
+# A class that is one algorithm may have more: its variables are those of its paper, and every rule reads most of them.
+MAX_DATA_MEMBERS_OF_ALGORITHM = {"Raft": 35, "Gossip": 31}
 PREFERRED_COLUMNS = 100
 SOURCE_DIRECTORIES = ("core", "platform", "services", "tests")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
@@ -187,6 +190,25 @@ def long_functions(code):
     return found
 
 
+CLASS_HEAD = re.compile(r"(?<!enum )\b(?:class|struct)\s+(?:\[\[\w+\]\]\s*)?(?:\w+::)*(\w+)[^;{}()]*\{")
+DATA_MEMBER = re.compile(r"\b[a-z]\w*_(?=\s*(?:\[[^\]]*\]\s*)*(?:$|,))")
+
+
+def data_members(code):
+    """(line, name, count) of each class. Only private members count, whose names end in an underscore: a plain struct is data."""
+    for head in CLASS_HEAD.finditer(code):
+        depth, body = 1, []
+        for character in code[head.end():]:
+            depth += (character in "{(") - (character in "})")
+            if depth == 0:
+                break
+            if depth == 1:
+                body.append(";" if character == "}" else character)
+        declarations = [one.split("=")[0] for one in "".join(body).split(";") if ")" not in one.split("=")[0].split(">")[-1]]
+        count = sum(len(DATA_MEMBER.findall(one)) for one in declarations if not re.search(r"\bstatic\b", one))
+        yield code.count("\n", 0, head.start()) + 1, head.group(1), count
+
+
 def file_violations(root, path):
     with open(os.path.join(root, path), encoding="utf-8", errors="replace") as file:
         text = file.read()
@@ -219,6 +241,10 @@ def file_violations(root, path):
     if not path.startswith("tests/"):
         for number, length in long_functions(code):
             yield number, f"a function has at most {MAX_FUNCTION_LINES} lines, this one {length}"
+        for number, name, count in data_members(code):
+            limit = MAX_DATA_MEMBERS_OF_ALGORITHM.get(name, MAX_DATA_MEMBERS)
+            if count > limit:
+                yield number, f"a class has at most {limit} data members, {name} has {count}; split the class, not its file"
 
 
 def build_files(root):

@@ -39,6 +39,11 @@ CLEAN = {
     "README.md": "See [the node](core/node) and [Raft](https://raft.github.io/), `core/raft/raft.h` and `tests/unit/<module>`.\n",
 }
 
+
+def members(declaration, count):
+    return "".join(declaration.format(number) + "\n" for number in range(count))
+
+
 # (what is wrong, file, its text, line of the violation, part of the message)
 CASES = [
     ("a document links to a missing page", "docs/a.md", "One\n[two](../core/two.h)\n", 2, "leads nowhere"),
@@ -92,6 +97,10 @@ CASES = [
     ("a method too long", "services/api/x.cpp", "struct S {\n  int f() const {\n" + "    g();\n" * 70 + "  }\n};\n", 2, "at most 70 lines"),
     ("a lambda makes its function long", "services/api/x.cpp",
      "void f() {\n  run([&] {\n" + "    g();\n" * 70 + "  });\n}\n", 1, "at most 70 lines"),
+    ("a class too large", "services/api/x.cpp", "\nclass C {\n" + members("int m{}_ = 0;", 21) + "};\n", 2, "C has 21"),
+    ("a class too large, in other notations", "services/api/x.cpp",
+     "struct C final : B {\n" + members("std::function<void(int)> f{0}_;\nT a{0}_{{1, 2}};\nchar b{0}_[2], c{0}_;", 6) + "};\n", 1,
+     "C has 24"),
     ("core links a library", "core/raft/CMakeLists.txt", "es_module(raft\n  LIBS tp_uv)\n", 2, "links only core, not tp_uv"),
     ("core links platform", "core/node/CMakeLists.txt", "es_module(node DEPS raft linux)\n", 1, "not es_linux"),
     ("raft links gossip", "core/raft/CMakeLists.txt", "es_module(raft DEPS gossip)\n", 1, "may not link core/gossip"),
@@ -110,6 +119,10 @@ FALSE_POSITIVES = [
     ("a long namespace is no function", "services/api/x.cpp", "namespace es {\n" + "int a();\n" * 100 + "}\n"),
     ("a function of 70 lines", "services/api/x.cpp", "int f(int a) {\n" + "  ++a;\n" * 67 + "  return a;\n}\n"),
     ("two functions of 40 lines", "services/api/x.cpp", ("int f(int a) {\n" + "  ++a;\n" * 38 + "}\n") * 2),
+    ("a class of 20 data members", "services/api/x.cpp",
+     "class C {\n  C() : m0_(1), m1_{2} {}\n  int get() const { return m0_; }\n  static int s_;\n  struct D { int d_; };\n"
+     + members("int m{}_ = other_;", 20) + "};\n"),
+    ("a plain struct is data", "services/api/x.cpp", "struct S {\n" + members("int m{};", 40) + "};\n"),
     ("a brace in a string", "services/api/x.cpp", 'void f() { puts("{"); }\n' + "int a;\n" * 100),
     ("the program's main includes cli", "services/daemon/main.cpp", '#include "services/cli/cli.h"\n'),
     ("the pool starts threads", "platform/linux/loop/jobs.cpp", "int a = pthread_create(b, c, d, e);\n"),
