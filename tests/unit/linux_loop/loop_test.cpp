@@ -42,7 +42,7 @@ TEST_CASE("timers fire once, in order, and never early") {
   };
   Timer third(loop, [&] { record(3); }), first(loop, [&] { record(1); }),
       second(loop, [&] { record(2); }), never(loop, [&] { record(4); });
-  third.at(began + microseconds(20'500));
+  // Armed in the order of their deadlines, so that a stall between these lines cannot change it.
   first.at(began - seconds(1));
   second.after(milliseconds(10));
   third.at(loop.now() + microseconds(20'500));
