@@ -1,6 +1,7 @@
 # The core: pure, deterministic, standard library only.
 es_layer(core)
 add_subdirectory(base)
+add_subdirectory(text_template)
 add_subdirectory(model)
 add_subdirectory(wire)
 add_subdirectory(raft)

@@ -1,1 +1,1 @@
-es_module(model DEPS base)
+es_module(model DEPS base text_template)

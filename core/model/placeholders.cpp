@@ -4,37 +4,31 @@
 #include <array>
 #include <string_view>
 
-#include "core/base/utf8.h"
+#include "core/text_template/evaluator.h"
+#include "core/text_template/execute.h"
 
 namespace es {
 
 namespace {
 
 constexpr std::string_view kOpen = "{{";
-constexpr std::string_view kClose = "}}";
-constexpr std::string_view kBlanks = " \t\r\n";
 constexpr std::string_view kLabels = ".Service.Labels";
 
-struct Value {
+struct PlaceholderField {
   std::string_view name;
   std::string PlaceholderValues::* member;
 };
-constexpr std::array kValues{
-    Value{".Service.ID", &PlaceholderValues::service_id},
-    Value{".Service.Name", &PlaceholderValues::service_name},
-    Value{".Node.ID", &PlaceholderValues::node_id},
-    Value{".Node.Hostname", &PlaceholderValues::node_hostname},
-    Value{".Node.Platform.Architecture", &PlaceholderValues::node_architecture},
-    Value{".Node.Platform.OS", &PlaceholderValues::node_os},
-    Value{".Task.ID", &PlaceholderValues::task_id},
-    Value{".Task.Name", &PlaceholderValues::task_name},
-    Value{".Task.Slot", &PlaceholderValues::task_slot},
+constexpr std::array kPlaceholderFields{
+    PlaceholderField{".Service.ID", &PlaceholderValues::service_id},
+    PlaceholderField{".Service.Name", &PlaceholderValues::service_name},
+    PlaceholderField{".Node.ID", &PlaceholderValues::node_id},
+    PlaceholderField{".Node.Hostname", &PlaceholderValues::node_hostname},
+    PlaceholderField{".Node.Platform.Architecture", &PlaceholderValues::node_architecture},
+    PlaceholderField{".Node.Platform.OS", &PlaceholderValues::node_os},
+    PlaceholderField{".Task.ID", &PlaceholderValues::task_id},
+    PlaceholderField{".Task.Name", &PlaceholderValues::task_name},
+    PlaceholderField{".Task.Slot", &PlaceholderValues::task_slot},
 };
-
-bool is_name(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-         c == '.';
-}
 
 // As Go prints a map.
 std::string text_of(const Labels& labels) {
@@ -43,205 +37,95 @@ std::string text_of(const Labels& labels) {
   return "map[" + text + "]";
 }
 
-// Replaces the placeholders in one setting, or with `call`, in one file. Errors: kInvalid.
-class Replacement {
+// The placeholders in one setting, or with `file_function`, in one file. All values are strings.
+// Nodes of different versions must agree on which templates are valid, so this accepts no more than
+// older versions do.
+class PlaceholderDialect final : public text_template::Dialect {
+  using Call = text_template::Call;
+  using Value = text_template::Value;
+
  public:
-  Replacement(std::string_view text, const PlaceholderValues& values, size_t room_bytes,
-              const TemplateFunction* call = nullptr)
-      : rest_(text), values_(values), room_bytes_(room_bytes), call_(call) {}
+  PlaceholderDialect(const PlaceholderValues& values, size_t room_bytes,
+                     const TemplateFunction* file_function = nullptr)
+      : Dialect(
+            {.is_restricted = true, .max_depth = kMaxPlaceholderDepth, .max_bytes = room_bytes}),
+        values_(values),
+        file_function_(file_function) {}
 
-  Result<std::string> run();
-
- private:
-  Status begin(std::string_view& before);
-  Result<bool> end();
-  Result<std::string> expression(int depth);
-  Result<std::string> operand(int depth);
-  Result<std::string> quoted();
-  Result<std::string> field();
-  Result<std::string> label(int depth);
-  Result<std::string> joined(int depth);
-  Status append(std::string& out, std::string_view text) const;
-
-  std::string_view take_name();
-  void skip_blanks() {
-    rest_.remove_prefix(std::min(rest_.find_first_not_of(kBlanks), rest_.size()));
+  Result<Value> field(const Value&, std::string_view path,
+                      const text_template::Scanner& at) const override {
+    using text_template::string_value;
+    const auto* const known = std::ranges::find(kPlaceholderFields, path, &PlaceholderField::name);
+    if (known != kPlaceholderFields.end()) return string_value(values_.*(known->member));
+    if (path == ".Node.Platform")
+      return string_value("{" + values_.node_architecture + " " + values_.node_os + "}");
+    if (path == kLabels) return string_value(text_of(values_.service_labels));
+    // With another '.', Go would look for a field in the label's text.
+    if (!path.starts_with(kLabels) || path.rfind('.') != kLabels.size())
+      return action_error(at.action(), {});
+    if (values_.allows_any_label) return string_value("");
+    const auto found = values_.service_labels.find(std::string(path.substr(kLabels.size() + 1)));
+    if (found == values_.service_labels.end())
+      return invalid(at.action() + ": the service does not have this label");
+    return string_value(found->second);
   }
-  bool take(std::string_view word) {
-    if (!rest_.starts_with(word)) return false;
-    rest_.remove_prefix(word.size());
-    return true;
+
+  text_template::Function function(std::string_view name) const override {
+    if (name == "index") return [this](Call& call) { return label(call); };
+    if (name == "join") return join;
+    if (file_function_ == nullptr || (name != "secret" && name != "config" && name != "env"))
+      return {};
+    return [this, name](Call& call) -> Result<Value> {
+      ES_TRY(const Value argument, call.next());
+      ES_TRY(std::string text, (*file_function_)(name, argument.text));
+      return text_template::string_value(std::move(text));
+    };
   }
-  std::string shown() const;
-  Error unknown() const;
 
-  std::string_view rest_;         // the text that is not read yet
-  std::string_view placeholder_;  // the text from the start of the current placeholder
-  const PlaceholderValues& values_;
-  size_t room_bytes_;
-  const TemplateFunction* call_;
-};
-
-Result<std::string> Replacement::run() {
-  std::string out;
-  bool trims = false;  // the last placeholder removes the white space after it
-  while (true) {
-    std::string_view before = rest_.substr(0, rest_.find(kOpen));
-    rest_.remove_prefix(before.size());
-    if (trims) before.remove_prefix(std::min(before.find_first_not_of(kBlanks), before.size()));
-    const bool is_last = rest_.empty();
-    if (!is_last) ES_CHECK(begin(before));
-    ES_CHECK(append(out, before));
-    if (is_last) return out;
-    ES_TRY(const std::string value, expression(0));
-    ES_TRY(trims, end());
-    ES_CHECK(append(out, value));
+  Error action_error(const std::string& action, const std::string&) const override {
+    return invalid("unknown placeholder " + action +
+                   "; use a field such as {{.Service.Name}}, {{.Task.Slot}} or {{.Node.Hostname}}, "
+                   "or {{index .Service.Labels \"key\"}}");
   }
-}
 
-// Reads "{{" or "{{- ", which removes the white space at the end of `before`.
-Status Replacement::begin(std::string_view& before) {
-  placeholder_ = rest_;
-  if (rest_.find(kClose) == std::string_view::npos) return invalid(shown() + " has no }}");
-  rest_.remove_prefix(kOpen.size());
-  const bool trims = rest_[0] == '-' && kBlanks.find(rest_[1]) != std::string_view::npos;
-  if (!trims) return {};
-  rest_.remove_prefix(1);
-  before = before.substr(0, before.find_last_not_of(kBlanks) + 1);
-  return {};
-}
-
-// Reads "}}" or " -}}". Returns true for " -}}", which removes the white space after it.
-Result<bool> Replacement::end() {
-  const size_t size = rest_.size();
-  skip_blanks();
-  const bool trims = rest_.size() < size && take("-");
-  if (!take(kClose)) return unknown();
-  return trims;
-}
-
-Result<std::string> Replacement::expression(int depth) {
-  skip_blanks();
-  const std::string_view from = rest_;
-  const std::string_view name = take_name();
-  if (name == "index") return label(depth);
-  if (name == "join") return joined(depth);
-  if (call_ != nullptr && (name == "secret" || name == "config" || name == "env")) {
-    ES_TRY(const std::string argument, operand(depth));
-    return (*call_)(name, argument);
-  }
-  rest_ = from;
-  return operand(depth);
-}
-
-Result<std::string> Replacement::operand(int depth) {
-  skip_blanks();
-  if (rest_.starts_with('"') || rest_.starts_with('`')) return quoted();
-  if (!take("(")) return field();
-  if (depth == kMaxPlaceholderDepth) {
-    return invalid(shown() + " has more than " + std::to_string(kMaxPlaceholderDepth) +
-                   " parentheses inside each other");
-  }
-  ES_TRY(std::string value, expression(depth + 1));
-  skip_blanks();
-  if (!take(")")) return unknown();
-  return value;
-}
-
-Result<std::string> Replacement::quoted() {
-  const char quote = rest_[0];
-  std::string text;
-  for (size_t i = 1; i < rest_.size(); ++i) {
-    if (rest_[i] == quote) {
-      rest_.remove_prefix(i + 1);
-      return text;
-    }
-    const bool is_escape = quote == '"' && rest_[i] == '\\' && i + 1 < rest_.size();
-    if (is_escape && rest_[i + 1] != '"' && rest_[i + 1] != '\\') return unknown();
-    text.push_back(rest_[is_escape ? ++i : i]);
-  }
-  return invalid(shown() + " has a quote that is not closed");
-}
-
-Result<std::string> Replacement::field() {
-  const std::string_view name = take_name();
-  const auto* const value = std::ranges::find(kValues, name, &Value::name);
-  if (value != kValues.end()) return values_.*(value->member);
-  if (name == ".Node.Platform")
-    return "{" + values_.node_architecture + " " + values_.node_os + "}";
-  if (name == kLabels) return text_of(values_.service_labels);
-  if (!name.starts_with(kLabels) || name[kLabels.size()] != '.') return unknown();
-  const std::string key(name.substr(kLabels.size() + 1));
-  // Go would look for a field in the label's text.
-  if (key.empty() || key.find('.') != std::string::npos) return unknown();
-  if (values_.allows_any_label) return std::string();
-  const auto found = values_.service_labels.find(key);
-  if (found == values_.service_labels.end())
-    return invalid(shown() + ": the service does not have this label");
-  return found->second;
-}
-
-// index .Service.Labels "key"
-Result<std::string> Replacement::label(int depth) {
-  skip_blanks();
-  if (take_name() != kLabels) return unknown();
-  ES_TRY(const std::string key, operand(depth));
-  const auto found = values_.service_labels.find(key);
-  return found == values_.service_labels.end() ? std::string() : found->second;
-}
-
-// join "-" .Service.Name .Task.Slot
-Result<std::string> Replacement::joined(int depth) {
-  ES_TRY(const std::string separator, operand(depth));
-  std::string out;
-  for (bool is_first = true;; is_first = false) {
-    skip_blanks();
-    if (rest_.empty() || std::string_view(".\"`(").find(rest_[0]) == std::string_view::npos)
-      return out;
-    ES_TRY(const std::string word, operand(depth));
-    if (!is_first) ES_CHECK(append(out, separator));
-    ES_CHECK(append(out, word));
-  }
-}
-
-Status Replacement::append(std::string& out, std::string_view text) const {
-  if (out.size() + text.size() > room_bytes_) {
-    if (call_ != nullptr)
-      return invalid("the result would have more than " + std::to_string(room_bytes_) + " bytes");
+  Error size_error() const override {
+    if (file_function_ != nullptr) return Dialect::size_error();
     return invalid("the settings of the container that have placeholders would have more than " +
                    std::to_string(kMaxExpandedBytes) + " bytes in total");
   }
-  out += text;
-  return {};
-}
 
-std::string_view Replacement::take_name() {
-  const auto* const end = std::ranges::find_if_not(rest_, is_name);
-  const std::string_view name = rest_.substr(0, static_cast<size_t>(end - rest_.begin()));
-  rest_.remove_prefix(name.size());
-  return name;
-}
+ private:
+  // index .Service.Labels "key"
+  Result<Value> label(Call& call) const {
+    if (!call.evaluator().scanner().take_word(kLabels)) return call.evaluator().error({});
+    ES_TRY(const Value key, call.next());
+    const auto found = values_.service_labels.find(key.text);
+    return text_template::string_value(found == values_.service_labels.end() ? "" : found->second);
+  }
 
-// Pre: a placeholder has begun.
-std::string Replacement::shown() const {
-  constexpr size_t kShownBytes = 80;
-  const size_t close = placeholder_.find(kClose);
-  const std::string_view whole =
-      placeholder_.substr(0, close == std::string_view::npos ? close : close + kClose.size());
-  return shortened(whole, kShownBytes);
-}
+  // join "-" .Service.Name .Task.Slot
+  static Result<Value> join(Call& call) {
+    ES_TRY(const Value separator, call.next());
+    std::string out;
+    for (bool is_first = true; call.has_next(); is_first = false) {
+      ES_TRY(const Value word, call.next());
+      if (!is_first) ES_CHECK(call.evaluator().append(out, separator.text));
+      ES_CHECK(call.evaluator().append(out, word.text));
+    }
+    call.evaluator().scanner().skip_blanks();  // so " -}}" is refused here, as older versions do
+    return text_template::string_value(std::move(out));
+  }
 
-Error Replacement::unknown() const {
-  return invalid("unknown placeholder " + shown() +
-                 "; use a field such as {{.Service.Name}}, {{.Task.Slot}} or {{.Node.Hostname}}, "
-                 "or {{index .Service.Labels \"key\"}}");
-}
+  const PlaceholderValues& values_;
+  const TemplateFunction* file_function_;
+};
 
 // Replaces the placeholders in `text` from `begin` on.
 Status replace_in(std::string& text, size_t begin, const char* setting,
                   const PlaceholderValues& values, size_t& room_bytes) {
   if (text.find(kOpen, begin) == std::string::npos) return {};
-  const auto replaced = Replacement(std::string_view(text).substr(begin), values, room_bytes).run();
+  const auto replaced = text_template::execute(PlaceholderDialect(values, room_bytes),
+                                               std::string_view(text).substr(begin), {});
   if (!replaced.ok())
     return invalid("TaskTemplate.ContainerSpec." + std::string(setting) + ": " +
                    replaced.error().message);
@@ -273,7 +157,7 @@ Status replace_placeholders(ContainerSpec& container, const PlaceholderValues& v
 
 Result<std::string> expand_template(std::string_view text, const PlaceholderValues& values,
                                     const TemplateFunction& call) {
-  return Replacement(text, values, kMaxExpandedFileBytes, &call).run();
+  return text_template::execute(PlaceholderDialect(values, kMaxExpandedFileBytes, &call), text, {});
 }
 
 Status check_template(std::string_view text) {

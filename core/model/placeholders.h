@@ -1,7 +1,7 @@
 #pragma once
 // Placeholders: templates in the settings of a container, as in `--hostname
 // '{{.Service.Name}}-{{.Task.Slot}}'`. Each task replaces them with its own values. They are the
-// part of Go's template language that is useful here:
+// part of Go's template language (core/text_template) that is useful here:
 //
 //   {{.Node.Hostname}}                            a field, see PlaceholderValues
 //   {{index .Service.Labels "com.example.rack"}}  a label of the service, empty if it has none

@@ -1,1 +1,1 @@
-es_module(cli DEPS base model identity json http images registry config linux board version LIBS tp_yaml)
+es_module(cli DEPS base text_template model identity json http images registry config linux board version LIBS tp_yaml)

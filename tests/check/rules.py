@@ -6,7 +6,7 @@ usage: rules.py [ROOT]
 Prints "path:line: what is wrong" for each violation, and exits with 1 if there is one.
 
 Includes (docs/HACKING.md): core includes only the standard library and itself, and inside core
-base <- model <- wire <- {everything else} <- node <- driver. platform includes
+base <- text_template <- model <- wire <- {everything else} <- node <- driver. platform includes
 core/{base,model,wire,dns,ports}. services include core and platform. Inside services,
 includes follow the table SERVICES. Nothing else includes services. Unit tests of core, scenarios and
 the simulator include only core. tests/check/test_rules.py proves that each rule can fail.
@@ -19,7 +19,7 @@ from documents import document_violations, documents
 
 # Which directories of core each directory of core may include, besides itself. All code that makes
 # decisions reads `state`.
-CORE = {"base": set(), "model": {"base"}, "wire": {"base", "model"}}
+CORE = {"base": set(), "text_template": {"base"}, "model": {"base", "text_template"}, "wire": {"base", "model"}}
 for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
     CORE[_module] = {"base", "model", "wire"}
 for _module in ("scheduler", "allocator", "orchestrator", "dispatcher"):

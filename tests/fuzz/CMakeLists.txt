@@ -49,6 +49,7 @@ es_fuzz(settings
                 services/config/file_keys.cpp services/config/board_files.cpp services/registry/url.cpp
                 services/http/message.cpp
         LIBS es_identity es_json es_linux_os)
+es_fuzz(text_template SOURCES services/cli/format/format_template.cpp LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_layers)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)

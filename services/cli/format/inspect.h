@@ -10,7 +10,7 @@
 namespace es::cli {
 
 // Prints an indented JSON array if `format` is empty, one object per line if it is "json", or else
-// the template for each document. Errors: kInvalid, kUnsupported (the template).
+// the template for each document. Errors: kInvalid (the template).
 Status print_documents(const Console& console, const std::vector<Json>& documents,
                        const std::string& format);
 

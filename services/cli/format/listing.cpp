@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/base/printable.h"
+#include "services/cli/format/format_template.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/table.h"
-#include "services/cli/format/text_template.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -13,12 +13,6 @@ namespace es::cli {
 namespace {
 
 using json::Json;
-
-Json row_document(const Listing& listing, const std::vector<std::string>& row) {
-  Json document = Json::object();
-  for (size_t i = 0; i < listing.columns.size(); ++i) document[listing.columns[i].field] = row[i];
-  return document;
-}
 
 // Sorts the members by name, like Docker.
 Json sorted_document(const Listing& listing, const std::vector<std::string>& row) {
@@ -67,17 +61,22 @@ std::vector<std::string> split_tabs(const std::string& line) {
 // The template returns lines with tabs between the columns. For the header, it gets the headers of
 // the fields as values.
 Status print_template_table(const Listing& listing, const Console& console,
-                            const TextTemplate& row_template) {
+                            std::string_view format) {
   Json headers = Json::object();
   for (const ListingColumn& column : listing.columns) headers[column.field] = column.header;
+  auto header = render_format(format, headers, FormatInput::kHeader);
+  if (!header.ok() && header.error().code == Errc::kNotFound) return header.error();
+  // A template can fit the rows and not the headers, for example if it loops over `split`.
+  std::vector<std::string> titles = split_tabs(std::move(header).value_or(""));
   Table table;
-  ES_TRY(const std::string header, row_template.render(headers, true));
-  for (std::string& cell : split_tabs(header)) table.columns.push_back({std::move(cell), 0});
   for (const auto& row : listing.rows) {
-    ES_TRY(const std::string line, row_template.render(row_document(listing, row), true));
+    ES_TRY(const std::string line,
+           render_format(format, sorted_document(listing, row), FormatInput::kRow));
     table.rows.push_back(split_tabs(line));
-    table.rows.back().resize(table.columns.size());
+    titles.resize(std::max(titles.size(), table.rows.back().size()));
   }
+  for (auto& cells : table.rows) cells.resize(titles.size());
+  for (std::string& title : titles) table.columns.push_back({std::move(title), 0});
   console.out(table.render(terminal_columns(console)));
   return {};
 }
@@ -104,13 +103,17 @@ Status Listing::print(const Console& console, const std::string& format) const {
       console.out(printable_json(json::print(sorted_document(*this, row))) + "\n");
     return {};
   }
-  const bool is_table = format.starts_with("table ");
-  ES_TRY(const TextTemplate row_template,
-         TextTemplate::parse(is_table ? format.substr(6) : format));
-  if (is_table) return print_template_table(*this, console, row_template);
+  // Like Docker, ignores the spaces around the template.
+  const bool is_table = format.starts_with("table");
+  std::string_view text = std::string_view(format).substr(is_table ? 5 : 0);
+  text = text.substr(0, text.find_last_not_of(' ') + 1);
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+  ES_CHECK(check_format(text));
+  if (is_table) return print_template_table(*this, console, text);
   std::string out;
   for (const auto& row : rows) {
-    ES_TRY(const std::string line, row_template.render(sorted_document(*this, row), true));
+    ES_TRY(const std::string line,
+           render_format(text, sorted_document(*this, row), FormatInput::kRow));
     out += line + "\n";
   }
   console.out(out);

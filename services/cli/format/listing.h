@@ -30,7 +30,7 @@ struct Listing {
   std::string ids() const;
 
   // `format` is the value of --format: "", "table", "json", "table {{.A}}\t{{.B}}", "{{.A}}".
-  // Errors: kInvalid, kUnsupported.
+  // Errors: kInvalid, kNotFound (a field).
   Status print(const Console& console, const std::string& format) const;
 };
 

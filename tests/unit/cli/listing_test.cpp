@@ -11,7 +11,6 @@
 #include "services/cli/args/image_name.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/table.h"
-#include "services/cli/format/text_template.h"
 #include "services/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
@@ -117,37 +116,14 @@ TEST_CASE("--format") {
            {"table {{.ID}}\\t{{.Self}}", "ID        SELF\n2         true\n1\n"},
            {"plain", "plain\nplain\n"},
            {"{{.Nope}}", "unknown template field .Nope"},
-           {"{{.ID", "the template has a {{ without a closing }}"},
-           {"{{range .}}x{{end}}",
-            "unsupported template expression {{range .}}; use {{.Field}}, {{json .}} or "
-            "{{index .Labels \"key\"}}"},
-
+           {"table {{.Nope}}", "unknown template field .Nope"},
+           {"{{.ID", "{{.ID has no }}"},
+           {"{{range .}}x{{end}}", "xxx\nxxx\n"},
        }) {
     CAPTURE(one.format);
     Recorder recorder;
     const Status printed = people().print(recorder.console, one.format);
     CHECK((printed.ok() ? recorder.out : printed.error().message) == one.result);
-  }
-}
-
-TEST_CASE("templates over documents") {
-  const Json document =
-      Json::parse(R"({"Spec":{"Name":"web","Labels":{"a.b":"c"},"Env":["x","y"]},"N":3,"T":true})");
-  struct Case {
-    const char* text;
-    const char* result;
-  };
-  for (const Case& one : {Case{"{{.Spec.Name}} {{.N}} {{.T}}", "web 3 true"},
-                          {"{{index .Spec.Labels \"a.b\"}}", "c"},
-                          {"{{.Spec.Env}}", "[x y]"},
-                          {"{{.Spec.Labels}}", "map[a.b:c]"},
-                          {"{{.Missing.Inner}}", "<no value>"},
-                          {"{{json .Missing}}", "null"},
-                          {"{{.Spec.Name.Deeper}}", "<no value>"}}) {
-    CAPTURE(one.text);
-    const auto text = TextTemplate::parse(one.text);
-    REQUIRE(text.ok());
-    CHECK(*text->render(document, false) == one.result);
   }
 }
 

@@ -1,0 +1,1 @@
+es_module(text_template DEPS base)
