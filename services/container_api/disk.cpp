@@ -12,9 +12,10 @@
 #include "services/api/routes/volumes.h"
 #include "services/container_api/container_api.h"
 #include "services/images/image_config.h"
-#include "services/images/lenient_json.h"
 #include "services/images/reference.h"
 #include "services/images/saved_archive.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 #include "services/json/time_text.h"
 
 namespace es::container_api {
@@ -59,15 +60,15 @@ uint64_t layer_bytes(const layers::LayerStore& store, const std::string& diff_id
 Result<Json> history_of(const layers::LayerStore& store, const ports::Image& image) {
   ES_TRY(const std::string text, store.blob(image.id, images::kMaxConfigBytes));
   ES_TRY(const Json config, json::parse(text));
-  ES_TRY(const auto steps, images::objects_member(config, "history"));
+  ES_TRY(const auto steps, json::objects_member(config, "history"));
   Json::array_t list;
   size_t layer = 0;
   for (const Json* step : steps) {
     const auto text_of = [step](const char* name) {
-      return images::text_member(*step, name).value_or("");
+      return json::text_member(*step, name).value_or("");
     };
     const bool has_layer =
-        images::member(*step, "empty_layer") != true && layer < image.layers.size();
+        json::member(*step, "empty_layer") != true && layer < image.layers.size();
     Json& out = list.emplace_back();
     out["Id"] = step == steps.back() ? image.id : "<missing>";
     out["Tags"] = step == steps.back() ? Json(image.tags) : Json();

@@ -5,7 +5,8 @@
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/user_database.h"
-#include "services/images/lenient_json.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 #include "services/json/read.h"
 
 namespace es::container_api {
@@ -46,11 +47,11 @@ Result<std::string> process_of(const ExecForm& form, const std::string& config_p
                                const std::vector<std::string>& groups) {
   ES_TRY(const std::string text, os::read_file(config_path, json::kMaxTextBytes));
   ES_TRY(const json::Json config, json::parse(text));
-  json::Json process = images::member(config, "process");
+  json::Json process = json::member(config, "process");
   if (!process.is_object()) return corrupt(config_path + " is damaged");
-  ES_TRY(std::vector<std::string> env, images::texts_member(process, "env"));
+  ES_TRY(std::vector<std::string> env, json::texts_member(process, "env"));
   if (!form.user.empty()) {
-    ES_TRY(const std::string rootfs, images::text_member(images::member(config, "root"), "path"));
+    ES_TRY(const std::string rootfs, json::text_member(json::member(config, "root"), "path"));
     ES_TRY(const runtime::ContainerUser user, runtime::resolve_user_in(rootfs, form.user, groups));
     process["user"] = {
         {"uid", user.uid}, {"gid", user.gid}, {"additionalGids", user.additional_gids}};

@@ -7,9 +7,10 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "services/images/image_config.h"
-#include "services/images/lenient_json.h"
 #include "services/images/manifest.h"
 #include "services/images/reference.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 
 namespace es::images {
 
@@ -113,9 +114,9 @@ Status Planner::attach_layers(PlannedImage& planned, const std::vector<std::stri
 }
 
 Result<PlannedImage> Planner::docker_image(const json::Json& entry) const {
-  ES_TRY(const std::string config, text_member(entry, "Config"));
-  ES_TRY(const std::vector<std::string> layers, texts_member(entry, "Layers"));
-  ES_TRY(const std::vector<std::string> names, texts_member(entry, "RepoTags"));
+  ES_TRY(const std::string config, json::text_member(entry, "Config"));
+  ES_TRY(const std::vector<std::string> layers, json::texts_member(entry, "Layers"));
+  ES_TRY(const std::vector<std::string> names, json::texts_member(entry, "RepoTags"));
   ES_TRY(const std::string path, follow_links(config));
   const auto text = contents_->documents.find(path);
   if (text == contents_->documents.end())
@@ -170,7 +171,7 @@ Result<json::Json> Planner::json_document(const std::string& digest) {
 }
 
 Result<std::string> Planner::config_text(const json::Json& manifest) {
-  ES_TRY(const std::string digest, text_member(member(manifest, "config"), "digest"));
+  ES_TRY(const std::string digest, json::text_member(json::member(manifest, "config"), "digest"));
   return document(digest);
 }
 
@@ -190,11 +191,11 @@ Status Planner::collect(const json::Json& descriptor, int depth,
   if (depth > kMaxIndexDepth) return Error{Errc::kLimit, "the image indexes are nested too deeply"};
   if (candidates.size() >= kMaxCandidates)
     return Error{Errc::kLimit, "the image has too many manifests"};
-  ES_TRY(const std::string digest, text_member(descriptor, "digest"));
-  ES_TRY(const std::string type, text_member(descriptor, "mediaType"));
+  ES_TRY(const std::string digest, json::text_member(descriptor, "digest"));
+  ES_TRY(const std::string type, json::text_member(descriptor, "mediaType"));
   if (is_index(type)) {
     ES_TRY(const json::Json index, json_document(digest));
-    ES_TRY(const auto manifests, objects_member(index, "manifests"));
+    ES_TRY(const auto manifests, json::objects_member(index, "manifests"));
     for (const json::Json* one : manifests) ES_CHECK(collect(*one, depth + 1, candidates));
     return {};
   }
@@ -221,11 +222,11 @@ Result<Candidate> Planner::choose(std::vector<Candidate> candidates) const {
 
 Result<PlannedImage> Planner::oci_image(const Candidate& candidate) {
   ES_TRY(const json::Json manifest, json_document(candidate.digest));
-  ES_TRY(const auto descriptors, objects_member(manifest, "layers"));
+  ES_TRY(const auto descriptors, json::objects_member(manifest, "layers"));
   std::vector<std::string> paths;
   std::vector<std::string> digests;
   for (const json::Json* descriptor : descriptors) {
-    ES_TRY(std::string digest, text_member(*descriptor, "digest"));
+    ES_TRY(std::string digest, json::text_member(*descriptor, "digest"));
     if (!is_digest(digest)) return invalid("a layer's digest is not a sha256 digest");
     paths.push_back(blob_path(digest));
     digests.push_back(std::move(digest));
@@ -241,10 +242,10 @@ Result<PlannedImage> Planner::oci_image(const Candidate& candidate) {
 // skopeo and podman write only the second, which is then the full name. Like Docker, this function
 // reads "first" as "first:latest", and ignores invalid names.
 Result<std::string> name_of(const json::Json& descriptor) {
-  const json::Json& annotations = member(descriptor, "annotations");
-  ES_TRY(std::string name, text_member(annotations, "io.containerd.image.name"));
+  const json::Json& annotations = json::member(descriptor, "annotations");
+  ES_TRY(std::string name, json::text_member(annotations, "io.containerd.image.name"));
   if (name.empty()) {
-    ES_TRY(name, text_member(annotations, "org.opencontainers.image.ref.name"));
+    ES_TRY(name, json::text_member(annotations, "org.opencontainers.image.ref.name"));
   }
   const auto familiar = familiar_reference(name);
   return familiar.ok() && familiar->find('@') == familiar->npos ? *familiar : std::string();
@@ -252,7 +253,7 @@ Result<std::string> name_of(const json::Json& descriptor) {
 
 Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& text) {
   ES_TRY(const json::Json index, json::parse(text));
-  ES_TRY(const auto descriptors, objects_member(index, "manifests"));
+  ES_TRY(const auto descriptors, json::objects_member(index, "manifests"));
   std::vector<NamedCandidates> groups;
   for (const json::Json* descriptor : descriptors) {
     ES_TRY(const std::string name, name_of(*descriptor));
@@ -280,9 +281,9 @@ Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& tex
 
 Result<bool> references_index(const std::string& text) {
   ES_TRY(const json::Json index, json::parse(text));
-  ES_TRY(const auto descriptors, objects_member(index, "manifests"));
+  ES_TRY(const auto descriptors, json::objects_member(index, "manifests"));
   for (const json::Json* descriptor : descriptors) {
-    ES_TRY(const std::string type, text_member(*descriptor, "mediaType"));
+    ES_TRY(const std::string type, json::text_member(*descriptor, "mediaType"));
     if (is_index(type)) return true;
   }
   return false;

@@ -2,7 +2,8 @@
 
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/layer_store.h"
-#include "services/images/lenient_json.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 #include "services/json/time_text.h"
 
 namespace es::images {
@@ -12,10 +13,10 @@ namespace {
 // Ignores members of a wrong type: earlier versions have loaded such images.
 HealthCheck read_health_check(const json::Json& check) {
   const auto number = [&](const char* name) {
-    const json::Json& value = member(check, name);
+    const json::Json& value = json::member(check, name);
     return value.is_number_integer() ? value.get<int64_t>() : 0;
   };
-  return {.test = texts_member(check, "Test").value_or({}),
+  return {.test = json::texts_member(check, "Test").value_or({}),
           .interval = {number("Interval")},
           .timeout = {number("Timeout")},
           .start_period = {number("StartPeriod")},
@@ -25,19 +26,19 @@ HealthCheck read_health_check(const json::Json& check) {
 
 Result<ports::ImageConfig> read_run_config(const json::Json& config) {
   ports::ImageConfig out;
-  ES_TRY(out.env, texts_member(config, "Env"));
-  ES_TRY(out.entrypoint, words_member(config, "Entrypoint"));
+  ES_TRY(out.env, json::texts_member(config, "Env"));
+  ES_TRY(out.entrypoint, json::words_member(config, "Entrypoint"));
   // ENTRYPOINT [""] removes the entrypoint of the base image.
   if (out.entrypoint == std::vector<std::string>{""}) out.entrypoint.clear();
-  ES_TRY(out.command, words_member(config, "Cmd"));
-  ES_TRY(out.dir, text_member(config, "WorkingDir"));
-  ES_TRY(out.user, text_member(config, "User"));
-  ES_TRY(out.stop_signal, text_member(config, "StopSignal"));
-  ES_TRY(out.exposed_ports, names_member(config, "ExposedPorts"));
-  ES_TRY(out.volumes, names_member(config, "Volumes"));
-  ES_TRY(out.labels, text_map_member(config, "Labels"));
-  out.health_check = read_health_check(member(config, "Healthcheck"));
-  out.shell = words_member(config, "Shell").value_or({});
+  ES_TRY(out.command, json::words_member(config, "Cmd"));
+  ES_TRY(out.dir, json::text_member(config, "WorkingDir"));
+  ES_TRY(out.user, json::text_member(config, "User"));
+  ES_TRY(out.stop_signal, json::text_member(config, "StopSignal"));
+  ES_TRY(out.exposed_ports, json::names_member(config, "ExposedPorts"));
+  ES_TRY(out.volumes, json::names_member(config, "Volumes"));
+  ES_TRY(out.labels, json::text_map_member(config, "Labels"));
+  out.health_check = read_health_check(json::member(config, "Healthcheck"));
+  out.shell = json::words_member(config, "Shell").value_or({});
   // The configuration stays in memory, and each start of a task merges it with the service's.
   for (const size_t count :
        {out.env.size(), out.entrypoint.size(), out.command.size(), out.exposed_ports.size(),
@@ -54,17 +55,17 @@ Result<ports::ImageConfig> read_run_config(const json::Json& config) {
 Result<ports::Image> read(const json::Json& document) {
   if (!document.is_object()) return invalid("not a JSON object");
   ports::Image image;
-  ES_TRY(image.platform.architecture, text_member(document, "architecture"));
-  ES_TRY(image.platform.os, text_member(document, "os"));
-  ES_TRY(image.platform.variant, text_member(document, "variant"));
+  ES_TRY(image.platform.architecture, json::text_member(document, "architecture"));
+  ES_TRY(image.platform.os, json::text_member(document, "os"));
+  ES_TRY(image.platform.variant, json::text_member(document, "variant"));
   if (image.platform.architecture.empty() || image.platform.os.empty()) {
     return invalid("\"architecture\" and \"os\" are missing");
   }
-  ES_TRY(const std::string created, text_member(document, "created"));
+  ES_TRY(const std::string created, json::text_member(document, "created"));
   // Only for display, so an invalid time is not an error.
   if (auto time = json::parse_rfc3339(created); time.ok()) image.created_at = *time;
 
-  ES_TRY(image.layers, texts_member(member(document, "rootfs"), "diff_ids"));
+  ES_TRY(image.layers, json::texts_member(json::member(document, "rootfs"), "diff_ids"));
   if (image.layers.size() > kMaxLayers) {
     return Error{Errc::kLimit, "it has more than " + std::to_string(kMaxLayers) + " layers"};
   }
@@ -72,7 +73,7 @@ Result<ports::Image> read(const json::Json& document) {
     if (!is_digest(diff_id))
       return invalid("\"diff_ids\" contains an entry that is not a sha256 digest");
   }
-  ES_TRY(image.config, read_run_config(member(document, "config")));
+  ES_TRY(image.config, read_run_config(json::member(document, "config")));
   return image;
 }
 

@@ -3,8 +3,9 @@
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/layer_store.h"
 #include "services/images/image_config.h"
-#include "services/images/lenient_json.h"
 #include "services/images/manifest.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 
 namespace es::images {
 
@@ -23,7 +24,7 @@ Result<std::string> fetch_verified(ImageSource& source,
 }
 
 Result<std::vector<Candidate>> read_candidates(const json::Json& index) {
-  ES_TRY(const auto descriptors, objects_member(index, "manifests"));
+  ES_TRY(const auto descriptors, json::objects_member(index, "manifests"));
   std::vector<Candidate> candidates;
   for (const json::Json* descriptor : descriptors) {
     ES_TRY(auto candidate, read_candidate(*descriptor));
@@ -41,17 +42,17 @@ Status apply_config(std::string text, RemoteImage& remote) {
 }
 
 Status apply_manifest(ImageSource& source, const json::Json& manifest, RemoteImage& remote) {
-  ES_TRY(const std::string digest, text_member(member(manifest, "config"), "digest"));
+  ES_TRY(const std::string digest, json::text_member(json::member(manifest, "config"), "digest"));
   ES_TRY(std::string config, fetch_verified(source, &ImageSource::config, digest));
   ES_CHECK(apply_config(std::move(config), remote));
-  ES_TRY(const auto descriptors, objects_member(manifest, "layers"));
+  ES_TRY(const auto descriptors, json::objects_member(manifest, "layers"));
   if (descriptors.size() != remote.layers.size())
     return invalid(
         "the manifest and the configuration of the image list different numbers of layers");
   for (size_t i = 0; i < descriptors.size(); ++i) {
     LayerBlob& layer = remote.layers[i];
-    ES_TRY(layer.digest, text_member(*descriptors[i], "digest"));
-    const json::Json& size = member(*descriptors[i], "size");
+    ES_TRY(layer.digest, json::text_member(*descriptors[i], "digest"));
+    const json::Json& size = json::member(*descriptors[i], "size");
     if (!is_digest(layer.digest) || !size.is_number_integer() || size < 0)
       return invalid("a layer in the image's manifest has no valid digest or size");
     layer.size_bytes = size.get<uint64_t>();
@@ -66,7 +67,7 @@ Status follow(ImageSource& source, const std::string& digest, const Platform& no
     return Error{Errc::kLimit, "the image indexes are nested too deeply"};
   ES_TRY(std::string text, fetch_verified(source, &ImageSource::manifest, digest));
   const json::Json document = json::parse(text).value_or({});
-  const json::Json& version = member(document, "schemaVersion");
+  const json::Json& version = json::member(document, "schemaVersion");
   if (version.is_null()) return apply_config(std::move(text), remote);
   if (version != 2)
     return Error{

@@ -3,20 +3,22 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
-#include "services/images/lenient_json.h"
 #include "services/images/platform_match.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 
 namespace es::images {
 
 Result<std::optional<Candidate>> read_candidate(const json::Json& descriptor) {
   Candidate candidate;
-  const json::Json& platform = member(descriptor, "platform");
-  ES_TRY(candidate.digest, text_member(descriptor, "digest"));
-  ES_TRY(candidate.platform.architecture, text_member(platform, "architecture"));
-  ES_TRY(candidate.platform.os, text_member(platform, "os"));
-  ES_TRY(candidate.platform.variant, text_member(platform, "variant"));
-  const bool is_image = candidate.platform.os != "unknown" &&
-                        !member(descriptor, "annotations").contains("vnd.docker.reference.type");
+  const json::Json& platform = json::member(descriptor, "platform");
+  ES_TRY(candidate.digest, json::text_member(descriptor, "digest"));
+  ES_TRY(candidate.platform.architecture, json::text_member(platform, "architecture"));
+  ES_TRY(candidate.platform.os, json::text_member(platform, "os"));
+  ES_TRY(candidate.platform.variant, json::text_member(platform, "variant"));
+  const bool is_image =
+      candidate.platform.os != "unknown" &&
+      !json::member(descriptor, "annotations").contains("vnd.docker.reference.type");
   return is_image ? std::optional(std::move(candidate)) : std::nullopt;
 }
 

@@ -2,20 +2,9 @@
 
 #include <algorithm>
 
-#include "core/base/ascii.h"
 #include "core/base/utf8.h"
 
 namespace es::json {
-
-const Json* find_member(const Json& object, std::string_view name) {
-  const Json* similar = nullptr;
-  if (!object.is_object()) return similar;
-  for (const auto& item : object.items()) {
-    if (item.key() == name) return &item.value();
-    if (similar == nullptr && equal_ignoring_case(item.key(), name)) similar = &item.value();
-  }
-  return similar;
-}
 
 bool is_empty(const Json& value) {
   switch (value.type()) {

@@ -30,10 +30,6 @@ namespace es::json {
 // features that they do not use.
 bool is_empty(const Json& value);
 
-// Finds a member of an object; null if there is none. Like Go's decoder, it prefers the exact name,
-// but accepts any case: docker-py writes "replicated".
-const Json* find_member(const Json& object, std::string_view name);
-
 // A member that is not supported. If is_harmless() is false for its value, read() fails with
 // kUnsupported and `reason`.
 struct Refused {

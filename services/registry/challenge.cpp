@@ -5,7 +5,8 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "services/http/message.h"
-#include "services/images/lenient_json.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 
 namespace es::registry {
 
@@ -35,7 +36,7 @@ Result<std::string> fetch_token(WebClient& client, WebRequest request) {
   ES_TRY(const std::string text, layers::read_all(*download, kMaxTokenResponseBytes));
   const json::Json response = json::parse(text).value_or({});
   for (const char* name : {"token", "access_token"}) {
-    const std::string token = images::text_member(response, name).value_or("");
+    const std::string token = json::text_member(response, name).value_or("");
     if (!token.empty()) return "Bearer " + token;
   }
   return invalid("the registry's token server sent no token");
@@ -76,8 +77,8 @@ Result<std::string> authorization_for(WebClient& client, const Url& registry, Ch
 
 Error error_from_response(int status, std::string_view response_body) {
   const json::Json body = json::parse(response_body).value_or({});
-  const auto errors = images::objects_member(body, "errors").value_or({});
-  std::string text = errors.empty() ? "" : images::text_member(*errors[0], "message").value_or("");
+  const auto errors = json::objects_member(body, "errors").value_or({});
+  std::string text = errors.empty() ? "" : json::text_member(*errors[0], "message").value_or("");
   std::erase_if(text, [](unsigned char c) { return c < ' '; });
   text = text.empty() ? "the server responded with status " + std::to_string(status)
                       : shortened(text, 256);

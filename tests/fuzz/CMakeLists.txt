@@ -29,19 +29,19 @@ es_fuzz(json_body
         SOURCES services/api/documents/service_document.cpp
                 services/api/documents/node_document.cpp services/api/documents/cluster_document.cpp services/api/documents/shapes.cpp
         LIBS es_json es_orchestrator)
-set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp services/images/lenient_json.cpp
+set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp
                   services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
 es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
 es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_layers)
 es_fuzz(registry_response
-        SOURCES services/http/message.cpp services/images/lenient_json.cpp services/registry/challenge.cpp
+        SOURCES services/http/message.cpp services/registry/challenge.cpp
                 services/registry/url.cpp
         LIBS es_json es_linux_layers)
 file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/cli/compose/*.cpp
      ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/args/*_text.cpp)
 es_fuzz(compose
-        SOURCES ${stack_sources} services/cli/client/document.cpp services/cli/format/human.cpp
+        SOURCES ${stack_sources} services/cli/format/human.cpp
                 services/cli/args/image_name.cpp services/cli/args/values.cpp services/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(settings

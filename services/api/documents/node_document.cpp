@@ -1,5 +1,6 @@
 #include "services/api/documents/documents.h"
 #include "services/api/documents/shapes.h"
+#include "services/json/lenient.h"
 
 namespace es::json {
 

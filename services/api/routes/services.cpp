@@ -14,6 +14,7 @@
 #include "services/api/routes/routes.h"
 #include "services/api/streams/list_response.h"
 #include "services/api/views.h"
+#include "services/json/lenient.h"
 #include "services/json/shape.h"
 
 namespace es::api {

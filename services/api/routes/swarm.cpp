@@ -10,6 +10,7 @@
 #include "services/api/documents/shapes.h"
 #include "services/api/routes/routes.h"
 #include "services/api/views.h"
+#include "services/json/lenient.h"
 
 namespace es::api {
 

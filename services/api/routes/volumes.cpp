@@ -9,6 +9,7 @@
 #include "services/api/documents/shapes.h"
 #include "services/api/filters.h"
 #include "services/api/routes/routes.h"
+#include "services/json/lenient.h"
 
 namespace es::api {
 
