@@ -33,11 +33,13 @@ struct Syntax::State {
   State(Call& call_, std::initializer_list<std::string_view> lines)
       : call(call_), examples(lines.begin(), lines.end()) {}
 
+  enum class Kind { kValue, kToggle, kRefused };
+
   // A flag and the values from the command line. A value is after '=', or is the next word.
   struct Option {
     char letter = 0;   // 0: none
     std::string name;  // "--quiet", or "-H" for a flag without a long name
-    bool needs_value = true;
+    Kind kind = Kind::kValue;
     Handler handler;
     std::vector<std::string> values;
   };
@@ -57,7 +59,7 @@ struct Syntax::State {
     flag_help.push_back({std::string(names), std::string(metavar), std::string(help)});
     long_names.push_back(long_name(names));
   }
-  void add(std::string_view names, bool needs_value, Handler handler);
+  void add(std::string_view names, Kind kind, Handler handler);
   Option* find(std::string_view name);
   Option* find(char letter);
   // Both parse words[at]. If the value is the next word, they advance `at` to it.
@@ -69,10 +71,9 @@ struct Syntax::State {
   Status run_handlers();
 };
 
-void Syntax::State::add(std::string_view names, bool needs_value, Handler handler) {
+void Syntax::State::add(std::string_view names, Kind kind, Handler handler) {
   const bool has_letter = names.size() == 1 || names.find(',') == 1;
-  options.push_back(
-      {has_letter ? names[0] : '\0', long_name(names), needs_value, std::move(handler), {}});
+  options.push_back({has_letter ? names[0] : '\0', long_name(names), kind, std::move(handler), {}});
 }
 
 Syntax::State::Option* Syntax::State::find(std::string_view name) {
@@ -95,10 +96,10 @@ Status Syntax::State::read_long(const std::vector<std::string>& words, size_t& a
     return {};
   }
   Option* const option = find(name);
-  if (option == nullptr) return invalid("unknown flag " + word + hint_for(word));
+  if (option == nullptr) return invalid("unknown flag " + name + hint_for(word));
   if (equals != std::string::npos) {
     option->values.push_back(word.substr(equals + 1));
-  } else if (!option->needs_value) {
+  } else if (option->kind != Kind::kValue) {
     option->values.emplace_back();
   } else if (at + 1 < words.size()) {
     option->values.push_back(words[++at]);
@@ -108,7 +109,7 @@ Status Syntax::State::read_long(const std::vector<std::string>& words, size_t& a
   return {};
 }
 
-// "-q", "-dq", "-ePATH", "-e=PATH", "-e PATH".
+// "-q", "-dq", "-d=false", "-ePATH", "-e=PATH", "-e PATH".
 Status Syntax::State::read_short(const std::vector<std::string>& words, size_t& at) {
   const std::string& word = words[at];
   if (word == "-h" && find('h') == nullptr) {
@@ -117,12 +118,15 @@ Status Syntax::State::read_short(const std::vector<std::string>& words, size_t& 
   }
   for (size_t i = 1; i < word.size(); ++i) {
     Option* const option = find(word[i]);
-    if (option == nullptr) return invalid("unknown flag " + word + hint_for(word));
-    if (!option->needs_value) {
-      option->values.emplace_back();
+    // The rest of the word may be a password, so messages never quote it.
+    if (option == nullptr) return invalid(std::string("unknown flag -") + word[i] + hint_for(word));
+    const bool has_equals = i + 1 < word.size() && word[i + 1] == '=';
+    const size_t from = i + (has_equals ? 2 : 1);
+    if (option->kind != Kind::kValue) {
+      option->values.push_back(has_equals ? word.substr(from) : "");
+      if (has_equals || option->kind == Kind::kRefused) break;
       continue;
     }
-    const size_t from = i + 1 < word.size() && word[i + 1] == '=' ? i + 2 : i + 1;
     if (from < word.size()) {
       option->values.push_back(word.substr(from));
     } else if (at + 1 < words.size()) {
@@ -187,11 +191,11 @@ Syntax::Syntax(Call& call, std::initializer_list<std::string_view> examples)
   if (!call.command.is_client) return;
   State& state = *state_;
   state.long_names.emplace_back("--run-dir");
-  state.add("H", true, [&call](const std::string& text) -> Status {
+  state.add("H", State::Kind::kValue, [&call](const std::string& text) -> Status {
     ES_TRY(call.socket_path, parse_host(text));
     return {};
   });
-  state.add("run-dir", true, [&call](const std::string& text) -> Status {
+  state.add("run-dir", State::Kind::kValue, [&call](const std::string& text) -> Status {
     if (text.empty()) return invalid("must be the directory of the daemon socket");
     call.socket_path = config::socket_in(text);
     return {};
@@ -226,20 +230,21 @@ void Syntax::texts(std::vector<std::string>& values, std::string_view names,
 void Syntax::value(std::string_view names, std::string_view metavar, std::string_view help,
                    Handler handler) {
   state_->declare(names, metavar, help);
-  state_->add(names, true, std::move(handler));
+  state_->add(names, State::Kind::kValue, std::move(handler));
 }
 
 void Syntax::toggle(std::string_view names, std::string_view help, Handler handler) {
   state_->declare(names, "", help);
-  state_->add(names, false, [handler = std::move(handler)](const std::string& text) {
+  state_->add(names, State::Kind::kToggle, [handler = std::move(handler)](const std::string& text) {
     return handler(text.empty() ? "true" : text);
   });
 }
 
 void Syntax::refuse(std::string_view names, std::string_view why) {
-  state_->add(names, false, [message = std::string(why)](const std::string&) -> Status {
-    return Error{Errc::kUnsupported, message};
-  });
+  state_->add(names, State::Kind::kRefused,
+              [message = std::string(why)](const std::string&) -> Status {
+                return Error{Errc::kUnsupported, message};
+              });
 }
 
 void Syntax::arguments(std::vector<std::string>& values, size_t min, size_t max) {

@@ -1,5 +1,6 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/json/json.h"
@@ -18,8 +19,8 @@ Result<int> network_prune(Call& call) {
   EngineClient engine(call.socket_path);
   ES_TRY(const Json response,
          engine.post("/networks/prune" + query({{"filters", filters_document(filters)}}), {}));
-  for (const Json& name : response["NetworksDeleted"])
-    call.console.out(name.get<std::string>() + "\n");
+  for (const Json& name : value_at(response, "/NetworksDeleted"))
+    call.console.out(text_of(name) + "\n");
   return kExitSuccess;
 }
 

@@ -9,8 +9,10 @@
 #include <thread>
 
 #include "doctest/doctest.h"
+#include "services/cli/cli.h"
 #include "services/http/listen_socket.h"
 #include "services/json/json.h"
+#include "tests/unit/cli/recorder.h"
 
 namespace es::cli {
 namespace {
@@ -77,6 +79,13 @@ TEST_CASE("a truncated list is an error, and so is an error of the handler") {
   CHECK(error_of("[1]").empty());
   CHECK(error_of("[1,") == "the daemon's response ends in the middle of a list");
   CHECK(error_of("[1,2,3]") == "two");
+}
+
+TEST_CASE("network prune accepts a response without the list of networks") {
+  const FakeDaemon daemon({"{}"});
+  Recorder recorder;
+  CHECK(dispatch({"network", "prune"}, "unix://" + daemon.path, recorder.console) == kExitSuccess);
+  CHECK(recorder.out.empty());
 }
 
 }  // namespace
