@@ -24,6 +24,7 @@ for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
     CORE[_module] = {"base", "model", "wire"}
 for _module in ("scheduler", "allocator", "orchestrator", "dispatcher"):
     CORE[_module] = {"base", "model", "wire", "state"}
+CORE["membership"] = {"base"}
 CORE["agent"].add("ports")  # the agent uses the types of the ports
 CORE["orchestrator"].add("allocator")  # a command must know whether a range is free
 CORE["node"] = set(CORE) | {"node"}

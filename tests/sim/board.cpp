@@ -14,6 +14,9 @@ constexpr Duration kJoinRetryInterval = seconds(2);
 // Must exceed the daemon's own timeout for a request (15 s), so that it only fires if the daemon
 // died.
 constexpr Duration kCommandTimeout = seconds(20);
+constexpr Duration kSimulatedLeaveGracePeriod = milliseconds(1);
+// Nobody waits for the result of a membership request, so all have this ID.
+constexpr membership::RequestId kMembershipRequest = 1;
 
 }  // namespace
 
@@ -47,22 +50,31 @@ void Board::init(const es::Cluster& cluster, NodeAvailability availability) {
   self.description = description_;
   self.address = address_;
   self.manager = ManagerInfo{1};
-  disk_.write_now(node::LocalNode::first_manager(cluster, self, world_.wall()));
-  const identity::CertificateDates dates =
-      identity::issue_dates(world_.wall(), identity::kDefaultValidity);
-  signer_.set_identity({cluster.id, self.id, NodeRole::kManager},
-                       {dates.not_before, dates.not_after});
+  save_membership_ = [this, cluster, self] {
+    disk_.write_now(node::LocalNode::first_manager(cluster, self, world_.wall()));
+    const identity::CertificateDates dates =
+        identity::issue_dates(world_.wall(), identity::kDefaultValidity);
+    signer_.set_identity({cluster.id, self.id, NodeRole::kManager},
+                         {dates.not_before, dates.not_after});
+  };
   start();
+  lifecycle_->handle(membership::InitRequested{kMembershipRequest, false});
 }
 
 void Board::join(size_t manager, const std::string& secret, NodeAvailability availability) {
   joining_ = Joining{manager, secret, availability};
   join_refusal_.clear();
-  if (std::exchange(membership_lost_, false)) {
-    disk_.wipe();
-    signer_.erase();
-  }
   if (!has_join_timer_) send_join_request();
+}
+
+void Board::leave() {
+  lifecycle_->handle(membership::LeaveRequested{kMembershipRequest, true, false});
+}
+
+// The operator repeats a join that has failed, and starts the daemon for it if necessary.
+void Board::await_admission() {
+  if (!lifecycle_) boot();
+  if (!lifecycle_->step()) lifecycle_->handle(membership::JoinRequested{kMembershipRequest});
 }
 
 void Board::send_join_request() {
@@ -73,6 +85,7 @@ void Board::send_join_request() {
     send_join_request();
   });
   if (!powered_) return;
+  await_admission();
   wire::JoinRequest request;
   request.secret = joining_->secret;
   request.signing_request = signer_.make_request();
@@ -101,22 +114,81 @@ void Board::on_join_reply(std::string_view bytes) {
   ES_ASSERT(reply != nullptr);
   if (!joining_ || driver_) return;
   if (!reply->ask_another) join_refusal_ = reply->error;
-  if (!reply->error.empty()) return;
+  await_admission();
+  membership::StepEnded admission{membership::Step::kRequestAdmission};
+  if (!reply->error.empty()) {
+    admission.outcome = membership::Outcome::kRefused;
+    return lifecycle_->handle(admission);
+  }
   joining_.reset();
-  disk_.write_now(node::LocalNode::joined(reply->membership));
-  if (!signer_.take(reply->certificate, reply->membership.role).ok())
-    violation_ = name_ + " got a certificate that it cannot use";
-  start();
+  save_membership_ = [this, admitted = *reply] {
+    disk_.write_now(node::LocalNode::joined(admitted.membership));
+    if (!signer_.take(admitted.certificate, admitted.membership.role).ok())
+      violation_ = name_ + " got a certificate that it cannot use";
+  };
+  powered_ = true;
+  world_.network.power_on(index_);
+  lifecycle_->handle(admission);
 }
 
 void Board::start() {
   powered_ = true;
   world_.network.power_on(index_);
-  if (driver_ || membership_lost_) return;
+  if (!driver_) boot();
+}
+
+void Board::boot() {
+  lifecycle_ = std::make_unique<membership::Lifecycle>(
+      [this](const membership::Action& action) { execute(action); }, kSimulatedLeaveGracePeriod);
+  lifecycle_->handle(membership::StartRequested{kMembershipRequest, membership_lost_, false});
+}
+
+void Board::execute(const membership::Action& action) {
+  if (const auto* record = std::get_if<LogRecord>(&action)) log(*record);
+  const auto* run = std::get_if<membership::RunStep>(&action);
+  if (run == nullptr) return;
+  if (const auto outcome = run_step(*run))
+    lifecycle_->handle(membership::StepEnded{run->step, *outcome});
+}
+
+// Returns nothing if the step ends later. The containers of a board that has left keep running, so
+// that its next membership has to deal with them.
+std::optional<membership::Outcome> Board::run_step(const membership::RunStep& run) {
+  using enum membership::Step;
+  using enum membership::Outcome;
+  switch (run.step) {
+    case kAdoptContainers:
+      return is_member() ? kDone : kNoMembership;
+    case kRequestAdmission:
+      return std::nullopt;
+    case kSaveMembership:
+      std::exchange(save_membership_, nullptr)();
+      return kDone;
+    case kStartMember:
+      return start_member() ? kDone : kFailed;
+    case kAnnounceLeave:
+      driver_->leave();
+      return std::nullopt;
+    case kFlush:
+      world_.schedule.after(*run.timeout, while_alive([this] {
+        lifecycle_->handle(membership::StepEnded{kFlush, kTimedOut});
+      }));
+      return std::nullopt;
+    case kErase:
+      if (driver_) stop_member();
+      disk_.wipe();
+      signer_.erase();
+      membership_lost_ = false;
+      return kDone;
+    default:
+      return kDone;
+  }
+}
+
+bool Board::start_member() {
   const ports::Loaded loaded = disk_.load().value();
   const auto membership = node::LocalNode::membership_on(loaded);
-  ES_ASSERT(membership.ok());
-  if (!*membership) return;  // the board never joined a cluster
+  ES_ASSERT(membership.ok() && membership->has_value());
   ++generation_;
   changed_at_ = world_.schedule.now();
   id_ = (*membership)->node;
@@ -135,7 +207,7 @@ void Board::start() {
   if (!started.ok()) {
     violation_ = name_ + " does not start: " + started.error().message;
     touch();
-    return;
+    return false;
   }
   driver_ = std::move(started).value();
   runtime_.set_listener([this](TaskId task, ports::ContainerEvent event) {
@@ -143,6 +215,7 @@ void Board::start() {
   });
   world_.network.listen(index_);
   driver_->begin();
+  return true;
 }
 
 void Board::force_new_cluster() {
@@ -159,6 +232,11 @@ void Board::copy_card(const Board& other) {
 }
 
 void Board::kill_daemon() {
+  lifecycle_.reset();
+  stop_member();
+}
+
+void Board::stop_member() {
   ++generation_;
   if (driver_) changed_at_ = world_.schedule.now();
   events_.clear();
@@ -392,13 +470,10 @@ void Board::send_sync(const SocketAddress& to, std::string_view bytes) {
                                });
 }
 
-void Board::ended(std::string) {
+void Board::ended(std::string reason) {
   membership_lost_ = true;
-  world_.schedule.after(milliseconds(1), while_alive([this] {
-                          kill_daemon();
-                          disk_.wipe();
-                          signer_.erase();
-                        }));
+  // Null if the daemon has died inside a callback of its driver
+  if (lifecycle_) lifecycle_->handle(membership::MemberEnded{std::move(reason)});
 }
 
 }  // namespace es::sim

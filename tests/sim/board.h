@@ -1,6 +1,6 @@
 #pragma once
 // Board: one simulated machine. It has a disk and containers that outlive the daemon, and runs the
-// product's own core/driver over ports in virtual time.
+// product's own core/membership and core/driver over ports in virtual time.
 
 #include <cstdint>
 #include <functional>
@@ -10,6 +10,7 @@
 #include <string>
 
 #include "core/driver/driver.h"
+#include "core/membership/lifecycle.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/fake_signer.h"
 #include "tests/sim/fast_hash.h"
@@ -62,6 +63,8 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   // Why a manager refused this board since the last join(); empty: none did.
   const std::string& join_refusal() const { return join_refusal_; }
   void give_up_joining() { joining_.reset(); }
+  // `leave --force`. Pre: is_up().
+  void leave();
 
   void kill_daemon();  // containers keep running
   void power_off();    // containers stop, too
@@ -149,6 +152,14 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;
 
+  // The steps of core/membership
+  void boot();
+  void execute(const membership::Action& action);
+  std::optional<membership::Outcome> run_step(const membership::RunStep& run);
+  void await_admission();
+  bool start_member();
+  void stop_member();
+
   void touch();
   bool can_decrypt(const std::string& key) const;
   void send_join_request();
@@ -178,7 +189,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   uint64_t generation_ = 0;               // starts and deaths of the daemon
   Instant wake_at_ = kNever;
   bool powered_ = true;
-  bool membership_lost_ = false;
+  bool membership_lost_ = false;  // the leave marker
   bool touched_ = false;
   Duration wall_error_;
   uint32_t feature_level_ = kFeatureLevel;
@@ -194,6 +205,8 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   bool has_join_timer_ = false;  // for the next join request
   std::string join_refusal_;
   std::string violation_;
+  std::unique_ptr<membership::Lifecycle> lifecycle_;  // null while no process runs
+  std::function<void()> save_membership_;             // of the init or join in progress
   // False once the board is destroyed: pending results are dropped then.
   std::shared_ptr<bool> exists_ = std::make_shared<bool>(true);
   std::shared_ptr<driver::Driver> driver_;

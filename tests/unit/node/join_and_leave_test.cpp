@@ -112,7 +112,7 @@ TEST_CASE("a node that leaves announces this by gossip, so no timeout is needed"
   // There is no leader that could receive the leave announcement on a session.
   Board& gone = *cluster.leader();
   const NodeId id = gone.id();
-  gone.handle(node::LeaveRequested{});
+  gone.leave();
   cluster.run(milliseconds(500));
   for (size_t i = 0; i < 5; ++i) {
     const Board& board = cluster.board(i);

@@ -1,0 +1,1 @@
+es_module(membership DEPS base)

@@ -1,0 +1,1 @@
+es_unit_test(membership LIBS es_membership)
