@@ -1,5 +1,7 @@
 #include "services/api/access.h"
 
+#include "core/membership/lifecycle.h"
+
 namespace es::api {
 
 Status check_manager(const LocalStatus& status) {
@@ -9,7 +11,7 @@ Status check_manager(const LocalStatus& status) {
         "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" to "
         "connect this node to swarm and try again.");
   }
-  if (status.state == SwarmState::kLocked) return swarm_is_locked();
+  if (status.state == SwarmState::kLocked) return membership::swarm_is_locked();
   if (!status.error.empty()) return unavailable(status.error);
   return unavailable(
       "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster "
@@ -18,12 +20,6 @@ Status check_manager(const LocalStatus& status) {
 
 bool has_to_leave_first(const LocalStatus& status) {
   return status.state == SwarmState::kActive || status.state == SwarmState::kError;
-}
-
-Error swarm_is_locked() {
-  return unavailable(
-      "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker "
-      "swarm unlock\" to unlock it.");
 }
 
 }  // namespace es::api

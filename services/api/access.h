@@ -3,7 +3,7 @@
 // are Docker's.
 
 #include "core/base/result.h"
-#include "services/api/cluster_control.h"
+#include "services/api/backends.h"
 
 namespace es::api {
 
@@ -11,9 +11,7 @@ namespace es::api {
 Status check_manager(const LocalStatus& status);
 
 // True if the node must leave its cluster before an init or a join. False while one of these is in
-// progress: then ClusterControl returns the error.
+// progress: then MembershipBackend returns the error.
 bool has_to_leave_first(const LocalStatus& status);
-
-Error swarm_is_locked();
 
 }  // namespace es::api

@@ -2,6 +2,7 @@
 // Call: an API request while it is processed, with the objects that it needs and functions for the
 // response. All callbacks of a request share it.
 
+#include <any>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,7 +10,7 @@
 #include <vector>
 
 #include "core/base/result.h"
-#include "services/api/cluster_control.h"
+#include "services/api/backends.h"
 #include "services/api/streams/event_log.h"
 #include "services/http/responder.h"
 #include "services/json/json.h"
@@ -21,10 +22,13 @@ using json::Json;
 // Returns the HTTP status for an error.
 int status_of(Errc code);
 
-class Call {
+class Call : public Backends {
  public:
-  Call(ClusterControl& to, EventLog& log, http::Request received, http::Responder client)
-      : control(to), events(log), request(std::move(received)), responder(std::move(client)) {}
+  Call(const Backends& backends, EventLog& log, http::Request received, http::Responder client)
+      : Backends(backends),
+        events(log),
+        request(std::move(received)),
+        responder(std::move(client)) {}
 
   std::string_view query(std::string_view name) const { return request.target.parameter(name); }
   bool flag(std::string_view name) const { return request.target.flag(name); }
@@ -56,11 +60,11 @@ class Call {
     };
   }
 
-  ClusterControl& control;
   EventLog& events;
   http::Request request;
   http::Responder responder;
   std::vector<std::string> arguments;
+  std::any context;  // of the route's Extension; empty for the API's own routes
 };
 
 using CallPtr = std::shared_ptr<Call>;

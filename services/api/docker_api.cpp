@@ -22,20 +22,20 @@ void run(const Route& route, const CallPtr& call) {
 
 void authorize_and_run(const Route& route, const CallPtr& call) {
   if (route.access == Access::kAnyNode) return run(route, call);
-  if (const Status manager = check_manager(call->control.status()); !manager.ok())
+  if (const Status manager = check_manager(call->membership.status()); !manager.ok())
     return call->fail(manager.error());
   if (route.access == Access::kManager) return run(route, call);
-  call->control.barrier(Call::then<void>(call, [&route, call] {
+  call->cluster.barrier(Call::then<void>(call, [&route, call] {
     // The node may have been demoted while it waited.
-    if (call->control.tables() == nullptr) return call->fail(check_manager({}).error());
+    if (call->cluster.tables() == nullptr) return call->fail(check_manager({}).error());
     run(route, call);
   }));
 }
 
 }  // namespace
 
-DockerApi::DockerApi(ClusterControl& control, std::vector<Route> routes)
-    : control_(control), events_(control), routes_(std::move(routes)) {
+DockerApi::DockerApi(const Backends& backends, Extension extension)
+    : backends_(backends), events_(backends), extension_(std::move(extension)) {
   for (const auto part : {system_routes(), swarm_routes(), node_routes(), service_routes(),
                           task_routes(), log_routes(), event_routes(), network_routes(),
                           file_routes(), volume_routes(), container_routes(), image_routes(),
@@ -44,32 +44,40 @@ DockerApi::DockerApi(ClusterControl& control, std::vector<Route> routes)
   }
 }
 
-http::Headers DockerApi::common_headers(const ClusterControl& control) {
-  return {{"Server", "edgeswarm/" + control.daemon_info().version + " (linux)"},
+http::Headers DockerApi::common_headers(const HostBackend& host) {
+  return {{"Server", "edgeswarm/" + host.daemon_info().version + " (linux)"},
           {"Api-Version", std::string(kApiVersion)},
           {"Docker-Experimental", "false"},
           {"Ostype", "linux"}};
 }
 
+const Route* DockerApi::route(Call& call, std::string_view path) const {
+  auto found = find_route(extension_.routes, call.request.method, path);
+  if (found)
+    call.context = extension_.context;
+  else
+    found = find_route(routes_, call.request.method, path);
+  if (!found) return nullptr;
+  call.arguments = std::move(found->arguments);
+  return found->route;
+}
+
 std::unique_ptr<http::BodySink> DockerApi::stream(const http::Request& head,
                                                   const http::Responder& responder) {
   const auto path = without_version(head.target.path);
-  auto found = path.ok() ? find_route(routes_, head.method, *path) : std::nullopt;
-  if (!found || found->route->stream == nullptr) return nullptr;
-  const auto call = std::make_shared<Call>(control_, events_, head, responder);
-  call->arguments = std::move(found->arguments);
-  return found->route->stream(call);
+  const auto call = std::make_shared<Call>(backends_, events_, head, responder);
+  const Route* found = path.ok() ? route(*call, *path) : nullptr;
+  return found == nullptr || found->stream == nullptr ? nullptr : found->stream(call);
 }
 
 void DockerApi::handle(http::Request request, http::Responder responder) {
   const auto call =
-      std::make_shared<Call>(control_, events_, std::move(request), std::move(responder));
+      std::make_shared<Call>(backends_, events_, std::move(request), std::move(responder));
   const auto path = without_version(call->request.target.path);
   if (!path.ok()) return call->fail(path.error());
-  auto found = find_route(routes_, call->request.method, *path);
-  if (!found) return call->fail(no_route_error(call->request.method, *path));
-  call->arguments = std::move(found->arguments);
-  authorize_and_run(*found->route, call);
+  const Route* found = route(*call, *path);
+  if (found == nullptr) return call->fail(no_route_error(call->request.method, *path));
+  authorize_and_run(*found, call);
 }
 
 }  // namespace es::api

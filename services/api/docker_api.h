@@ -1,7 +1,7 @@
 #pragma once
 // DockerApi: the Docker Engine API (and /edgeswarm/v1) as a handler for the HTTP server.
 
-#include "services/api/cluster_control.h"
+#include "services/api/backends.h"
 #include "services/api/router.h"
 #include "services/api/streams/event_log.h"
 #include "services/http/handler.h"
@@ -10,20 +10,23 @@ namespace es::api {
 
 class DockerApi : public http::Handler {
  public:
-  // `control` outlives the handler, and the handler outlives all responses. `routes`: in addition
-  // to its own.
-  explicit DockerApi(ClusterControl& control, std::vector<Route> routes = {});
+  // The backends outlive the handler, and the handler outlives all responses.
+  explicit DockerApi(const Backends& backends, Extension extension = {});
 
   std::unique_ptr<http::BodySink> stream(const http::Request& head,
                                          const http::Responder& responder) override;
   void handle(http::Request request, http::Responder responder) override;
 
   // Returns the headers of all responses (http::ServerOptions::common_headers).
-  static http::Headers common_headers(const ClusterControl& control);
+  static http::Headers common_headers(const HostBackend& host);
 
  private:
-  ClusterControl& control_;
+  // Returns null if there is none. Sets the arguments and the context of `call`.
+  const Route* route(Call& call, std::string_view path) const;
+
+  const Backends backends_;
   EventLog events_;
+  const Extension extension_;
   std::vector<Route> routes_;
 };
 

@@ -38,6 +38,12 @@ struct Route {
   std::unique_ptr<http::BodySink> (*stream)(const CallPtr& call) = nullptr;
 };
 
+// Routes of a module above the API.
+struct Extension {
+  std::vector<Route> routes;
+  std::any context;  // their handlers get it as Call::context
+};
+
 // "/v1.47/nodes" becomes "/nodes"; a path without a version is of the newest. Errors: kInvalid,
 // with Docker's message, for an unsupported version; kNotFound for a malformed one.
 Result<std::string_view> without_version(std::string_view path);

@@ -5,28 +5,28 @@
 
 namespace es::api {
 
-Json tls_info(const ClusterControl& control) {
-  const TrustInfo trust = control.trust();
+Json tls_info(const ClusterBackend& cluster) {
+  const TrustInfo trust = cluster.trust();
   return Json{{"TrustRoot", trust.root_pem},
               {"CertIssuerSubject", base64(trust.issuer_subject)},
               {"CertIssuerPublicKey", base64(trust.issuer_public_key)}};
 }
 
-NodeView node_view(const ClusterControl& control, const Node& node) {
+NodeView node_view(const Backends& backends, const Node& node) {
   NodeView view;
-  view.state = control.liveness(node.id);
-  view.message = control.liveness_message(node.id);
-  view.is_leader = control.status().leader == node.id;
-  view.is_reachable = !node.manager || control.is_reachable(node.id);
-  view.tls_info = tls_info(control);
-  if (control.status().node == node.id) view.readings = control.read_board();
+  view.state = backends.cluster.liveness(node.id);
+  view.message = backends.cluster.liveness_message(node.id);
+  view.is_leader = backends.membership.status().leader == node.id;
+  view.is_reachable = !node.manager || backends.cluster.is_reachable(node.id);
+  view.tls_info = tls_info(backends.cluster);
+  if (backends.membership.status().node == node.id) view.readings = backends.host.read_board();
   return view;
 }
 
-TaskStatus current_status(const ClusterControl& control, NodeId self, const Task& task) {
+TaskStatus current_status(const Backends& backends, NodeId self, const Task& task) {
   const bool is_live = task.status.state > TaskState::kAssigned && !is_terminal(task.status.state);
   if (!is_live || task.node_id != self) return task.status;
-  const auto observed = control.observed_status(task.id);
+  const auto observed = backends.tasks.observed_status(task.id);
   if (observed) return observed->state > task.status.state ? *observed : task.status;
   TaskStatus status;
   status.timestamp = task.status.timestamp;
@@ -58,11 +58,11 @@ Json attachments_document(const state::Tables& tables, const Task& task) {
 
 }  // namespace
 
-Json task_view(const ClusterControl& control, NodeId self, const Task& task) {
+Json task_view(const Backends& backends, NodeId self, const Task& task) {
   Task current = task;
-  current.status = current_status(control, self, task);
+  current.status = current_status(backends, self, task);
   Json out = task_document(current);
-  out["NetworksAttachments"] = attachments_document(*control.tables(), task);
+  out["NetworksAttachments"] = attachments_document(*backends.cluster.tables(), task);
   return out;
 }
 
@@ -78,21 +78,22 @@ uint64_t desired_tasks(const Service& service, uint64_t wanted_to_run) {
 
 }  // namespace
 
-Json service_status(const ClusterControl& control, const Service& service) {
+Json service_status(const Backends& backends, const Service& service) {
   const bool is_job = service.spec.mode.replicated_job || service.spec.mode.global_job;
   const uint64_t iteration = service.job_status ? service.job_status->iteration.index : 0;
-  const NodeId self = control.status().node;
+  const NodeId self = backends.membership.status().node;
   uint64_t running = 0;
   uint64_t wanted_to_run = 0;
   uint64_t completed = 0;
-  for (const auto& task : control.tables()->tasks_of_service(service.id)) {
+  for (const auto& task : backends.cluster.tables()->tasks_of_service(service.id)) {
     if (is_job && task->job_iteration.value_or(0) != iteration) continue;
-    const TaskState state = current_status(control, self, *task).state;
+    const TaskState state = current_status(backends, self, *task).state;
     if (state == TaskState::kComplete) ++completed;
     const bool is_done = is_job && state == TaskState::kComplete;
     if (task->desired_state <= TaskState::kComplete && !is_done) ++wanted_to_run;
     // The last report of a node that is down may be outdated.
-    if (state == TaskState::kRunning && control.liveness(task->node_id) != NodeState::kDown)
+    if (state == TaskState::kRunning &&
+        backends.cluster.liveness(task->node_id) != NodeState::kDown)
       ++running;
   }
   return Json{{"RunningTasks", running},

@@ -3,22 +3,22 @@
 
 #include "core/model/service.h"
 #include "core/model/task.h"
-#include "services/api/cluster_control.h"
+#include "services/api/backends.h"
 #include "services/api/documents/documents.h"
 
 namespace es::api {
 
-Json tls_info(const ClusterControl& control);
-NodeView node_view(const ClusterControl& control, const Node& node);
+Json tls_info(const ClusterBackend& cluster);
+NodeView node_view(const Backends& backends, const Node& node);
 
 // Returns the current status of a task. `self` is this node. For tasks of other nodes, this is the
 // reported status in the tables. For its own tasks, this node uses its own observation: a status
 // from before its start may be outdated, so the task counts as assigned until the node has observed
 // it.
-TaskStatus current_status(const ClusterControl& control, NodeId self, const Task& task);
-Json task_view(const ClusterControl& control, NodeId self, const Task& task);
+TaskStatus current_status(const Backends& backends, NodeId self, const Task& task);
+Json task_view(const Backends& backends, NodeId self, const Task& task);
 
 // ServiceStatus: the number of tasks that run, that should run, and, for jobs, that have completed.
-Json service_status(const ClusterControl& control, const Service& service);
+Json service_status(const Backends& backends, const Service& service);
 
 }  // namespace es::api

@@ -2,12 +2,12 @@
 
 namespace es::container_api {
 
-std::vector<api::Route> routes() {
+api::Extension extension(Context& context) {
   std::vector<api::Route> all;
   for (const auto part :
        {exec_routes(), copy_routes(), process_routes(), stats_routes(), disk_routes()})
     all.insert(all.end(), part.begin(), part.end());
-  return all;
+  return {std::move(all), &context};
 }
 
 Status check_job_limit(const Context& context) {
@@ -53,7 +53,7 @@ void finish_archive(const api::Call& call, const Status& sent) {
 }
 
 void publish_event(const api::Call& call, const Task& task, std::string action, Labels more) {
-  api::DockerEvent event = api::container_event({{}, task.id, &task}, call.control.now());
+  api::DockerEvent event = api::container_event({{}, task.id, &task}, call.system.now());
   event.action = std::move(action);
   event.attributes.merge(more);
   call.events.add(std::move(event));

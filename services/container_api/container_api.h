@@ -37,9 +37,13 @@ struct Context {
   loop::Jobs jobs;
 };
 
-std::vector<api::Route> routes();
+// Returns all routes. `context` outlives their calls.
+api::Extension extension(Context& context);
 
-inline Context& context_of(const CallPtr& call) { return *call->control.container_context(); }
+// Pre: the call is for one of these routes.
+inline Context& context_of(const CallPtr& call) {
+  return **std::any_cast<Context*>(&call->context);
+}
 // Errors: kLimit if kMaxJobs are running.
 Status check_job_limit(const Context& context);
 

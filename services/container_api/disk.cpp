@@ -23,7 +23,7 @@ namespace es::container_api {
 namespace {
 
 Result<ports::Image> find_image(const api::Call& call, const std::string& name) {
-  if (auto image = call.control.images().find(name)) return std::move(*image);
+  if (auto image = call.storage.images().find(name)) return std::move(*image);
   return not_found("No such image: " + shortened(name));
 }
 
@@ -128,12 +128,12 @@ void reply_disk_usage(const CallPtr& call, Json volumes) {
   Json usage;
   for (const char* list : {"Images", "Containers", "BuildCache"}) usage[list] = Json::array();
   usage["Volumes"] = std::move(volumes);
-  const std::vector<ports::Image> all = call->control.images().list();
+  const std::vector<ports::Image> all = call->storage.images().list();
   for (const ports::Image& image : all)
     usage["Images"].emplace_back(api::image_summary(image))["Containers"] =
-        call->control.images().count_users(image.id);
-  for (const Task& task : call->control.local_tasks())
-    usage["Containers"].push_back(api::container_summary(call->control, task));
+        call->storage.images().count_users(image.id);
+  for (const Task& task : call->tasks.local_tasks())
+    usage["Containers"].push_back(api::container_summary(*call, task));
   reply_later(call, [all, usage, &store = context_of(call).store](const loop::Job& job) mutable {
     add_sizes(job, store, all, usage);
     return Result<Json>(std::move(usage));
@@ -141,11 +141,10 @@ void reply_disk_usage(const CallPtr& call, Json volumes) {
 }
 
 void show_disk_usage(const CallPtr& call) {
-  if (call->control.volumes() == nullptr) return reply_disk_usage(call, Json::array());
-  call->control.volumes()->list(
-      api::Call::then<std::vector<Volume>>(call, [call](const auto& volumes) {
-        reply_disk_usage(call, api::volume_usages(call->control, volumes));
-      }));
+  if (call->storage.volumes() == nullptr) return reply_disk_usage(call, Json::array());
+  call->storage.volumes()->list(api::Call::then<std::vector<Volume>>(
+      call,
+      [call](const auto& volumes) { reply_disk_usage(call, api::volume_usages(*call, volumes)); }));
 }
 
 constexpr std::array kDiskRoutes{

@@ -89,7 +89,7 @@ void create_exec(const CallPtr& call) {
   if (form.command.empty()) return call->fail(invalid("No exec command specified"));
   auto& execs = context_of(call).execs;
   if (execs.size() == kMaxExecs) execs.erase(std::ranges::find_if_not(execs, &Exec::is_running));
-  const std::string id = crypto::to_hex(*crypto::digest_from(call->control.random_bytes(32)));
+  const std::string id = crypto::to_hex(*crypto::digest_from(call->system.random_bytes(32)));
   execs.push_back(std::make_shared<Exec>(Exec{id, std::move(task), std::move(form)}));
   publish_exec_event(*call, *execs.back(), "exec_create");
   call->reply({{"Id", id}}, 201);

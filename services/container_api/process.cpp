@@ -62,7 +62,7 @@ void remove_container(const CallPtr& call) {
 
 std::string stop_signal_of(const api::Call& call, const ContainerSpec& container) {
   if (!container.stop_signal.empty()) return container.stop_signal;
-  const auto image = call.control.images().find(container.image);
+  const auto image = call.storage.images().find(container.image);
   return image && !image->config.stop_signal.empty() ? image->config.stop_signal : "TERM";
 }
 
@@ -79,12 +79,12 @@ void stop_container(const CallPtr& call) {
   static_cast<void>(send_signal(call, task, number));  // or it has just ended
   // The deadline stays if the client disconnects.
   auto& deadlines = context_of(call).stop_deadlines;
-  const std::vector<Task> tasks = call->control.local_tasks();
+  const std::vector<Task> tasks = call->tasks.local_tasks();
   std::erase_if(deadlines, [&](const auto& one) {
     return std::ranges::count(tasks, one.first, &Task::id) == 0;
   });
   if (grace.ok())
-    deadlines[task.id] = call->control.after(std::min(*grace, hours(24 * 365)), [call, task] {
+    deadlines[task.id] = call->system.after(std::min(*grace, hours(24 * 365)), [call, task] {
       static_cast<void>(send_signal(call, task, SIGKILL));
     });
   api::await_container(call, task.id, api::ContainerAction::kEnded, [call, task](int64_t) {

@@ -34,7 +34,7 @@ Result<Json> sample(const CallPtr& call, const Task& task) {
   if (containers == nullptr) return unavailable("this node cannot run containers");
   ES_TRY(const os::FileHandle devices, containers->open_proc_file(task.id, "net/dev"));
   const cgroup::Usage used = containers->cgroups().usage(task.id.to_string());
-  const ports::HostInfo board = call->control.board();
+  const ports::HostInfo board = call->host.board();
   const int64_t limit = task.spec->resources.limits.memory_bytes;
   Json out;
   out["pids_stats"]["current"] = used.pids;
@@ -69,11 +69,11 @@ class StatsStream {
     const bool is_last = now.is_null() || (!is_stream && (timer_ || call->flag("one-shot")));
     now["id"] = task_.id.to_string();
     now["name"] = "/" + api::container_name(task_);
-    now["read"] = json::rfc3339(call->control.now());
-    now["preread"] = json::rfc3339(std::exchange(read_at_, call->control.now()));
+    now["read"] = json::rfc3339(call->system.now());
+    now["preread"] = json::rfc3339(std::exchange(read_at_, call->system.now()));
     const Json cpu = now["cpu_stats"];
     now["precpu_stats"] = std::exchange(cpu_, cpu);
-    timer_ = call->control.after(seconds(1), [this] { step(); });
+    timer_ = call->system.after(seconds(1), [this] { step(); });
     if (is_stream || is_last) call->responder.write(json::print(now) + "\n");
     if (is_last) call->responder.finish();
   }

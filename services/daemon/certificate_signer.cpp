@@ -8,16 +8,12 @@
 namespace es::daemon {
 
 CertificateSigner::CertificateSigner(
-    crypto::NodeIdentity identity, Save save, Post post,
+    crypto::NodeIdentity identity, Save save, loop::Post post,
     std::function<Status(const crypto::NodeIdentity&)> on_new_identity)
     : identity_(std::move(identity)),
       save_(std::move(save)),
-      post_(std::move(post)),
-      on_new_identity_(std::move(on_new_identity)) {}
-
-CertificateSigner::~CertificateSigner() {
-  if (saver_.joinable()) saver_.join();
-}
+      on_new_identity_(std::move(on_new_identity)),
+      saver_(std::move(post), 1) {}
 
 Result<std::string> CertificateSigner::sign(const std::string& signing_request,
                                             const PeerIdentity& subject,
@@ -58,12 +54,10 @@ void CertificateSigner::install(const std::string& certificate, NodeRole role,
                        ca_certificates.empty() ? identity_.ca_certificates_der() : ca_certificates);
   if (!checked.ok()) return done(checked.error());
   const auto next = std::make_shared<crypto::NodeIdentity>(std::move(checked).value());
-  if (saver_.joinable()) saver_.join();  // it has already posted its result
-  saver_ = std::thread([this, next, done = std::move(done)] {
-    post_([this, alive = std::weak_ptr<int>(alive_), next, done, saved = save_(*next)] {
-      if (!alive.expired()) done(saved.ok() ? adopt(std::move(*next)) : saved);
-    });
-  });
+  saver_.start([this, next](const loop::Job&) { return save_(*next); },
+               [this, next, done = std::move(done)](const Status& saved) {
+                 done(saved.ok() ? adopt(std::move(*next)) : saved);
+               });
 }
 
 Status CertificateSigner::adopt(crypto::NodeIdentity identity) {

@@ -6,23 +6,21 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "core/ports/signer.h"
 #include "platform/linux/crypto/node_identity.h"
+#include "platform/linux/loop/jobs.h"
 
 namespace es::daemon {
 
 class CertificateSigner final : public ports::Signer {
  public:
-  using Post = std::function<void(std::function<void()>)>;
   using Save = std::function<Status(const crypto::NodeIdentity&)>;  // called from another thread
 
   // `post` runs a function on this thread; it is called from another one. `on_new_identity` is
   // called with each new identity; install() reports its error.
-  CertificateSigner(crypto::NodeIdentity identity, Save save, Post post,
+  CertificateSigner(crypto::NodeIdentity identity, Save save, loop::Post post,
                     std::function<Status(const crypto::NodeIdentity&)> on_new_identity);
-  ~CertificateSigner() override;  // waits until the last save has ended
 
   Result<std::string> sign(const std::string& signing_request, const PeerIdentity& subject,
                            const ports::CertificateValidity& dates, const RootCa& root_ca) override;
@@ -44,14 +42,11 @@ class CertificateSigner final : public ports::Signer {
 
   crypto::NodeIdentity identity_;
   Save save_;
-  Post post_;
   std::function<Status(const crypto::NodeIdentity&)> on_new_identity_;
   std::optional<crypto::PrivateKey> next_key_;  // for the requested certificate
-  // Posted functions do nothing once this is destroyed
-  std::shared_ptr<int> alive_ = std::make_shared<int>();
   // Saves identities: an SD card may take seconds to sync, and a node that is silent for so long is
-  // marked as down
-  std::thread saver_;
+  // marked as down. Last, because its destructor waits for the save
+  loop::Jobs saver_;
 };
 
 }  // namespace es::daemon

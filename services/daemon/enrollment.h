@@ -4,20 +4,18 @@
 // the line from the file, so that the card holds no token, and a board that leaves does not join
 // again.
 
-#include <string>
-
-#include "core/base/result.h"
-#include "platform/linux/loop/timer.h"
+#include "core/base/backoff.h"
+#include "services/config/settings.h"
+#include "services/daemon/membership_controller.h"
 
 namespace es::daemon {
 
-class Daemon;
-
 class Enrollment {
  public:
-  // Does nothing if the settings ask for nothing. `daemon` outlives this object. Destroy both
-  // without running the loop in between: the daemon may hold a call to this object.
-  explicit Enrollment(Daemon& daemon);
+  // Does nothing if the settings ask for nothing. The references outlive this object. Do not run
+  // the loop between its destruction and that of `membership`, which may hold a call to it.
+  Enrollment(loop::Loop& loop, const config::Settings& settings, const CurrentMember& member,
+             MembershipController& membership, Logger log);
 
  private:
   void attempt();
@@ -25,9 +23,11 @@ class Enrollment {
   void finish();
   bool is_in_wanted_cluster() const;
 
-  Daemon& daemon_;
-  Duration backoff_;
-  std::string logged_;  // the last reason to wait
+  const config::Settings& settings_;
+  const CurrentMember& member_;
+  MembershipController& membership_;
+  Logger log_;
+  Backoff backoff_;
   loop::Timer timer_;
 };
 

@@ -26,7 +26,7 @@ JoinRollback::JoinRollback(loop::Loop& loop, const crypto::NodeIdentity& identit
               .on_down = nullptr,
               .on_member_found = nullptr,
               .on_unauthenticated = nullptr},
-             nullptr) {
+             Logger()) {
   end_timer_.after(kJoinRollbackTimeout);
   if (!links_.set_identity(identity).ok()) return;
   const std::string announcement =

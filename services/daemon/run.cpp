@@ -3,14 +3,13 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <utility>
 
 #include "platform/linux/loop/signal_watch.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/systemd.h"
 #include "services/daemon/daemon.h"
-#include "services/daemon/enrollment.h"
 #include "services/daemon/log_writer.h"
-#include "services/daemon/watchdog.h"
 
 namespace es::daemon {
 
@@ -37,16 +36,15 @@ Result<int> run(config::Settings options, std::string_view shim) {
   std::signal(SIGPIPE, SIG_IGN);
   os::raise_descriptor_limit(kMaxDescriptors);
   LogWriter log_writer(options.log_level);
+  const Logger log = log_writer.logger("daemon");
   loop::Loop loop;
   {
-    auto daemon = Daemon::start(loop, std::move(options), shim, log_writer.logger("daemon"));
+    auto daemon = Daemon::start(loop, std::move(options), shim, log);
     if (!daemon.ok()) return daemon.error();
-    Watchdog watchdog(**daemon);
-    Enrollment enrollment(**daemon);
     bool stopping = false;
     const auto stop = [&] {
       if (std::exchange(stopping, true)) return;
-      (*daemon)->log("stopping; tasks keep running");
+      log.info("stopping; tasks keep running");
       os::notify_systemd("STOPPING=1");
       arm_stop_timeout();
       (*daemon)->stop([&] { loop.stop(); });

@@ -4,7 +4,7 @@
 
 #include "core/base/printable.h"
 #include "platform/linux/os/systemd.h"
-#include "services/daemon/daemon.h"
+#include "services/daemon/current_member.h"
 
 namespace es::daemon {
 
@@ -21,19 +21,23 @@ bool is_stuck(const RaftProgress& before, Instant then, const RaftProgress& now)
   return misses_tick || applies_nothing;
 }
 
-Watchdog::Watchdog(Daemon& daemon)
-    : daemon_(daemon),
+Watchdog::Watchdog(loop::Loop& loop, const CurrentMember& member,
+                   const api::MembershipBackend& membership, Logger log)
+    : loop_(loop),
+      member_(member),
+      membership_(membership),
+      log_(std::move(log)),
       timeout_(os::watchdog_timeout()),
-      timer_(daemon.loop(), [this] { check(); }) {
+      timer_(loop, [this] { check(); }) {
   os::notify_systemd("READY=1");
   if (timeout_) check();
 }
 
 void Watchdog::check() {
   const RaftProgress before = std::exchange(progress_, progress());
-  const Instant then = std::exchange(checked_at_, daemon_.loop().now());
+  const Instant then = std::exchange(checked_at_, loop_.now());
   if (is_stuck(before, then, progress_))
-    daemon_.log("Raft is stuck; systemd will restart the daemon");
+    log_.error("Raft is stuck; systemd will restart the daemon");
   else
     os::notify_systemd("WATCHDOG=1\nSTATUS=" + one_line(status_line()));
   timer_.after(*timeout_ / kChecksPerTimeout);
@@ -41,7 +45,7 @@ void Watchdog::check() {
 
 // A node without Raft, or with one that is stopped on purpose, has no work.
 RaftProgress Watchdog::progress() const {
-  const Member* const member = daemon_.member();
+  const Member* const member = member_.get();
   if (member == nullptr) return {};
   const node::LocalNode& node = member->node();
   const node::Replica* const replica = node.replica();
@@ -51,7 +55,7 @@ RaftProgress Watchdog::progress() const {
 }
 
 std::string Watchdog::status_line() const {
-  const api::LocalStatus status = daemon_.control().status();
+  const api::LocalStatus status = membership_.status();
   if (!status.error.empty()) return status.error;
   if (status.state == api::SwarmState::kLocked) return "locked; run `edgeswarm unlock`";
   if (status.state != api::SwarmState::kActive) return "not in a cluster";

@@ -7,11 +7,13 @@
 #include <optional>
 #include <string>
 
+#include "core/base/log.h"
 #include "platform/linux/loop/timer.h"
+#include "services/api/backends.h"
 
 namespace es::daemon {
 
-class Daemon;
+class CurrentMember;
 
 struct RaftProgress {
   Instant next_tick = kNever;
@@ -24,15 +26,19 @@ bool is_stuck(const RaftProgress& before, Instant then, const RaftProgress& now)
 
 class Watchdog {
  public:
-  // Reports that the daemon is ready. `daemon` outlives this object.
-  explicit Watchdog(Daemon& daemon);
+  // Reports that the daemon is ready. The references outlive this object.
+  Watchdog(loop::Loop& loop, const CurrentMember& member, const api::MembershipBackend& membership,
+           Logger log);
 
  private:
   void check();
   RaftProgress progress() const;
   std::string status_line() const;
 
-  Daemon& daemon_;
+  loop::Loop& loop_;
+  const CurrentMember& member_;
+  const api::MembershipBackend& membership_;
+  Logger log_;
   const std::optional<Duration> timeout_;
   RaftProgress progress_;
   Instant checked_at_;

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "services/api/cluster_control.h"
+#include "services/api/backends.h"
 
 namespace es::api {
 

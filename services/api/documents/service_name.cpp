@@ -29,12 +29,12 @@ constexpr std::array<std::string_view, 64> kSecond{
 
 }  // namespace
 
-std::string make_service_name(ClusterControl& control) {
-  const std::string bytes = control.random_bytes(2);
+std::string make_service_name(const Backends& backends) {
+  const std::string bytes = backends.system.random_bytes(2);
   const auto index = [&](size_t i) { return static_cast<uint8_t>(bytes.at(i)) % 64; };
   const std::string base = std::string(kFirst[index(0)]) + "_" + std::string(kSecond[index(1)]);
   std::string name = base;
-  for (int number = 2; control.tables()->service_by_name(name); ++number)
+  for (int number = 2; backends.cluster.tables()->service_by_name(name); ++number)
     name = base + std::to_string(number);
   return name;
 }

@@ -3,11 +3,11 @@
 
 #include <string>
 
-#include "services/api/cluster_control.h"
+#include "services/api/backends.h"
 
 namespace es::api {
 
 // Returns a name that no service in the tables has. Adds a number if necessary.
-std::string make_service_name(ClusterControl& control);
+std::string make_service_name(const Backends& backends);
 
 }  // namespace es::api

@@ -40,17 +40,17 @@ std::string status_text(const Task& task, const Health* health, WallTime now) {
   return "Exited (" + std::to_string(task.status.container.exit_code) + ") " + age + " ago";
 }
 
-std::string name_of(const ClusterControl& control, NetworkId id) {
-  if (const state::Tables* tables = control.tables()) {
+std::string name_of(const Backends& backends, NetworkId id) {
+  if (const state::Tables* tables = backends.cluster.tables()) {
     if (const auto network = state::find_row<Network>(tables->rows<Network>(), id))
       return network->spec.name;
   }
-  const std::vector<Network> known = control.local_networks();
+  const std::vector<Network> known = backends.tasks.local_networks();
   const auto network = std::ranges::find(known, id, &Network::id);
   return network == known.end() ? id.to_string() : network->spec.name;
 }
 
-Json network_settings(const ClusterControl& control, const Task& task) {
+Json network_settings(const Backends& backends, const Task& task) {
   Json ports = Json::object();
   for (const PublishedPort& port : task.host_ports) {
     const std::string key =
@@ -59,7 +59,7 @@ Json network_settings(const ClusterControl& control, const Task& task) {
   }
   Json networks = Json::object();
   for (const NetworkAddress& one : task.addresses) {
-    Json& network = networks[name_of(control, one.network)];
+    Json& network = networks[name_of(backends, one.network)];
     network = {{"NetworkID", one.network.to_string()},
                {"IPAddress", ipv4_text(one.address)},
                {"IPPrefixLen", one.prefix_bits}};
@@ -73,22 +73,23 @@ Json network_settings(const ClusterControl& control, const Task& task) {
   return {{"Ports", std::move(ports)}, {"Networks", std::move(networks)}};
 }
 
-std::string image_id_of(ClusterControl& control, const Task& task) {
-  const auto image = control.images().find(task.spec->container.image);
+std::string image_id_of(StorageBackend& storage, const Task& task) {
+  const auto image = storage.images().find(task.spec->container.image);
   return image ? image->id : "";
 }
 
 // What the container runs with, also from its image. Without its secrets and configs, which would
 // have to be read.
-ports::ContainerConfig config_of(ClusterControl& control, Task task) {
+ports::ContainerConfig config_of(const Backends& backends, Task task) {
   ContainerSpec& container = task.spec.own().container;
   container.secrets.clear();
   container.configs.clear();
-  const ports::Image image = control.images().find(container.image).value_or(ports::Image());
+  const ports::Image image =
+      backends.storage.images().find(container.image).value_or(ports::Image());
   ports::ContainerConfig known;  // if the image is not here yet
   known.mounts = container.mounts;
   known.env = container.env;
-  return agent::make_container_config(task, image.config, {}, control.description())
+  return agent::make_container_config(task, image.config, {}, backends.host.description())
       .value_or(std::move(known));
 }
 
@@ -105,23 +106,23 @@ Json mount_points(const ports::ContainerConfig& config) {
 }
 
 // Checks the filters "ancestor", "volume" and "network".
-bool passes_usage_filters(ClusterControl& control, const Filters& filters, const Task& task) {
+bool passes_usage_filters(const Backends& backends, const Filters& filters, const Task& task) {
   const auto any = [&](std::string_view key, const auto& is_match) {
     return !filters.has(key) || std::ranges::any_of(filters.values(key), is_match);
   };
   const auto is_image = [&](const std::string& name) {
-    const auto image = control.images().find(name);
-    return image && image->id == image_id_of(control, task);
+    const auto image = backends.storage.images().find(name);
+    return image && image->id == image_id_of(backends.storage, task);
   };
   const auto is_volume = [&](const std::string& name) {
-    return std::ranges::any_of(config_of(control, task).mounts, [&](const Mount& mount) {
+    return std::ranges::any_of(config_of(backends, task).mounts, [&](const Mount& mount) {
       return mount.source == name || mount.target == name;
     });
   };
   const auto is_network = [&](const std::string& name) {
     return is_attached_to(*task.spec, name) ||
            std::ranges::any_of(task.addresses, [&](const NetworkAddress& one) {
-             return name_of(control, one.network) == name;
+             return name_of(backends, one.network) == name;
            });
   };
   return any("ancestor", is_image) && any("volume", is_volume) && any("network", is_network);
@@ -135,12 +136,12 @@ void list_containers(const CallPtr& call) {
   size_t limit = 0;  // none; Docker's client sends -1 for this
   std::from_chars(limit_text.data(), limit_text.data() + limit_text.size(), limit);
   const bool shows_all = call->flag("all") || filters.has("status") || limit != 0;
-  std::vector<Task> tasks = call->control.local_tasks();
+  std::vector<Task> tasks = call->tasks.local_tasks();
   std::ranges::stable_sort(tasks, std::ranges::greater(),
                            [](const Task& task) { return task.meta.created_at; });
   Json list = Json::array();
   for (const Task& task : tasks) {
-    const Health* health = call->control.health_of(task.id);
+    const Health* health = call->tasks.health_of(task.id);
     const bool is_match =
         (shows_all || container_runs(task.status)) &&
         filters.matches_prefix("id", task.id.to_string()) &&
@@ -148,9 +149,9 @@ void list_containers(const CallPtr& call) {
         filters.matches_exactly("status", container_state(task)) &&
         filters.matches_exactly("health", health != nullptr ? to_string(health->state) : "none") &&
         filters.matches_labels("label", container_labels(task)) &&
-        passes_usage_filters(call->control, filters, task);
+        passes_usage_filters(*call, filters, task);
     if (is_match && (limit == 0 || list.size() < limit))
-      list.push_back(container_summary(call->control, task));
+      list.push_back(container_summary(*call, task));
   }
   call->reply(list);
 }
@@ -174,10 +175,10 @@ Json state_document(const Task& task, const Health* health) {
   return state;
 }
 
-Json config_document(ClusterControl& control, const Task& task,
+Json config_document(const Backends& backends, const Task& task,
                      const ports::ContainerConfig& config) {
   const ContainerSpec& container = task.spec->container;
-  const auto image = control.images().find(container.image);
+  const auto image = backends.storage.images().find(container.image);
   const std::vector<std::string>& entrypoint =
       container.command.empty() && image ? image->config.entrypoint : container.command;
   const bool begins_with_it =
@@ -216,24 +217,24 @@ Json host_document(const TaskSpec& spec) {
 
 void inspect_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, find_container(*call));
-  ClusterControl& control = call->control;
-  const ports::ContainerConfig config = config_of(control, task);
+  const Backends& backends = *call;
+  const ports::ContainerConfig config = config_of(backends, task);
   const auto arguments = config.args.begin() + (config.args.empty() ? 0 : 1);
   Json out;
   out["Id"] = task.id.to_string();
   out["Created"] = json::rfc3339(task.meta.created_at);
   out["Path"] = config.args.empty() ? "" : config.args.front();
   out["Args"] = std::vector(arguments, config.args.end());
-  out["State"] = state_document(task, control.health_of(task.id));
-  out["Image"] = image_id_of(control, task);
+  out["State"] = state_document(task, backends.tasks.health_of(task.id));
+  out["Image"] = image_id_of(backends.storage, task);
   out["Name"] = "/" + container_name(task);
   out["RestartCount"] = 0;
   out["Driver"] = "overlay2";
   out["Platform"] = "linux";
   out["HostConfig"] = host_document(*task.spec);
   out["Mounts"] = mount_points(config);
-  out["Config"] = config_document(control, task, config);
-  out["NetworkSettings"] = network_settings(control, task);
+  out["Config"] = config_document(backends, task, config);
+  out["NetworkSettings"] = network_settings(backends, task);
   call->reply(out);
 }
 
@@ -261,7 +262,7 @@ constexpr std::array kContainerRoutes{
 
 Result<Task> find_container(const Call& call) {
   const std::string& text = call.argument(0);
-  std::vector<Task> tasks = call.control.local_tasks();
+  std::vector<Task> tasks = call.tasks.local_tasks();
   std::erase_if(tasks, [&](const Task& task) {
     return !task.id.to_string().starts_with(text) && container_name(task) != text;
   });
@@ -278,8 +279,8 @@ Result<Task> find_running_container(const Call& call) {
   return Error{Errc::kConflict, "container " + task.id.to_string() + " is not running"};
 }
 
-Json container_summary(ClusterControl& control, const Task& task) {
-  const ports::ContainerConfig config = config_of(control, task);
+Json container_summary(const Backends& backends, const Task& task) {
+  const ports::ContainerConfig config = config_of(backends, task);
   std::string command;
   for (const std::string& word : config.args) command += (command.empty() ? "" : " ") + word;
   Json ports = Json::array();
@@ -292,15 +293,15 @@ Json container_summary(ClusterControl& control, const Task& task) {
   return {{"Id", task.id.to_string()},
           {"Names", {"/" + container_name(task)}},
           {"Image", task.spec->container.image},
-          {"ImageID", image_id_of(control, task)},
+          {"ImageID", image_id_of(backends.storage, task)},
           {"Command", command},
           {"Created", task.meta.created_at.ns / seconds(1).ns},
           {"Ports", std::move(ports)},
           {"Labels", json::write(container_labels(task))},
           {"State", container_state(task)},
-          {"Status", status_text(task, control.health_of(task.id), control.now())},
+          {"Status", status_text(task, backends.tasks.health_of(task.id), backends.system.now())},
           {"HostConfig", Json::object()},
-          {"NetworkSettings", {{"Networks", network_settings(control, task)["Networks"]}}},
+          {"NetworkSettings", {{"Networks", network_settings(backends, task)["Networks"]}}},
           {"Mounts", mount_points(config)}};
 }
 
@@ -308,7 +309,7 @@ void await_container(const CallPtr& call, TaskId task, ContainerAction action,
                      std::function<void(int64_t)> then) {
   const auto watch =
       std::make_shared<std::unique_ptr<Subscription>>();  // owns itself until it is reset
-  *watch = call->control.watch(
+  *watch = call->cluster.watch(
       [watch, task, action, then = std::move(then)](const Notification& notification) {
         const auto* change = std::get_if<ContainerNotification>(&notification);
         if (change == nullptr || change->id != task) return;

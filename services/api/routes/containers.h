@@ -14,7 +14,7 @@ Result<Task> find_container(const Call& call);
 // match; kConflict if it is not running.
 Result<Task> find_running_container(const Call& call);
 
-Json container_summary(ClusterControl& control, const Task& task);
+Json container_summary(const Backends& backends, const Task& task);
 
 // Responds to `docker attach` with the output from now on. In logs.cpp.
 void attach_output(const CallPtr& call);

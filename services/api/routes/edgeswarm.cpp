@@ -34,23 +34,22 @@ void join(const CallPtr& call) {
   const Status read = json::read(body, request);
   if (!read.ok()) return call->fail(read.error());
   if (request.token.empty()) return call->fail(invalid("token: missing join token"));
-  if (has_to_leave_first(call->control.status())) {
+  if (has_to_leave_first(call->membership.status())) {
     return call->fail(
         unavailable("this node is already in a cluster; run `edgeswarm leave` first"));
   }
-  call->control.join(
+  call->membership.join(
       {request.listen_address, request.advertise_address, request.addresses, request.token,
        request.availability, request.data_path},
       Call::then<void>(call, [call] {
-        const LocalStatus status = call->control.status();
+        const LocalStatus status = call->membership.status();
         call->reply({{"node", status.node.to_string()}, {"manager", status.is_manager}});
       }));
 }
 
 void show_metrics(const CallPtr& call) {
-  call->responder.send({200,
-                        {{"Content-Type", "text/plain; version=0.0.4"}},
-                        metrics_text(call->control.metrics())});
+  call->responder.send(
+      {200, {{"Content-Type", "text/plain; version=0.0.4"}}, metrics_text(call->host.metrics())});
 }
 
 constexpr std::array kEdgeswarmRoutes{

@@ -69,7 +69,7 @@ void stream_events(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call, Filters::parse(call->query("filters"), kEventFilters));
   ES_REPLY_TRY(const auto since, call, call->time("since"));
   ES_REPLY_TRY(const auto until, call, call->time("until"));
-  const WallTime now = call->control.now();
+  const WallTime now = call->system.now();
   const auto watch = std::make_shared<Watch>(Watch{call, filters, nullptr, nullptr});
   call->responder.start(200, {{"Content-Type", "application/json"}});
   for (const DockerEvent& event : call->events.past()) {
@@ -86,7 +86,7 @@ void stream_events(const CallPtr& call) {
     if (const auto self = weak.lock()) write_event(*self, event);
   });
   if (!until) return;
-  watch->deadline = call->control.after(*until - now, [weak] {
+  watch->deadline = call->system.after(*until - now, [weak] {
     if (const auto self = weak.lock()) self->call->responder.finish();
   });
 }

@@ -68,7 +68,7 @@ void list_files(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"id", "name", "names", "label"}));
   std::vector<state::Ref<StoredFile>> files;
-  for (const auto& [id, file] : call->control.tables()->rows<StoredFile>()) {
+  for (const auto& [id, file] : call->cluster.tables()->rows<StoredFile>()) {
     const FileSpec& spec = file->spec;
     if (spec.kind == kind && filters.matches_prefix("id", id.to_string()) &&
         filters.matches_prefix("name", spec.name) && filters.matches_exactly("names", spec.name) &&
@@ -79,7 +79,7 @@ void list_files(const CallPtr& call, FileKind kind) {
 }
 
 void inspect_file(const CallPtr& call, FileKind kind) {
-  ES_REPLY_TRY(const auto file, call, find_file(*call->control.tables(), kind, call->argument(0)));
+  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
   call->reply(file_document(*file));
 }
 
@@ -87,7 +87,7 @@ void create_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
   if (const Status valid = orchestrator::validate(spec); !valid.ok())
     return call->fail(valid.error());
-  call->control.submit(orchestrator::CreateFile{std::move(spec)},
+  call->cluster.submit(orchestrator::CreateFile{std::move(spec)},
                        Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
                          call->reply({{"ID", result.id}}, 201);
                        }));
@@ -96,21 +96,21 @@ void create_file(const CallPtr& call, FileKind kind) {
 void update_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(const Version version, call, call->version(to_string(kind)));
   ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
-  ES_REPLY_TRY(const auto file, call, find_file(*call->control.tables(), kind, call->argument(0)));
+  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
   const bool keeps_content =
       spec.data.empty() || (identity::constant_time_equal(spec.data, file->spec.data) &&
                             spec.is_template == file->spec.is_template);
   if (spec.name != file->spec.name || !keeps_content)
     return call->fail(invalid("only updates to Labels are allowed; create a " +
                               std::string(to_string(kind)) + " with another name"));
-  call->control.submit(
+  call->cluster.submit(
       orchestrator::LabelFile{file->id, version, std::move(spec.labels)},
       Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
 }
 
 void remove_file(const CallPtr& call, FileKind kind) {
-  ES_REPLY_TRY(const auto file, call, find_file(*call->control.tables(), kind, call->argument(0)));
-  call->control.submit(orchestrator::RemoveFile{file->id},
+  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
+  call->cluster.submit(orchestrator::RemoveFile{file->id},
                        Call::then<orchestrator::CommandResult>(
                            call, [call](const auto&) { call->reply_empty(204); }));
 }

@@ -5,7 +5,7 @@
 
 #include "core/base/amount.h"
 #include "core/base/utf8.h"
-#include "services/api/access.h"
+#include "core/membership/lifecycle.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
 #include "services/api/routes/routes.h"
@@ -78,7 +78,7 @@ void list_images(const CallPtr& call) {
     if (text != "true" && text != "false" && text != "1" && text != "0")
       return call->fail(invalid("invalid filter 'dangling=" + shortened(text, 64) + "'"));
   }
-  std::vector<ports::Image> images = call->control.images().list();
+  std::vector<ports::Image> images = call->storage.images().list();
   std::ranges::stable_sort(
       images, [](const auto& a, const auto& b) { return a.created_at > b.created_at; });
   Json list = Json::array();
@@ -92,7 +92,7 @@ void list_images(const CallPtr& call) {
 }
 
 void inspect_image(const CallPtr& call) {
-  const auto image = call->control.images().find(call->argument(0));
+  const auto image = call->storage.images().find(call->argument(0));
   if (!image) return call->fail(no_such_image(call->argument(0)));
   call->reply(image_document(*image));
 }
@@ -100,14 +100,14 @@ void inspect_image(const CallPtr& call) {
 void tag_image(const CallPtr& call) {
   const std::string tag(call->query("tag"));
   const std::string name = std::string(call->query("repo")) + (tag.empty() ? "" : ":") + tag;
-  call->control.images().tag(
+  call->storage.images().tag(
       call->argument(0), name, Call::then<void>(call, [call, name] {
-        if (const auto image = call->control.images().find(call->argument(0))) {
+        if (const auto image = call->storage.images().find(call->argument(0))) {
           // Clients send "docker.io/library/web:1", but the event should have "web:1".
           const auto tag_of_it = std::ranges::find_if(
               image->tags, [&](const std::string& one) { return name.ends_with(one); });
           const std::string& short_name = tag_of_it == image->tags.end() ? name : *tag_of_it;
-          call->events.add(image_event("tag", *image, short_name, call->control.now()));
+          call->events.add(image_event("tag", *image, short_name, call->system.now()));
         }
         call->reply_empty(201);
       }));
@@ -119,7 +119,7 @@ void report_removals(const Call& call, const ports::Image& before,
                      const std::optional<ports::Image>& after, Json& list) {
   const auto report = [&](const char* how, const char* action, const std::string& name) {
     list.push_back(Json{{how, name}});
-    call.events.add(image_event(action, before, name, call.control.now()));
+    call.events.add(image_event(action, before, name, call.system.now()));
   };
   for (const std::string& tag : before.tags) {
     const bool is_left = after && std::ranges::find(after->tags, tag) != after->tags.end();
@@ -129,13 +129,13 @@ void report_removals(const Call& call, const ports::Image& before,
 }
 
 void remove_image(const CallPtr& call) {
-  ports::Images& images = call->control.images();
+  ports::Images& images = call->storage.images();
   const auto before = images.find(call->argument(0));
   if (!before) return call->fail(no_such_image(call->argument(0)));
   images.remove(call->argument(0), call->flag("force"),
                 Call::then<void>(call, [call, before = *before] {
                   Json list = Json::array();
-                  report_removals(*call, before, call->control.images().find(before.id), list);
+                  report_removals(*call, before, call->storage.images().find(before.id), list);
                   call->reply(list);
                 }));
 }
@@ -155,7 +155,7 @@ void remove_each(const CallPtr& call, std::vector<ports::Image> images, Json del
     return call->reply({{"ImagesDeleted", deleted}, {"SpaceReclaimed", freed_bytes}});
   const ports::Image image = std::move(images.back());
   images.pop_back();
-  call->control.images().remove(image.id, true, [=](const Status& removed) mutable {
+  call->storage.images().remove(image.id, true, [=](const Status& removed) mutable {
     if (removed.ok()) report_removals(*call, image, std::nullopt, deleted);
     remove_each(call, std::move(images), std::move(deleted),
                 freed_bytes + (removed.ok() ? image.size_bytes : 0));
@@ -166,20 +166,21 @@ void prune_images(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"dangling", "until", "label", "label!"}));
   ES_REPLY_TRY(const std::optional<bool> only_dangling, call, filters.flag("dangling"));
-  ES_REPLY_TRY(const WallTime until, call, prune_limit(filters, call->control.now()));
-  if (call->control.status().state == SwarmState::kLocked) return call->fail(swarm_is_locked());
+  ES_REPLY_TRY(const WallTime until, call, prune_limit(filters, call->system.now()));
+  if (call->membership.status().state == SwarmState::kLocked)
+    return call->fail(membership::swarm_is_locked());
   // As with Docker, tasks that have ended count while they are in the history. A manager may also
   // have the only copy of an image that other nodes will need.
   std::set<std::string> used;
   const auto keep = [&](const TaskSpec& spec) {
-    if (const auto image = call->control.images().find(spec.container.image))
+    if (const auto image = call->storage.images().find(spec.container.image))
       used.insert(image->id);
   };
-  for (const Task& task : call->control.local_tasks()) keep(*task.spec);
-  if (const state::Tables* tables = call->control.tables()) {
+  for (const Task& task : call->tasks.local_tasks()) keep(*task.spec);
+  if (const state::Tables* tables = call->cluster.tables()) {
     for (const auto& [id, service] : tables->rows<Service>()) keep(*service->spec.task);
   }
-  std::vector<ports::Image> images = call->control.images().list();
+  std::vector<ports::Image> images = call->storage.images().list();
   std::erase_if(images, [&](const ports::Image& image) {
     return used.contains(image.id) || (only_dangling != false && !image.tags.empty()) ||
            image.created_at >= until || !filters.matches_labels("label", image.config.labels) ||

@@ -49,14 +49,14 @@ Status check_log(const TaskSpec& task) {
 }
 
 void service_logs(const CallPtr& call) {
-  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
+  ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
   const Status kept = check_log(*service->spec.task);
   if (!kept.ok()) return call->fail(kept.error());
   stream_logs(call, service->id, service->spec.task->container.tty);
 }
 
 void task_logs(const CallPtr& call) {
-  ES_REPLY_TRY(const auto task, call, find_task(*call->control.tables(), call->argument(0)));
+  ES_REPLY_TRY(const auto task, call, find_task(*call->cluster.tables(), call->argument(0)));
   const Status kept = check_log(*task->spec);
   if (!kept.ok()) return call->fail(kept.error());
   stream_logs(call, task->id, task->spec->container.tty);

@@ -82,9 +82,9 @@ Json common_document(const NetworkSummary& summary) {
 }
 
 // The tasks of this node that are in the network.
-Json containers_in(const ClusterControl& control, NetworkId network) {
+Json containers_in(const TaskBackend& local, NetworkId network) {
   Json containers = Json::object();
-  for (const Task& task : control.local_tasks()) {
+  for (const Task& task : local.local_tasks()) {
     for (const NetworkAddress& one : task.addresses) {
       if (one.network != network || is_terminal(task.status.state)) continue;
       const std::vector<std::string> texts = address_texts(one, one.prefix_bits);
@@ -174,7 +174,7 @@ void list_networks(const CallPtr& call) {
     if (!dangling.value_or(false) && passes_filters(filters, summary_of(network)))
       list.push_back(common_document(summary_of(network)));
   }
-  if (const state::Tables* tables = call->control.tables()) {
+  if (const state::Tables* tables = call->cluster.tables()) {
     for (const auto& [id, network] : tables->rows<Network>()) {
       const bool is_dangling = !network->spec.ingress && tables->services_in(id).empty();
       if (dangling.value_or(is_dangling) == is_dangling &&
@@ -182,7 +182,7 @@ void list_networks(const CallPtr& call) {
         list.push_back(network_document(*network));
     }
   } else if (!dangling.value_or(false)) {
-    for (const Network& network : call->control.local_networks()) {
+    for (const Network& network : call->tasks.local_networks()) {
       if (passes_filters(filters, summary_of(network))) list.push_back(network_document(network));
     }
   }
@@ -192,7 +192,7 @@ void list_networks(const CallPtr& call) {
 // On a worker
 void inspect_local_network(const CallPtr& call) {
   const std::string& wanted = call->argument(0);
-  const std::vector<Network> known = call->control.local_networks();
+  const std::vector<Network> known = call->tasks.local_networks();
   auto found = std::ranges::find(known, wanted, [](const Network& one) { return one.spec.name; });
   if (found == known.end()) {
     found = std::ranges::find_if(
@@ -201,7 +201,7 @@ void inspect_local_network(const CallPtr& call) {
   if (found == known.end())
     return call->fail(not_found("network " + shortened(wanted) + " not found"));
   Json document = network_document(*found);
-  document["Containers"] = containers_in(call->control, found->id);
+  document["Containers"] = containers_in(call->tasks, found->id);
   call->reply(document);
 }
 
@@ -215,11 +215,11 @@ void inspect_network(const CallPtr& call) {
   }
   if (!call->query("scope").empty() && call->query("scope") != "swarm")
     return call->fail(not_found("network " + shortened(call->argument(0)) + " not found"));
-  const state::Tables* tables = call->control.tables();
+  const state::Tables* tables = call->cluster.tables();
   if (tables == nullptr) return inspect_local_network(call);
   ES_REPLY_TRY(const auto network, call, find_network(*tables, call->argument(0)));
   Json document = network_document(*network);
-  document["Containers"] = containers_in(call->control, network->id);
+  document["Containers"] = containers_in(call->tasks, network->id);
   if (call->flag("verbose")) {
     document["Peers"] = peers(*tables);
     document["Services"] = services_in(*tables, network->id);
@@ -236,7 +236,7 @@ void create_network(const CallPtr& call) {
   std::string warning;
   for (const std::string& name : unknown)
     warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
-  call->control.submit(
+  call->cluster.submit(
       orchestrator::CreateNetwork{std::move(spec)},
       Call::then<orchestrator::CommandResult>(call, [call, warning](const auto& result) {
         call->reply({{"Id", result.id}, {"Warning", warning}}, 201);
@@ -248,8 +248,8 @@ void remove_network(const CallPtr& call) {
     return call->fail(
         {Errc::kUnauthorized, *name + " is a pre-defined network and cannot be removed"});
   }
-  ES_REPLY_TRY(const auto network, call, find_network(*call->control.tables(), call->argument(0)));
-  call->control.submit(orchestrator::RemoveNetwork{network->id},
+  ES_REPLY_TRY(const auto network, call, find_network(*call->cluster.tables(), call->argument(0)));
+  call->cluster.submit(orchestrator::RemoveNetwork{network->id},
                        Call::then<orchestrator::CommandResult>(
                            call, [call](const auto&) { call->reply_empty(204); }));
 }
@@ -264,7 +264,7 @@ void prune_next(const CallPtr& call, const std::shared_ptr<Pruning>& pruning) {
   if (pruning->rest.empty()) return call->reply({{"NetworksDeleted", pruning->removed}});
   const state::Ref<Network> network = pruning->rest.back();
   pruning->rest.pop_back();
-  call->control.submit(orchestrator::RemoveNetwork{network->id},
+  call->cluster.submit(orchestrator::RemoveNetwork{network->id},
                        [call, pruning, network](const auto& result) {
                          if (result.ok()) pruning->removed.push_back(network->spec.name);
                          prune_next(call, pruning);
@@ -286,9 +286,9 @@ Result<std::optional<WallTime>> created_until(const Filters& filters, WallTime n
 void prune_networks(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"label", "label!", "until"}));
-  ES_REPLY_TRY(const auto until, call, created_until(filters, call->control.now()));
+  ES_REPLY_TRY(const auto until, call, created_until(filters, call->system.now()));
   const auto pruning = std::make_shared<Pruning>();
-  const state::Tables& tables = *call->control.tables();
+  const state::Tables& tables = *call->cluster.tables();
   for (const auto& [id, network] : tables.rows<Network>()) {
     const bool is_unused = !network->spec.ingress && tables.services_in(id).empty();
     const bool is_kept =

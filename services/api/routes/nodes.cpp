@@ -46,33 +46,33 @@ void list_nodes(const CallPtr& call) {
   if (known.ok()) known = check_filter_values(filters, "membership", {"accepted", "pending"});
   if (!known.ok()) return call->fail(known.error());
   Json list = Json::array();
-  for (const auto& [id, node] : call->control.tables()->rows<Node>()) {
+  for (const auto& [id, node] : call->cluster.tables()->rows<Node>()) {
     if (passes_filters(filters, *node))
-      list.push_back(node_document(*node, node_view(call->control, *node)));
+      list.push_back(node_document(*node, node_view(*call, *node)));
   }
   call->reply(list);
 }
 
 void inspect_node(const CallPtr& call) {
-  ES_REPLY_TRY(const auto node, call, find_node(*call->control.tables(), call->argument(0)));
-  call->reply(node_document(*node, node_view(call->control, *node)));
+  ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
+  call->reply(node_document(*node, node_view(*call, *node)));
 }
 
 void update_node(const CallPtr& call) {
   ES_REPLY_TRY(const Version version, call, call->version("node"));
   ES_REPLY_TRY(const Json body, call, call->body());
   ES_REPLY_TRY(NodeSpec spec, call, read_node_spec(body));
-  ES_REPLY_TRY(const auto node, call, find_node(*call->control.tables(), call->argument(0)));
+  ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  call->control.submit(
+  call->cluster.submit(
       orchestrator::UpdateNode{node->id, version, std::move(spec)},
       Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
 }
 
 void remove_node(const CallPtr& call) {
-  ES_REPLY_TRY(const auto node, call, find_node(*call->control.tables(), call->argument(0)));
-  call->control.submit(
+  ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
+  call->cluster.submit(
       orchestrator::RemoveNode{node->id, call->flag("force")},
       Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
 }

@@ -36,7 +36,7 @@ Result<RegistryLogin> read_login(std::string_view text) {
 Result<ports::PullRequest> pull_request_of(const Call& call, const std::string& image) {
   ES_TRY(std::string reference, images::familiar_reference(image));
   ES_TRY(RegistryLogin login, login_of(call, image));
-  ports::PullRequest request{std::move(reference), std::move(login), call.control.board().platform};
+  ports::PullRequest request{std::move(reference), std::move(login), call.host.board().platform};
   auto parts = split_nonempty(call.query("platform"), '/');
   if (parts.empty()) return request;
   if (parts.size() == 1) parts.insert(parts.begin(), "linux");
@@ -55,7 +55,7 @@ class PullResponse {
   PullResponse(CallPtr call, std::string reference)
       : call_(std::move(call)),
         reference_(std::move(reference)),
-        before_(call_->control.images().find(reference_)) {}
+        before_(call_->storage.images().find(reference_)) {}
 
   void progress(const ports::LayerProgress& layer) const {
     constexpr const char* kStatusTexts[] = {"Already exists", "Pulling fs layer", "Downloading",
@@ -74,9 +74,9 @@ class PullResponse {
   void finish(const Result<std::string>& digest) const {
     if (!digest.ok() && !call_->responder.started()) return call_->fail(digest.error());
     if (digest.ok()) {
-      const auto image = call_->control.images().find(reference_);
+      const auto image = call_->storage.images().find(reference_);
       const bool is_same = image && before_ && image->id == before_->id;
-      if (image) call_->events.add(image_event("pull", *image, reference_, call_->control.now()));
+      if (image) call_->events.add(image_event("pull", *image, reference_, call_->system.now()));
       write_line({{"status", "Digest: " + *digest}});
       write_line({{"status", (is_same ? "Status: Image is up to date for "
                                       : "Status: Downloaded newer image for ") +
@@ -110,7 +110,7 @@ void pull_image(const CallPtr& call) {
     return call->fail(
         {Errc::kUnsupported,
          "importing a file system is not supported; load an archive that `docker save` made"});
-  if (call->control.image_distribution() == nullptr) return call->fail(no_registries());
+  if (call->storage.image_distribution() == nullptr) return call->fail(no_registries());
   std::string image(call->query("fromImage"));
   const std::string tag(call->query("tag"));
   const auto parts = ImageReference::parse(image);
@@ -121,7 +121,7 @@ void pull_image(const CallPtr& call) {
     image = name->repository + (is_digest(tag) ? "@" : ":") + tag;
   ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, image));
   const auto response = std::make_shared<PullResponse>(call, request.reference);
-  call->responder.on_gone(call->control.image_distribution()->pull(
+  call->responder.on_gone(call->storage.image_distribution()->pull(
       std::move(request),
       [response](const ports::LayerProgress& layer) { response->progress(layer); },
       [response](const Result<std::string>& digest) { response->finish(digest); }));
@@ -132,7 +132,7 @@ void pull_image(const CallPtr& call) {
 // (service_request.h).
 void inspect_distribution(const CallPtr& call) {
   const auto reply_from_local = [call](const Error& error) {
-    const auto image = call->control.images().find(call->argument(0));
+    const auto image = call->storage.images().find(call->argument(0));
     if (!image) return call->fail(error);
     const std::string digest = image->is_copy && !image->digests.empty()
                                    ? std::string(cut_at(image->digests.back(), '@').second)
@@ -141,15 +141,15 @@ void inspect_distribution(const CallPtr& call) {
         distribution_document({digest, "application/vnd.oci.image.manifest.v1+json",
                                static_cast<uint64_t>(image->size_bytes), image->platforms}));
   };
-  const auto local = call->control.images().find(call->argument(0));
-  if (call->control.image_distribution() == nullptr ||
+  const auto local = call->storage.images().find(call->argument(0));
+  if (call->storage.image_distribution() == nullptr ||
       (local && (!local->is_copy || local->digests.empty())))
     return reply_from_local(no_registries());
   ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, call->argument(0)));
-  const std::shared_ptr<Subscription> deadline = call->control.after(
+  const std::shared_ptr<Subscription> deadline = call->system.after(
       kLookUpTimeout,
       [reply_from_local] { reply_from_local({Errc::kTimeout, "the registry does not respond"}); });
-  call->control.image_distribution()->resolve(
+  call->storage.image_distribution()->resolve(
       std::move(request),
       [call, reply_from_local, deadline](const Result<ports::RegistryEntry>& entry) {
         if (!entry.ok()) return reply_from_local(entry.error());
@@ -159,10 +159,10 @@ void inspect_distribution(const CallPtr& call) {
 
 // The client stores the login itself.
 void check_login(const CallPtr& call) {
-  if (call->control.image_distribution() == nullptr) return call->fail(no_registries());
+  if (call->storage.image_distribution() == nullptr) return call->fail(no_registries());
   ES_REPLY_TRY(RegistryLogin login, call, read_login(call->request.body));
   login.registry = images::registry_of_address(login.registry);
-  call->control.image_distribution()->check_login(std::move(login), [call](const Status& checked) {
+  call->storage.image_distribution()->check_login(std::move(login), [call](const Status& checked) {
     if (checked.ok()) return call->reply({{"Status", "Login Succeeded"}});
     const Error& error = checked.error();
     call->responder.send(

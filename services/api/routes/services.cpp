@@ -46,10 +46,9 @@ void list_services(const CallPtr& call) {
     Json status;  // null: not requested
   };
   std::vector<ServiceRow> rows;
-  for (const auto& [id, service] : call->control.tables()->rows<Service>()) {
+  for (const auto& [id, service] : call->cluster.tables()->rows<Service>()) {
     if (!passes_filters(filters, *service)) continue;
-    rows.push_back(
-        {service, call->flag("status") ? service_status(call->control, *service) : Json()});
+    rows.push_back({service, call->flag("status") ? service_status(*call, *service) : Json()});
   }
   const size_t count = rows.size();
   reply_list(call, count, [rows = std::move(rows)](size_t index) {
@@ -60,7 +59,7 @@ void list_services(const CallPtr& call) {
 }
 
 void inspect_service(const CallPtr& call) {
-  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
+  ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
   call->reply(call->flag("insertDefaults") ? service_document_with_defaults(*service)
                                            : service_document(*service));
 }
@@ -84,17 +83,17 @@ void create_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
   ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
-  complete_service_spec(call->control.images(), nullptr, spec);
+  complete_service_spec(call->storage.images(), nullptr, spec);
   ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
-  resolve_files(*call->control.tables(), spec);
-  const Status resolved = resolve_networks(*call->control.tables(), spec);
+  resolve_files(*call->cluster.tables(), spec);
+  const Status resolved = resolve_networks(*call->cluster.tables(), spec);
   if (!resolved.ok()) return call->fail(resolved.error());
-  if (spec.name.empty()) spec.name = make_service_name(call->control);
+  if (spec.name.empty()) spec.name = make_service_name(*call);
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
   auto warnings = warnings_of(unknown, nullptr, spec);
-  call->control.submit(
+  call->cluster.submit(
       orchestrator::CreateService{std::move(spec)},
       Call::then<CommandResult>(call, [call, warnings =
                                                  std::move(warnings)](const CommandResult& result) {
@@ -144,17 +143,17 @@ void update_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
   ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
-  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
-  complete_service_spec(call->control.images(), &service->spec, spec);
+  ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
+  complete_service_spec(call->storage.images(), &service->spec, spec);
   ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
   keep_port_settings(service->spec, body, spec);
-  resolve_files(*call->control.tables(), spec);
-  const Status resolved = resolve_networks(*call->control.tables(), spec);
+  resolve_files(*call->cluster.tables(), spec);
+  const Status resolved = resolve_networks(*call->cluster.tables(), spec);
   if (!resolved.ok()) return call->fail(resolved.error());
   const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
   auto warnings = warnings_of(unknown, &service->spec, spec);
-  call->control.submit(
+  call->cluster.submit(
       orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
       Call::then<CommandResult>(
           call, [call, warnings = std::move(warnings)](const CommandResult& result) {
@@ -163,8 +162,8 @@ void update_service(const CallPtr& call) {
 }
 
 void remove_service(const CallPtr& call) {
-  ES_REPLY_TRY(const auto service, call, find_service(*call->control.tables(), call->argument(0)));
-  call->control.submit(
+  ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
+  call->cluster.submit(
       orchestrator::RemoveService{service->id},
       Call::then<CommandResult>(call, [call](const CommandResult&) { call->reply_empty(); }));
 }

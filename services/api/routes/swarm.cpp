@@ -4,6 +4,7 @@
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/membership/lifecycle.h"
 #include "core/orchestrator/commands/validate.h"
 #include "services/api/access.h"
 #include "services/api/documents/documents.h"
@@ -97,10 +98,11 @@ Result<InitOptions> read_init(const Json& body) {
 void init_swarm(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   ES_REPLY_TRY(InitOptions options, call, read_init(body));
-  if (has_to_leave_first(call->control.status()) && !options.force_new_cluster)
+  if (has_to_leave_first(call->membership.status()) && !options.force_new_cluster)
     return call->fail(already_in_swarm());
-  call->control.init(std::move(options),
-                     Call::then<NodeId>(call, [call](NodeId id) { call->reply(id.to_string()); }));
+  call->membership.init(std::move(options), Call::then<NodeId>(call, [call](NodeId id) {
+                          call->reply(id.to_string());
+                        }));
 }
 
 void join_swarm(const CallPtr& call) {
@@ -109,24 +111,24 @@ void join_swarm(const CallPtr& call) {
   json::UnknownNames unknown;
   const Status read = json::read(body, form, json::Path(unknown));
   if (!read.ok()) return call->fail(read.error());
-  if (has_to_leave_first(call->control.status())) return call->fail(already_in_swarm());
-  call->control.join({form.listen_address, form.advertise_address, form.remote_addresses,
-                      form.token, form.availability, form.data_path},
-                     Call::then<void>(call, [call] { call->reply_empty(); }));
+  if (has_to_leave_first(call->membership.status())) return call->fail(already_in_swarm());
+  call->membership.join({form.listen_address, form.advertise_address, form.remote_addresses,
+                         form.token, form.availability, form.data_path},
+                        Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 
 // Returns Docker's message why a manager should not leave without force.
 Error manager_leave_error(const CallPtr& call) {
   std::string message =
       "You are attempting to leave the swarm on a node that is participating as a manager. ";
-  const state::Tables* tables = call->control.tables();
+  const state::Tables* tables = call->cluster.tables();
   size_t managers = 0;
   size_t reachable = 0;
   if (tables != nullptr) {
     for (const auto& [id, node] : tables->rows<Node>()) {
       if (!node->manager) continue;
       ++managers;
-      if (call->control.is_reachable(id)) ++reachable;
+      if (call->cluster.is_reachable(id)) ++reachable;
     }
   }
   if (managers == 1) {
@@ -150,19 +152,19 @@ Error manager_leave_error(const CallPtr& call) {
 }
 
 void leave_swarm(const CallPtr& call) {
-  if (call->control.status().state == SwarmState::kInactive)
-    return call->fail(unavailable("This node is not part of a swarm"));
+  if (call->membership.status().state == SwarmState::kInactive)
+    return call->fail(membership::not_in_swarm());
   const bool force = call->flag("force");
-  if (call->control.status().is_manager && !force) return call->fail(manager_leave_error(call));
-  call->control.leave(force, Call::then<void>(call, [call] { call->reply_empty(); }));
+  if (call->membership.status().is_manager && !force) return call->fail(manager_leave_error(call));
+  call->membership.leave(force, Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 
 void inspect_swarm(const CallPtr& call) {
-  const auto cluster = call->control.tables()->cluster();
+  const auto cluster = call->cluster.tables()->cluster();
   if (!cluster) return call->fail(not_found("no such cluster"));
-  Json out = cluster_document(*cluster, tls_info(call->control));
-  out["JoinTokens"] = Json{{"Worker", call->control.join_token(NodeRole::kWorker)},
-                           {"Manager", call->control.join_token(NodeRole::kManager)}};
+  Json out = cluster_document(*cluster, tls_info(call->cluster));
+  out["JoinTokens"] = Json{{"Worker", call->cluster.join_token(NodeRole::kWorker)},
+                           {"Manager", call->cluster.join_token(NodeRole::kManager)}};
   call->reply(out);
 }
 
@@ -170,32 +172,32 @@ void update_swarm(const CallPtr& call) {
   ES_REPLY_TRY(const Version version, call, call->version("swarm"));
   ES_REPLY_TRY(const Json body, call, call->body());
   ES_REPLY_TRY(ClusterSpec spec, call, read_cluster_spec(body));
-  const auto cluster = call->control.tables()->cluster();
+  const auto cluster = call->cluster.tables()->cluster();
   const ClusterSpec before = cluster ? cluster->spec : ClusterSpec();
   if (spec.force_rotate == 0)
     spec.force_rotate = before.force_rotate;  // docker-py sends only what changes
   orchestrator::UpdateCluster update{version, spec, {}};
   const bool rotates_ca = spec.force_rotate != before.force_rotate;
   if (rotates_ca) {
-    ES_REPLY_TRY(update.fresh_ca, call, call->control.create_ca());
+    ES_REPLY_TRY(update.fresh_ca, call, call->system.create_ca());
   }
   if (rotates_ca || call->flag("rotateWorkerToken"))
-    update.fresh_secrets.worker = call->control.random_bytes(kSecretBytes);
+    update.fresh_secrets.worker = call->system.random_bytes(kSecretBytes);
   if (rotates_ca || call->flag("rotateManagerToken"))
-    update.fresh_secrets.manager = call->control.random_bytes(kSecretBytes);
+    update.fresh_secrets.manager = call->system.random_bytes(kSecretBytes);
   if (spec.auto_lock && (!before.auto_lock || call->flag("rotateManagerUnlockKey")))
-    update.fresh_unlock_key = call->control.random_bytes(kUnlockKeyBytes);
-  call->control.submit(
+    update.fresh_unlock_key = call->system.random_bytes(kUnlockKeyBytes);
+  call->cluster.submit(
       std::move(update),
       Call::then<CommandResult>(call, [call](const CommandResult&) { call->reply_empty(); }));
 }
 
 // Tries a read barrier first, but works without a quorum: the other managers may be locked.
 void show_unlock_key(const CallPtr& call) {
-  call->control.barrier([call](const Status&) {
+  call->cluster.barrier([call](const Status&) {
     if (call->responder.gone()) return;  // the daemon may be ending
     const auto cluster =
-        call->control.tables() == nullptr ? nullptr : call->control.tables()->cluster();
+        call->cluster.tables() == nullptr ? nullptr : call->cluster.tables()->cluster();
     if (!cluster)
       return call->fail(unavailable("this node does not know the unlock key; ask another manager"));
     std::string text = base64(cluster->unlock_key);
@@ -212,9 +214,8 @@ void unlock_swarm(const CallPtr& call) {
   const auto key = text.starts_with(kUnlockKeyPrefix)
                        ? from_base64(text.substr(kUnlockKeyPrefix.size()) + "=")
                        : std::nullopt;
-  const Status unlocked = call->control.unlock(key.value_or(""));
-  if (!unlocked.ok()) return call->fail(unlocked.error());
-  call->reply_empty();
+  call->membership.unlock(key.value_or(""),
+                          Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 
 constexpr std::array kSwarmRoutes{

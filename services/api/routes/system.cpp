@@ -21,7 +21,7 @@ void ping(const CallPtr& call) {
                          {"Cache-Control", "no-cache, no-store, must-revalidate"},
                          {"Pragma", "no-cache"},
                          {"Builder-Version", "1"},
-                         {"Swarm", swarm_header(call->control.status())}},
+                         {"Swarm", swarm_header(call->membership.status())}},
                         "OK"});
 }
 
@@ -29,8 +29,8 @@ void ping(const CallPtr& call) {
 constexpr const char* kGoVersion = "none (written in C++)";
 
 void show_version(const CallPtr& call) {
-  const DaemonInfo info = call->control.daemon_info();
-  const ports::HostInfo board = call->control.board();
+  const DaemonInfo info = call->host.daemon_info();
+  const ports::HostInfo board = call->host.board();
   Json details{{"ApiVersion", kApiVersion},
                {"MinAPIVersion", kMinApiVersion},
                {"Arch", board.platform.architecture},
@@ -61,8 +61,8 @@ void show_version(const CallPtr& call) {
                {"BuildTime", info.build_time}});
 }
 
-Json swarm_document(const ClusterControl& control) {
-  const LocalStatus status = control.status();
+Json swarm_document(const Backends& backends) {
+  const LocalStatus status = backends.membership.status();
   Json out{{"NodeID", status.node.to_string()},
            {"NodeAddr", status.address.ip},
            {"LocalNodeState", to_string(status.state)},
@@ -73,13 +73,13 @@ Json swarm_document(const ClusterControl& control) {
     out["RemoteManagers"].push_back(
         Json{{"NodeID", manager.node.to_string()}, {"Addr", manager.address.to_string()}});
   }
-  const state::Tables* tables = control.tables();
+  const state::Tables* tables = backends.cluster.tables();
   if (tables == nullptr || !tables->cluster()) return out;
   size_t managers = 0;
   for (const auto& [id, node] : tables->rows<Node>()) managers += node->manager ? 1 : 0;
   out["Nodes"] = tables->rows<Node>().size();
   out["Managers"] = managers;
-  out["Cluster"] = cluster_document(*tables->cluster(), tls_info(control));
+  out["Cluster"] = cluster_document(*tables->cluster(), tls_info(backends.cluster));
   return out;
 }
 
@@ -88,9 +88,9 @@ struct TaskCounts {
   int64_t ended = 0;
 };
 
-TaskCounts count_tasks(const ClusterControl& control) {
+TaskCounts count_tasks(const TaskBackend& local) {
   TaskCounts counts;
-  for (const Task& task : control.local_tasks()) {
+  for (const Task& task : local.local_tasks()) {
     if (container_runs(task.status))
       ++counts.running;
     else if (is_terminal(task.status.state))
@@ -142,9 +142,9 @@ void put_engine(Json& out, const DaemonInfo& info, const ports::HostInfo& board)
   for (const auto& [name, value] : info.store) out["Store"][name] = value;  // not in Docker
 }
 
-void put_host(Json& out, const ClusterControl& control, const ports::HostInfo& board) {
-  const BoardReadings readings = control.read_board();
-  const NodeDescription description = control.description();
+void put_host(Json& out, const Backends& backends, const ports::HostInfo& board) {
+  const BoardReadings readings = backends.host.read_board();
+  const NodeDescription description = backends.host.description();
   const std::string& model = description.board.model;
   out["Name"] = description.hostname;
   out["KernelVersion"] = board.kernel_release;
@@ -158,21 +158,23 @@ void put_host(Json& out, const ClusterControl& control, const ports::HostInfo& b
   Json labels = Json::array();
   for (const auto& [name, value] : description.engine_labels) labels.push_back(name + "=" + value);
   out["Labels"] = std::move(labels);
-  out["SystemTime"] = json::rfc3339(control.now());
+  out["SystemTime"] = json::rfc3339(backends.system.now());
 }
 
 void show_info(const CallPtr& call) {
-  const ClusterControl& control = call->control;
-  const DaemonInfo info = control.daemon_info();
-  const ports::HostInfo board = control.board();
-  const TaskCounts tasks = count_tasks(control);
-  Json out{
-      {"ID", control.status().node.to_string()}, {"Containers", tasks.running + tasks.ended},
-      {"ContainersRunning", tasks.running},      {"ContainersPaused", 0},
-      {"ContainersStopped", tasks.ended},        {"Images", call->control.images().list().size()}};
+  const Backends& backends = *call;
+  const DaemonInfo info = backends.host.daemon_info();
+  const ports::HostInfo board = backends.host.board();
+  const TaskCounts tasks = count_tasks(backends.tasks);
+  Json out{{"ID", backends.membership.status().node.to_string()},
+           {"Containers", tasks.running + tasks.ended},
+           {"ContainersRunning", tasks.running},
+           {"ContainersPaused", 0},
+           {"ContainersStopped", tasks.ended},
+           {"Images", call->storage.images().list().size()}};
   put_engine(out, info, board);
-  put_host(out, control, board);
-  out["Swarm"] = swarm_document(control);
+  put_host(out, backends, board);
+  out["Swarm"] = swarm_document(backends);
   out["Warnings"] = info.warnings;
   call->reply(out);
 }

@@ -16,8 +16,8 @@ namespace {
 constexpr std::string_view kUpToDate = "_up-to-date";  // for the progress display of Docker's CLI
 
 // Like Docker's daemon, replaces names of services and nodes by IDs. Errors: kNotFound, kInvalid.
-Status resolve_names(const ClusterControl& control, Filters& filters) {
-  const state::Tables& tables = *control.tables();
+Status resolve_names(const Backends& backends, Filters& filters) {
+  const state::Tables& tables = *backends.cluster.tables();
   std::vector<std::string> services;
   for (const std::string& text : filters.values("service")) {
     ES_TRY(const auto service, find_service(tables, text));
@@ -26,7 +26,7 @@ Status resolve_names(const ClusterControl& control, Filters& filters) {
   std::vector<std::string> nodes;
   for (const std::string& text : filters.values("node")) {
     if (text == "self") {
-      nodes.push_back(control.status().node.to_string());
+      nodes.push_back(backends.membership.status().node.to_string());
       continue;
     }
     ES_TRY(const auto node, find_node(tables, text));
@@ -64,23 +64,24 @@ void list_tasks(const CallPtr& call) {
   ES_REPLY_TRY(Filters filters, call,
                Filters::parse(call->query("filters"), {"id", "name", "label", "service", "node",
                                                        "desired-state", "runtime", kUpToDate}));
-  const Status resolved = resolve_names(call->control, filters);
+  const Status resolved = resolve_names(*call, filters);
   if (!resolved.ok()) return call->fail(resolved.error());
-  const state::Tables& tables = *call->control.tables();
-  const NodeId self = call->control.status().node;
+  const state::Tables& tables = *call->cluster.tables();
+  const NodeId self = call->membership.status().node;
   std::vector<state::Ref<Task>> tasks;
   for (const auto& [id, task] : tables.rows<Task>()) {
     if (passes_filters(tables, filters, *task)) tasks.push_back(task);
   }
   const size_t count = tasks.size();
-  reply_list(call, count, [&control = call->control, self, tasks = std::move(tasks)](size_t index) {
-    return task_view(control, self, *tasks[index]);
-  });
+  reply_list(call, count,
+             [backends = Backends(*call), self, tasks = std::move(tasks)](size_t index) {
+               return task_view(backends, self, *tasks[index]);
+             });
 }
 
 void inspect_task(const CallPtr& call) {
-  ES_REPLY_TRY(const auto task, call, find_task(*call->control.tables(), call->argument(0)));
-  call->reply(task_view(call->control, call->control.status().node, *task));
+  ES_REPLY_TRY(const auto task, call, find_task(*call->cluster.tables(), call->argument(0)));
+  call->reply(task_view(*call, call->membership.status().node, *task));
 }
 
 constexpr std::array kTaskRoutes{

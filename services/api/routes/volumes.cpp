@@ -32,12 +32,12 @@ struct VolumeForm {
 // to start, for example after a reboot.
 class VolumeUsers {
  public:
-  explicit VolumeUsers(ClusterControl& control) {
-    for (const auto& [task, names] : control.volumes()->uses()) {
+  explicit VolumeUsers(const Backends& backends) {
+    for (const auto& [task, names] : backends.storage.volumes()->uses()) {
       for (const std::string& name : names) users_[name] = task;
     }
-    const NodeDescription node = control.description();
-    for (const Task& task : control.local_tasks()) {
+    const NodeDescription node = backends.host.description();
+    for (const Task& task : backends.tasks.local_tasks()) {
       for (const std::string& name : agent::named_volumes(task, node)) users_[name] = task.id;
       users_[anonymous_volume(task.id, 0)] = task.id;
     }
@@ -54,14 +54,14 @@ class VolumeUsers {
   std::map<std::string, TaskId> users_;
 };
 
-Json volume_document(ClusterControl& control, const Volume& volume) {
+Json volume_document(StorageBackend& storage, const Volume& volume) {
   const auto or_null = [](const Labels& labels) {
     return labels.empty() ? Json() : json::write(labels);
   };
   return {{"CreatedAt", json::write(volume.created_at)},
           {"Driver", kVolumeDriver},
           {"Labels", or_null(volume.labels)},
-          {"Mountpoint", control.volumes()->data_path(volume.name)},
+          {"Mountpoint", storage.volumes()->data_path(volume.name)},
           {"Name", volume.name},
           {"Options", or_null(volume.options)},
           {"Scope", "local"}};
@@ -72,27 +72,27 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
                Filters::parse(call->query("filters"), {"name", "driver", "label", "dangling"}));
   ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
   volumes.list(Call::then<std::vector<Volume>>(call, [call, filters, dangling](const auto& all) {
-    const VolumeUsers users(call->control);
+    const VolumeUsers users(*call);
     Json list = Json::array();
     for (const Volume& volume : all) {
       if (dangling && *dangling == users.of(volume.name).has_value()) continue;
       if (filters.matches_substring("name", volume.name) &&
           filters.matches_exactly("driver", kVolumeDriver) &&
           filters.matches_labels("label", volume.labels))
-        list.push_back(volume_document(call->control, volume));
+        list.push_back(volume_document(call->storage, volume));
     }
     call->reply({{"Volumes", std::move(list)}, {"Warnings", nullptr}});
   }));
 }
 
 void publish_volume_event(const Call& call, const char* action, const std::string& name) {
-  call.events.add({"volume", action, name, {{"driver", kVolumeDriver}}, call.control.now()});
+  call.events.add({"volume", action, name, {{"driver", kVolumeDriver}}, call.system.now()});
 }
 
 Done<Volume> reply_volume(const CallPtr& call, int status) {
   return Call::then<Volume>(call, [call, status](const Volume& volume) {
     if (status == 201) publish_volume_event(*call, "create", volume.name);
-    call->reply(volume_document(call->control, volume), status);
+    call->reply(volume_document(call->storage, volume), status);
   });
 }
 
@@ -110,7 +110,7 @@ Result<Volume> read_volume(const Call& call) {
       spec != nullptr && !json::is_empty(*spec))
     return Error{Errc::kUnsupported, "cluster volumes are not supported yet"};
   if (form.name.empty()) {
-    for (const char random : call.control.random_bytes(64))
+    for (const char random : call.system.random_bytes(64))
       form.name += "0123456789abcdef"[random & 15];
     form.labels[kAnonymousLabel] = "";
   }
@@ -127,10 +127,10 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
     if (!found.ok() && found.error().code == Errc::kNotFound)
       return call->flag("force") ? call->reply_empty(204) : call->fail(found.error());
     const std::string& name = call->argument(0);
-    if (const auto user = VolumeUsers(call->control).of(name))
+    if (const auto user = VolumeUsers(*call).of(name))
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
-    call->control.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {
+    call->storage.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {
                                       publish_volume_event(*call, "destroy", call->argument(0));
                                       call->reply_empty(204);
                                     }));
@@ -142,10 +142,10 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
                Filters::parse(call->query("filters"), {"all", "label", "label!"}));
   ES_REPLY_TRY(const std::optional<bool> takes_named, call, filters.flag("all"));
   volumes.list(Call::then<std::vector<Volume>>(call, [call, filters, takes_named](const auto& all) {
-    if (const LocalStatus node = call->control.status(); node.state == SwarmState::kError)
+    if (const LocalStatus node = call->membership.status(); node.state == SwarmState::kError)
       return call->fail(unavailable(
           "this node cannot tell which volumes are in use, so remove them by name: " + node.error));
-    const VolumeUsers users(call->control);
+    const VolumeUsers users(*call);
     std::vector<std::string> names;
     for (const Volume& volume : all) {
       // Like Docker, this keeps volumes with options.
@@ -155,7 +155,7 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
       if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))
         names.push_back(volume.name);
     }
-    call->control.volumes()->remove(
+    call->storage.volumes()->remove(
         names, Call::then<uint64_t>(call, [call, names](uint64_t freed) {
           for (const std::string& name : names) publish_volume_event(*call, "destroy", name);
           call->reply({{"VolumesDeleted", names}, {"SpaceReclaimed", freed}});
@@ -165,7 +165,7 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
 
 template <void (*kHandle)(const CallPtr&, ports::Volumes&)>
 void with_volumes(const CallPtr& call) {
-  ports::Volumes* volumes = call->control.volumes();
+  ports::Volumes* volumes = call->storage.volumes();
   if (volumes == nullptr)
     return call->fail(not_found("this node has no volumes, because it cannot run containers"));
   kHandle(call, *volumes);
@@ -181,11 +181,11 @@ constexpr std::array kVolumeRoutes{
 
 }  // namespace
 
-Json volume_usages(ClusterControl& control, const std::vector<Volume>& volumes) {
-  const VolumeUsers users(control);
+Json volume_usages(const Backends& backends, const std::vector<Volume>& volumes) {
+  const VolumeUsers users(backends);
   Json list = Json::array();
   for (const Volume& volume : volumes)
-    list.emplace_back(volume_document(control, volume))["UsageData"]["RefCount"] =
+    list.emplace_back(volume_document(backends.storage, volume))["UsageData"]["RefCount"] =
         users.of(volume.name) ? 1 : 0;
   return list;
 }

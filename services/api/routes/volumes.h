@@ -8,7 +8,7 @@
 namespace es::api {
 
 // Returns the volumes in the format of `docker system df`, but without sizes. Pre:
-// control.volumes() is not null.
-Json volume_usages(ClusterControl& control, const std::vector<Volume>& volumes);
+// storage.volumes() is not null.
+Json volume_usages(const Backends& backends, const std::vector<Volume>& volumes);
 
 }  // namespace es::api

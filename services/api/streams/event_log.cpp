@@ -5,8 +5,8 @@
 
 namespace es::api {
 
-EventLog::EventLog(ClusterControl& control) : control_(control) {
-  subscription_ = control.watch([this](const Notification& notification) {
+EventLog::EventLog(const Backends& backends) : backends_(backends) {
+  subscription_ = backends.cluster.watch([this](const Notification& notification) {
     std::visit([this](const auto& one) { handle(one); }, notification);
   });
 }
@@ -39,7 +39,7 @@ void EventLog::handle(const state::Event& change) {
 void EventLog::catch_up() {
   if (*replay_ != ReplayState::kReplaying) return;
   *replay_ = ReplayState::kAwaitingBarrier;
-  control_.barrier([weak = std::weak_ptr(replay_)](const Result<void>& reached) {
+  backends_.cluster.barrier([weak = std::weak_ptr(replay_)](const Result<void>& reached) {
     if (const auto replay = weak.lock(); replay && *replay == ReplayState::kAwaitingBarrier)
       *replay = reached.ok() ? ReplayState::kLive : ReplayState::kReplaying;
   });
@@ -48,29 +48,30 @@ void EventLog::catch_up() {
 // A new leader does not know the state of a node until it receives a message from it. Until then,
 // the last reported state is kept.
 void EventLog::handle(const NodeStatusChanged&) {
-  const state::Tables* tables = control_.tables();
+  const state::Tables* tables = backends_.cluster.tables();
   if (tables == nullptr) {
     node_statuses_.clear();
     *replay_ = ReplayState::kReplaying;
     return;
   }
   catch_up();
-  const auto leader = control_.status().leader;
+  const auto leader = backends_.membership.status().leader;
   for (const auto& [id, node] : tables->rows<Node>()) {
     NodeStatus& reported = node_statuses_[id];
     NodeStatus current = reported;
-    if (const NodeState state = control_.liveness(id); state != NodeState::kUnknown)
+    if (const NodeState state = backends_.cluster.liveness(id); state != NodeState::kUnknown)
       current.state = state;
     if (leader) current.is_leader = *leader == id;
     if (current != reported)
-      add(node_status_event(*node, std::exchange(reported, current), current, control_.now()));
+      add(node_status_event(*node, std::exchange(reported, current), current,
+                            backends_.system.now()));
   }
 }
 
 // The node forgets a task before it removes the container. In that case, take the attributes from
 // the container's last event, if it is still in the log.
 void EventLog::handle(const ContainerNotification& notification) {
-  DockerEvent event = container_event(notification, control_.now());
+  DockerEvent event = container_event(notification, backends_.system.now());
   const auto has_same_id = [&](const DockerEvent& one) { return one.id == event.id; };
   if (const auto last = std::find_if(past_.rbegin(), past_.rend(), has_same_id);
       notification.task == nullptr && last != past_.rend()) {

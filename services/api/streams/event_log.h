@@ -6,7 +6,7 @@
 #include <map>
 #include <memory>
 
-#include "services/api/cluster_control.h"
+#include "services/api/backends.h"
 #include "services/api/documents/event_document.h"
 
 namespace es::api {
@@ -15,10 +15,10 @@ constexpr size_t kMaxPastEvents = 256;  // as in Docker; older events are droppe
 
 class EventLog {
  public:
-  // Starts to record events. `control` outlives the log.
-  explicit EventLog(ClusterControl& control);
+  // Starts to record events. The backends outlive the log.
+  explicit EventLog(const Backends& backends);
 
-  // Adds an event that a client has caused on this node. All other events come from `control`.
+  // Adds an event that a client has caused on this node. All other events come from the cluster.
   void add(DockerEvent event);
 
   // Sorted by time.
@@ -37,7 +37,7 @@ class EventLog {
   // A new manager replays past changes from the Raft log. Clients that watch want only new ones.
   enum class ReplayState { kReplaying, kAwaitingBarrier, kLive };
 
-  ClusterControl& control_;
+  const Backends backends_;
   std::shared_ptr<ReplayState> replay_ = std::make_shared<ReplayState>(ReplayState::kReplaying);
   std::deque<DockerEvent> past_;
   Watchers<DockerEvent> watchers_;

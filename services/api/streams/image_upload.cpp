@@ -21,18 +21,18 @@ struct Throughput {
 
 // Returns Docker's response to a load, with one JSON object per line. Also adds an event for each
 // image.
-std::string progress_lines(ClusterControl& control, EventLog& events,
+std::string progress_lines(const Backends& backends, EventLog& events,
                            const std::vector<std::string>& loaded) {
   std::string lines;
   const auto add_line = [&](const std::string& text) {
     lines += json::print({{"stream", text + "\n"}}) + "\n";
   };
-  const Platform node = control.board().platform;
+  const Platform node = backends.host.board().platform;
   for (const std::string& name : loaded) {
     const bool is_id = name.starts_with("sha256:");
     add_line((is_id ? "Loaded image ID: " : "Loaded image: ") + name);
-    const auto image = control.images().find(name);
-    if (image) events.add(image_event("load", *image, name, control.now()));
+    const auto image = backends.storage.images().find(name);
+    if (image) events.add(image_event("load", *image, name, backends.system.now()));
     if (image && !runs(node, image->platform))
       add_line(name + " is for " + platform_text(image->platform) + "; this node is " +
                platform_text(node));
@@ -42,15 +42,15 @@ std::string progress_lines(ClusterControl& control, EventLog& events,
 
 class Upload : public http::BodySink {
  public:
-  Upload(ClusterControl& control, EventLog& log, const http::Responder& responder)
-      : control_(control), responder_(responder) {
+  Upload(const Backends& backends, EventLog& log, const http::Responder& responder)
+      : system_(backends.system), responder_(responder) {
     ImageLoad::Events events;
     events.flow = [responder, throughput = throughput_](bool paused) {
       throughput->is_paused = paused;
       throughput->was_paused = true;
       responder.pause_body(paused);
     };
-    events.done = [&control, &log, responder](Result<std::vector<std::string>> loaded) {
+    events.done = [backends, &log, responder](Result<std::vector<std::string>> loaded) {
       if (!loaded.ok()) {
         const Errc code = loaded.error().code;
         // Data that is not an image is the client's error.
@@ -58,9 +58,9 @@ class Upload : public http::BodySink {
         return responder.send(http::error_response(status, loaded.error().message));
       }
       responder.send(
-          {200, {{"Content-Type", "application/json"}}, progress_lines(control, log, *loaded)});
+          {200, {{"Content-Type", "application/json"}}, progress_lines(backends, log, *loaded)});
     };
-    load_ = control.load_image(std::move(events));
+    load_ = backends.storage.load_image(std::move(events));
     schedule_rate_check();
   }
 
@@ -77,7 +77,7 @@ class Upload : public http::BodySink {
   // Only a few archives can be loaded at a time. Without this check, a client that sends a byte now
   // and then could block one of these slots forever.
   void schedule_rate_check() {
-    rate_check_ = control_.after(kRateCheckInterval, [this] {
+    rate_check_ = system_.after(kRateCheckInterval, [this] {
       if (responder_.gone()) return;
       if (throughput_->bytes >= kMinIntervalBytes || throughput_->was_paused) {
         *throughput_ = {0, throughput_->is_paused, throughput_->is_paused};
@@ -90,7 +90,7 @@ class Upload : public http::BodySink {
     });
   }
 
-  ClusterControl& control_;
+  SystemBackend& system_;
   http::Responder responder_;
   std::shared_ptr<Throughput> throughput_ = std::make_shared<Throughput>();
   std::unique_ptr<Subscription> rate_check_;
@@ -100,7 +100,7 @@ class Upload : public http::BodySink {
 }  // namespace
 
 std::unique_ptr<http::BodySink> upload_image(const CallPtr& call) {
-  return std::make_unique<Upload>(call->control, call->events, call->responder);
+  return std::make_unique<Upload>(*call, call->events, call->responder);
 }
 
 }  // namespace es::api

@@ -58,12 +58,12 @@ void LogFollow::start() {
     self->sources_.clear();
   });
   call_->responder.on_drained([self] { self->pause(false); });
-  for (auto& task : tasks_of(call_->control.tables(), subject_)) {
+  for (auto& task : tasks_of(call_->cluster.tables(), subject_)) {
     if (has_started(*task)) waiting_.push_back(std::move(task));
   }
   if (request_.follow && !std::holds_alternative<state::Ref<Task>>(subject_)) {
     subscription_ =
-        call_->control.watch([weak = weak_from_this()](const Notification& notification) {
+        call_->cluster.watch([weak = weak_from_this()](const Notification& notification) {
           if (const auto follow = weak.lock()) follow->on_notification(notification);
         });
   }
@@ -77,7 +77,7 @@ bool LogFollow::is_wanted(const Task& task) const {
 
 // True if another task can start whose log is part of this response.
 bool LogFollow::awaits_more() const {
-  const state::Tables* tables = call_->control.tables();  // null: this node is no longer a manager
+  const state::Tables* tables = call_->cluster.tables();  // null: this node is no longer a manager
   if (!subscription_ || request_.until.ns > 0 || tables == nullptr) return false;
   if (const auto* service = std::get_if<ServiceId>(&subject_))
     return tables->service(*service) != nullptr;
@@ -128,7 +128,7 @@ void LogFollow::open(const Task& task) {
     request.since = source.newest + Duration{1};
   }
   const std::weak_ptr<LogFollow> weak = weak_from_this();
-  auto stream = call_->control.fetch_logs(
+  auto stream = call_->cluster.fetch_logs(
       task.node_id, request, [weak, id = task.id, format](const wire::LogBatch& batch) {
         if (const auto self = weak.lock()) self->on_batch(id, format, batch);
       });
@@ -141,14 +141,14 @@ void LogFollow::open(const Task& task) {
 
 // Its node may have been unreachable only for a moment.
 bool LogFollow::may_continue(TaskId id) const {
-  const state::Tables* tables = call_->control.tables();
+  const state::Tables* tables = call_->cluster.tables();
   if (!request_.follow || tables == nullptr) return false;
   const auto task = tables->task(id);
   return task && !is_terminal(task->status.state);
 }
 
 void LogFollow::reopen(TaskId id) {
-  const state::Tables* tables = call_->control.tables();
+  const state::Tables* tables = call_->cluster.tables();
   const auto task = tables == nullptr ? nullptr : tables->task(id);
   if (task) return open(*task);
   sources_.erase(id);
@@ -172,7 +172,7 @@ void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format,
     std::string reason = batch.error;
     identity::sanitize_text(reason);
     const std::string state = continues ? "interrupted" : "incomplete";
-    const wire::LogRecord notice{call_->control.now(), true, true,
+    const wire::LogRecord notice{call_->system.now(), true, true,
                                  "edgeswarm: the log is " + state + ": " + reason};
     frames += logs::docker_frame(notice, format);
   }
@@ -181,7 +181,7 @@ void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format,
   if (call_->responder.gone()) return;  // the client was too slow, and all sources are closed
   if (continues) {
     source.stream.reset();
-    source.retry = call_->control.after(kReopenInterval, [weak = weak_from_this(), task] {
+    source.retry = call_->system.after(kReopenInterval, [weak = weak_from_this(), task] {
       if (const auto self = weak.lock()) self->reopen(task);
     });
   } else if (batch.end) {

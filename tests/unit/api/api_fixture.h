@@ -50,7 +50,7 @@ class RecordedResponse : public http::Exchange {
 class ApiFixture {
  public:
   FakeCluster cluster;
-  DockerApi api{cluster};
+  DockerApi api{cluster.backends()};
 
   // Sends a request. The response may come later.
   std::shared_ptr<RecordedResponse> begin(const std::string& method, const std::string& target,

@@ -34,7 +34,7 @@ class CliServer {
     ticks_.after({});
     http::ServerOptions options;
     options.path = directory_ + "/docker.sock";
-    options.common_headers = DockerApi::common_headers(cluster_);
+    options.common_headers = DockerApi::common_headers(cluster_.host);
     server_ = std::move(http::Server::open(loop_, std::move(options), api_)).value();
     thread_ = std::thread([this] { loop_.run(); });
   }
@@ -68,7 +68,7 @@ class CliServer {
  private:
   std::string directory_;
   FakeCluster cluster_;
-  DockerApi api_{cluster_};
+  DockerApi api_{cluster_.backends()};
   loop::Loop loop_;
   loop::Mailbox mailbox_{loop_, 1};
   loop::Timer ticks_{loop_, [this] {

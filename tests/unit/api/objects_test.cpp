@@ -209,7 +209,7 @@ TEST_CASE("an updated service has tasks with the old spec") {
 TEST_CASE("a node that has just started does not show old states of its tasks as observed") {
   ApiFixture it;
   it.create("web", R"("Mode":{"Replicated":{"Replicas":6}})");
-  const std::string own = it.cluster.local.node.to_string();
+  const std::string own = it.cluster.membership.local.node.to_string();
   const auto states = [&] {
     std::map<std::string, size_t> count;
     for (const Json& task : it.call("GET", "/tasks")->json()) {
@@ -228,17 +228,17 @@ TEST_CASE("a node that has just started does not show old states of its tasks as
   REQUIRE(own_tasks > 0);
   REQUIRE(before.at("other running") == 6 - own_tasks);
 
-  it.cluster.just_started = true;
+  it.cluster.tasks.just_started = true;
   CHECK(states() == std::map<std::string, size_t>{{"own assigned", own_tasks},
                                                   {"other running", 6 - own_tasks}});
   CHECK(running() == 6 - own_tasks);
 
   // The node has seen its tasks, but the leader has not written this to the log yet.
-  it.cluster.just_started = false;
-  const auto failed = it.cluster.tables()->tasks_of_node(it.cluster.local.node).front();
-  it.cluster.seen[failed->id] = failed->status;
-  it.cluster.seen[failed->id].state = TaskState::kFailed;
-  it.cluster.seen[failed->id].err = "the node restarted";
+  it.cluster.tasks.just_started = false;
+  const auto failed = it.cluster.tables()->tasks_of_node(it.cluster.membership.local.node).front();
+  it.cluster.tasks.seen[failed->id] = failed->status;
+  it.cluster.tasks.seen[failed->id].state = TaskState::kFailed;
+  it.cluster.tasks.seen[failed->id].err = "the node restarted";
   CHECK(states().at("own failed") == 1);
   CHECK(running() == 5);
   CHECK(it.call("GET", "/tasks/" + failed->id.to_string())->json()["Status"]["Err"] ==

@@ -96,9 +96,9 @@ TEST_CASE("which nodes may serve a request") {
   for (const Case& one : cases) {
     CAPTURE(one.name);
     ApiFixture it;
-    it.cluster.local.state = one.state;
-    it.cluster.local.is_manager = one.is_manager;
-    it.cluster.local.error = one.error;
+    it.cluster.membership.local.state = one.state;
+    it.cluster.membership.local.is_manager = one.is_manager;
+    it.cluster.membership.local.error = one.error;
     it.cluster.has_quorum = one.has_quorum;
     for (const std::string target :
          {"/nodes", "/services", "/tasks", "/swarm", "/services/x", "/services/x/logs?stdout=1"}) {
@@ -115,7 +115,7 @@ TEST_CASE("which nodes may serve a request") {
 TEST_CASE("a manager is demoted while a request waits") {
   ApiFixture it;
   const auto response = it.begin("GET", "/nodes");
-  it.cluster.local.is_manager = false;
+  it.cluster.membership.local.is_manager = false;
   it.cluster.deliver();
   CHECK(response->status == 503);
 }
@@ -136,11 +136,11 @@ TEST_CASE("ping says what this node is") {
     return std::string(*http::find_header(response->headers, "Swarm"));
   };
   CHECK(swarm() == "active/manager");
-  it.cluster.local.is_manager = false;
+  it.cluster.membership.local.is_manager = false;
   CHECK(swarm() == "active/worker");
-  it.cluster.local.state = SwarmState::kPending;
+  it.cluster.membership.local.state = SwarmState::kPending;
   CHECK(swarm() == "pending");
-  it.cluster.local.state = SwarmState::kInactive;
+  it.cluster.membership.local.state = SwarmState::kInactive;
   CHECK(swarm() == "inactive");
 }
 

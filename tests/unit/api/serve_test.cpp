@@ -16,10 +16,10 @@ TEST_CASE("serve" * doctest::skip()) {
   const char* path = std::getenv("ES_API_SOCKET");
   REQUIRE(path != nullptr);
   FakeCluster cluster;
-  DockerApi api(cluster);
+  DockerApi api(cluster.backends());
   http::ServerOptions options;
   options.path = path;
-  options.common_headers = DockerApi::common_headers(cluster);
+  options.common_headers = DockerApi::common_headers(cluster.host);
   loop::Loop loop;
   auto server = http::Server::open(loop, std::move(options), api);
   REQUIRE_MESSAGE(server.ok(), server.error().message);

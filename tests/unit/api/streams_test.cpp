@@ -148,7 +148,7 @@ TEST_CASE("a followed log") {
   }
   SUBCASE("ends when this node is no longer a manager") {
     it.cluster.tick();
-    it.cluster.local.is_manager = false;
+    it.cluster.membership.local.is_manager = false;
     it.cluster.notify(NodeStatusChanged{});
     CHECK(response->finished);
   }
@@ -352,7 +352,7 @@ TEST_CASE("events without a table: the state of nodes, and the leader") {
   learn("es4", NodeState::kUnknown);  // a new leader does not know the state yet
   learn("es4", NodeState::kReady);
   learn("es2", NodeState::kDisconnected);
-  it.cluster.local.leader = it.cluster.node_named("es3");
+  it.cluster.membership.local.leader = it.cluster.node_named("es3");
   it.cluster.notify(NodeStatusChanged{});
   std::vector<std::string> received = event_summaries(response->body);
   std::sort(received.begin() + 3, received.end());  // their order depends on the ids
@@ -433,8 +433,8 @@ TEST_CASE("an update's first state has no old one") {
 
 TEST_CASE("events end at `until`") {
   ApiFixture it;
-  const auto response =
-      it.begin("GET", "/events?until=" + std::to_string(it.cluster.now().ns / 1'000'000'000 + 2));
+  const auto response = it.begin(
+      "GET", "/events?until=" + std::to_string(it.cluster.system.now().ns / 1'000'000'000 + 2));
   it.cluster.tick();
   CHECK_FALSE(response->finished);
   it.cluster.tick();
@@ -463,7 +463,7 @@ TEST_CASE("an archive is loaded while it arrives") {
   REQUIRE(sink != nullptr);
   sink->on_chunk("abc");
   sink->on_chunk("def");
-  CHECK(it.cluster.loaded_bytes == "abcdef");
+  CHECK(it.cluster.storage.loaded_bytes == "abcdef");
   sink->on_end();
   SUBCASE("and named") {
     it.cluster.deliver();
@@ -473,7 +473,7 @@ TEST_CASE("an archive is loaded while it arrives") {
         "busybox:latest\\n\"}\n{\"stream\":\"Loaded image ID: sha256:b"));
   }
   SUBCASE("and, if it is for another processor, told so") {
-    it.cluster.fake_images.images[0].platform = {"arm64", "linux", ""};
+    it.cluster.storage.fake_images.images[0].platform = {"arm64", "linux", ""};
     it.cluster.deliver();
     CHECK(
         response->body.find(
@@ -498,9 +498,9 @@ TEST_CASE("an upload that is too slow is aborted, except if this node slows it d
     sink->on_chunk(std::string(64 << 10, 'x'));
     pass(50);
   }
-  it.cluster.pause_load(true);
+  it.cluster.storage.pause_load(true);
   pass(200);
-  it.cluster.pause_load(false);
+  it.cluster.storage.pause_load(false);
   CHECK(response->status == 0);
   sink->on_chunk("x");
   pass(130);
@@ -510,7 +510,7 @@ TEST_CASE("an upload that is too slow is aborted, except if this node slows it d
 
 TEST_CASE("an archive that is damaged") {
   ApiFixture it;
-  it.cluster.load_fails = true;
+  it.cluster.storage.load_fails = true;
   const auto response = std::make_shared<RecordedResponse>();
   const auto sink = upload(it, response);
   sink->on_end();

@@ -10,7 +10,7 @@
 namespace es::api {
 namespace {
 
-void clear_membership(FakeCluster& cluster) { cluster.local = {}; }
+void clear_membership(FakeCluster& cluster) { cluster.membership.local = {}; }
 
 TEST_CASE("init") {
   ApiFixture it;
@@ -28,11 +28,11 @@ TEST_CASE("init") {
     "SubnetSize":24})");
   CHECK(response->status == 200);
   CHECK(response->body == "\"" + it.cluster.node_named("es1").to_string() + "\"\n");
-  REQUIRE(it.cluster.inits.size() == 1);
-  CHECK(it.cluster.inits[0].advertise_address == "10.99.0.1");
-  CHECK(it.cluster.inits[0].listen_address == "0.0.0.0:2377");
-  CHECK(it.cluster.inits[0].availability == NodeAvailability::kDrain);
-  CHECK(it.cluster.inits[0].spec.task_history == 3);
+  REQUIRE(it.cluster.membership.inits.size() == 1);
+  CHECK(it.cluster.membership.inits[0].advertise_address == "10.99.0.1");
+  CHECK(it.cluster.membership.inits[0].listen_address == "0.0.0.0:2377");
+  CHECK(it.cluster.membership.inits[0].availability == NodeAvailability::kDrain);
+  CHECK(it.cluster.membership.inits[0].spec.task_history == 3);
 }
 
 TEST_CASE("what init refuses") {
@@ -60,7 +60,7 @@ TEST_CASE("what init refuses") {
     const auto response = it.call("POST", "/swarm/init", one.body);
     CHECK(response->status == one.status);
     CHECK(response->message() == one.message);
-    CHECK(it.cluster.inits.empty());
+    CHECK(it.cluster.membership.inits.empty());
   }
 }
 
@@ -79,7 +79,8 @@ TEST_CASE("join, by Docker's request and by the token alone") {
   CHECK(response->status == 200);
   CHECK(response->json()["node"] == it.cluster.node_named("es4").to_string());
   CHECK(response->json()["manager"] == false);
-  CHECK(it.cluster.joins.back().remote_addresses == std::vector<std::string>{"10.99.0.1:2377"});
+  CHECK(it.cluster.membership.joins.back().remote_addresses ==
+        std::vector<std::string>{"10.99.0.1:2377"});
 }
 
 TEST_CASE("leave") {
@@ -97,9 +98,9 @@ TEST_CASE("leave") {
   CHECK(it.call("POST", "/swarm/leave")
             ->message()
             .find("Removing this node leaves 2 managers out of 4. ") != std::string::npos);
-  CHECK(it.cluster.leaves.empty());
+  CHECK(it.cluster.membership.leaves.empty());
   CHECK(it.call("POST", "/swarm/leave?force=1")->status == 200);
-  CHECK(it.cluster.leaves == std::vector{true});
+  CHECK(it.cluster.membership.leaves == std::vector{true});
   CHECK(it.call("POST", "/swarm/leave?force=1")->message() == "This node is not part of a swarm");
 }
 
@@ -160,7 +161,7 @@ TEST_CASE("info") {
     CAPTURE(name);
     CHECK(info[name] == true);
   }
-  it.cluster.memory_controller = false;
+  it.cluster.host.memory_controller = false;
   clear_membership(it.cluster);
   info = it.call("GET", "/info")->json();
   CHECK(info["Swarm"]["LocalNodeState"] == "inactive");
@@ -199,7 +200,8 @@ TEST_CASE("images") {
   CHECK(it.call("GET", "/images/a/b/c:1/json")->message() == "No such image: a/b/c:1");
   CHECK(it.call("GET", "/distribution/busybox:latest/json")->json()["Descriptor"]["digest"] == id);
   CHECK(it.call("GET", "/distribution/busybox/json")->json()["Platforms"].empty());
-  it.cluster.fake_images.images[0].platforms = {{"arm", "linux", "v7"}, {"amd64", "linux", ""}};
+  it.cluster.storage.fake_images.images[0].platforms = {{"arm", "linux", "v7"},
+                                                        {"amd64", "linux", ""}};
   CHECK(
       json::print(it.call("GET", "/distribution/busybox/json")->json()["Platforms"]) ==
       R"([{"architecture":"arm","os":"linux","variant":"v7"},{"architecture":"amd64","os":"linux"}])");

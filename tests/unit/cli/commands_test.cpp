@@ -35,7 +35,7 @@ class Cluster {
     ticks_.after({});
     http::ServerOptions options;
     options.path = socket();
-    options.common_headers = api::DockerApi::common_headers(cluster_);
+    options.common_headers = api::DockerApi::common_headers(cluster_.host);
     server_ = std::move(http::Server::open(loop_, std::move(options), api_)).value();
     thread_ = std::thread([this] { loop_.run(); });
   }
@@ -77,7 +77,7 @@ class Cluster {
  private:
   std::string directory_;
   api::FakeCluster cluster_;
-  api::DockerApi api_{cluster_};
+  api::DockerApi api_{cluster_.backends()};
   loop::Loop loop_;
   loop::Mailbox mailbox_{loop_, 1};
   loop::Timer ticks_{loop_, [this] {
@@ -189,7 +189,7 @@ TEST_CASE("text from users and nodes is sanitized for the terminal") {
 
 TEST_CASE("join-token, leave, info, version and init") {
   const Cluster cluster(
-      [](api::FakeCluster& fake) { fake.local.state = api::SwarmState::kActive; });
+      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
   CHECK(cluster.run({"join-token", "-q", "worker"}).out.starts_with("ESWTKN-"));
   CHECK(cluster.run({"join-token", "manager"}).has("    edgeswarm join ESWTKN-"));
   CHECK(cluster.run({"join-token", "--rotate", "worker"})
@@ -207,7 +207,7 @@ TEST_CASE("join-token, leave, info, version and init") {
 
 TEST_CASE("a network has the properties that were asked for") {
   const Cluster cluster(
-      [](api::FakeCluster& fake) { fake.local.state = api::SwarmState::kActive; });
+      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
   const auto created =
       cluster.run({"network", "create", "--subnet", "10.9.0.0/24", "--ip-range", "10.9.0.128/25",
                    "--gateway", "10.9.0.200", "--internal", "--opt", "encrypted", "--opt",
@@ -242,8 +242,8 @@ TEST_CASE("a network has the properties that were asked for") {
 
 TEST_CASE("a board joins with only a token, or also with addresses") {
   const Cluster cluster([](api::FakeCluster& fake) {
-    fake.local.state = api::SwarmState::kInactive;
-    fake.local.is_manager = false;
+    fake.membership.local.state = api::SwarmState::kInactive;
+    fake.membership.local.is_manager = false;
   });
   CHECK(cluster.run({"join"}).code == kExitUsage);
   for (const char* command : {"init", "join"}) {
@@ -260,8 +260,8 @@ TEST_CASE("a board joins with only a token, or also with addresses") {
 
 TEST_CASE("a token is read from a file, where no other user sees it") {
   const Cluster cluster([](api::FakeCluster& fake) {
-    fake.local.state = api::SwarmState::kInactive;
-    fake.local.is_manager = false;
+    fake.membership.local.state = api::SwarmState::kInactive;
+    fake.membership.local.is_manager = false;
   });
   const std::string file = cluster.directory() + "/token";
   std::ofstream(file) << "\n  ESWTKN-1-x \n";

@@ -1,7 +1,7 @@
 #pragma once
-// ClusterControl: everything that the API needs from the daemon. The API itself knows nothing about
-// other nodes, disks or clocks. All functions are called on the loop's thread and never block. They
-// call `done` exactly once, possibly before they return.
+// Backends: what the API needs from the daemon, one interface for each subject. The API itself
+// knows nothing about other nodes, disks or clocks. All functions are called on the loop's thread
+// and never block. They call `done` exactly once, possibly before they return.
 
 #include <array>
 #include <cstdint>
@@ -28,10 +28,6 @@
 #include "core/wire/log_stream.h"
 #include "services/api/notification.h"
 #include "services/api/streams/watchers.h"
-
-namespace es::container_api {
-struct Context;
-}
 
 namespace es::api {
 
@@ -129,34 +125,50 @@ class ImageLoad {
   virtual void finish() = 0;  // the archive is complete
 };
 
-class ClusterControl {
+// Clock, timers and entropy.
+class SystemBackend {
  public:
-  virtual ~ClusterControl() = default;
-
-  // --- this node
-  virtual LocalStatus status() const = 0;
-  virtual ports::HostInfo board() const = 0;
-  virtual BoardReadings read_board() const { return {}; }
-  virtual DaemonInfo daemon_info() const = 0;
-  virtual NodeDescription description() const = 0;
-  virtual std::vector<Task> local_tasks() const = 0;  // the agent's, on workers and managers
-  // Returns the status that this node has observed since it started, for one of its own tasks.
-  virtual std::optional<TaskStatus> observed_status(TaskId task) const = 0;
-  // Null if the container of this node's task has no health check. Do not keep the pointer.
-  virtual const Health* health_of(TaskId) const { return nullptr; }
-  // Returns the networks of this node's tasks, from its network state; also on workers.
-  virtual std::vector<Network> local_networks() const { return {}; }
+  virtual ~SystemBackend() = default;
   virtual WallTime now() const = 0;
   // Calls `callback` once after `delay`, unless the subscription is destroyed earlier.
   virtual std::unique_ptr<Subscription> after(Duration delay, std::function<void()> callback) = 0;
   virtual std::string random_bytes(size_t count) = 0;  // from the operating system
-  virtual std::vector<Metric> metrics() const = 0;
+  // Generates the key and certificate of a new CA, for a rotation.
+  virtual Result<RootCa> create_ca() = 0;
+};
 
-  // --- the cluster, as this manager knows it
+// This machine and its daemon.
+class HostBackend {
+ public:
+  virtual ~HostBackend() = default;
+  virtual ports::HostInfo board() const = 0;
+  virtual BoardReadings read_board() const = 0;
+  virtual DaemonInfo daemon_info() const = 0;
+  virtual NodeDescription description() const = 0;
+  virtual std::vector<Metric> metrics() const = 0;
+};
+
+// The tasks of this node, on workers and managers.
+class TaskBackend {
+ public:
+  virtual ~TaskBackend() = default;
+  virtual std::vector<Task> local_tasks() const = 0;
+  // Returns the status that this node has observed since it started, for one of its own tasks.
+  virtual std::optional<TaskStatus> observed_status(TaskId task) const = 0;
+  // Null if the container of this node's task has no health check. Do not keep the pointer.
+  virtual const Health* health_of(TaskId task) const = 0;
+  // Returns the networks of this node's tasks, from its network state; also on workers.
+  virtual std::vector<Network> local_networks() const = 0;
+};
+
+// The cluster, as this node knows it.
+class ClusterBackend {
+ public:
+  virtual ~ClusterBackend() = default;
   virtual const state::Tables* tables() const = 0;  // null unless this node is a manager
   virtual NodeState liveness(NodeId node) const = 0;
   // Returns one sentence about a problem with the node; empty if there is none.
-  virtual std::string liveness_message(NodeId) const { return {}; }
+  virtual std::string liveness_message(NodeId node) const = 0;
   virtual bool is_reachable(NodeId manager) const = 0;  // for Raft
   // Returns the token that `join-token` prints; empty unless this node is a manager.
   virtual std::string join_token(NodeRole role) const = 0;
@@ -174,28 +186,41 @@ class ClusterControl {
   // Calls `on_batch` until a batch has `end` set, or the stream is destroyed.
   virtual std::unique_ptr<LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                                 std::function<void(wire::LogBatch)> on_batch) = 0;
+};
 
-  // --- membership. Errors: kUnavailable (this node is in a cluster already, or in none), kInvalid,
-  // kUnauthorized, kTimeout.
+// This node's membership in a cluster.
+class MembershipBackend {
+ public:
+  virtual ~MembershipBackend() = default;
+  virtual LocalStatus status() const = 0;
+  // Errors of these three: kUnavailable (this node is in a cluster already, or in none), kInvalid,
+  // kUnauthorized, kTimeout, kPrecondition, kIo.
   virtual void init(InitOptions options, Done<NodeId> done) = 0;
   virtual void join(JoinOptions options, Done<void> done) = 0;
   virtual void leave(bool force, Done<void> done) = 0;
-  // Errors: kConflict if this node is not locked, kInvalid for a wrong key.
-  virtual Status unlock(std::string_view key) = 0;
-  // Generates the key and certificate of a new CA, for a rotation.
-  virtual Result<RootCa> create_ca() = 0;
+  // Errors: kConflict if this node is not locked, kInvalid for a wrong key, kIo, kCorrupt.
+  virtual void unlock(std::string key, Done<void> done) = 0;
+};
 
-  // --- images of this node
+// The images and volumes of this node.
+class StorageBackend {
+ public:
+  virtual ~StorageBackend() = default;
   virtual ports::Images& images() = 0;
   virtual std::unique_ptr<ImageLoad> load_image(ImageLoad::Events events) = 0;
   // Null if this daemon uses no registries.
-  virtual ports::ImageDistribution* image_distribution() { return nullptr; }
-
-  // Only for the routes of services/container_api.
-  virtual container_api::Context* container_context() { return nullptr; }
-
+  virtual ports::ImageDistribution* image_distribution() = 0;
   // Null if the daemon could not open its runtime. Do not keep the pointer.
-  virtual ports::Volumes* volumes() { return nullptr; }
+  virtual ports::Volumes* volumes() = 0;
+};
+
+struct Backends {
+  SystemBackend& system;
+  HostBackend& host;
+  TaskBackend& tasks;
+  ClusterBackend& cluster;
+  MembershipBackend& membership;
+  StorageBackend& storage;
 };
 
 }  // namespace es::api

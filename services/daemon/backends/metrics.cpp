@@ -1,11 +1,10 @@
-// Control: the metrics of a node.
+// LocalHost: the metrics of a node.
 
 #include <utility>
 
 #include "core/model/limits.h"
 #include "core/state/bounds.h"
-#include "services/daemon/control.h"
-#include "services/daemon/daemon.h"
+#include "services/daemon/backends/backends.h"
 
 namespace es::daemon {
 
@@ -107,8 +106,8 @@ void add_board_metrics(const BoardReadings& readings, const BoardDescription& bo
 
 }  // namespace
 
-std::vector<api::Metric> Control::metrics() const {
-  const store::StoreCounters store = daemon_.store_counters();
+std::vector<api::Metric> LocalHost::metrics() const {
+  const store::StoreCounters store = node_.data.counters();
   std::vector<api::Metric> all{
       counter("edgeswarm_store_transactions_total", "Transactions made durable",
               store.transactions),
@@ -116,17 +115,17 @@ std::vector<api::Metric> Control::metrics() const {
               store.rejected),
       gauge("edgeswarm_store_queued", "Batches waiting for the disk", store.queued),
       gauge("edgeswarm_image_jobs", "Pulls and other requests for images, running or waiting",
-            daemon_.image_distribution().job_count()),
+            node_.image_distribution.job_count()),
       counter("edgeswarm_image_sent_bytes_total", "Bytes of images sent to other nodes",
-              daemon_.image_distribution().exchange().sent_bytes()),
+              node_.image_distribution.exchange().sent_bytes()),
       counter("edgeswarm_image_evictions_total", "Images removed to make room for others",
-              daemon_.image_distribution().evictions()),
+              node_.image_distribution.evictions()),
       gauge("edgeswarm_local_jobs", "Commands in containers, copies and archives in progress",
-            daemon_.container_context().jobs.count())};
+            client_jobs_.count())};
   const BoardReadings readings = read_board();
-  add_board_metrics(readings, daemon_.description().board, all);
+  add_board_metrics(readings, description().board, all);
   add_wear_metrics(store.wear, all);
-  const Member* member = daemon_.member();
+  const Member* member = node_.member.get();
   if (member == nullptr) return all;
   all.push_back(gauge("edgeswarm_disk_trouble", "1 if the data disk is not writable",
                       member->node().disk_error() ? 1 : 0));
@@ -161,7 +160,8 @@ std::vector<api::Metric> Control::metrics() const {
       gauge("edgeswarm_tasks", "Tasks on this node", member->node().agent().tasks().size()));
   all.push_back(gauge("edgeswarm_sessions_waiting", "Sessions waiting to send more assignments",
                       member->node().waiting_sessions()));
-  if (const auto* network = daemon_.network()) add_network_metrics(network->name_server(), all);
+  if (const auto* runtime = node_.containers.runtime())
+    add_network_metrics(runtime->network().name_server(), all);
   if (const auto* replica = member->node().replica()) add_manager_metrics(*replica, all);
   return all;
 }

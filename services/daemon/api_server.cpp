@@ -1,0 +1,33 @@
+#include "services/daemon/api_server.h"
+
+#include <utility>
+
+namespace es::daemon {
+
+ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& membership)
+    : node_(resources),
+      context_(node_.post, node_.images.store(), [this] { return node_.containers.runtime(); }),
+      api_({system_, host_, tasks_, node_.member, membership, storage_},
+           container_api::extension(context_)) {}
+
+Status ApiServer::open() {
+  http::ServerOptions options;
+  options.path = config::socket_in(node_.settings.run_dir);
+  options.common_headers = api::DockerApi::common_headers(host_);
+  ES_TRY(server_, http::Server::open(node_.loop, options, api_));
+  node_.log.info("API listening", {{"path", options.path}});
+  return {};
+}
+
+void ApiServer::close(std::function<void()> done) {
+  server_->close();
+  on_closed_ = std::move(done);
+  close_timer_.after({});
+}
+
+void ApiServer::poll_close() {
+  if (server_->is_closed()) return on_closed_();
+  close_timer_.after(milliseconds(5));
+}
+
+}  // namespace es::daemon

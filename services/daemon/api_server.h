@@ -1,0 +1,40 @@
+#pragma once
+// ApiServer: serves Docker's API, with the routes of services/container_api, on the daemon's socket.
+
+#include <functional>
+#include <memory>
+
+#include "services/api/docker_api.h"
+#include "services/container_api/container_api.h"
+#include "services/daemon/backends/backends.h"
+#include "services/http/server.h"
+
+namespace es::daemon {
+
+class ApiServer {
+ public:
+  // Both arguments outlive this object. Before it is destroyed, open() must have failed, or close()
+  // must have finished.
+  ApiServer(const Resources& resources, api::MembershipBackend& membership);
+
+  // Starts to listen. Errors: those of http::Server::open().
+  Status open();
+  // Closes the socket and all connections. Calls `done` in a later turn of the loop.
+  void close(std::function<void()> done);
+
+ private:
+  void poll_close();
+
+  const Resources& node_;
+  container_api::Context context_;
+  LinuxSystem system_{node_.loop};
+  LocalHost host_{node_, context_.jobs};
+  LocalTasks tasks_{node_};
+  LocalStorage storage_{node_};
+  api::DockerApi api_;
+  std::unique_ptr<http::Server> server_;
+  std::function<void()> on_closed_;
+  loop::Timer close_timer_{node_.loop, [this] { poll_close(); }};
+};
+
+}  // namespace es::daemon

@@ -1,0 +1,71 @@
+#pragma once
+// The API's backends for this machine. CurrentMember and MembershipController are the other two.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/os/wall_clock.h"
+#include "services/api/backends.h"
+#include "services/daemon/resources.h"
+
+namespace es::daemon {
+
+class LinuxSystem final : public api::SystemBackend {
+ public:
+  explicit LinuxSystem(loop::Loop& loop) : loop_(loop) {}
+
+  WallTime now() const override { return os::wall_now(); }
+  std::unique_ptr<api::Subscription> after(Duration delay, std::function<void()> callback) override;
+  std::string random_bytes(size_t count) override { return crypto::random_bytes(count); }
+  Result<RootCa> create_ca() override;
+
+ private:
+  loop::Loop& loop_;
+};
+
+class LocalHost final : public api::HostBackend {
+ public:
+  // `client_jobs`: those of services/container_api. It outlives this object.
+  LocalHost(const Resources& resources, const loop::Jobs& client_jobs)
+      : node_(resources), client_jobs_(client_jobs) {}
+
+  ports::HostInfo board() const override { return node_.host.info(); }
+  BoardReadings read_board() const override { return node_.host.read_board(); }
+  api::DaemonInfo daemon_info() const override;
+  NodeDescription description() const override { return node_.host.description(); }
+  std::vector<api::Metric> metrics() const override;
+
+ private:
+  const Resources& node_;
+  const loop::Jobs& client_jobs_;
+};
+
+class LocalTasks final : public api::TaskBackend {
+ public:
+  explicit LocalTasks(const Resources& resources) : node_(resources) {}
+
+  std::vector<Task> local_tasks() const override;
+  std::optional<TaskStatus> observed_status(TaskId task) const override;
+  const Health* health_of(TaskId task) const override;
+  std::vector<Network> local_networks() const override;
+
+ private:
+  const Resources& node_;
+};
+
+class LocalStorage final : public api::StorageBackend {
+ public:
+  explicit LocalStorage(const Resources& resources) : node_(resources) {}
+
+  ports::Images& images() override { return node_.images; }
+  std::unique_ptr<api::ImageLoad> load_image(api::ImageLoad::Events events) override;
+  ports::ImageDistribution* image_distribution() override { return &node_.image_distribution; }
+  ports::Volumes* volumes() override;
+
+ private:
+  const Resources& node_;
+};
+
+}  // namespace es::daemon

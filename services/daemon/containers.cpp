@@ -1,0 +1,96 @@
+#include "services/daemon/containers.h"
+
+#include <csignal>
+#include <utility>
+
+#include "platform/linux/cgroup/self_protection.h"
+
+namespace es::daemon {
+
+Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::string_view shim,
+                       HostMonitor& host, images::LocalImages& images, const CurrentMember& member,
+                       Logger log)
+    : loop_(loop), host_(host), images_(images), member_(member) {
+  options_.run_directory = settings.run_dir;
+  options_.volumes_directory = settings.data_dir + "/volumes";
+  options_.oci_runtime = settings.runtime;
+  options_.shim = shim;
+  options_.has_ipv6 = host.description().ipv6_networks;
+  options_.cpu_count = host.info().cpu_count;
+  options_.log = std::move(log);
+}
+
+void Containers::close() {
+  runtime_.reset();
+  orphans_.clear();
+  on_orphans_gone_ = nullptr;
+}
+
+Result<std::vector<ports::AdoptedContainer>> Containers::adopt() {
+  close();
+  ES_TRY(runtime_, runtime::ContainerRuntime::open(loop_, options_));
+  for (const std::string& warning : runtime_->warnings()) host_.warn(warning);
+  for (const std::string& warning :
+       cgroup::protect_daemon(runtime_->cgroups().host(), kOwnMemoryBytes))
+    host_.warn(warning);
+  runtime_->set_listener(
+      [this](TaskId task, ports::ContainerEvent event) { on_event(task, std::move(event)); });
+  std::vector<ports::AdoptedContainer> containers;
+  ES_TRY(containers, runtime_->adopt());
+  std::set<TaskId> kept;
+  for (const ports::AdoptedContainer& one : containers) {
+    if (std::holds_alternative<ports::ContainerStarted>(one.last)) kept.insert(one.task);
+  }
+  images_.keep_tasks(kept);
+  return containers;
+}
+
+void Containers::on_event(TaskId task, ports::ContainerEvent event) {
+  if (orphans_.contains(task)) {
+    if (std::holds_alternative<ports::ContainerStarted>(event)) return;
+    remove(task);
+    report_if_done();
+  } else if (Member* member = member_.get(); member != nullptr && !member->node().has_left()) {
+    member->driver().container_event(task, std::move(event));
+  }
+  // Between two memberships, the event is dropped. adopt() reads from the disk how the container
+  // ended, which may be the only record of a job.
+}
+
+// Most of them have already got their stop signal, but the member that sent it no longer exists.
+void Containers::stop_orphans(const std::vector<ports::AdoptedContainer>& containers,
+                              std::function<void()> done) {
+  runtime_->update_network({}, {}, wire::NetworkStateScope::kComplete);
+  for (const ports::AdoptedContainer& one : containers) {
+    if (!std::holds_alternative<ports::ContainerStarted>(one.last)) {
+      remove(one.task);
+    } else {
+      orphans_.insert(one.task);
+      runtime_->stop(one.task);
+    }
+  }
+  on_orphans_gone_ = std::move(done);
+  report_if_done();
+}
+
+// The runtime kills containers that are removed. When they have ended, remove() does the rest.
+void Containers::kill_orphans(std::function<void()> done) {
+  for (const TaskId task : orphans_) runtime_->remove(task);
+  on_orphans_gone_ = std::move(done);
+  report_if_done();
+}
+
+// Removes a container that has ended.
+void Containers::remove(TaskId task) {
+  orphans_.erase(task);
+  runtime_->remove(task);
+  images_.unmount(task);
+  member_.notify(
+      api::ContainerNotification{api::ContainerAction::kRemoved, task, nullptr, 128 + SIGKILL});
+}
+
+void Containers::report_if_done() {
+  if (orphans_.empty() && on_orphans_gone_) std::exchange(on_orphans_gone_, nullptr)();
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,55 @@
+#pragma once
+// Containers: owns the container runtime. It passes the events of containers to the member, and
+// ends the orphans: the containers of a cluster that this node has left.
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "platform/linux/runtime/container_runtime.h"
+#include "services/daemon/current_member.h"
+#include "services/daemon/host_monitor.h"
+#include "services/images/local_images.h"
+
+namespace es::daemon {
+
+class Containers {
+ public:
+  // `shim` is the executable file of the task monitor. It and all references outlive this object.
+  Containers(loop::Loop& loop, const config::Settings& settings, std::string_view shim,
+             HostMonitor& host, images::LocalImages& images, const CurrentMember& member,
+             Logger log);
+
+  // Replaces the runtime, because only a new one looks for existing containers, and returns these.
+  // Errors: those of ContainerRuntime::open() and adopt().
+  Result<std::vector<ports::AdoptedContainer>> adopt();
+  // The containers keep running.
+  void close();
+  // Null if it is not open. Do not keep the pointer.
+  runtime::ContainerRuntime* runtime() const { return runtime_.get(); }
+
+  // Removes all networks, and stops and removes these containers. Calls `done`, possibly at once,
+  // when the last one is gone. Pre: adopt() has succeeded.
+  void stop_orphans(const std::vector<ports::AdoptedContainer>& containers,
+                    std::function<void()> done);
+  // Kills those that still run. `done` replaces that of stop_orphans(); it may be empty.
+  void kill_orphans(std::function<void()> done);
+
+ private:
+  void on_event(TaskId task, ports::ContainerEvent event);
+  void remove(TaskId task);
+  void report_if_done();
+
+  loop::Loop& loop_;
+  HostMonitor& host_;
+  images::LocalImages& images_;
+  const CurrentMember& member_;
+  runtime::RuntimeOptions options_;
+  std::set<TaskId> orphans_;  // that still run
+  std::function<void()> on_orphans_gone_;
+  std::unique_ptr<runtime::ContainerRuntime> runtime_;
+};
+
+}  // namespace es::daemon

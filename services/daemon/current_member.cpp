@@ -1,0 +1,117 @@
+#include "services/daemon/current_member.h"
+
+#include <utility>
+
+#include "core/identity/join_token.h"
+#include "core/membership/lifecycle.h"
+#include "platform/linux/crypto/sha256.h"
+
+namespace es::daemon {
+
+namespace {
+
+class Logs final : public api::LogStream {
+ public:
+  Logs(const CurrentMember& current, uint64_t stream) : current_(current), stream_(stream) {}
+  ~Logs() override {
+    if (Member* member = current_.get()) member->logs().close(stream_);
+  }
+  void pause(bool paused) override {
+    if (Member* member = current_.get()) member->logs().pause(stream_, paused);
+  }
+
+ private:
+  const CurrentMember& current_;
+  uint64_t stream_;
+};
+
+}  // namespace
+
+const state::Tables* CurrentMember::tables() const {
+  return member_ == nullptr ? nullptr : member_->node().tables();
+}
+
+NodeState CurrentMember::liveness(NodeId node) const {
+  return member_ == nullptr ? NodeState::kUnknown : member_->node().liveness(node);
+}
+
+std::string CurrentMember::liveness_message(NodeId node) const {
+  return member_ == nullptr ? std::string() : member_->node().liveness_message(node);
+}
+
+bool CurrentMember::is_reachable(NodeId manager) const {
+  return member_ != nullptr && member_->node().is_reachable(manager, loop_.now());
+}
+
+std::string CurrentMember::join_token(NodeRole role) const {
+  const state::Tables* known = tables();
+  const auto cluster = known == nullptr ? nullptr : known->cluster();
+  if (!cluster) return {};
+  identity::JoinToken token;
+  token.role = role;
+  const auto digest = crypto::sha256(cluster->root_ca.certificate);
+  token.ca_digest = std::string(crypto::view(digest));
+  token.secret =
+      role == NodeRole::kManager ? cluster->join_secrets.manager : cluster->join_secrets.worker;
+  for (const wire::ManagerAddress& manager : member_->node().replica()->managers()) {
+    token.managers.push_back(manager.address);
+  }
+  return token.to_string();
+}
+
+api::TrustInfo CurrentMember::trust() const {
+  api::TrustInfo trust;
+  if (member_ == nullptr) return trust;
+  const crypto::Certificate& ca = member_->identity().issuer();
+  trust.root_pem = ca.to_pem();
+  trust.issuer_subject = ca.subject();
+  trust.issuer_public_key = ca.public_key();
+  return trust;
+}
+
+void CurrentMember::barrier(Done<void> done) {
+  if (member_)
+    member_->driver().barrier(std::move(done));
+  else
+    done(membership::not_in_swarm());
+}
+
+void CurrentMember::submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) {
+  if (member_)
+    member_->driver().submit(std::move(command), std::move(done));
+  else
+    done(membership::not_in_swarm());
+}
+
+std::unique_ptr<api::Subscription> CurrentMember::watch(
+    std::function<void(const api::Notification&)> on_notification) {
+  return watchers_.add(std::move(on_notification));
+}
+
+std::unique_ptr<api::LogStream> CurrentMember::fetch_logs(
+    NodeId node, const wire::LogRequest& request, std::function<void(wire::LogBatch)> on_batch) {
+  if (member_ == nullptr) {
+    on_batch({{}, true, membership::not_in_swarm().message});
+    return nullptr;
+  }
+  return std::make_unique<Logs>(*this, member_->logs().open(node, request, std::move(on_batch)));
+}
+
+std::optional<NodeId> MemberLink::leader() const {
+  return current_.get() == nullptr ? std::nullopt : current_.get()->node().leader();
+}
+
+bool MemberLink::is_down(NodeId node) const {
+  return current_.get() == nullptr || current_.liveness(node) == NodeState::kDown;
+}
+
+Status MemberLink::send(NodeId to, const driver::Envelope& envelope, const SocketAddress& address) {
+  Member* const member = current_.get();
+  if (member == nullptr) return unavailable("this node is not in a cluster");
+  if (to != member->node().membership().node)
+    return member->driver().send_out_of_band(to, envelope, address);
+  loopback_(to, envelope);
+  return {};
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,64 @@
+#pragma once
+// DataDirectory: owns the node's data on disk: its keys, its store, and the leave marker. It locks
+// the data directory and the run directory against other daemons.
+
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "core/base/log.h"
+#include "platform/linux/crypto/aead.h"
+#include "platform/linux/crypto/vault.h"
+#include "platform/linux/loop/jobs.h"
+#include "platform/linux/os/file_handle.h"
+#include "platform/linux/store/sqlite_store.h"
+#include "services/config/settings.h"
+
+namespace es::daemon {
+
+class DataDirectory {
+ public:
+  // `settings` outlives this object.
+  DataDirectory(const config::Settings& settings, loop::Post post, Logger log)
+      : settings_(settings), post_(std::move(post)), log_(std::move(log)) {}
+
+  // Creates and locks both directories. Call it first. Errors: kConflict if another daemon uses
+  // one, kIo.
+  Status acquire();
+
+  // Closes the store if it is open, opens it, and returns its content. Errors: kIo, kCorrupt,
+  // kUnsupported; kInvalid while the vault is locked.
+  Result<ports::Loaded> open_store();
+  // Writes the queued batches first.
+  void close_store() { store_.reset(); }
+  // Pre: open_store() has succeeded.
+  ports::Store& store() { return *store_; }
+  store::StoreCounters counters() const {
+    return store_ ? store_->counters() : store::StoreCounters{};
+  }
+  crypto::Vault& vault() { return vault_; }
+
+  // Closes the store, and removes the membership's data: log, tasks, keys. Errors: kIo.
+  Status erase();
+  // Replaces the store with an empty, open one that `unlock_key` protects, and sets the leave
+  // marker. Errors: kIo.
+  Status start_locked(std::string_view unlock_key);
+  // True if the data on disk is incomplete, and must be erased.
+  bool has_leave_marker() const;
+  // Errors: kIo.
+  Status remove_leave_marker();
+
+ private:
+  Status set_leave_marker();
+
+  const config::Settings& settings_;
+  loop::Post post_;
+  Logger log_;
+  std::vector<os::FileHandle> locks_;
+  crypto::Vault vault_{settings_.data_dir};
+  std::optional<crypto::Aead> aead_;
+  std::unique_ptr<store::SqliteStore> store_;
+};
+
+}  // namespace es::daemon

@@ -1,0 +1,50 @@
+#pragma once
+// HostMonitor: describes this machine to the cluster, reads its sensors, and collects the warnings
+// that `docker info` shows.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "core/base/log.h"
+#include "core/model/node.h"
+#include "core/ports/board.h"
+#include "platform/linux/dataplane/kernel_support.h"
+#include "platform/linux/loop/jobs.h"
+#include "services/config/settings.h"
+
+namespace es::daemon {
+
+// What edgeswarm keeps for itself, and does not offer to tasks.
+constexpr int64_t kOwnMemoryBytes = 16 << 20;
+
+class HostMonitor {
+ public:
+  HostMonitor(const config::Settings& settings, std::unique_ptr<ports::Board> hardware,
+              const dataplane::NetworkSupport& networks, loop::Post post, Logger log);
+
+  const ports::HostInfo& info() const { return info_; }
+  const NodeDescription& description() const { return description_; }
+  // Reads the board's sensors, and adds undervoltage and throttling to the description.
+  BoardReadings read_board();
+
+  // Logs and keeps one sentence for the operator, unless it is known already.
+  void warn(std::string message);
+  const std::vector<std::string>& warnings() const { return warnings_; }
+
+  // Asks crun or runc for its version. `path`: as Settings::runtime.
+  void query_runtime_version(std::string path);
+  // "1.8.1"; empty until the program has reported it.
+  const std::string& runtime_version() const { return runtime_version_; }
+
+ private:
+  Logger log_;
+  std::unique_ptr<ports::Board> hardware_;
+  ports::HostInfo info_;
+  NodeDescription description_;
+  std::vector<std::string> warnings_;
+  std::string runtime_version_;
+  loop::Jobs jobs_;
+};
+
+}  // namespace es::daemon

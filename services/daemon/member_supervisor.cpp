@@ -1,0 +1,97 @@
+#include "services/daemon/member_supervisor.h"
+
+#include <utility>
+
+#include "platform/linux/os/process.h"
+#include "services/daemon/network_address.h"
+#include "services/daemon/new_membership.h"
+
+namespace es::daemon {
+
+namespace {
+
+// How often addresses, sensors and the lock are checked. Each check wakes an idle board, and a new
+// address goes unnoticed for this long.
+constexpr Duration kHostPollInterval = seconds(10);
+
+}  // namespace
+
+MemberSupervisor::MemberSupervisor(const Resources& resources,
+                                   std::function<void(std::string)> on_end)
+    : node_(resources),
+      on_end_(std::move(on_end)),
+      autolock_(resources),
+      poll_timer_(resources.loop, [this] { poll_host(); }) {}
+
+Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
+                               const std::vector<ports::AdoptedContainer>& containers) {
+  ES_TRY(const auto membership, node::LocalNode::membership_on(loaded));
+  MemberOptions options;
+  options.listen = listen_address(node_.settings, membership->listen);
+  options.node.gossip_port = node_.settings.gossip_port;
+  options.node.description = node_.host.description();
+  options.node.description.data_ip = data_ip_of(membership->data_path).value_or("");
+  options.node.address =
+      current_address(membership->address, membership->advertise, options.listen);
+  if (options.node.address != membership->address) {
+    node_.log.info("the address of this node changed",
+                   {{"address", options.node.address}, {"previous", membership->address}});
+  }
+  runtime::ContainerRuntime* const runtime = node_.containers.runtime();
+  MemberPorts member_ports{node_.loop,
+                           node_.data.store(),
+                           node_.images,
+                           *runtime,
+                           node_.image_distribution,
+                           node_.data.vault(),
+                           [runtime](TaskId task) { return runtime->log_directory(task); },
+                           [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
+                           node_.post,
+                           node_.log,
+                           [this](const api::Notification& notification) {
+                             autolock_.reconcile();
+                             node_.member.notify(notification);
+                           },
+                           on_end_};
+  ES_TRY(auto member, Member::start(std::move(member_ports), std::move(options),
+                                    std::move(identity), loaded, containers));
+  node_.member.set(std::move(member));
+  node_.log.info("this node is in a cluster",
+                 {{"node", membership->node}, {"cluster", membership->cluster}});
+  poll_timer_.after(kHostPollInterval);
+  autolock_.reconcile();
+  return {};
+}
+
+// A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such
+// networks.
+std::string MemberSupervisor::use_tunnel_key(crypto::Secret key) {
+  auto public_key = dataplane::try_encrypted_networks(key.view());
+  if (!public_key.ok()) {
+    node_.log.info("encrypted networks need WireGuard in the kernel, which this node does not have",
+                   {{"error", public_key.error()}});
+    return {};
+  }
+  node_.containers.runtime()->use_tunnel_key(std::move(key));
+  return std::move(public_key).value();
+}
+
+// A node may get its address after its start, or a new one later. Checking the interfaces every few
+// seconds costs less than notifications.
+void MemberSupervisor::poll_host() {
+  Member* const member = node_.member.get();
+  if (member == nullptr) return;
+  const wire::Membership& membership = member->node().membership();
+  const SocketAddress current = current_address(membership.address, membership.advertise,
+                                                listen_address(node_.settings, membership.listen));
+  if (current != membership.address) member->driver().handle(node::AddressChanged{current});
+  member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),
+                         own_addresses(), data_ip_of(membership.data_path).value_or(""));
+  node_.host.read_board();
+  member->report_board(node_.host.description().board);
+  autolock_.reconcile();
+  os::release_free_memory();  // here, because a timer of its own would wake the board again
+  poll_timer_.after(kHostPollInterval);
+}
+
+}  // namespace es::daemon

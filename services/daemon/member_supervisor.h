@@ -1,0 +1,36 @@
+#pragma once
+// MemberSupervisor: starts and stops the Member. While it runs, tells it about changes of the host,
+// and keeps the disk's lock current.
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "services/daemon/autolock.h"
+
+namespace es::daemon {
+
+class MemberSupervisor {
+ public:
+  // `on_end`: as in MemberPorts.
+  MemberSupervisor(const Resources& resources, std::function<void(std::string reason)> on_end);
+  ~MemberSupervisor() { stop(); }
+
+  // Pre: the store and the runtime are open, and `loaded` contains a membership. Errors: those of
+  // Member::start().
+  Status start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
+               const std::vector<ports::AdoptedContainer>& containers);
+  // Does nothing if there is no member.
+  void stop() { node_.member.set(nullptr); }
+
+ private:
+  std::string use_tunnel_key(crypto::Secret key);
+  void poll_host();
+
+  const Resources& node_;
+  std::function<void(std::string)> on_end_;
+  Autolock autolock_;
+  loop::Timer poll_timer_;
+};
+
+}  // namespace es::daemon

@@ -1,0 +1,133 @@
+#include "services/daemon/new_membership.h"
+
+#include <utility>
+
+#include "core/identity/certificate_policy.h"
+#include "core/node/local_node.h"
+#include "platform/linux/crypto/ca.h"
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/os/wall_clock.h"
+#include "services/daemon/network_address.h"
+
+namespace es::daemon {
+
+namespace {
+
+// A user may repeat the flags with which the cluster was created.
+bool changes_settings(const api::InitOptions& options, const Cluster& cluster,
+                      const wire::Membership& self) {
+  const auto differ = []<class T>(const T& requested, const T& current, auto... fields) {
+    return ((requested.*fields != T().*fields && requested.*fields != current.*fields) || ...);
+  };
+  using S = ClusterSpec;
+  using N = NetworkPlan;
+  return differ(options.spec, cluster.spec, &S::labels, &S::task_history,
+                &S::node_certificate_validity, &S::heartbeat, &S::auto_lock) ||
+         differ(options.network_plan, cluster.network_plan, &N::chosen_pools, &N::prefix_bits,
+                &N::data_port) ||
+         (!options.data_path.empty() && options.data_path != self.data_path) ||
+         options.availability != NodeAvailability::kActive;
+}
+
+}  // namespace
+
+Result<std::string> data_ip_of(const std::string& requested) {
+  if (requested.empty()) return std::string();
+  const auto address = advertised_address(requested, {"0.0.0.0", kDefaultDataPort});
+  if (address.ok() && parse_ipv4(address->ip) && requested.find(':') == requested.npos)
+    return address->ip;
+  return invalid(
+      "the data path address must be an IPv4 address of this node, or an interface that has one");
+}
+
+Result<NewMembership> create_cluster(const api::InitOptions& options,
+                                     const config::Settings& settings,
+                                     const NodeDescription& description) {
+  ES_TRY(const auto requested, parse_listen_address(options.listen_address, settings.listen.port));
+  ES_TRY(const auto address,
+         advertised_address(options.advertise_address, listen_address(settings, requested)));
+  ES_CHECK(data_ip_of(options.data_path));
+
+  crypto::OsRandom random;
+  const crypto::Ca ca = crypto::Ca::create(os::wall_now());
+  Cluster cluster;
+  cluster.id = ClusterId::draw(random);
+  cluster.spec = options.spec;
+  cluster.network_plan = options.network_plan;
+  cluster.network_plan.tunnel_secret = random.next();
+  if (options.spec.auto_lock) cluster.unlock_key = crypto::random_bytes(kUnlockKeyBytes);
+  cluster.join_secrets = {crypto::random_bytes(identity::kSecretBytes),
+                          crypto::random_bytes(identity::kSecretBytes)};
+  cluster.root_ca = {ca.certificate().der(), std::string(ca.key().to_pem().view())};
+  cluster.gossip_keys = {crypto::random_bytes(node::kGossipKeyBytes)};
+  cluster.gossip_key_since = os::wall_now();
+  cluster.next_raft_id = 2;
+  es::Node self;
+  self.id = NodeId::draw(random);
+  self.spec.role = NodeRole::kManager;
+  self.spec.availability = options.availability;
+  self.certificate_role = NodeRole::kManager;
+  self.description = description;
+  self.address = address;
+  self.manager = ManagerInfo{1};
+  self.incarnation = random.next();
+
+  auto key = crypto::PrivateKey::generate();
+  const auto dates = identity::issue_dates(os::wall_now(), cluster.spec.node_certificate_validity);
+  ES_TRY(auto certificate, ca.sign(key.make_csr(), {cluster.id, self.id, NodeRole::kManager},
+                                   {dates.not_before, dates.not_after}));
+  ES_TRY(auto identity,
+         crypto::NodeIdentity::make(std::move(certificate), std::move(key), {ca.certificate()}));
+  return NewMembership{
+      std::move(identity),
+      node::LocalNode::first_manager(cluster, self, os::wall_now(), options.advertise_address,
+                                     requested, options.data_path),
+      cluster.unlock_key};
+}
+
+Result<JoinPlan> plan_join(const api::JoinOptions& options, const config::Settings& settings,
+                           const NodeDescription& description) {
+  JoinPlan plan;
+  ES_TRY(plan.token, identity::JoinToken::parse(options.token));
+  for (const std::string& text : options.remote_addresses) {
+    ES_TRY(plan.managers.emplace_back(), SocketAddress::parse(text, settings.listen.port));
+  }
+  ES_TRY(plan.requested_listen, parse_listen_address(options.listen_address, settings.listen.port));
+  const SocketAddress listen = listen_address(settings, plan.requested_listen);
+  ES_CHECK(data_ip_of(options.data_path));
+  // Check this before joining: otherwise the cluster would get a node that can never start.
+  ES_CHECK(check_listen(listen, settings.gossip_port));
+
+  wire::JoinRequest& request = plan.request;
+  request.description = description;
+  request.feature_level = kFeatureLevel;
+  request.availability = options.availability;
+  request.incarnation = crypto::OsRandom().next();
+  // By default, the manager uses the address from which this board connects, which is more reliable
+  // than the board's own choice.
+  request.address.port = listen.port;
+  if (!options.advertise_address.empty() || !is_wildcard(listen)) {
+    ES_TRY(request.address, advertised_address(options.advertise_address, listen));
+  }
+  return plan;
+}
+
+Result<SocketAddress> check_forced_cluster(const api::InitOptions& options,
+                                           const config::Settings& settings,
+                                           const state::Tables* tables,
+                                           const wire::Membership& self) {
+  if (tables == nullptr || !tables->cluster()) {
+    return Error{
+        Errc::kPrecondition,
+        "only a manager can force a new cluster; this node does not have the cluster's state"};
+  }
+  if (changes_settings(options, *tables->cluster(), self)) {
+    return invalid(
+        "a forced new cluster keeps the settings of the old one, except --advertise-addr; "
+        "change them afterwards with `swarm update` and `node update`");
+  }
+  if (options.advertise_address.empty()) return SocketAddress();
+  return advertised_address(options.advertise_address, listen_address(settings, self.listen));
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,23 @@
+#pragma once
+// Resources: the objects of the daemon that outlive a membership. They, and this struct, also
+// outlive each component that gets a reference to it.
+
+#include "services/daemon/containers.h"
+#include "services/daemon/data_directory.h"
+
+namespace es::daemon {
+
+struct Resources {
+  loop::Loop& loop;
+  const config::Settings& settings;
+  loop::Post post;
+  Logger log;
+  DataDirectory& data;
+  HostMonitor& host;
+  CurrentMember& member;
+  images::LocalImages& images;
+  distribution::ImageDistribution& image_distribution;
+  Containers& containers;
+};
+
+}  // namespace es::daemon
