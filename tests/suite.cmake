@@ -128,7 +128,10 @@ es_test(sim.random.cluster ${simulate} ${dev} sim --random --seeds 100 --jobs 1)
 es_test(sim.random.raft ${simulate} ${dev} sim --random --raft --seeds 20000)
 es_test(sim.nodes ${simulate} ${programs}/simulate --nodes 300)
 
-es_test(mutants.all FIRST TIMEOUT 3600 NEEDS build.units COMMAND ${background} ${dev} mutants)
+es_test(mutants.apply COMMAND ${dev} mutants --apply-only)
+# One for each kind of test, and for each of the parts whose bugs lose data. `./dev mutants` runs all.
+es_test(mutants.five FIRST TIMEOUT 3600 NEEDS build.units COMMAND ${background} ${dev} mutants
+        commit_by_counting_old_terms vote_before_sync snapshot_misses_tasks scheduler_overcommits_a_byte write_reply_before_apply)
 es_test(fuzz.smoke TIMEOUT 1800 NEEDS build.smoke COMMAND ${dev} fuzz --smoke)
 
 # --- real daemons

@@ -23,6 +23,12 @@ jobs:
     with:
       command: test full
 
+  mutants:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/dev.yml
+    with:
+      command: mutants
+
   audit:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/dev.yml

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/agent/container.h"
-#include "core/base/planted_bug.h"
 #include "core/wire/codec.h"
 
 namespace es::agent {
@@ -176,7 +175,7 @@ void Agent::request_stop(WallTime wall, LocalTask& local) {
     case ContainerPhase::kRunning:
       local.container = ContainerPhase::kStopping;
       health_.stop(local.task.id);
-      if (!ES_PLANTED(container_orphaned)) effects_.push_back(StopContainer{local.task.id});
+      effects_.push_back(StopContainer{local.task.id});
       return;
     case ContainerPhase::kPrepared:
       prepared_.erase(local.task.id);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/agent/agent.h"
-#include "core/base/planted_bug.h"
 
 namespace es::agent {
 
@@ -40,8 +39,7 @@ std::optional<std::string> Agent::admission_error(const Task& task) const {
   }
   const Resources& requested = task.spec->resources.reservations;
   const Resources& offer = node_.resources;
-  const int64_t planted_bytes = ES_PLANTED(agent_overcommits_a_byte) ? 1 : 0;
-  if (requested.memory_bytes > 0 && memory_bytes > offer.memory_bytes + planted_bytes) {
+  if (requested.memory_bytes > 0 && memory_bytes > offer.memory_bytes) {
     return "memory reservations would reach " + std::to_string(memory_bytes) + " bytes of the " +
            std::to_string(offer.memory_bytes) + " that the node offers";
   }

@@ -4,21 +4,18 @@
 #include <utility>
 
 #include "core/agent/agent.h"
-#include "core/base/planted_bug.h"
 #include "core/wire/codec.h"
 
 namespace es::agent {
 
 bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
   if (assignments.session != session_) return true;  // of an older session
-  if (assignments.sequence != assignment_sequence_ + 1 && !ES_PLANTED(assignment_lost))
-    return false;
+  if (assignments.sequence != assignment_sequence_ + 1) return false;
   assignment_sequence_ = assignments.sequence;
 
   // Removals first, because new tasks may need the resources that they free.
   for (const TaskId id : assignments.removed) {
     forget(id);
-    if (ES_PLANTED(removed_from_no_set)) continue;
     if (partial_set_ids_.erase(id) > 0)
       std::erase_if(partial_set_, [&](const Task& task) { return task.id == id; });
   }

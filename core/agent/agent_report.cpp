@@ -1,7 +1,6 @@
 // Agent: reports the states of its tasks to the leader.
 
 #include "core/agent/agent.h"
-#include "core/base/planted_bug.h"
 
 namespace es::agent {
 
@@ -37,7 +36,6 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
     if (report.observations.size() == kMaxObservations) break;
     if (!unreported(local)) continue;
     local.report_sequence = report.sequence;
-    if (ES_PLANTED(report_lost) && !report.observations.empty()) continue;
     report.observations.push_back({id, local.status});
   }
   return report;

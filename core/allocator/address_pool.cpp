@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <type_traits>
 
-#include "core/base/planted_bug.h"
 #include "core/state/addresses.h"
 
 namespace es::allocator {
@@ -25,7 +24,6 @@ AddressPool::AddressPool(const state::Draft& draft) : base_(draft.base()) {
 
 bool AddressPool::is_allocated(const Key& address) const {
   if (allocated_.contains(address)) return true;
-  if (ES_PLANTED(address_given_twice)) return false;
   const auto used = base_.addresses().find(address.first);
   return used != base_.addresses().end() && used->second.contains(address.second) &&
          !released_.contains(address);

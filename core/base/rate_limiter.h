@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 
-#include "core/base/planted_bug.h"
 #include "core/base/time.h"
 
 namespace es {
@@ -25,7 +24,7 @@ class RateLimiter {
   }
   // Takes one token of the key. Returns false, and takes none, if the caller must wait.
   bool allow(Instant now, const Key& key) {
-    if (now < next_allowed(key) && !ES_PLANTED(allowance_without_end)) return false;
+    if (now < next_allowed(key)) return false;
     Instant& full_at = full_at_[key];
     full_at = std::max(full_at, now) + interval_;
     return true;

@@ -5,7 +5,6 @@
 #include <utility>
 #include <variant>
 
-#include "core/base/planted_bug.h"
 #include "core/dispatcher/network_state.h"
 #include "core/model/placeholders.h"
 #include "core/state/bare_task.h"
@@ -93,8 +92,7 @@ void Dispatcher::subscribe(NodeId node, Session& session, std::set<NetworkId> ne
 
 bool Dispatcher::is_current(NodeId node, uint64_t session) const {
   const auto found = sessions_.find(node);
-  return found != sessions_.end() &&
-         (found->second.number == session || ES_PLANTED(stale_session_accepted));
+  return found != sessions_.end() && found->second.number == session;
 }
 
 bool Dispatcher::received_report(NodeId node, uint64_t sequence) {
@@ -109,7 +107,7 @@ void Dispatcher::acknowledged(Instant now, NodeId node, uint64_t sequence) {
   const bool had_gap = session.has_gap;
   session.acknowledge(now, sequence);
   const bool can_resume = !std::exchange(session.is_ready, true) || (had_gap && !session.has_gap);
-  if (can_resume || (session.is_blocked && !ES_PLANTED(window_stays_shut))) dirty_.insert(node);
+  if (can_resume || session.is_blocked) dirty_.insert(node);
 }
 
 bool Dispatcher::on_connection_lost(NodeId node) {

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/base/planted_bug.h"
 #include "core/wire/codec.h"
 
 namespace es::dispatcher {
@@ -36,7 +35,7 @@ bool Session::is_overdue(Instant now) const {
 bool SessionFlush::remove(TaskId task) {
   if (!reserve(kRemovalBytes)) return false;
   session_.sent.erase(task);
-  if (!ES_PLANTED(removal_not_assigned)) next_.removed.push_back(task);
+  next_.removed.push_back(task);
   bytes_ += kRemovalBytes;
   return true;
 }

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/base/planted_bug.h"
 #include "core/gossip/gossip.h"
 
 namespace es::gossip {
@@ -79,7 +78,6 @@ void Gossip::refute(Instant now, const MemberRecord& record) {
     health_.degrade(1);  // Lifeguard §IV-A: this node may be slow
     ++counters_.refutations;
   }
-  if (ES_PLANTED(suspicion_without_refutation)) return;
   self_.incarnation = record.incarnation;
   announce(now);
 }

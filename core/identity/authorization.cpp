@@ -2,8 +2,6 @@
 
 #include <iterator>
 
-#include "core/base/planted_bug.h"
-
 namespace es::identity {
 
 namespace {
@@ -115,7 +113,6 @@ Sender sender_of(const std::optional<PeerIdentity>& peer, ClusterId own_cluster,
 bool authorize(Sender sender, MessageKind kind, Receiver receiver) {
   const Rule* rule = rule_of(kind);
   if (rule == nullptr) return false;
-  if (ES_PLANTED(anybody_may_speak)) return true;
   // A worker replies to an unauthenticated peer only to say that it is the wrong node to ask.
   // Members ask the right one.
   if (kind == K::kJoinRequest && sender != Sender::kUnauthenticated &&

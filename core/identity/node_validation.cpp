@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "core/base/ascii.h"
-#include "core/base/planted_bug.h"
 #include "core/identity/packed_address.h"
 #include "core/model/limits.h"
 
@@ -88,7 +87,6 @@ Status check_hostname(std::string_view hostname) {
   const Error wrong = invalid(
       "a host name must have 1 to 253 letters, digits, '-', '_' and '.'; each part must begin and "
       "end with a letter or digit");
-  if (ES_PLANTED(host_names_unchecked)) return {};
   if (hostname.empty() || hostname.size() > kMaxHostnameBytes) return wrong;
   while (true) {
     const std::string_view part = hostname.substr(0, hostname.find('.'));

@@ -3,7 +3,6 @@
 #include <utility>
 #include <variant>
 
-#include "core/base/planted_bug.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/orphans.h"
 #include "core/orchestrator/reaper.h"
@@ -56,7 +55,6 @@ struct ControlLoop::Impl {
     orphans.orphan(round, id);
     enforce_on_node(round, restarts, id);
     nodes.set_deadline(id, round.wake);
-    if (ES_PLANTED(services_of_a_node_forgotten)) return;
     for (const state::Ref<Task>& task : round.draft.tasks_of_node(id))
       services.add(task->service_id);
   }

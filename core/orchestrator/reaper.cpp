@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <limits>
 
-#include "core/base/planted_bug.h"
 #include "core/orchestrator/slot.h"
 
 namespace es::orchestrator {
@@ -51,7 +50,6 @@ bool is_slot_marker(const Slot& slot, const Ref<Task>& task) {
 
 void trim_history(Round& round, const Slot& slot, uint64_t limit, bool keeps_last) {
   uint64_t count = slot.tasks.size();
-  if (ES_PLANTED(history_reaped_too_early)) ++count;
   for (const Ref<Task>& task : slot.tasks) {
     if (count <= limit) return;
     if (!is_terminal(task->status.state) || task->desired_state <= TaskState::kRunning) continue;

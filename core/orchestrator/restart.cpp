@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
-
 namespace es::orchestrator {
 
 namespace {
@@ -87,9 +85,7 @@ bool RestartSupervisor::should_restart(const Round& round, const Service& servic
                                        const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
   if (!condition_allows_restart(service, task)) return false;
-  if (policy.max_attempts == 0 || is_being_drained(round, task) ||
-      ES_PLANTED(restart_ignores_max_attempts))
-    return true;
+  if (policy.max_attempts == 0 || is_being_drained(round, task)) return true;
   const Duration window = window_of(policy);
   if (window.ns == 0) return task.attempt < policy.max_attempts;
   const ServiceHistory& history = histories_[service.id];

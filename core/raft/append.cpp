@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
@@ -51,7 +50,7 @@ Index Raft::append_entries(const Append& append) {
     if (entry.index <= log_.last_index()) {
       ES_ASSERT(entry.index > commit_);  // on() refused conflicts with committed entries
       log_.truncate(entry.index);
-      if (!ES_PLANTED(configuration_not_rolled_back)) configs_.truncate(entry.index);
+      configs_.truncate(entry.index);
     }
     if (!has_room_for(entry)) return entry.index - 1;
     use_appended_config(entry);

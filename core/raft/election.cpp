@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
@@ -28,7 +27,7 @@ bool Raft::may_campaign() const {
 
 void Raft::campaign() {
   if (leading() != nullptr || !may_campaign()) return;
-  if (options_.pre_vote && !ES_PLANTED(pre_vote_skipped))
+  if (options_.pre_vote)
     start_pre_campaign();
   else
     start_campaign(false);
@@ -78,7 +77,7 @@ void Raft::count_vote(PeerId from, bool granted) {
 // committed entries. A log that lost entries to corruption does not show what this node
 // acknowledged. Compare with the last entry that it once held instead, if that is known.
 bool Raft::may_vote_for(Index last_index, Term last_term) const {
-  if (is_healing() && !ES_PLANTED(healing_member_votes)) {
+  if (is_healing()) {
     if (!may_vote_while_healing()) return false;
     if (std::pair{last_term, last_index} < std::pair{hard_.lost_term, hard_.lost_index})
       return false;

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 #include "core/raft/round_trip.h"
 
@@ -19,7 +18,7 @@ void Raft::broadcast_heartbeat() {
 void Raft::send_heartbeat(PeerId to, Progress& peer) {
   Heartbeat heartbeat{.context = leading()->read_round, .quiesce = leading()->quiescent};
   if (const std::optional<Term> term = log_.term(peer.match)) {
-    heartbeat.commit = ES_PLANTED(heartbeat_commits_all) ? commit_ : std::min(commit_, peer.match);
+    heartbeat.commit = std::min(commit_, peer.match);
     heartbeat.acknowledged_index = peer.match;
     heartbeat.acknowledged_term = *term;
   }
@@ -49,7 +48,6 @@ void Raft::on(const Message& message, const Heartbeat& heartbeat) {
 }
 
 bool Raft::lacks_acknowledged(const Heartbeat& heartbeat) const {
-  if (ES_PLANTED(lost_entries_not_noticed)) return false;
   const Index index = heartbeat.acknowledged_index;
   return index > commit_ && !log_.matches(index, heartbeat.acknowledged_term);
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
-#include "core/base/planted_bug.h"
 
 namespace es::raft {
 
@@ -61,7 +60,6 @@ void Log::truncate(Index from) {
   }
   if (from < unsaved_from_) {
     unsaved_from_ = from;
-    if (ES_PLANTED(truncation_forgotten)) return;
     truncate_saved_from_ = truncate_saved_from_ == 0 ? from : std::min(truncate_saved_from_, from);
   }
   durable_ = std::min(durable_, from - 1);

@@ -1,6 +1,5 @@
 // Membership changes, one server at a time. Thesis §4.
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 #include "core/wire/codec.h"
 
@@ -14,7 +13,7 @@ Result<Index> Raft::propose_change(const MemberChange& change) {
     return Error{Errc::kPrecondition, "raft: another membership change is in progress"};
   // Without this check, a change that an old leader left behind could conflict with a new one
   // (Ongaro, "bug in single-server membership changes", raft-dev 2015).
-  if (log_.term(commit_) != hard_.term && !ES_PLANTED(change_before_commit_of_the_term)) {
+  if (log_.term(commit_) != hard_.term) {
     return Error{Errc::kPrecondition,
                  "raft: the leader has not committed an entry of its term yet"};
   }

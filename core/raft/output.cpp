@@ -1,7 +1,6 @@
 // What Raft returns to its owner, and when. See the two rules at the top of raft.h.
 
 #include "core/base/assert.h"
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
@@ -23,10 +22,6 @@ void Raft::send_in_term(Term term, PeerId to, Body body, After after) {
   // Writes complete in order, so the whole log is durable when the newest write is.
   const uint64_t newest = has_unsaved() ? last_batch_ + 1 : last_batch_;
   uint64_t after_batch = after == After::kLog ? newest : hard_state_batch_;
-  if (ES_PLANTED(vote_before_sync) && std::holds_alternative<VoteReply>(body)) after_batch = 0;
-  if (ES_PLANTED(append_acknowledged_before_sync) && std::holds_alternative<AppendReply>(body)) {
-    after_batch = 0;
-  }
   outbox_.push_back({after_batch, Message{options_.id, to, term, std::move(body)}});
 }
 

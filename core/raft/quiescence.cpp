@@ -9,7 +9,6 @@
 
 #include <algorithm>
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
@@ -31,7 +30,6 @@ void Raft::report_leader_unreachable() {
   allow_quiescence(false);
   const auto* following = std::get_if<Following>(&state_);
   if (following == nullptr || following->activity != Activity::kWaking) return;
-  if (ES_PLANTED(silence_at_rest_not_counted)) return;
   election_elapsed_ = std::max<int64_t>(election_elapsed_, options_.election_ticks - 2);
 }
 

@@ -1,7 +1,6 @@
 // Terms, roles and time: the common rules for all messages and ticks. Raft §5.1.
 
 #include "core/raft/raft.h"
-#include "core/base/planted_bug.h"
 
 #include <algorithm>
 
@@ -111,7 +110,7 @@ void Raft::step(const Message& message) {
   if (message.to != options_.id || message.from == kNoPeer || message.from == options_.id)
     return ignore();
   const bool is_plausible = is_valid(message) && is_term_plausible(message);
-  if (!is_plausible && !ES_PLANTED(impossible_terms_believed)) return ignore();
+  if (!is_plausible) return ignore();
   if (ends_quiescence(message)) unquiesce();
   if (!handle_term(message)) return;
   std::visit([&](const auto& body) { on(message, body); }, message.body);
@@ -179,7 +178,7 @@ void Raft::enter_term(Term term) {
 void Raft::set_vote(PeerId peer) {
   if (hard_.vote == peer) return;
   // Raft §5.2: at most one vote per term
-  ES_ASSERT(hard_.vote == kNoPeer || ES_PLANTED(second_vote_in_a_term));
+  ES_ASSERT(hard_.vote == kNoPeer);
   hard_.vote = peer;
   hard_state_changed();
 }
@@ -196,7 +195,6 @@ void Raft::become_follower(Term term, PeerId leader) {
 // Raft §5.2: a term has one leader, unless a member voted twice because its disk was copied or lost
 // the vote.
 bool Raft::is_conflicting_leader(const Message& message) const {
-  if (ES_PLANTED(rival_leader_followed)) return false;
   return leading() != nullptr || (term_leader_ != kNoPeer && term_leader_ != message.from);
 }
 
@@ -237,9 +235,7 @@ bool Raft::accept_leader(const Message& message) {
 // entries never change (Raft §5.4.3), so this happens only after the group was split in two for a
 // while.
 bool Raft::contradicts_committed(Index index, Term term) {
-  if (index > commit_ || log_.term(index).value_or(term) == term ||
-      ES_PLANTED(divergence_not_noticed))
-    return false;
+  if (index > commit_ || log_.term(index).value_or(term) == term) return false;
   diverged_ = index;
   ignore();
   return true;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
@@ -82,9 +81,7 @@ void Raft::confirm_reads() {
     rounds.push_back(peer == lead->peers.end() ? lead->read_round : peer->second.read_round);
   }
   const uint64_t confirmed = reached_by_majority(std::move(rounds));
-  const auto is_confirmed = [&](const WaitingRead& read) {
-    return read.round <= confirmed || ES_PLANTED(stale_read);
-  };
+  const auto is_confirmed = [&](const WaitingRead& read) { return read.round <= confirmed; };
   while (!lead->reads.empty() && is_confirmed(lead->reads.front())) {
     const WaitingRead read = lead->reads.front();
     lead->reads.pop_front();

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
@@ -72,7 +71,7 @@ void Raft::advance_commit() {
   }
   const Index index = reached_by_majority(std::move(matches));
   if (index <= commit_) return;
-  if (log_.term(index) != hard_.term && !ES_PLANTED(commit_by_counting_old_terms)) return;
+  if (log_.term(index) != hard_.term) return;
   commit_ = index;
   broadcast_append();
   release_early_reads();

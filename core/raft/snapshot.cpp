@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
@@ -26,8 +25,7 @@ Status Raft::compact(Index index, std::string data, size_t trailing_entries) {
                  "raft: this node joined recently and does not know the configuration at entry " +
                      std::to_string(index)};
   }
-  const Configuration& config =
-      ES_PLANTED(snapshot_with_the_old_configuration) ? snapshot_->meta.config : configs_.at(index);
+  const Configuration& config = configs_.at(index);
   snapshot_ = std::make_shared<const Snapshot>(
       Snapshot{{index, *log_.term(index), config}, std::move(data)});
   snapshot_unsaved_ = true;
@@ -41,7 +39,6 @@ Index Raft::first_to_keep(Index index, size_t trailing_entries) const {
   Index wanted = index - std::min<Index>(index, trailing_entries) + 1;
   if (const Leading* lead = leading()) {
     for (const auto& [id, peer] : lead->peers) {
-      if (ES_PLANTED(nothing_trails_behind_a_transfer)) break;
       if (peer.transfer.snapshot()) wanted = std::min(wanted, peer.transfer.index() + 1);
     }
   }
@@ -151,7 +148,7 @@ void Raft::receive_chunk(const Message& message, const SnapshotChunk& chunk) {
   if (!same && chunk.offset_bytes != 0) {
     return send(message.from, SnapshotReply{chunk.meta.index, 0});
   }
-  if (!same || (chunk.offset_bytes == 0 && ES_PLANTED(offset_0_restarts_a_transfer))) {
+  if (!same) {
     incoming_ = Snapshot{chunk.meta, {}};
   }
   std::string& data = incoming_->data;

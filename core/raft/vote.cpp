@@ -1,15 +1,13 @@
 // Requests for votes, and their replies. Raft §5.2, §5.4.1.
 
-#include "core/base/planted_bug.h"
 #include "core/raft/raft.h"
 
 namespace es::raft {
 
 void Raft::on(const Message& message, const Vote& vote) {
   // One vote per term, for the first candidate that asks. A duplicate request gets the same reply.
-  const bool can_vote = hard_.vote == message.from ||
-                        (hard_.vote == kNoPeer && leader() == kNoPeer) ||
-                        ES_PLANTED(second_vote_in_a_term);
+  const bool can_vote =
+      hard_.vote == message.from || (hard_.vote == kNoPeer && leader() == kNoPeer);
   if (!can_vote || !may_vote_for(vote.last_index, vote.last_term)) {
     return send(message.from, VoteReply{.reject = true});
   }

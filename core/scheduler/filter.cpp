@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <numeric>
 
-#include "core/base/planted_bug.h"
 #include "core/model/limits.h"
 #include "core/model/platform.h"
 #include "core/state/constraint.h"
@@ -19,8 +18,7 @@ std::string on_nodes(const char* reason, size_t count) {
 
 bool is_ready(const Request&, const Candidate& candidate) {
   return candidate.state == NodeState::kReady &&
-         (candidate.node->spec.availability == NodeAvailability::kActive ||
-          ES_PLANTED(drained_node_gets_tasks));
+         candidate.node->spec.availability == NodeAvailability::kActive;
 }
 std::string explain_ready(size_t count) {
   return count == 1 ? "1 node not available for new tasks"

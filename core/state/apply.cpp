@@ -5,7 +5,6 @@
 #include <string>
 
 #include "core/base/hash.h"
-#include "core/base/planted_bug.h"
 #include "core/state/bounds.h"
 #include "core/state/draft.h"
 #include "core/state/tables.h"
@@ -41,7 +40,7 @@ Refusal check_name(const Draft& staged, const Node& node) {
 
 Refusal check_name(const Draft& staged, const Service& service) {
   const Ref<Service> other = staged.service_by_name(service.spec.name);
-  if (other && other->id != service.id && !ES_PLANTED(name_taken_twice)) return name_conflict();
+  if (other && other->id != service.id) return name_conflict();
   return std::nullopt;
 }
 
@@ -54,7 +53,7 @@ Refusal check_name(const Draft& staged, const Network& network) {
 // The observed and the desired state of a task never move back, and its node and its addresses
 // never change.
 void enforce_monotonic(const Task& before, Task& after) {
-  if (after.status.state < before.status.state && !ES_PLANTED(observed_state_goes_back)) {
+  if (after.status.state < before.status.state) {
     after.status = before.status;
   }
   if (after.desired_state < before.desired_state) after.desired_state = before.desired_state;
@@ -167,9 +166,6 @@ void Tables::commit(const Draft& staged, uint64_t index, WallTime at, std::vecto
                : Meta{.version = {}, .created_at = at, .updated_at = {}, .created_index = index};
     after.meta.version.index = index;
     after.meta.updated_at = at;
-    if (ES_PLANTED(tables_depend_on_an_address)) {
-      after.meta.updated_at.ns += static_cast<int64_t>(reinterpret_cast<uintptr_t>(this) % 65'521);
-    }
     altered.push_back({before, std::make_shared<const T>(std::move(after))});
   }
   // Remove all old index entries before you add new ones: a name may move from one object to

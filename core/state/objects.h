@@ -12,7 +12,7 @@
 #include "core/model/service.h"
 #include "core/model/stored_file.h"
 #include "core/model/task.h"
-#ifdef ES_PLANTED_BUGS
+#ifdef ES_SAMPLE_OBJECTS
 #include "core/state/sample.h"
 #endif
 
@@ -23,7 +23,7 @@ struct Kinds {};
 
 // Kinds that are newer than the first version. The order defines the numbers on the wire and on
 // disk. Add new kinds at the end.
-#ifdef ES_PLANTED_BUGS
+#ifdef ES_SAMPLE_OBJECTS
 using LaterObjects = Kinds<Network, StoredFile, Sample>;
 #else
 using LaterObjects = Kinds<Network, StoredFile>;

@@ -1,5 +1,5 @@
 #pragma once
-// Sample: a kind of object that exists only in builds with mutants, at a feature level that no
+// Sample: a kind of object that exists only in builds for tests, at a feature level that no
 // release has reached. Tests use it to let an older and a newer version meet in one cluster
 // (tests/unit/node/leader/versions_test.cpp).
 

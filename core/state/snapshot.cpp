@@ -4,7 +4,6 @@
 #include <functional>
 #include <unordered_map>
 
-#include "core/base/planted_bug.h"
 #include "core/state/bare_task.h"
 #include "core/state/tables.h"
 #include "core/wire/codec.h"
@@ -79,7 +78,6 @@ std::string Tables::snapshot() const {
       wire::encode_field(kRowField<Task>, *task, out);
     }
   }
-  if (ES_PLANTED(snapshot_misses_tasks)) of_services.clear();
   for (const Ref<Task>& task : of_services)
     wire::encode_field(kTaskOfServiceField, TaskOfService{without_spec(*task)}, out);
   if (state_hash_ != 0) wire::encode_field(kStateHashField, state_hash_, out);

@@ -1,175 +1,140 @@
 #!/usr/bin/env python3
-"""Whether the tests notice the planted bugs (core/base/planted_bug.h).
+"""Checks that the tests kill the mutants in this directory (docs/MUTATIONS.md).
 
-usage: run.py BUILD [--only WORD] [--rewrite]
+usage: run.py [--apply-only] [WORD]...
 
-BUILD is a build directory of the preset `dev`. First every catcher of mutants.txt runs without a
-bug and has to pass; then, for each bug, each of its catchers has to fail. Prints a line a bug and
-'N passed, N failed'. The table of docs/MUTATIONS.md has to be the one of mutants.txt; --rewrite
-writes it.
+Runs the mutants whose name contains a WORD; by default, all. The patches are applied to a copy of the checkout in
+build/mutants, never to the checkout itself. Each test must pass without the mutant, and fail with it.
 """
+import filecmp
 import os
+import re
+import shutil
 import subprocess
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
-LIST = os.path.join(HERE, "mutants.txt")
-TABLE = os.path.join(ROOT, "docs/MUTATIONS.md")
-BEGIN, END = "<!-- begin of the table -->\n", "<!-- end of the table -->\n"
-SEEDS_MAX = 2_000
-SEEDS_AT_ONCE = 20  # the first seed that fails is enough
-CLEAN_SEEDS_MAX = 100  # without a bug; as many as the quick tier runs
-SECONDS_MAX = 900  # of one catcher: a bug that hangs a test is not caught by it
+ROOT = Path(__file__).resolve().parents[2]
+COPY = ROOT / "build/mutants"
+PROGRAMS = COPY / "build/test/tests"
+TEST_TIMEOUT_S = 600  # a mutant that makes a test hang does not count as killed
+SEEDS_PER_RUN = 10  # the first seed that fails is enough
 
 
-class Catcher:
-    """A test that knows a bug: unit:ROOM[:PATTERN], scenario:KIND/NAME or sim:SEEDS."""
+class Test:
+    """unit:MODULE[:PATTERN], scenario:GRAMMAR/NAME or sim:SEEDS."""
 
-    def __init__(self, build, text):
-        self.text = text
-        kind, _, rest = text.partition(":")
-        tests = os.path.join(build, "tests")
-        self.seeds = 0
+    def __init__(self, name):
+        self.name = name
+        kind, _, rest = name.partition(":")
         if kind == "unit":
-            room, _, pattern = rest.partition(":")
-            self.program = os.path.join(tests, f"unit_{room}")
-            self.command = [self.program, "--no-colors=true", "--abort-after=1", "--test-case-exclude=slow:*"]
-            if pattern:
-                self.command.append("-tc=*" + pattern.replace("_", "?") + "*")
-        elif kind == "scenario":
-            story, _, name = rest.partition("/")
-            self.program = os.path.join(tests, "scenario")
-            self.command = [self.program, story, f"tests/scenario/{story}/{name}.txt"]
-        elif kind == "sim" and rest.isdigit() and int(rest) <= SEEDS_MAX:
-            self.program = os.path.join(tests, "simulate")
-            self.command = [self.program]
-            self.seeds = int(rest)
+            module, _, pattern = rest.partition(":")
+            self.target = f"unit_{module}"
+            self.runs = [["--no-colors=true", "--abort-after=1", *([f"-tc=*{pattern.replace('_', '?')}*"] if pattern else [])]]
+        elif kind == "scenario" and (ROOT / f"tests/scenario/{rest}.txt").is_file():
+            self.target = "scenario"
+            self.runs = [[rest.partition("/")[0], f"tests/scenario/{rest}.txt"]]
+        elif kind == "sim" and rest.isdigit():
+            self.target = "simulate"
+            self.runs = [["--from", str(first), "--seeds", str(SEEDS_PER_RUN), "--twice", "0", "--no-shrink"]
+                         for first in range(1, int(rest) + 1, SEEDS_PER_RUN)]
         else:
-            raise SystemExit(f"mutants: '{text}' is no catcher")
+            raise SystemExit(f"mutants: there is no test '{name}'; see docs/MUTATIONS.md")
 
-    def run(self, bug):
-        """How it ended: 'passed', 'failed' or what is wrong."""
-        if not self.seeds:
-            return run_once(self.command, bug)
-        seeds = self.seeds if bug else min(self.seeds, CLEAN_SEEDS_MAX)
-        for first in range(1, seeds + 1, SEEDS_AT_ONCE):
-            count = min(SEEDS_AT_ONCE, seeds + 1 - first)
-            ended = run_once([*self.command, "--from", str(first), "--seeds", str(count),
-                              "--twice", "0" if bug else str(seeds), "--no-shrink"], bug)
-            if ended != "passed":
-                return ended
+    def run(self):
+        """Returns 'passed', 'failed', or why the test has no result."""
+        for arguments in self.runs:
+            try:
+                done = subprocess.run([PROGRAMS / self.target, *arguments], cwd=COPY, capture_output=True, timeout=TEST_TIMEOUT_S)
+            except subprocess.TimeoutExpired:
+                return f"no result within {TEST_TIMEOUT_S} s"
+            if done.returncode == 2:
+                return (done.stderr or done.stdout).decode(errors="replace").strip()[-200:]
+            if b"test cases: 0 |" in b" ".join(done.stdout.split()):
+                return "no test case has this name"
+            if done.returncode:
+                return "failed"
         return "passed"
 
 
-def run_once(command, bug):
-    environment = {**os.environ, "ES_PLANTED_BUG": bug}
+class Mutant:
+    def __init__(self, patch):
+        self.patch, self.name = patch, patch.stem
+        header = re.search(r"^Killed-by: (.+)$", patch.read_text(encoding="utf-8"), re.M)
+        if not header:
+            raise SystemExit(f"mutants: {patch} has no line 'Killed-by: TEST...'")
+        self.tests = [Test(name) for name in header.group(1).split()]
+
+    def apply(self, directory, *options):
+        """Returns git's error; empty after success."""
+        # Below the root of a repository, git would silently skip the paths of the patch.
+        environment = {**os.environ, "GIT_CEILING_DIRECTORIES": str(directory.parent)}
+        done = subprocess.run(["git", "apply", *options, self.patch], cwd=directory, env=environment, capture_output=True, text=True)
+        return done.stderr.strip() if done.returncode else ""
+
+
+def copy_checkout():
+    """Writes only the files that differ, so that builds stay incremental. This also undoes a patch of an interrupted run."""
+    listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
+    names = {name for name in listed.split("\0") if (ROOT / name).is_file()}
+    for old in [path for top in COPY.glob("*") if top.name != "build" for path in top.rglob("*") if path.is_file()]:
+        if str(old.relative_to(COPY)) not in names:
+            old.unlink()
+    for name in names:
+        if not (COPY / name).is_file() or not filecmp.cmp(ROOT / name, COPY / name, shallow=False):
+            (COPY / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, COPY / name)
+
+
+def build(tests):
+    """Returns the compiler's errors; empty after success."""
+    done = subprocess.run([COPY / "dev", "build", "test", *sorted({test.target for test in tests})], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True)
+    return f"does not compile:\n{done.stdout[-2000:]}" if done.returncode else ""
+
+
+def unexpected_results(tests, expected):
+    return "; ".join(f"{test.name}: {result}" for test in tests if (result := test.run()) != expected)
+
+
+def run_mutant(mutant):
+    """Returns why the mutant was not killed; empty if each of its tests failed."""
+    if error := mutant.apply(COPY):
+        return error
     try:
-        done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True,
-                              timeout=SECONDS_MAX, check=False)
-    except subprocess.TimeoutExpired:
-        return f"has not ended within {SECONDS_MAX} s"
-    except OSError as trouble:
-        return str(trouble)
-    if done.returncode == 2:
-        return (done.stderr or done.stdout).decode(errors="replace").strip()[-200:]
-    if b"test cases: 0 |" in b" ".join(done.stdout.split()):
-        return "no test case has this name"
-    return "failed" if done.returncode else "passed"
+        return build(mutant.tests) or unexpected_results(mutant.tests, "failed")
+    finally:
+        mutant.apply(COPY, "--reverse")
 
 
-def read_list(build):
-    catchers = {}
-    with open(LIST, encoding="utf-8") as file:
-        for line in file:
-            words = line.split("#")[0].split()
-            if len(words) == 1:
-                raise SystemExit(f"mutants: nobody catches {words[0]}")
-            if words:
-                catchers[words[0]] = [Catcher(build, word) for word in words[1:]]
-    return catchers
-
-
-def planted(build):
-    """Name -> description, from a program that was built with them."""
-    listed = subprocess.run([os.path.join(build, "tests/simulate")], capture_output=True, text=True,
-                            env={**os.environ, "ES_PLANTED_BUG": "list"}, check=True)
-    return dict(line.split("\t", 1) for line in listed.stdout.splitlines())
-
-
-def table_of(bugs, catchers):
-    rows = ["| planted bug | what is wrong | caught by |\n", "|---|---|---|\n"]
-    for name, description in bugs.items():
-        by = ", ".join(f"`{one.text}`" for one in catchers.get(name, []))
-        rows.append(f"| `{name}` | {description} | {by} |\n")
-    return "".join(rows)
-
-
-def table_is_right(table, rewrite):
-    with open(TABLE, encoding="utf-8") as file:
-        text = file.read()
-    before, _, rest = text.partition(BEGIN)
-    old, _, after = rest.partition(END)
-    if old != table and rewrite:
-        with open(TABLE, "w", encoding="utf-8") as file:
-            file.write(before + BEGIN + table + END + after)
-        return True
-    return old == table
-
-
-class Gate:
-    def __init__(self, workers):
-        self.workers = workers
-        self.passed = 0
-        self.failed = 0
-
-    def tell(self, good, text):
-        self.passed += good
-        self.failed += not good
-        print(("" if good else "FAILED ") + text, flush=True)
-
-    def clean(self, catchers):
-        """Without a bug everything passes."""
-        every = {one.text: one for many in catchers.values() for one in many}
-        largest = max((one.seeds for one in every.values()), default=0)
-        every = {text: one for text, one in every.items() if one.seeds in (0, largest)}
-        for text, ended in zip(every, self.workers.map(lambda one: one.run(""), every.values())):
-            if ended != "passed":
-                self.tell(False, f"{text} without a bug: {ended}")
-        self.tell(True, f"{len(every)} catchers ran without a bug")
-
-    def hunt(self, catchers):
-        def one_bug(item):
-            started = time.monotonic()
-            return [one.run(item[0]) for one in item[1]], time.monotonic() - started
-        for (bug, many), (ends, seconds) in zip(catchers.items(),
-                                                self.workers.map(one_bug, catchers.items())):
-            late = [f"{one.text}: {end}" for one, end in zip(many, ends) if end != "failed"]
-            told = f"not caught by {'; '.join(late)}" if late else \
-                "caught by " + ", ".join(one.text for one in many)
-            self.tell(not late, f"{bug:36} {seconds:6.1f} s  {told}")
+def results(mutants, apply_only):
+    """(name, error) of each check."""
+    if apply_only:
+        yield from ((f"{mutant.name} applies", mutant.apply(ROOT, "--check")) for mutant in mutants)
+        return
+    copy_checkout()
+    tests = {test.name: test for mutant in mutants for test in mutant.tests}.values()
+    error = build(tests) or unexpected_results(tests, "passed")
+    yield f"{len(tests)} tests pass without a mutant", error
+    if not error:
+        yield from ((f"{mutant.name} is killed", run_mutant(mutant)) for mutant in mutants)
 
 
 def main():
-    words = sys.argv[1:]
-    if not words or words[0].startswith("-"):
-        raise SystemExit(__doc__)
-    build = os.path.abspath(words[0])
-    only = words[words.index("--only") + 1] if "--only" in words else ""
-    catchers = read_list(build)
-    bugs = planted(build)
-    gate = Gate(ThreadPoolExecutor(os.cpu_count() or 1))
-    for name in sorted(bugs.keys() ^ catchers.keys()):
-        gate.tell(False, f"{name} is in one of core/base/planted_bug.h and mutants.txt only")
-    gate.tell(table_is_right(table_of(bugs, catchers), "--rewrite" in words),
-              "docs/MUTATIONS.md has the table of mutants.txt (./dev mutants --rewrite writes it)")
-    chosen = {bug: many for bug, many in catchers.items() if bug in bugs and only in bug}
-    gate.clean(chosen)
-    gate.hunt(chosen)
-    print(f"{gate.passed} passed, {gate.failed} failed")
-    return 1 if gate.failed else 0
+    words = [word for word in sys.argv[1:] if word != "--apply-only"]
+    patches = sorted(Path(__file__).resolve().parent.glob("*.patch"))
+    for word in words:
+        if not any(word in patch.stem for patch in patches):
+            raise SystemExit(f"mutants: no name in tests/mutants contains '{word}'")
+    mutants = [Mutant(patch) for patch in patches if any(word in patch.stem for word in words or [""])]
+    passed, failed, start = 0, 0, time.monotonic()
+    for name, error in results(mutants, "--apply-only" in sys.argv):
+        print(f"FAILED {name}: {error}" if error else f"ok {name} ({time.monotonic() - start:.0f} s)", flush=True)
+        passed, failed, start = passed + (not error), failed + bool(error), time.monotonic()
+    print(f"{passed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

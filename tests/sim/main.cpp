@@ -24,7 +24,6 @@
 #include <string_view>
 #include <vector>
 
-#include "tests/planted.h"
 #include "tests/sim/large_cluster.h"
 #include "tests/sim/raft_run.h"
 #include "tests/sim/shrink.h"
@@ -257,7 +256,6 @@ int main(int argc, char** argv) {
   // less than asking the kernel for new pages each time.
   mallopt(M_MMAP_THRESHOLD, 256 << 20);
   mallopt(M_TRIM_THRESHOLD, 256 << 20);
-  if (const int status = es::plant_from_environment(); status >= 0) return status;
   Arguments arguments;
   if (!parse(argc, argv, arguments)) {
     std::fprintf(stderr,

@@ -3,11 +3,9 @@
 #include <string>
 
 #include "doctest/doctest.h"
-#include "tests/planted.h"
 #include "tests/unit/skip.h"
 
 int main(int argc, char** argv) {
-  if (const int status = es::plant_from_environment(); status >= 0) return status;
   doctest::Context context(argc, argv);
   // unit_raft may be a link to a program with more tests (toolchains/cmake/modules.cmake).
   const std::string name = program_invocation_short_name;

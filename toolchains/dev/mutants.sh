@@ -1,12 +1,8 @@
-# usage: ./dev mutants [--only WORD] [--rewrite]
+# usage: ./dev mutants [--apply-only] [WORD]...
 #
-# Check that each mutant (core/base/planted_bug.h) is caught by the tests that
-# tests/mutants/mutants.txt lists for it, and that these tests pass without it.
-#   --only WORD   test only mutants with WORD in their name
-#   --rewrite     update the table in docs/MUTATIONS.md
+# Check that the tests kill the mutants: the patches in tests/mutants (docs/MUTATIONS.md). Each is built in a copy of the
+# checkout, which takes about a minute. With WORDs, run only the mutants that have one of them in their name.
+#   --apply-only   only check that the patches apply
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
-targets=(tests/scenario tests/simulate)
-mapfile -t -O 2 targets < <(grep -v '^#' tests/mutants/mutants.txt | grep -oE 'unit:[a-z_]+' | sort -u | tr : _)
-./dev build "$ES_PRESET" "${targets[@]}" >&2
-exec python3 tests/mutants/run.py "$ES_ROOT/build/$ES_PRESET" "$@"
+exec python3 -B tests/mutants/run.py "$@"

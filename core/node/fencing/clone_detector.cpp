@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
-
 namespace es::node {
 
 void CloneDetector::set_known(NodeId node, Incarnations incarnations, bool is_follower) {
@@ -53,7 +51,7 @@ CloneDetector::Verdict CloneDetector::on_register(Instant now, NodeId node,
   const bool is_previous = incarnation == known.previous;
   const bool is_active =
       identity.last_contact && now - *identity.last_contact < kAcceptedIdleTimeout;
-  if (!is_previous && (known.accepted == 0 || !is_active || ES_PLANTED(copied_board_let_in))) {
+  if (!is_previous && (known.accepted == 0 || !is_active)) {
     accept(identity, now, registration);
     return Verdict::kAdmit;
   }

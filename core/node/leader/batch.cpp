@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
-
 namespace es::node {
 
 namespace {
@@ -76,10 +74,10 @@ std::optional<Status> Batch::outcome(const std::vector<state::ObjectId>& objects
     first = 0;
     last = parts_.size();
   }
-  const size_t finished = ES_PLANTED(answered_when_proposed) ? proposed_ : ended_;
+  const size_t finished = ended_;
   if (finished < last) return std::nullopt;
   for (size_t i = first; i < last; ++i) {
-    if (parts_[i].refused && !ES_PLANTED(refused_part_acknowledged)) {
+    if (parts_[i].refused) {
       return Status(*parts_[i].refused);
     }
   }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
-
 namespace es::node {
 
 namespace {
@@ -36,8 +34,7 @@ void GossipKeys::secret_drawn(Instant now, std::string secret) {
 void GossipKeys::process(Step& step, state::Draft& draft) {
   const auto before = draft.base().cluster();
   const auto drafted = draft.cluster();
-  const bool removal = drafted != before && drafted->removed_nodes != before->removed_nodes &&
-                       !ES_PLANTED(removed_key_kept);
+  const bool removal = drafted != before && drafted->removed_nodes != before->removed_nodes;
   if (!removal && step.now < next_step_) return;
   Cluster cluster = *drafted;
   const bool is_newly_exposed = removal && !std::exchange(cluster.gossip_keys_compromised, true);

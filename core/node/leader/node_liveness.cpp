@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
-
 namespace es::node {
 
 namespace {
@@ -38,7 +36,6 @@ NodeState state_without_session(const LivenessInfo& info, Instant now) {
 
 NodeState compute_state(const LivenessInfo& info, Instant now) {
   if (info.has_left) return NodeState::kDown;
-  if (info.last_contact && ES_PLANTED(dead_node_stays_ready)) return NodeState::kReady;
   if (!info.last_contact) return state_without_session(info, now);
   if (now >= *info.last_contact + kSessionTimeout) return NodeState::kDown;
   const bool late = now >= *info.last_contact + kSessionLateTimeout;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
-
 namespace es::node {
 
 void Proposer::begin(std::vector<state::Action> actions, Completions completions) {
@@ -67,7 +65,6 @@ bool Proposer::propose_parts(Step& step, WallTime min_stamp) {
 // them (thesis §6.4).
 void Proposer::confirm_batch(Step& step) {
   if (confirmation_ || !batch_->is_empty() || batch_->is_finished()) return;
-  if (ES_PLANTED(no_op_answered_without_quorum)) return batch_->confirm();
   const uint64_t context = step.prng.next();
   if (replica_.raft().read(context).ok()) confirmation_ = context;
 }

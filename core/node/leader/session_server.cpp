@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/wire/codec.h"
 
@@ -96,7 +95,7 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
     }
     auto done = [this, to = from, kept = std::move(report)](Step& later,
                                                             const Status& written) mutable {
-      if (written.ok() || ES_PLANTED(report_acknowledged_unwritten))
+      if (written.ok())
         later.send(to, {}, wire::StatusAck{kept.session, kept.sequence});
       else
         queue_report(to, std::move(kept));

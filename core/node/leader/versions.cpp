@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "core/base/planted_bug.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -60,8 +59,7 @@ void raise_feature_level(state::Draft& draft, uint32_t own_level) {
   if (before->feature_level >= own_level) return;
   const auto oldest = oldest_manager(draft);
   if (!oldest) return;
-  const uint32_t level =
-      ES_PLANTED(written_before_all_can_read) ? own_level : oldest->feature_level;
+  const uint32_t level = oldest->feature_level;
   if (level <= before->feature_level) return;
   Cluster cluster = *before;
   cluster.feature_level = level;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
 #include "core/node/leader/versions.h"
 #include "core/node/manager/quiescence.h"
 
@@ -266,9 +265,7 @@ raft::Index Manager::compare_state_hashes() {
   if (replica_->leads() || check.term != replica_->raft().term()) return 0;
   const auto comparison = replica_->state_hashes().compare(check.index, check.state_hash);
   if (comparison == StateHashLog::Comparison::kNotYet) leader_state_hash_ = check;
-  return comparison == StateHashLog::Comparison::kDiffers && !ES_PLANTED(histories_not_compared)
-             ? check.index
-             : 0;
+  return comparison == StateHashLog::Comparison::kDiffers ? check.index : 0;
 }
 
 // Tables that differ from the leader's (state_hash_log.h explains how this happens) are useless,

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/planted_bug.h"
 #include "core/orchestrator/commands/size.h"
 
 namespace es::node {
@@ -77,7 +76,7 @@ void RequestForwarder::command_reply(Step& step, NodeId from, const CommandReply
     return;
   }
   found->second.result = reply.result;
-  found->second.ready_at_index = ES_PLANTED(write_answered_before_apply) ? 0 : reply.applied_index;
+  found->second.ready_at_index = reply.applied_index;
 }
 
 void RequestForwarder::command_unsent(Instant now, uint64_t request) {
@@ -108,9 +107,7 @@ void RequestForwarder::read_results(Instant now, const std::vector<raft::ReadRes
     const auto found = waiting_.find(result.context);
     if (found == waiting_.end()) continue;
     has_work_ = true;
-    if (ES_PLANTED(read_before_apply)) {
-      found->second.ready_at_index = 0;
-    } else if (result.confirmed) {
+    if (result.confirmed) {
       found->second.ready_at_index = result.index;
     } else {
       retry_later(found->second, now + kReadRetryDelay);

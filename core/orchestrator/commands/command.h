@@ -137,7 +137,7 @@ struct RemoveFile {
 };
 
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
-#ifdef ES_PLANTED_BUGS
+#ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, CreateSample>;
 #else

@@ -4,7 +4,6 @@
 #include "core/allocator/ports.h"
 #include "core/allocator/subnet.h"
 #include "core/base/ascii.h"
-#include "core/base/planted_bug.h"
 #include "core/model/limits.h"
 #include "core/model/removed_nodes.h"
 #include "core/orchestrator/commands/command.h"
@@ -45,7 +44,6 @@ Error name_conflict(const char* kind, const std::string& name) {
 // object.
 template <class T>
 bool is_current(const Draft& draft, const Ref<T>& object, Version version) {
-  if (ES_PLANTED(version_not_checked)) return true;
   return object->meta.version == version &&
          state::find_row<T>(draft.base().rows<T>(), object->id) == object;
 }
@@ -154,8 +152,7 @@ Outcome run(const CreateService& command, Draft& draft, const CommandContext& co
   if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
   for (const Ref<Service>& other : draft.services()) {
     const bool is_taken = equal_ignoring_case(other->spec.name, command.spec.name);
-    if (is_taken && !ES_PLANTED(name_taken_twice))
-      return name_conflict("service", other->spec.name);
+    if (is_taken) return name_conflict("service", other->spec.name);
   }
   if (state::is_full<Service>(draft)) {
     return Error{Errc::kLimit, "the cluster has reached its limit of " +
@@ -350,8 +347,7 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
     return unsupported("renaming the cluster is not supported");
   Cluster after = *before;
   after.spec = command.spec;
-  if (!fresh.worker.empty() && !ES_PLANTED(token_not_rotated))
-    after.join_secrets.worker = fresh.worker;
+  if (!fresh.worker.empty()) after.join_secrets.worker = fresh.worker;
   if (!fresh.manager.empty()) after.join_secrets.manager = fresh.manager;
   if (!command.fresh_unlock_key.empty()) after.unlock_key = command.fresh_unlock_key;
   if (!after.spec.auto_lock) after.unlock_key.clear();
@@ -431,7 +427,7 @@ Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
   return CommandResult{command.id.to_string(), {}};
 }
 
-#ifdef ES_PLANTED_BUGS
+#ifdef ES_SAMPLE_OBJECTS
 Outcome run(const CreateSample& command, Draft& draft, const CommandContext& context) {
   Sample sample;
   sample.id = Id<SampleTag>::draw(context.prng);

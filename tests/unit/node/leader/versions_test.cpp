@@ -1,6 +1,6 @@
 // Managers of different versions in one cluster. The newer version has a higher feature level and
-// one more kind of object, Sample (core/state/sample.h). Only builds with mutants have it.
-#ifdef ES_PLANTED_BUGS
+// one more kind of object, Sample (core/state/sample.h). Only builds for tests have it.
+#ifdef ES_SAMPLE_OBJECTS
 
 #include <algorithm>
 
