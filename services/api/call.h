@@ -2,7 +2,6 @@
 // Call: an API request while it is processed, with the objects that it needs and functions for the
 // response. All callbacks of a request share it.
 
-#include <any>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +20,8 @@ using json::Json;
 
 // Returns the HTTP status for an error.
 int status_of(Errc code);
+
+struct Extension;
 
 class Call : public Backends {
  public:
@@ -64,7 +65,7 @@ class Call : public Backends {
   http::Request request;
   http::Responder responder;
   std::vector<std::string> arguments;
-  std::any context;  // of the route's Extension; empty for the API's own routes
+  Extension* extension = nullptr;  // null if the API has none
 };
 
 using CallPtr = std::shared_ptr<Call>;

@@ -34,8 +34,9 @@ void authorize_and_run(const Route& route, const CallPtr& call) {
 
 }  // namespace
 
-DockerApi::DockerApi(const Backends& backends, Extension extension)
-    : backends_(backends), events_(backends), extension_(std::move(extension)) {
+DockerApi::DockerApi(const Backends& backends, Extension* extension)
+    : backends_(backends), events_(backends), extension_(extension) {
+  if (extension != nullptr) routes_ = extension->routes;
   for (const auto part : {system_routes(), swarm_routes(), node_routes(), service_routes(),
                           task_routes(), log_routes(), event_routes(), network_routes(),
                           file_routes(), volume_routes(), container_routes(), image_routes(),
@@ -52,12 +53,9 @@ http::Headers DockerApi::common_headers(const HostBackend& host) {
 }
 
 const Route* DockerApi::route(Call& call, std::string_view path) const {
-  auto found = find_route(extension_.routes, call.request.method, path);
-  if (found)
-    call.context = extension_.context;
-  else
-    found = find_route(routes_, call.request.method, path);
+  auto found = find_route(routes_, call.request.method, path);
   if (!found) return nullptr;
+  call.extension = extension_;
   call.arguments = std::move(found->arguments);
   return found->route;
 }

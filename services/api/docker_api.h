@@ -10,8 +10,8 @@ namespace es::api {
 
 class DockerApi : public http::Handler {
  public:
-  // The backends outlive the handler, and the handler outlives all responses.
-  explicit DockerApi(const Backends& backends, Extension extension = {});
+  // The backends and `extension` outlive the handler, and the handler outlives all responses.
+  explicit DockerApi(const Backends& backends, Extension* extension = nullptr);
 
   std::unique_ptr<http::BodySink> stream(const http::Request& head,
                                          const http::Responder& responder) override;
@@ -21,12 +21,12 @@ class DockerApi : public http::Handler {
   static http::Headers common_headers(const HostBackend& host);
 
  private:
-  // Returns null if there is none. Sets the arguments and the context of `call`.
+  // Returns null if there is none. Sets the arguments and the extension of `call`.
   const Route* route(Call& call, std::string_view path) const;
 
   const Backends backends_;
   EventLog events_;
-  const Extension extension_;
+  Extension* const extension_;
   std::vector<Route> routes_;
 };
 

@@ -38,10 +38,9 @@ struct Route {
   std::unique_ptr<http::BodySink> (*stream)(const CallPtr& call) = nullptr;
 };
 
-// Routes of a module above the API.
+// Routes of a module above the API, which derives the state of its handlers from this.
 struct Extension {
   std::vector<Route> routes;
-  std::any context;  // their handlers get it as Call::context
 };
 
 // "/v1.47/nodes" becomes "/nodes"; a path without a version is of the newest. Errors: kInvalid,

@@ -2,12 +2,12 @@
 
 namespace es::container_api {
 
-api::Extension extension(Context& context) {
-  std::vector<api::Route> all;
+Context::Context(loop::Post post, const layers::LayerStore& layers,
+                 std::function<runtime::ContainerRuntime*()> containers)
+    : store(layers), runtime(std::move(containers)), jobs(std::move(post), kMaxJobs) {
   for (const auto part :
        {exec_routes(), copy_routes(), process_routes(), stats_routes(), disk_routes()})
-    all.insert(all.end(), part.begin(), part.end());
-  return {std::move(all), &context};
+    routes.insert(routes.end(), part.begin(), part.end());
 }
 
 Status check_job_limit(const Context& context) {

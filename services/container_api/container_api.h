@@ -19,15 +19,14 @@ using json::Json;
 
 struct Exec;
 
-// The state that these routes share. It lives as long as the daemon.
-struct Context {
+// These routes, and the state that they share. It lives as long as the daemon.
+struct Context : api::Extension {
   // Each job has a thread, and an exec keeps it until its command ends. Further requests are
   // refused, with a message that repeats the number.
   static constexpr size_t kMaxJobs = 64;
 
   Context(loop::Post post, const layers::LayerStore& layers,
-          std::function<runtime::ContainerRuntime*()> containers)
-      : store(layers), runtime(std::move(containers)), jobs(std::move(post), kMaxJobs) {}
+          std::function<runtime::ContainerRuntime*()> containers);
 
   const layers::LayerStore& store;
   // The result is not null while there are tasks. Do not keep it.
@@ -37,13 +36,8 @@ struct Context {
   loop::Jobs jobs;
 };
 
-// Returns all routes. `context` outlives their calls.
-api::Extension extension(Context& context);
-
 // Pre: the call is for one of these routes.
-inline Context& context_of(const CallPtr& call) {
-  return **std::any_cast<Context*>(&call->context);
-}
+inline Context& context_of(const CallPtr& call) { return static_cast<Context&>(*call->extension); }
 // Errors: kLimit if kMaxJobs are running.
 Status check_job_limit(const Context& context);
 
