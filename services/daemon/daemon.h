@@ -45,8 +45,9 @@ class Daemon {
   std::optional<Containers> containers_;
   std::optional<Resources> resources_;
   std::optional<MembershipController> membership_;
-  std::optional<MembershipSteps> steps_;  // its destructor stops the member
   std::optional<ApiServer> api_;
+  // Its destructor stops the member, which fails the API's waiting requests; these use `api_`
+  std::optional<MembershipSteps> steps_;
   std::optional<Watchdog> watchdog_;
   std::optional<Enrollment> enrollment_;
 };
