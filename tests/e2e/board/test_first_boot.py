@@ -83,7 +83,7 @@ def test_leftover_token(lab):
     foreign.es("init")
     file = set_config_file(lab, board, f"join-token = {foreign.es('join-token', '-q', 'worker')}\n")
     board.start_daemon()
-    wait_for("a log line about it", lambda: "is for another cluster" in board.log_tail())
+    wait_for("a log line about it", lambda: "is for another cluster" in board.log_tail(200))
     assert "ESWTKN" in file.read_text()
     lab.wait_ready(("m1", "m2"), 2)
     assert len(lab["m1"].nodes()) == 2
@@ -103,7 +103,7 @@ def test_watchdog(lab):
         lab["m1"].start_daemon()
         assert systemd.messages() == []
     systemd.wait_for("WATCHDOG=1")
-    assert "is stuck" not in board.log_tail()
+    assert "is stuck" not in board.log_tail(200)
     systemd.messages()
     board.stop_daemon()
     assert "STOPPING=1" in systemd.messages()
@@ -121,7 +121,7 @@ def test_own_crun(lab):
         board.stop_daemon()
         since = board.log_size()
         board.start_daemon()
-        assert f"using OCI runtime path={expected} " in board.log_tail(since=since)
+        assert f"using OCI runtime path={expected} " in board.log_tail(200, since=since)
     lab.wait_ready(("m1", "m2"), 2)
     board.es("load", "-i", lab.image())
     board.es("service", "create", "-d", "--name", "web", "--constraint", "node.hostname==m2", *SLEEPER)

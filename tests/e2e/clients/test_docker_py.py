@@ -196,7 +196,7 @@ def test_autolock(lab):
     client = client_of(lab["m1"])
     client.swarm.update(autolock_managers=True)
     key = client.swarm.get_unlock_key()
-    wait_for("the lock", lambda: "needs the current unlock key" in lab["m1"].log_tail())
+    wait_for("the lock", lambda: "needs the current unlock key" in lab["m1"].log_tail(200))
     lab["m1"].stop_daemon()
     lab["m1"].start_daemon()
     client.api.unlock_swarm(key)

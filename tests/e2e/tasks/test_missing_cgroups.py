@@ -30,7 +30,7 @@ def test_warnings(lab):
     info = lab["m1"].get("/info")
     assert not any("using OCI runtime" in warning for warning in info["Warnings"]), \
         ("no log line among the warnings", info["Warnings"])
-    assert "using OCI runtime" in lab["m1"].log_tail()
+    assert "using OCI runtime" in lab["m1"].log_tail(1000)
 
 
 def test_runtime(lab):
