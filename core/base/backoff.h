@@ -25,8 +25,6 @@ class Backoff {
   constexpr Duration peek() const { return delay_; }
   // Starts again at `initial`. Call it after a success.
   constexpr void reset() { delay_ = initial_; }
-  // Continues at `max`. Call it after a failure that an early attempt would only repeat.
-  constexpr void saturate() { delay_ = max_; }
 
  private:
   Duration initial_;

@@ -9,8 +9,6 @@ TEST_CASE("a backoff doubles up to its maximum, and starts again after a reset")
   for (const int expected_s : {10, 20, 30, 30}) CHECK(backoff.next() == seconds(expected_s));
   backoff.reset();
   CHECK(backoff.peek() == seconds(10));
-  backoff.saturate();
-  CHECK(backoff.next() == seconds(30));
 }
 
 }  // namespace es
