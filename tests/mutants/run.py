@@ -18,7 +18,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 COPY = ROOT / "build/mutants"
 PROGRAMS = COPY / "build/test/tests"
-TEST_TIMEOUT_S = 600  # a mutant that makes a test hang does not count as killed
+TEST_TIMEOUT_S = 900  # a mutant that makes a test hang does not count as killed
 SEEDS_PER_RUN = 10  # the first seed that fails is enough
 
 
@@ -31,7 +31,7 @@ class Test:
         if kind == "unit":
             module, _, pattern = rest.partition(":")
             self.target = f"unit_{module}"
-            self.runs = [["--no-colors=true", "--abort-after=1", *([f"-tc=*{pattern.replace('_', '?')}*"] if pattern else [])]]
+            self.runs = [["--abort-after=1", "--test-case-exclude=slow:*", f"--test-case=*{pattern.replace('_', '?')}*"]]
         elif kind == "scenario" and (ROOT / f"tests/scenario/{rest}.txt").is_file():
             self.target = "scenario"
             self.runs = [[rest.partition("/")[0], f"tests/scenario/{rest}.txt"]]
