@@ -34,8 +34,8 @@ void authorize_and_run(const Route& route, const CallPtr& call) {
 
 }  // namespace
 
-DockerApi::DockerApi(const Backends& backends, Extension* extension)
-    : backends_(backends), events_(backends), extension_(extension) {
+DockerApi::DockerApi(const Backends& backends, Extension* extension, Logger log)
+    : backends_(backends), events_(backends), extension_(extension), log_(std::move(log)) {
   if (extension != nullptr) routes_ = extension->routes;
   for (const auto part : {system_routes(), swarm_routes(), node_routes(), service_routes(),
                           task_routes(), log_routes(), event_routes(), network_routes(),
@@ -73,6 +73,8 @@ void DockerApi::handle(http::Request request, http::Responder responder) {
       std::make_shared<Call>(backends_, events_, std::move(request), std::move(responder));
   const auto path = without_version(call->request.target.path);
   if (!path.ok()) return call->fail(path.error());
+  // Without the query and the body, which may have secrets.
+  log_.debug("request", {{"method", call->request.method}, {"path", *path}});
   const Route* found = route(*call, *path);
   if (found == nullptr) return call->fail(no_route_error(call->request.method, *path));
   authorize_and_run(*found, call);

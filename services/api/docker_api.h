@@ -1,6 +1,7 @@
 #pragma once
 // DockerApi: the Docker Engine API (and /edgeswarm/v1) as a handler for the HTTP server.
 
+#include "core/base/log.h"
 #include "services/api/backends.h"
 #include "services/api/router.h"
 #include "services/api/streams/event_log.h"
@@ -11,7 +12,7 @@ namespace es::api {
 class DockerApi : public http::Handler {
  public:
   // The backends and `extension` outlive the handler, and the handler outlives all responses.
-  explicit DockerApi(const Backends& backends, Extension* extension = nullptr);
+  explicit DockerApi(const Backends& backends, Extension* extension = nullptr, Logger log = {});
 
   std::unique_ptr<http::BodySink> stream(const http::Request& head,
                                          const http::Responder& responder) override;
@@ -27,6 +28,7 @@ class DockerApi : public http::Handler {
   const Backends backends_;
   EventLog events_;
   Extension* const extension_;
+  const Logger log_;
   std::vector<Route> routes_;
 };
 
