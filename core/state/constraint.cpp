@@ -1,7 +1,6 @@
 #include "core/state/constraint.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <cstdint>
 #include <optional>
@@ -9,7 +8,8 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
-#include "core/model/address.h"
+#include "core/model/ipv4.h"
+#include "core/model/ipv6.h"
 
 namespace es::state {
 
@@ -42,53 +42,15 @@ bool is_value(std::string_view text) {
 }
 
 // IPv4 as IPv4-mapped IPv6 (RFC 4291 §2.5.5.2), so that both compare as 16 bytes.
-using IpBytes = std::array<uint8_t, 16>;
-
-void parse_dotted(std::string_view text, uint8_t* out) {
-  for (int i = 0; i < 4; ++i) {
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), out[i]);
-    text.remove_prefix(std::min(text.size(), static_cast<size_t>(parsed.ptr - text.data()) + 1));
-  }
-}
-
-// Groups of one side of "::", big-endian.
-std::vector<uint8_t> parse_groups(std::string_view text) {
-  std::vector<uint8_t> bytes;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(':'), text.size());
-    const std::string_view group = text.substr(0, end);
-    if (group.find('.') != std::string_view::npos) {
-      bytes.resize(bytes.size() + 4);
-      parse_dotted(group, bytes.data() + bytes.size() - 4);
-    } else {
-      uint16_t value = 0;
-      std::from_chars(group.data(), group.data() + group.size(), value, 16);
-      bytes.push_back(static_cast<uint8_t>(value >> 8));
-      bytes.push_back(static_cast<uint8_t>(value & 0xff));
-    }
-    text.remove_prefix(std::min(text.size(), end + 1));
-  }
+std::optional<std::string> parse_ip(std::string_view text) {
+  const auto ipv4 = parse_ipv4(text);
+  if (!ipv4) return parse_ipv6(text);
+  std::string bytes = ipv6_bytes(0, *ipv4);
+  bytes[10] = bytes[11] = '\xff';
   return bytes;
 }
 
-std::optional<IpBytes> parse_ip(std::string_view text) {
-  if (!is_numeric_ip(text)) return std::nullopt;
-  IpBytes bytes{};
-  if (text.find(':') == std::string_view::npos) {
-    bytes[10] = bytes[11] = 0xff;
-    parse_dotted(text, bytes.data() + 12);
-    return bytes;
-  }
-  const size_t gap = text.find("::");
-  const std::vector<uint8_t> front = parse_groups(text.substr(0, gap));
-  const std::vector<uint8_t> back =
-      gap == std::string_view::npos ? std::vector<uint8_t>() : parse_groups(text.substr(gap + 2));
-  std::copy(front.begin(), front.end(), bytes.begin());
-  std::copy(back.begin(), back.end(), bytes.end() - static_cast<std::ptrdiff_t>(back.size()));
-  return bytes;
-}
-
-bool same_prefix(const IpBytes& a, const IpBytes& b, int bits) {
+bool same_prefix(std::string_view a, std::string_view b, int bits) {
   for (int i = 0; i < bits; ++i) {
     const auto mask = static_cast<uint8_t>(0x80 >> (i % 8));
     if ((a[static_cast<size_t>(i / 8)] ^ b[static_cast<size_t>(i / 8)]) & mask) return false;
@@ -97,7 +59,7 @@ bool same_prefix(const IpBytes& a, const IpBytes& b, int bits) {
 }
 
 struct Cidr {
-  IpBytes address;
+  std::string address;  // from parse_ip()
   int bits = 128;
 };
 

@@ -5,7 +5,6 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <vector>
 
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/loop/jobs.h"

@@ -8,7 +8,6 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
-#include <utility>
 
 #include "platform/linux/os/os_error.h"
 #include "services/http/listen_socket.h"

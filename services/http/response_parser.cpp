@@ -1,7 +1,6 @@
 #include "services/http/response_parser.h"
 
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "llhttp.h"

@@ -1,7 +1,6 @@
 #include "services/images/archive_plan.h"
 
 #include <algorithm>
-#include <set>
 
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/layer_store.h"

@@ -4,7 +4,6 @@
 // members are either errors or reported (path.h). As in Go, null means "not set", and names match
 // regardless of case.
 
-#include <array>
 #include <cstdint>
 #include <limits>
 #include <map>

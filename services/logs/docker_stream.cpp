@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstdio>
 
+#include "core/base/ascii.h"
 #include "core/base/big_endian.h"
 #include "services/json/time_text.h"
 
@@ -28,8 +29,7 @@ std::string query_escaped(const std::string& text) {
   std::string out;
   for (const char c : text) {
     const auto byte = static_cast<uint8_t>(c);
-    const bool is_plain = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
-                          (c >= 'A' && c <= 'Z') || c == '-' || c == '_' || c == '.' || c == '~';
+    const bool is_plain = is_alphanumeric(c) || c == '-' || c == '_' || c == '.' || c == '~';
     if (is_plain)
       out.push_back(c);
     else if (c == ' ')

@@ -3,29 +3,19 @@
 #include <set>
 #include <vector>
 
+#include "core/base/text.h"
 #include "platform/linux/os/file.h"
 
 namespace es::cgroup {
 
 namespace {
 
-std::vector<std::string> split(std::string_view text, char separator) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const size_t end = text.find(separator);
-    if (end != 0) parts.emplace_back(text.substr(0, end));
-    if (end == std::string_view::npos) break;
-    text.remove_prefix(end + 1);
-  }
-  return parts;
-}
-
 // Controllers with 0 in the last column of /proc/cgroups: compiled in, but disabled.
 std::set<std::string, std::less<>> disabled_controllers(std::string_view proc_cgroups) {
   std::set<std::string, std::less<>> names;
-  for (const std::string& line : split(proc_cgroups, '\n')) {
-    const std::vector<std::string> columns = split(line, '\t');
-    if (columns.size() == 4 && columns[3] == "0") names.insert(columns[0]);
+  for (const std::string_view line : split_nonempty(proc_cgroups, '\n')) {
+    const auto columns = split_nonempty(line, '\t');
+    if (columns.size() == 4 && columns[3] == "0") names.emplace(columns[0]);
   }
   return names;
 }
@@ -38,11 +28,11 @@ struct MountLine {
 
 // "36 35 98:0 /root /mount/point rw,… optional… - type source super,options"
 // (proc_pid_mountinfo(5)).
-bool parse_mount(const std::string& line, MountLine& out) {
-  const std::vector<std::string> words = split(line, ' ');
+bool parse_mount(std::string_view line, MountLine& out) {
+  const auto words = split_nonempty(line, ' ');
   for (size_t i = 6; i + 3 < words.size(); ++i) {
     if (words[i] != "-") continue;
-    out = {words[4], words[i + 1], words[i + 3]};
+    out = {std::string(words[4]), std::string(words[i + 1]), std::string(words[i + 3])};
     return true;
   }
   return false;
@@ -57,7 +47,8 @@ void read_unified_controllers(Host& host, const std::string& root) {
     if (!names.empty()) host.hidden_mount = host.unified;
     return;
   }
-  for (const std::string& name : split(names, ' ')) host.controllers[name] = host.unified;
+  for (const std::string_view name : split_nonempty(names, ' '))
+    host.controllers[std::string(name)] = host.unified;
 }
 
 }  // namespace
@@ -65,14 +56,14 @@ void read_unified_controllers(Host& host, const std::string& root) {
 Host detect(std::string_view mountinfo, std::string_view proc_cgroups, const std::string& root) {
   Host host;
   const auto disabled = disabled_controllers(proc_cgroups);
-  for (const std::string& line : split(mountinfo, '\n')) {
+  for (const std::string_view line : split_nonempty(mountinfo, '\n')) {
     MountLine mount;
     if (!parse_mount(line, mount)) continue;
     if (mount.type == "cgroup" || mount.type == "cgroup2")
       host.hierarchies.insert(mount.mount_point);
     if (mount.type == "cgroup2") host.unified = mount.mount_point;
     if (mount.type != "cgroup") continue;
-    for (const std::string& option : split(mount.super_options, ',')) {
+    for (const std::string_view option : split_nonempty(mount.super_options, ',')) {
       const bool is_controller =
           option != "rw" && option != "ro" && option.find('=') == std::string::npos;
       if (is_controller && !disabled.contains(option))

@@ -63,10 +63,9 @@ Status remove_directories(const std::string& path, int depth) {
 
 void kill_listed(const std::string& procs_file) {
   const std::string text = os::read_small_file(procs_file).value_or("");
-  for (size_t at = 0; at < text.size(); at = text.find('\n', at) + 1) {
-    const auto pid = static_cast<pid_t>(parse_number(std::string_view(text).substr(at)));
+  for (const std::string_view line : split_nonempty(text, '\n')) {
+    const auto pid = static_cast<pid_t>(parse_number(line));
     if (pid > 1) ::kill(pid, SIGKILL);
-    if (text.find('\n', at) == std::string::npos) return;
   }
 }
 

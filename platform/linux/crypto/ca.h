@@ -2,7 +2,6 @@
 // Ca: the cluster's certificate authority (CA). It decides what a certificate says about a node; a
 // certificate signing request (CSR) only proves that the node has the key.
 
-#include <string>
 #include <string_view>
 
 #include "core/base/result.h"

@@ -3,7 +3,6 @@
 // in one file, so that certificate and key always match, even after a power cut.
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "core/base/result.h"

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <variant>
 
-#include "platform/linux/dataplane/firewall.h"
 #include "platform/linux/dataplane/nftables/nft_set.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
 

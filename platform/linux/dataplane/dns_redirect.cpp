@@ -4,7 +4,6 @@
 
 #include <vector>
 
-#include "platform/linux/dataplane/firewall.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
 #include "platform/linux/dns/name_server.h"
 

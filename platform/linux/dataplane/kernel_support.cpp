@@ -10,7 +10,6 @@
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/dataplane/netlink/wireguard.h"
-#include "platform/linux/dataplane/overlay.h"
 #include "platform/linux/dataplane/return_path.h"
 #include "platform/linux/os/file.h"
 

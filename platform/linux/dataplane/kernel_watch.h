@@ -11,7 +11,6 @@
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/loop/readable.h"
 #include "platform/linux/loop/timer.h"
-#include "platform/linux/os/file_handle.h"
 
 namespace es::dataplane {
 

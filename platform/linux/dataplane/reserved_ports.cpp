@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 
@@ -55,9 +56,7 @@ bool is_loopback(std::string_view address) {
 
 Availability availability_in(std::string_view table, const PortKey& port) {
   Availability found = Availability::kFree;
-  while (!table.empty()) {
-    const std::string_view line = table.substr(0, table.find('\n'));
-    table.remove_prefix(std::min(table.size(), line.size() + 1));
+  for (const std::string_view line : split_nonempty(table, '\n')) {
     // "   0: 3500007F:0035 00000000:0000 0A …": the local address and port, the remote ones, the
     // state
     const size_t start = line.find(": ");

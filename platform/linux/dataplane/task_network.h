@@ -5,11 +5,9 @@
 // Each address has a host route and a permanent neighbour entry, so there is no subnet and no ARP.
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "core/base/id.h"

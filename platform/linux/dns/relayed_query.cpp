@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/dns/message.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dns/name_server.h"
 #include "platform/linux/dns/stream_frame.h"

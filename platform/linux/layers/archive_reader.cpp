@@ -1,7 +1,5 @@
 #include "platform/linux/layers/archive_reader.h"
 
-#include <algorithm>
-
 #include "platform/linux/layers/decompressor.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/layers/tar_reader.h"

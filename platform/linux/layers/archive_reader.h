@@ -5,7 +5,6 @@
 // its end. Therefore, the type of a file is detected from its first bytes, and its digest is
 // compared when the manifest names it. Blobs are not written to disk (30 % fewer writes).
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>

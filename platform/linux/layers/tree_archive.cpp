@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <climits>
 
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 

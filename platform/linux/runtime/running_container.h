@@ -4,7 +4,6 @@
 
 #include <functional>
 #include <memory>
-#include <string>
 
 #include "core/ports/runtime.h"
 #include "platform/linux/loop/readable.h"

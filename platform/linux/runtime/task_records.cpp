@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
 
@@ -34,13 +35,10 @@ RecordLines read_record(const std::string& path) {
 
 RecordLines parse_record(std::string_view text) {
   RecordLines lines;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = text.substr(0, end);
+  for (const std::string_view line : split_nonempty(text, '\n')) {
     const size_t space = line.find(' ');
     if (space != std::string_view::npos)
       lines.emplace(line.substr(0, space), line.substr(space + 1));
-    text.remove_prefix(std::min(end + 1, text.size()));
   }
   return lines;
 }

@@ -3,7 +3,6 @@
 // describes them. They contain lines of the form "key value". Each file is created through a
 // rename, so readers see either the complete file or none.
 
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>

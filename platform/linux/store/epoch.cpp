@@ -1,5 +1,6 @@
 #include "platform/linux/store/epoch.h"
 
+#include "core/base/big_endian.h"
 #include "platform/linux/crypto/random.h"
 
 namespace es::store {
@@ -30,7 +31,7 @@ std::string Epoch::seal_block(std::string_view plain, std::string_view associate
   ES_ASSERT(plain.size() + kBlockOverhead <= block_bytes && plain.size() <= UINT16_MAX);
   std::string block = id_;
   block.reserve(block_bytes);
-  block += {static_cast<char>(plain.size() >> 8), static_cast<char>(plain.size())};
+  append_big_endian(plain.size(), 2, block);
   block += seal(plain, associated);
   block.resize(block_bytes);
   return block;
@@ -39,8 +40,7 @@ std::string Epoch::seal_block(std::string_view plain, std::string_view associate
 Result<std::string> Epoch::open_block(const crypto::Aead& data_key, std::string_view block,
                                       std::string_view associated) {
   if (block.size() < kBlockOverhead) return corrupt("a block is too short");
-  const size_t plain_bytes = size_t{static_cast<uint8_t>(block[kIdBytes])} << 8 |
-                             static_cast<uint8_t>(block[kIdBytes + 1]);
+  const auto plain_bytes = static_cast<size_t>(read_big_endian(block.substr(kIdBytes, 2)));
   return from_id(data_key, block.substr(0, kIdBytes))
       .open(block.substr(kIdBytes + 2, plain_bytes + crypto::kSealOverhead), associated);
 }

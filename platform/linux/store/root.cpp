@@ -1,6 +1,7 @@
 #include "platform/linux/store/root.h"
 
 #include "core/base/assert.h"
+#include "core/base/big_endian.h"
 #include "core/base/hash.h"
 #include "core/wire/codec.h"
 
@@ -11,12 +12,6 @@ namespace {
 constexpr std::string_view kRootAssociatedData = "root";
 constexpr std::string_view kMark = "edgemark";
 
-uint64_t number_at(std::string_view bytes, size_t offset) {
-  uint64_t number = 0;
-  for (size_t i = 0; i < 8; ++i) number = (number << 8) | static_cast<uint8_t>(bytes[offset + i]);
-  return number;
-}
-
 }  // namespace
 
 std::string_view tag_of(std::string_view sealed) {
@@ -26,15 +21,15 @@ std::string_view tag_of(std::string_view sealed) {
 
 void TagSum::add(std::string_view tag) {
   ES_ASSERT(tag.size() == crypto::kTagSize);
-  const uint64_t low = number_at(tag, 8);
+  const uint64_t low = read_big_endian(tag.substr(8, 8));
   low_ += low;
-  high_ += number_at(tag, 0) + (low_ < low ? 1 : 0);
+  high_ += read_big_endian(tag.substr(0, 8)) + (low_ < low ? 1 : 0);
 }
 
 void TagSum::subtract(std::string_view tag) {
   ES_ASSERT(tag.size() == crypto::kTagSize);
-  const uint64_t low = number_at(tag, 8);
-  high_ -= number_at(tag, 0) + (low_ < low ? 1 : 0);
+  const uint64_t low = read_big_endian(tag.substr(8, 8));
+  high_ -= read_big_endian(tag.substr(0, 8)) + (low_ < low ? 1 : 0);
   low_ -= low;
 }
 

@@ -1,7 +1,5 @@
 #include <arpa/inet.h>
 
-#include <algorithm>
-
 #include "platform/linux/transport/discovery.h"
 
 namespace es::transport {

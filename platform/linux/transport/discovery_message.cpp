@@ -1,6 +1,7 @@
 #include "platform/linux/transport/discovery_message.h"
 
 #include "core/base/assert.h"
+#include "core/base/big_endian.h"
 #include "core/wire/codec.h"
 #include "platform/linux/crypto/random.h"
 
@@ -19,8 +20,7 @@ constexpr size_t kNonceBytes = 16;
 std::string datagram(std::string_view kind, const std::string& body) {
   ES_ASSERT(body.size() <= kMaxBodyBytes);
   std::string bytes(kind);
-  bytes += static_cast<char>(body.size() >> 8);
-  bytes += static_cast<char>(body.size() & 0xff);
+  append_big_endian(body.size(), kLengthSize, bytes);
   bytes += body;
   bytes.resize(kDiscoverySize);
   return bytes;
@@ -29,8 +29,7 @@ std::string datagram(std::string_view kind, const std::string& body) {
 std::optional<std::string_view> body_of(std::string_view bytes, std::string_view kind) {
   if (bytes.size() != kDiscoverySize || !bytes.starts_with(kind)) return std::nullopt;
   bytes.remove_prefix(kind.size());
-  const size_t size =
-      static_cast<size_t>(static_cast<uint8_t>(bytes[0])) << 8 | static_cast<uint8_t>(bytes[1]);
+  const auto size = static_cast<size_t>(read_big_endian(bytes.substr(0, kLengthSize)));
   if (size > kMaxBodyBytes) return std::nullopt;
   return bytes.substr(kLengthSize, size);
 }

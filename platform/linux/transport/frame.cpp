@@ -1,6 +1,7 @@
 #include "platform/linux/transport/frame.h"
 
 #include "core/base/assert.h"
+#include "core/base/big_endian.h"
 
 namespace es::transport {
 
@@ -8,12 +9,6 @@ namespace {
 
 // An idle connection keeps a buffer for small frames, such as heartbeats, and frees a larger one.
 constexpr size_t kMaxIdleBufferBytes = 1024;
-
-size_t read_length(const char* at) {
-  size_t length = 0;
-  for (int i = 0; i < 4; ++i) length = length << 8 | static_cast<uint8_t>(at[i]);
-  return length;
-}
 
 }  // namespace
 
@@ -39,7 +34,7 @@ Result<std::optional<FrameReader::Frame>> FrameReader::next() {
   const std::string_view rest = std::string_view(buffer_).substr(consumed_);
   if (rest.empty()) release();
   if (rest.size() < kFrameHeaderSize) return std::optional<Frame>();
-  const size_t length = read_length(rest.data());
+  const auto length = static_cast<size_t>(read_big_endian(rest.substr(0, 4)));
   if (length > max_payload_) {
     return corrupt("the peer sent a frame of " + std::to_string(length) + " bytes; the limit is " +
                    std::to_string(max_payload_));

@@ -1,5 +1,6 @@
 #include "platform/linux/transport/gossip_exchange.h"
 
+#include "core/base/big_endian.h"
 #include "platform/linux/transport/sockets.h"
 
 namespace es::transport {
@@ -14,8 +15,7 @@ constexpr int kExchangeBacklog = 16;
 
 std::string with_length(const std::string& sealed) {
   std::string message;
-  for (int shift = 24; shift >= 0; shift -= 8)
-    message += static_cast<char>(sealed.size() >> shift & 0xff);
+  append_big_endian(sealed.size(), kLengthPrefixBytes, message);
   return message + sealed;
 }
 
@@ -78,9 +78,7 @@ class GossipExchange::Stream {
     if (size < 0) return fail(unavailable("the other end closed the connection"));
     buffer_.append(bytes, static_cast<size_t>(size));
     if (buffer_.size() < kLengthPrefixBytes) return;
-    size_t length = 0;
-    for (size_t i = 0; i < kLengthPrefixBytes; ++i)
-      length = length << 8 | static_cast<uint8_t>(buffer_[i]);
+    const auto length = static_cast<size_t>(read_big_endian(buffer_.substr(0, kLengthPrefixBytes)));
     if (length > kMaxMessageBytes) return fail(corrupt("a gossip message is larger than 256 KiB"));
     if (buffer_.size() - kLengthPrefixBytes < length) return;
     uv_read_stop(tcp_.stream());

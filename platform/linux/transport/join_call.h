@@ -2,7 +2,6 @@
 // JoinCall: sends one request to a manager and receives the reply, for a joiner. The joiner has no
 // certificate, and verifies the manager by the CA digest in its join token.
 
-#include <functional>
 #include <string>
 
 #include "core/base/done.h"

@@ -5,7 +5,6 @@
 // order while a link keeps its connection. When the connection changes, messages can be lost or
 // reordered; Raft and the sessions tolerate this.
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>

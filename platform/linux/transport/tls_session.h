@@ -10,7 +10,6 @@
 
 #include "core/base/result.h"
 #include "core/model/peer_identity.h"
-#include "platform/linux/crypto/certificate.h"
 #include "platform/linux/transport/tls_context.h"
 
 namespace es::transport {

@@ -3,8 +3,6 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-#include <algorithm>
-
 #include "platform/linux/transport/sockets.h"
 
 namespace es::transport {

@@ -1,6 +1,5 @@
 #include "platform/linux/volumes/local_volumes.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace es::volumes {

@@ -2,7 +2,6 @@
 // LocalVolumes: implements the Volumes port, and prepares the volumes of containers. It runs on the
 // loop's thread. A serial queue of jobs does the work on the disk, in the order of the calls.
 
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>

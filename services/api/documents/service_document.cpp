@@ -1,4 +1,3 @@
-#include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "services/api/documents/documents.h"
 #include "services/api/documents/shapes.h"

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/base/utf8.h"
-
 namespace es::api {
 
 namespace {

@@ -1,7 +1,6 @@
 // The logs of services, tasks and containers
 
-#include <charconv>
-
+#include "core/base/amount.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/containers.h"
 #include "services/api/routes/routes.h"
@@ -11,14 +10,6 @@ namespace es::api {
 
 namespace {
 
-// As in Docker, "all", "" and any text that is not a number mean all lines.
-int64_t tail_parameter(const CallPtr& call) {
-  const std::string_view text = call->query("tail");
-  int64_t tail = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), tail);
-  return code == std::errc() && end == text.data() + text.size() && !text.empty() ? tail : -1;
-}
-
 Result<wire::LogRequest> read_request(const CallPtr& call) {
   wire::LogRequest request;
   request.with_stdout = call->flag("stdout");
@@ -27,7 +18,8 @@ Result<wire::LogRequest> read_request(const CallPtr& call) {
     return invalid("Bad parameters: you must choose at least one stream");
   }
   request.follow = call->flag("follow");
-  request.tail = tail_parameter(call);
+  // As in Docker, "all", "" and any text that is not a number mean all lines.
+  request.tail = parse_integer(call->query("tail")).value_or(-1);
   ES_TRY(const auto since, call->time("since"));
   ES_TRY(const auto until, call->time("until"));
   request.since = since.value_or(WallTime{});

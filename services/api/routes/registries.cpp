@@ -4,7 +4,6 @@
 
 #include "core/base/base64.h"
 #include "core/base/text.h"
-#include "core/base/utf8.h"
 #include "core/model/image_reference.h"
 #include "services/api/documents/documents.h"
 #include "services/api/documents/shapes.h"

@@ -15,7 +15,6 @@
 #include "services/api/streams/list_response.h"
 #include "services/api/views.h"
 #include "services/json/lenient.h"
-#include "services/json/shape.h"
 
 namespace es::api {
 

@@ -2,7 +2,6 @@
 
 #include "core/base/utf8.h"
 #include "core/orchestrator/dirty.h"
-#include "services/api/documents/documents.h"
 #include "services/api/filters.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"

@@ -2,7 +2,6 @@
 // Handles POST /images/load.
 
 #include <memory>
-#include <string_view>
 
 #include "services/api/call.h"
 #include "services/http/handler.h"

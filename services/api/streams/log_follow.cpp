@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/identity/node_validation.h"
-#include "services/api/lookup.h"
 
 namespace es::api {
 

@@ -4,7 +4,6 @@
 // command line. We do not use CLI11, because it adds the C++ library's streams and locales to a
 // static binary, about 1 MB (docs/decisions/0003-no-streams.md).
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>

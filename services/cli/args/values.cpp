@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdlib>
-#include <optional>
 
-#include "core/base/ascii.h"
 #include "platform/linux/os/file.h"
 #include "services/json/time_text.h"
 

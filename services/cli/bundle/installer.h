@@ -3,8 +3,6 @@
 // cluster. The node and the cluster each record the last bundle of every name, but only when their
 // part is complete. So after a power cut, the same command finishes the work.
 
-#include <string>
-
 #include "services/cli/bundle/bundle_file.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/console.h"

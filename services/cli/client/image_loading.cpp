@@ -1,6 +1,7 @@
 #include "services/cli/client/image_loading.h"
 
 #include "core/base/printable.h"
+#include "core/base/text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/json/json.h"
@@ -16,10 +17,7 @@ http::ClientRequest load_request(bool quiet) {
 }
 
 Status print_load_response(const Console& console, std::string_view lines, bool quiet) {
-  while (!lines.empty()) {
-    const std::string_view line = lines.substr(0, lines.find('\n'));
-    lines.remove_prefix(std::min(line.size() + 1, lines.size()));
-    if (line.empty()) continue;
+  for (const std::string_view line : split_nonempty(lines, '\n')) {
     ES_TRY(const Json message, json::parse(line));
     if (const std::string error = text_at(message, "/error"); !error.empty())
       return Error{Errc::kIo, one_line(error)};

@@ -1,7 +1,6 @@
 #include <unistd.h>
 
 #include "core/base/base64.h"
-#include "platform/linux/os/file.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"

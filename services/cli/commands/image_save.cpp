@@ -5,7 +5,6 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/json/json.h"

@@ -1,7 +1,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "platform/linux/os/file.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"

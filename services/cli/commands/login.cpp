@@ -1,6 +1,5 @@
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
-#include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/registry_auth.h"
 #include "services/cli/commands/all.h"

@@ -1,4 +1,3 @@
-#include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"

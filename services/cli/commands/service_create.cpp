@@ -5,7 +5,6 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/registry_auth.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
 

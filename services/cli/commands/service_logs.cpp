@@ -1,4 +1,3 @@
-#include <optional>
 
 #include "core/base/printable.h"
 #include "services/cli/args/syntax.h"
@@ -9,7 +8,6 @@
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/logs/task_prefix.h"
 #include "services/json/json.h"
-#include "services/json/time_text.h"
 
 namespace es::cli {
 

@@ -1,4 +1,3 @@
-#include <algorithm>
 
 #include "core/base/printable.h"
 #include "services/cli/args/common_flags.h"

@@ -1,6 +1,5 @@
 #include <arpa/inet.h>
 
-#include "core/base/text.h"
 #include "core/identity/join_token.h"
 #include "core/model/network.h"
 #include "platform/linux/dataplane/nftables/foreign_tables.h"

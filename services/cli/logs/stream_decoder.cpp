@@ -1,5 +1,7 @@
 #include "services/cli/logs/stream_decoder.h"
 
+#include "core/base/big_endian.h"
+
 namespace es::cli {
 
 namespace {
@@ -17,8 +19,7 @@ Status StreamDecoder::feed(std::string_view bytes, const Handler& handler) {
     const auto byte = [this, done](size_t i) { return static_cast<uint8_t>(buffer_[done + i]); };
     const bool is_valid_header =
         (byte(0) == kStdout || byte(0) == kStderr) && byte(1) == 0 && byte(2) == 0 && byte(3) == 0;
-    const size_t length = static_cast<size_t>(byte(4)) << 24 | static_cast<size_t>(byte(5)) << 16 |
-                          static_cast<size_t>(byte(6)) << 8 | byte(7);
+    const auto length = static_cast<size_t>(read_big_endian(buffer_.substr(done + 4, 4)));
     if (!is_valid_header || length > kMaxFrameBytes)
       return corrupt("the daemon's log stream is damaged");
     if (buffer_.size() - done < kFrameHeaderBytes + length) break;

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <array>
 
 #include "services/cli/args/values.h"

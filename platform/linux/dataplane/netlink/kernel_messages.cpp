@@ -15,7 +15,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <optional>
 
 #include "core/base/big_endian.h"
 #include "platform/linux/dataplane/names.h"
