@@ -1,5 +1,5 @@
 #pragma once
-// Messages with which nodes find and copy images (docs/decisions/0017-images-from-elsewhere.md).
+// Messages with which nodes find and copy images (docs/decisions/0017-image-distribution.md).
 // Like logs, they bypass the node's step function. `request` is a number that the requester chooses
 // and the reply repeats.
 

@@ -1,6 +1,6 @@
 #pragma once
 // Fetch: one job that gets an image. It decides where to fetch it from, and which source is trusted
-// to resolve a name (docs/decisions/0017-images-from-elsewhere.md).
+// to resolve a name (docs/decisions/0017-image-distribution.md).
 
 #include <optional>
 #include <string>

@@ -1,5 +1,5 @@
 // Which nodes have an image, and how names are resolved
-// (docs/decisions/0017-images-from-elsewhere.md).
+// (docs/decisions/0017-image-distribution.md).
 
 #include "services/distribution/image_locator.h"
 
