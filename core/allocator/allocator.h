@@ -1,8 +1,8 @@
 #pragma once
-// Allocator: allocates the addresses of nodes, services (VIPs) and tasks, and published ports
-// (SwarmKit: manager/allocator). Each leader has its own. It only remembers the last address of
-// each network, so that a released address is not reused soon: other nodes may still have conntrack
-// entries for it.
+// Allocator (IPAM): allocates the addresses of nodes, services (VIPs) and tasks, and published
+// ports (SwarmKit: manager/allocator). Each leader has its own. It only remembers the last address
+// of each network, so that a released address is not reused soon: other nodes may still have
+// conntrack entries for it.
 
 #include <cstdint>
 #include <map>

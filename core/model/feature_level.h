@@ -1,8 +1,8 @@
 #pragma once
 // The feature level: what a version of edgeswarm can read. Each node says which one it has, and the
-// cluster uses the lowest one of its managers. No manager writes newer data before all managers are
-// updated, because all of them must understand the log in the same way. An older manager that finds
-// something newer in the log stops there and asks to be updated.
+// cluster uses the lowest one of its managers. During a rolling upgrade, no manager writes newer
+// data before all managers are updated, because all of them must understand the log in the same
+// way. An older manager that finds something newer in the log stops there and asks to be updated.
 //
 // Raise it in the release that brings a new kind of object, action or command, or a new field of an
 // object, and mark those with the new level (core/base/fields.h).

@@ -1,8 +1,8 @@
 #pragma once
-// The nodes whose certificates are no longer valid: Cluster::removed_nodes, and the copy that every
-// node keeps (wire::Membership). The list is in the order of removal and has a maximum length. If
-// it is full, the oldest entry is dropped. Then no node knows the dropped node any longer, and its
-// certificate counts as that of an unknown node.
+// The revocation list: nodes whose certificates are no longer valid. It is Cluster::removed_nodes,
+// and the copy that every node keeps (wire::Membership). The list is in the order of removal and
+// has a maximum length. If it is full, the oldest entry is dropped. Then no node knows the dropped
+// node any longer, and its certificate counts as that of an unknown node.
 
 #include <cstddef>
 #include <vector>

@@ -1,5 +1,5 @@
 #pragma once
-// The reaper: deletes old tasks.
+// The reaper: garbage collection of old tasks.
 
 #include "core/orchestrator/round.h"
 #include "core/state/bounds.h"

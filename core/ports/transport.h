@@ -16,7 +16,7 @@
 
 namespace es::ports {
 
-// Large messages use a separate connection, so that they do not delay urgent ones.
+// Large messages use a separate connection, to avoid head-of-line blocking of urgent ones.
 enum class Channel : uint8_t { kControl, kBulk };
 
 class Transport {

@@ -20,7 +20,7 @@ struct Options {
   int election_ticks = 10;
   int heartbeat_ticks = 1;   // below election_ticks
   bool pre_vote = true;      // thesis §9.6
-  bool check_quorum = true;  // thesis §6.2: a leader without a quorum steps down, and a voter with
+  bool check_quorum = true;  // CheckQuorum (thesis §6.2): a leader without one steps down; a voter with
                              // a leader ignores candidates
   // With Raft::allow_quiescence(), a group quiesces after this many idle heartbeats, so that it
   // does not quiesce in each short gap between requests.

@@ -1,5 +1,5 @@
-// Snapshots: taking one, and sending one to a peer that needs entries the log no longer has. Raft
-// §7.
+// Snapshots and log compaction: taking a snapshot, and sending one to a peer that needs entries the
+// log no longer has. Raft §7.
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// Requests for votes, and their replies. Raft §5.2, §5.4.1.
+// Requests for votes, and their replies. Raft §5.2, and §5.4.1 (the election restriction).
 
 #include "core/raft/raft.h"
 

@@ -35,7 +35,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       current_address(membership->address, membership->advertise, options.listen);
   if (options.node.address != membership->address) {
     node_.log.info("the address of this node changed",
-                   {{"address", options.node.address}, {"previous", membership->address}});
+                   {{"from", membership->address}, {"to", options.node.address}});
   }
   runtime::ContainerRuntime* const runtime = node_.containers.runtime();
   MemberPorts member_ports{node_.loop,

@@ -1,6 +1,6 @@
 #pragma once
 // ConflictResolver: decides whether this board must be fenced because another one has its identity.
-// Usually, a manager sends the verdict (clone_arbiter.h).
+// This prevents a split brain. Usually, a manager sends the verdict (clone_arbiter.h).
 //
 // No other manager can decide between two boards of an only manager, so they do it themselves. A
 // worker that gets a message from the second board reports it to the first one. Both then exchange

@@ -177,7 +177,7 @@ void RoleManager::transfer_leadership(Step& step, const std::vector<raft::PeerId
     if (!status || !status->recent_active || !status->caught_up || !raft.transfer(other).ok())
       continue;
     if (!std::exchange(transfer_logged_, true))
-      step.log("leader").info("handing leadership to another manager", {{"reason", reason}});
+      step.log("leader").info("transferring leadership", {{"reason", reason}});
     return;
   }
 }

@@ -1,7 +1,7 @@
 #pragma once
 // WriteQueue: passes the writes of a node to its store, in order and a few at a time. While the
 // disk is busy, new writes wait and are merged into larger batches. So the store never gets more
-// than it can take, and a slow SD card costs time but no writes.
+// than it can take, and a slow SD card costs time but no writes (backpressure).
 //
 // If too much is waiting, is_full() returns true. Then the leader creates no new batch, and a
 // follower drops appended entries, which the leader will send again. Writes that are already in the

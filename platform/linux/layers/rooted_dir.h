@@ -1,7 +1,7 @@
 #pragma once
-// RootedDir: a directory with file operations that cannot leave it. They never follow "..",
-// absolute paths, or symbolic links that a hostile archive has created (os::open_inside, with
-// links refused).
+// RootedDir: a directory with file operations that cannot leave it (path traversal). They never
+// follow "..", absolute paths, or symbolic links that a hostile archive has created
+// (os::open_inside, with links refused).
 
 #include <sys/types.h>
 

@@ -1,5 +1,5 @@
 // Adopts the containers of an earlier daemon: those that still run, and those that ended while no
-// daemon was running.
+// daemon was running. Docker calls this live restore.
 
 #include <poll.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
 #pragma once
 // Disk: the files of one store. Every byte that the store reads or writes passes this interface. So
-// the wear of the medium is counted in one place, and tests can cut the power after any operation.
-// Use it from one thread at a time.
+// the wear of the medium (write amplification) is counted in one place, and tests can cut the power
+// after any operation. Use it from one thread at a time.
 //
 // The store assumes little. Until sync() returns, any part of a write may be on the medium, and the
 // aligned units that it touches may hold garbage. Until sync_directory() returns, a new file may be
