@@ -20,8 +20,8 @@ struct Options {
   int election_ticks = 10;
   int heartbeat_ticks = 1;   // below election_ticks
   bool pre_vote = true;      // thesis §9.6
-  bool check_quorum = true;  // CheckQuorum (thesis §6.2): a leader without one steps down; a voter with
-                             // a leader ignores candidates
+  bool check_quorum = true;  // CheckQuorum (thesis §6.2): a leader without one steps down, and a
+                             // voter with a leader ignores candidates
   // With Raft::allow_quiescence(), a group quiesces after this many idle heartbeats, so that it
   // does not quiesce in each short gap between requests.
   int heartbeats_before_quiescence = 10;

@@ -37,7 +37,7 @@ JoinCall::JoinCall(loop::Loop& loop, const SocketAddress& manager, const crypto:
                [this](ConnectionId, const Closed& closed) {
                  end(Error{error_of(closed.kind), manager_.to_string() + ": " + closed.reason});
                }},
-          nullptr) {
+          Logger()) {
   deadline_.after(timeout);
   if (request.size() > kMaxUnauthenticatedFrameBytes) {
     end(Error{Errc::kLimit, "the request is larger than 16 KiB"});
