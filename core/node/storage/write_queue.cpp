@@ -110,7 +110,8 @@ void WriteQueue::advance(Step& step) {
   if (waiting_.empty()) refusals_ = 0;
 }
 
-std::vector<WriteQueue::Completion> WriteQueue::done(Instant now, uint64_t id, const Status& status) {
+std::vector<WriteQueue::Completion> WriteQueue::done(Instant now, uint64_t id,
+                                                     const Status& status) {
   const auto refused = [](const Write& write) {
     return !write.result->ok() && write.result->error().code == Errc::kLimit;
   };

@@ -53,9 +53,10 @@ TEST_CASE("flags before and after \"daemon\" are the same") {
 }
 
 TEST_CASE("every flag of the daemon") {
-  REQUIRE(run({"daemon", "--data-dir", "/d", "--gossip-port", "7", "--hostname", "pi-1", "--label",
-               "a=1", "--label", "b", "--listen-addr", "10.0.0.1", "--offer-cpus", "1.5",
-               "--offer-memory", "64m", "--runtime", "/usr/bin/runc", "--log-level", "warn"})
+  REQUIRE(run({"daemon",        "--data-dir",   "/d",  "--gossip-port",  "7",   "--hostname",
+               "pi-1",          "--label",      "a=1", "--label",        "b",   "--listen-addr",
+               "10.0.0.1",      "--offer-cpus", "1.5", "--offer-memory", "64m", "--runtime",
+               "/usr/bin/runc", "--log-level",  "warn"})
               .code == 0);
   CHECK(started.data_dir == "/d");
   CHECK(started.gossip_port == 7);
