@@ -132,6 +132,8 @@ class Board:
         if self.machine is None:
             return
         self.machine.power_off()
+        if self.port is not None:
+            self.lab.lan.unplug_dead_machine(self.port)
         if self._process is not None:
             self._process.wait(timeout=20)
         remove_cgroups(self.task_ids())

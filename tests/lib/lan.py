@@ -20,10 +20,10 @@ class Lan:
             servers = re.findall(r"^nameserver\s+(?!127)([\d.]+)$", file.read(), re.M)
         self._ip("".join(f"route replace local {one} dev lo\n" for one in servers))
 
-    def _ip(self, batch, machine=None):
+    def _ip(self, batch, machine=None, check=True):
         # Only the network: in Debian 13, `ip` looks up the process of `netns PID` in /proc, and the machine has its own.
         command = ["nsenter", f"--net=/proc/{(machine or self.machine).pid}/ns/net", "ip", "-batch", "-"]
-        subprocess.run(command, input=batch, text=True, check=True)
+        subprocess.run(command, input=batch, text=True, check=check, stderr=None if check else subprocess.DEVNULL)
 
     def plug_in(self, machine, number):
         """Connects a machine to the switch, with the address 10.88.0.<number>."""
@@ -47,6 +47,10 @@ class Lan:
 
     def unplug(self, port):
         self._ip(f"link set {port} down\n")
+
+    def unplug_dead_machine(self, port):
+        """Until the kernel has removed a dead machine's namespace, it refuses the connections to its successor."""
+        self._ip(f"link set {port} down\n", check=False)  # the port may be gone
 
     def replug(self, port):
         self._ip(f"link set {port} up\n")
