@@ -17,7 +17,7 @@ namespace es::daemon {
 
 class Containers {
  public:
-  // `shim` is the executable file of the task monitor. It and all references outlive this object.
+  // `shim` has the bytes of the shim's executable file. It and all references outlive this object.
   Containers(loop::Loop& loop, const config::Settings& settings, std::string_view shim,
              HostMonitor& host, images::LocalImages& images, const CurrentMember& member,
              Logger log);

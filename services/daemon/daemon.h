@@ -16,7 +16,7 @@ namespace es::daemon {
 
 class Daemon {
  public:
-  // `shim` is the executable file of the task monitor. Errors: kIo, kCorrupt, kPrecondition; one
+  // `shim` has the bytes of the shim's executable file. Errors: kIo, kCorrupt, kPrecondition; one
   // sentence for the operator.
   static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, config::Settings settings,
                                                std::string_view shim, const Logger& log);

@@ -8,7 +8,7 @@
 
 namespace es::daemon {
 
-// `shim` is the executable file of the task monitor. Returns the exit code, or the error that
+// `shim` has the bytes of the shim's executable file. Returns the exit code, or the error that
 // prevents the start.
 Result<int> run(config::Settings options, std::string_view shim);
 
