@@ -173,6 +173,7 @@ struct Service {
   std::optional<UpdateStatus> update_status;
   std::optional<JobStatus> job_status;  // set for jobs
   ServiceEndpoint endpoint;
+  bool is_rebalancing = false;  // set by `service rebalance` until no task has a better node
 
   static constexpr auto fields() {
     using S = Service;
@@ -181,7 +182,8 @@ struct Service {
         field(4, "SpecVersion", &S::spec_version), field(5, "PreviousSpec", &S::previous_spec),
         field(6, "UpdateStatus", &S::update_status),
         field(7, "PreviousSpecVersion", &S::previous_spec_version),
-        field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint, since(2)));
+        field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint, since(2)),
+        field(10, "Rebalancing", &S::is_rebalancing, since(6)));
   }
   bool operator==(const Service&) const = default;
 };

@@ -1,6 +1,6 @@
 #pragma once
-// Task: one run of a service's template on one node. A task never runs twice: a new task takes its
-// slot.
+// Task: one run of a service's template on one node. When it ends, a new task takes its slot.
+// Its node starts another container for the same task only after a reboot, and without a leader.
 
 #include <array>
 #include <cstdint>
@@ -56,6 +56,15 @@ constexpr auto enum_names(TaskState) {
 // The task will never run again.
 constexpr bool is_terminal(TaskState state) { return state > TaskState::kRunning; }
 
+// A container is stateful if it can write to a volume that holds_state(), or to a directory of its
+// node. Only the node knows this: the image may declare volumes, and a bind mount may be a file.
+enum class Storage : uint8_t { kUnknown = 0, kStateless = 1, kStateful = 2 };
+constexpr auto enum_names(Storage) {
+  using enum Storage;
+  return std::array{EnumName{kUnknown, "unknown"}, EnumName{kStateless, "stateless"},
+                    EnumName{kStateful, "stateful"}};
+}
+
 struct ContainerStatus {
   std::string container_id;
   int64_t pid = 0;
@@ -64,14 +73,33 @@ struct ContainerStatus {
   // Also kHealthy without a check. A running task is kStarting again if its node has started a new
   // container for it after a reboot.
   HealthState health = HealthState::kHealthy;
+  Storage storage = Storage::kUnknown;
 
   static constexpr auto fields() {
     using C = ContainerStatus;
     return field_list(field(1, "ContainerID", &C::container_id), field(2, "PID", &C::pid),
                       field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed),
-                      field(5, "Health", &C::health, since(3)));
+                      field(5, "Health", &C::health, since(3)),
+                      field(6, "Storage", &C::storage, since(6)));
   }
   bool operator==(const ContainerStatus&) const = default;
+};
+
+struct Restarts {
+  // Failures in a row in the task's slot, each soon after a start, before the present container.
+  // The restart delay grows with it (core/model/restart_backoff.h). 0 again after a long run.
+  uint64_t failure_streak = 0;
+  // How often the task's node has applied the restart policy itself, because it had no leader.
+  uint64_t local_count = 0;
+  std::string last_error;  // of the container before the last of these restarts
+
+  static constexpr auto fields() {
+    using R = Restarts;
+    return field_list(field(1, "FailureStreak", &R::failure_streak),
+                      field(2, "LocalCount", &R::local_count),
+                      field(3, "LastError", &R::last_error));
+  }
+  bool operator==(const Restarts&) const = default;
 };
 
 struct TaskStatus {
@@ -80,19 +108,28 @@ struct TaskStatus {
   std::string message;  // "started", "preparing"; a pending reason
   std::string err;      // why it failed, in one sentence
   ContainerStatus container;
+  Restarts restarts = {};
 
   static constexpr auto fields() {
     using T = TaskStatus;
     return field_list(field(1, "Timestamp", &T::timestamp), field(2, "State", &T::state),
                       field(3, "Message", &T::message), field(4, "Err", &T::err),
-                      field(5, "ContainerStatus", &T::container));
+                      field(5, "ContainerStatus", &T::container),
+                      field(6, "Restarts", &T::restarts, since(6)));
   }
   bool operator==(const TaskStatus&) const = default;
 };
 
+// The task has run, and its node is about to start a new container for it, as after a reboot. The
+// state stays `running`, because it never decreases.
+inline bool is_interrupted(const TaskStatus& status) {
+  return status.state == TaskState::kRunning && status.container.pid == 0 &&
+         status.container.health == HealthState::kStarting;
+}
+
 // A container with a health check already runs while its task is starting.
 inline bool container_runs(const TaskStatus& status) {
-  return status.state == TaskState::kRunning ||
+  return (status.state == TaskState::kRunning && !is_interrupted(status)) ||
          (status.state == TaskState::kStarting && status.container.pid != 0);
 }
 
@@ -103,6 +140,21 @@ inline bool is_unhealthy(const TaskStatus& status) {
 
 inline bool is_serving(const TaskStatus& status) {
   return status.state == TaskState::kRunning && status.container.health == HealthState::kHealthy;
+}
+
+// Whether a task was shut down only because its node is down (docs/decisions/0027).
+enum class Connectivity : uint8_t {
+  kConnected = 0,
+  // Its desired state is `shutdown`, but its node leaves it running until the leader has decided.
+  // The leader may then resume it: this is the only case in which a desired state decreases.
+  kDisconnected = 1,
+  kReconnected = 2,  // its node has reported on it again, so the decision is due
+  kFenced = 3,       // its volume was released; other nodes no longer route to it
+};
+constexpr auto enum_names(Connectivity) {
+  using enum Connectivity;
+  return std::array{EnumName{kConnected, "connected"}, EnumName{kDisconnected, "disconnected"},
+                    EnumName{kReconnected, "reconnected"}, EnumName{kFenced, "fenced"}};
 }
 
 struct Task {
@@ -124,6 +176,16 @@ struct Task {
   std::vector<PublishedPort> host_ports;  // published on its node, exclusively
   // Only in assignments, and only if placeholders of the spec read them (core/model/placeholders.h)
   Labels service_labels;
+  Connectivity connectivity = Connectivity::kConnected;
+  // The node that ran the slot until it went down, and that should get it back; empty: none
+  NodeId home_node;
+  // For a task that moves its slot to another node: the task that stops when this one serves
+  TaskId replaces;
+
+  bool may_resume() const {
+    return connectivity == Connectivity::kDisconnected ||
+           connectivity == Connectivity::kReconnected;
+  }
 
   static constexpr auto fields() {
     using T = Task;
@@ -136,7 +198,10 @@ struct Task {
         field(12, "Attempt", &T::attempt), field(13, "StartDelay", &T::start_delay),
         field(14, "ServiceLabels", &T::service_labels),
         field(15, "Addresses", &T::addresses, since(2)),
-        field(16, "HostPorts", &T::host_ports, since(2)));
+        field(16, "HostPorts", &T::host_ports, since(2)),
+        field(17, "Connectivity", &T::connectivity, since(6)),
+        field(18, "HomeNodeID", &T::home_node, since(6)),
+        field(19, "Replaces", &T::replaces, since(6)));
   }
   bool operator==(const Task&) const = default;
 };

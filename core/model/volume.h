@@ -15,6 +15,12 @@ namespace es {
 constexpr const char* kVolumeDriver = "local";
 // Marks an anonymous volume. By default, `volume prune` removes only these.
 constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
+// With the value "true": the volume is a cache, and its tasks may start elsewhere without it.
+constexpr const char* kDisposableLabel = "edgeswarm.volume.disposable";
+// Marks a copy that was set aside; the value is its former name. `volume prune` keeps these.
+constexpr const char* kReleasedLabel = "edgeswarm.volume.released";
+// Limit for the volumes of one node, which reports the named ones in one message.
+constexpr size_t kMaxVolumesPerNode = 4'096;
 
 struct Volume {
   std::string name;
@@ -38,6 +44,16 @@ struct Volume {
     return !is_bind() && (option("type") == "nfs" || option("type") == "nfs4");
   }
 };
+
+// Returns true if a task that can write to the volume is stateful: it is not a tmpfs, and not
+// disposable.
+inline bool holds_state(const Volume& volume) {
+  const auto disposable = volume.labels.find(kDisposableLabel);
+  return !volume.is_tmpfs() && (disposable == volume.labels.end() || disposable->second != "true");
+}
+
+// Returns true if a volume with these settings and a name binds its tasks to its node.
+inline bool is_bindable(const Volume& volume) { return holds_state(volume) && !volume.is_nfs(); }
 
 // The anonymous volumes of a task are numbered from 0.
 inline std::string anonymous_volume(TaskId task, size_t number) {

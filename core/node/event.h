@@ -131,6 +131,23 @@ struct AddressChanged {
 struct SecretDrawn {
   std::string secret;
 };
+// All named volumes of this node, by name. Sent after the start, and after each change.
+struct VolumesChanged {
+  std::vector<VolumeSummary> volumes;
+};
+
+// The interface by which other nodes reach this one has lost its carrier or its address, or has
+// both again. A node has a link until it is told otherwise.
+struct LinkChanged {
+  bool has_link = true;
+};
+
+// The board is about to reboot or power off; see LocalNode::is_shut_down(). With `is_requested`
+// false, it stays on after all, and the tasks start again.
+struct ShutdownChanged {
+  bool is_requested = true;
+};
+
 // Time has passed.
 struct Tick {};
 
@@ -140,7 +157,7 @@ using EventBody =
                  CertificateSigned, SigningRequestMade, CertificateRenewalDue, DescriptionChanged,
                  LeaveRequested, Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,
                  CertificateInstalled, PeerRefused, BulkLost, AssignmentsUnsent, CommandUnsent,
-                 ContainerProbed>;
+                 ContainerProbed, VolumesChanged, LinkChanged, ShutdownChanged>;
 
 struct Event {
   Instant now;

@@ -79,6 +79,9 @@ class LocalNode {
   // not lead.
   size_t waiting_sessions() const { return leads() ? manager_.leader()->waiting_sessions() : 0; }
   bool has_left() const { return left_; }
+  // Returns true after ShutdownChanged, when all containers have stopped and leadership was handed
+  // over, if that is possible. It takes at most a few seconds more than the longest grace period.
+  bool is_shut_down() const;
   std::optional<NodeId> leader() const;
   // Returns true if the cluster has other CA certificates than this node.
   bool has_stale_trust_bundle() const { return renewer_.has_stale_trust_bundle(); }

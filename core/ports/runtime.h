@@ -16,6 +16,7 @@
 #include "core/model/log_driver.h"
 #include "core/model/network.h"
 #include "core/model/resources.h"
+#include "core/model/task.h"
 #include "core/wire/network.h"
 
 namespace es::ports {
@@ -73,6 +74,7 @@ struct ContainerStarted {
   int64_t pid = 0;  // 0: adopted while it starts; another event follows
   // That of its configuration, without the test. Also for an adopted container.
   std::optional<HealthCheck> health_check = {};
+  Storage storage = Storage::kUnknown;  // may be kUnknown for an adopted container
 };
 struct ContainerStartFailed {
   std::string reason;  // one sentence, with the runtime's message
@@ -102,6 +104,8 @@ class Runtime {
   // Returns the existing containers, and monitors the running ones from now on. Errors: kIo.
   virtual Result<std::vector<AdoptedContainer>> adopt() = 0;
 
+  // The task's earlier container may have exited without remove(). The new one then continues its
+  // log, and gets the same anonymous volumes.
   virtual void start(ContainerConfig config) = 0;
   // Sends the stop signal and, after the grace period, SIGKILL. ContainerExited follows. No effect
   // for an unknown task.
@@ -112,6 +116,10 @@ class Runtime {
   // Deletes the remains of an exited container (bundle, cgroup, logs).
   virtual void remove(TaskId task) = 0;
 
+  // Renames the volume, and gives it kReleasedLabel. No effect if it does not exist, or if
+  // `new_name` exists. The host reports the result with the next node::VolumesChanged. Pre: no
+  // running container mounts it.
+  virtual void set_volume_aside(const std::string& name, const std::string& new_name) = 0;
   // Containers with a network of their own reach others according to this network state. The state
   // of an earlier daemon stays in effect until the first call.
   virtual void update_network(const std::vector<wire::NetworkState>& state,

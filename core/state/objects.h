@@ -12,6 +12,7 @@
 #include "core/model/service.h"
 #include "core/model/stored_file.h"
 #include "core/model/task.h"
+#include "core/model/volume_copy.h"
 #ifdef ES_SAMPLE_OBJECTS
 #include "core/state/sample.h"
 #endif
@@ -24,9 +25,9 @@ struct Kinds {};
 // Kinds that are newer than the first version. The order defines the numbers on the wire and on
 // disk. Add new kinds at the end.
 #ifdef ES_SAMPLE_OBJECTS
-using LaterObjects = Kinds<Network, StoredFile, Sample>;
+using LaterObjects = Kinds<Network, StoredFile, VolumeCopy, Sample>;
 #else
-using LaterObjects = Kinds<Network, StoredFile>;
+using LaterObjects = Kinds<Network, StoredFile, VolumeCopy>;
 #endif
 
 // Target<First..., Each<Kind>...> for all kinds of the list.

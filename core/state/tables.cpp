@@ -43,6 +43,28 @@ std::vector<Ref<Task>> Tables::tasks_of_node(NodeId id) const {
   return found;
 }
 
+namespace {
+
+template <class Key>
+std::vector<Ref<VolumeCopy>> copies_with(const Rows<VolumeCopy>& rows,
+                                         const std::set<std::pair<Key, VolumeCopyId>>& index,
+                                         const Key& key) {
+  std::vector<Ref<VolumeCopy>> found;
+  for (auto it = index.lower_bound({key, {}}); it != index.end() && it->first == key; ++it)
+    found.push_back(rows.at(it->second));
+  return found;
+}
+
+}  // namespace
+
+std::vector<Ref<VolumeCopy>> Tables::copies_named(const std::string& volume) const {
+  return copies_with(rows<VolumeCopy>(), copies_by_name_, volume);
+}
+
+std::vector<Ref<VolumeCopy>> Tables::copies_on(NodeId id) const {
+  return copies_with(rows<VolumeCopy>(), copies_by_node_, id);
+}
+
 const std::set<ServiceId>& Tables::services_in(NetworkId id) const {
   static const std::set<ServiceId> kNone;
   const auto it = services_by_network_.find(id);
@@ -140,6 +162,16 @@ void Tables::remove_from_indexes(const Task& task) {
     if (node->second.empty()) network->second.erase(node);
     if (network->second.empty()) network_members_.erase(network);
   });
+}
+
+void Tables::add_to_indexes(const VolumeCopy& copy) {
+  copies_by_name_.insert({copy.name, copy.id});
+  copies_by_node_.insert({copy.node_id, copy.id});
+}
+
+void Tables::remove_from_indexes(const VolumeCopy& copy) {
+  copies_by_name_.erase({copy.name, copy.id});
+  copies_by_node_.erase({copy.node_id, copy.id});
 }
 
 void Tables::add_address(const NetworkAddress& address) {

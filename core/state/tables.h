@@ -53,6 +53,8 @@ class Tables {
   std::vector<Ref<Task>> tasks_of_service(ServiceId id) const;  // by slot, then id
   bool has_tasks(ServiceId id) const;
   std::vector<Ref<Task>> tasks_of_node(NodeId id) const;  // by id
+  std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;  // by id
+  std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                     // by id
   const WaitingTasks& waiting_tasks() const { return waiting_tasks_; }
   const Addresses& addresses() const { return addresses_; }
   const NetworkMembers& network_members() const { return network_members_; }
@@ -116,6 +118,8 @@ class Tables {
   void remove_from_indexes(const Service& service);
   void add_to_indexes(const Task& task);
   void remove_from_indexes(const Task& task);
+  void add_to_indexes(const VolumeCopy& copy);
+  void remove_from_indexes(const VolumeCopy& copy);
   template <class T>
   void commit(const Draft& staged, uint64_t index, WallTime at, std::vector<Event>& events);
   void raise_time_floor(WallTime at);
@@ -131,6 +135,8 @@ class Tables {
   std::map<PortKey, ServiceId> published_ports_;
   std::set<std::tuple<ServiceId, uint64_t, TaskId>> tasks_by_slot_;
   std::set<std::pair<NodeId, TaskId>> tasks_by_node_;  // only tasks that have a node
+  std::set<std::pair<std::string, VolumeCopyId>> copies_by_name_;
+  std::set<std::pair<NodeId, VolumeCopyId>> copies_by_node_;
   WaitingTasks waiting_tasks_;
   std::map<NodeId, NodeUsage> node_usages_;  // of nodes on which tasks hold reservations
   uint64_t index_ = 0;

@@ -12,6 +12,7 @@
 #include "core/model/address.h"
 #include "core/model/node.h"
 #include "core/model/task.h"
+#include "core/model/volume_copy.h"
 #include "core/wire/network.h"
 
 namespace es::wire {
@@ -23,12 +24,14 @@ struct Register {
   uint64_t incarnation = 0;  // drawn at random at each start of the daemon; 0: an older version
   uint64_t starts = 0;       // including this one; see gossip::Options::start
   uint32_t feature_level = kFirstFeatureLevel;
+  bool is_shutting_down = false;  // the node counts as down until it registers without this
 
   static constexpr auto fields() {
     return field_list(
         field(1, "Description", &Register::description), field(2, "Address", &Register::address),
         field(3, "Incarnation", &Register::incarnation), field(4, "Starts", &Register::starts),
-        field(5, "FeatureLevel", &Register::feature_level));
+        field(5, "FeatureLevel", &Register::feature_level),
+        field(6, "ShuttingDown", &Register::is_shutting_down));
   }
   bool operator==(const Register&) const = default;
 };
@@ -93,6 +96,28 @@ struct SessionInfo {
   bool operator==(const SessionInfo&) const = default;
 };
 
+// A volume that the node must rename to `new_name` as soon as no container uses it.
+struct ReleasedVolume {
+  std::string name;
+  std::string new_name;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Name", &ReleasedVolume::name),
+                      field(2, "NewName", &ReleasedVolume::new_name));
+  }
+  bool operator==(const ReleasedVolume&) const = default;
+};
+
+// All released volumes of a node.
+struct ReleasedVolumes {
+  std::vector<ReleasedVolume> volumes;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Volumes", &ReleasedVolumes::volumes));
+  }
+  bool operator==(const ReleasedVolumes&) const = default;
+};
+
 // Leader to agent: what the node must run, and whom its tasks can reach. The first set of a session
 // is complete and replaces everything before it. It can consist of several messages; all except the
 // last one have `more`. If something changes meanwhile, a later one of them says so: the last
@@ -111,6 +136,8 @@ struct Assignments {
   // labels.
   std::vector<StoredFile> files = {};
   std::vector<FileId> removed_files = {};
+  // Replaces the earlier list. Set in the first message of a session, and after a change.
+  std::optional<ReleasedVolumes> released = {};
 
   static constexpr auto fields() {
     using A = Assignments;
@@ -119,7 +146,8 @@ struct Assignments {
                       field(5, "Removed", &A::removed), field(6, "More", &A::more),
                       field(7, "Facts", &A::network_state),
                       field(8, "RemovedFacts", &A::removed_network_state),
-                      field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files));
+                      field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files),
+                      field(11, "Released", &A::released));
   }
   bool operator==(const Assignments&) const = default;
 };
@@ -154,16 +182,28 @@ struct TaskObservation {
   bool operator==(const TaskObservation&) const = default;
 };
 
+// All named volumes of a node, by name; at most kMaxVolumesPerNode.
+struct VolumeInventory {
+  std::vector<VolumeSummary> volumes;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Volumes", &VolumeInventory::volumes));
+  }
+  bool operator==(const VolumeInventory&) const = default;
+};
+
 // Agent to leader: the states of tasks. The agent repeats the report until it is acknowledged.
 struct StatusReport {
   uint64_t session = 0;
   uint64_t sequence = 0;
   std::vector<TaskObservation> observations;
+  std::optional<VolumeInventory> inventory = {};  // once in each session, and after a change
 
   static constexpr auto fields() {
     using S = StatusReport;
     return field_list(field(1, "Session", &S::session), field(2, "Sequence", &S::sequence),
-                      field(3, "Observations", &S::observations));
+                      field(3, "Observations", &S::observations),
+                      field(4, "Inventory", &S::inventory));
   }
   bool operator==(const StatusReport&) const = default;
 };

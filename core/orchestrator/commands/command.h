@@ -136,12 +136,37 @@ struct RemoveFile {
   bool operator==(const RemoveFile&) const = default;
 };
 
+// Ends the binding of a volume, and makes its node set the copy aside. The result's `id` is empty;
+// its warnings say which copies were released, and what follows from that.
+struct ReleaseVolume {
+  static constexpr uint32_t kSince = kFailoverLevel;
+  std::string name;
+  // The host name, name or ID of the node whose copy is released. Empty: the only bound copy, or of
+  // several, those on nodes that are down, drained or removed.
+  std::string node;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Name", &ReleaseVolume::name),
+                      field(2, "Node", &ReleaseVolume::node));
+  }
+  bool operator==(const ReleaseVolume&) const = default;
+};
+
+// Sets Service::is_rebalancing. Errors: kPrecondition if the tasks of the service cannot move.
+struct RebalanceService {
+  static constexpr uint32_t kSince = kFailoverLevel;
+  ServiceId id;  // empty: all services whose tasks can move
+
+  static constexpr auto fields() { return field_list(field(1, "ID", &RebalanceService::id)); }
+  bool operator==(const RebalanceService&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
-    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, CreateSample>;
+    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume, RebalanceService, CreateSample>;
 #else
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile>;
+using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume, RebalanceService>;
 #endif
 
 using Command =
