@@ -3,23 +3,19 @@
 #include <algorithm>
 
 #include "core/agent/container.h"
+#include "core/agent/local_restart.h"
+#include "core/model/restart_policy.h"
 #include "core/wire/codec.h"
 
 namespace es::agent {
 
 namespace {
 
-// A process ends when its board loses power. A task that ran before and is not here any more has
-// failed, and the leader follows the service's restart policy. A state that was stored earlier,
-// here or in the tables, is not an observation of the present.
-bool has_ended_in_reboot(const LocalTask& local, const TaskStatus& logged) {
-  if (local.container != ContainerPhase::kNone || !wants_to_run(local.task)) return false;
-  const bool has_run = local.status.state >= TaskState::kRunning || container_runs(logged);
-  return has_run && !is_terminal(logged.state);
-}
-
-bool may_start(const Task& task) {
-  return task.desired_state == TaskState::kRunning || task.desired_state == TaskState::kComplete;
+// Returns true if an earlier container of the task may have left files or anonymous volumes.
+bool may_have_remains(const LocalTask& local) {
+  return (local.container == ContainerPhase::kNone && local.is_restored) ||
+         is_interrupted(local.status) ||
+         (local.status.restarts.local_count > 0 && !is_terminal(local.status.state));
 }
 
 }  // namespace
@@ -30,9 +26,14 @@ void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
     LocalTask& local = tasks_[record.task.id];
     local.task = std::move(record.task);
     specs_.share(local.task);
+    local.volumes = named_volumes(local.task, node_);
     local.status = std::move(record.status);
+    local.is_stopped_by_shutdown = local.status.message == kStoppedByShutdown;
+    // What made it fail may have been repaired.
+    if (wants_to_run(local.task)) local.status.restarts.failure_streak = 0;
     // Probes that succeed are not saved. The log tells whether the task has become healthy.
-    if (!is_terminal(local.status.state) && !is_unhealthy(local.status))
+    if (!is_terminal(local.status.state) && !is_unhealthy(local.status) &&
+        !is_interrupted(local.status))
       local.status.container.health = HealthState::kHealthy;
     local.container =
         is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
@@ -49,11 +50,10 @@ void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
         !std::holds_alternative<ports::ContainerStarted>(found.last))
       continue;
     known->second.container = ContainerPhase::kStarting;
+    known->second.is_adopted = true;
     container_event(wall, found.task, found.last);
   }
-  for (const auto& [id, local] : tasks_) {
-    if (local.container == ContainerPhase::kNone) offline_start_ = now + kOfflineStartDelay;
-  }
+  offline_.at = now + kOfflineDelay;
 }
 
 void Agent::restore_network(Instant now, std::vector<NetworkRecord> records) {
@@ -61,7 +61,7 @@ void Agent::restore_network(Instant now, std::vector<NetworkRecord> records) {
   network_.restore(std::move(records));
   const bool has_containers = std::ranges::any_of(
       tasks_, [](const auto& task) { return owns_process(task.second.container); });
-  offline_network_ = now + (has_containers ? kOfflineNetworkDelay : kOfflineStartDelay);
+  offline_.network_at = now + (has_containers ? kOfflineNetworkDelay : kOfflineDelay);
   if (has_containers) effects_.emplace_back(network_.restored_for_dns());
 }
 
@@ -71,6 +71,7 @@ void Agent::session_opened(uint64_t session) {
   report_sequence_ = 0;
   has_complete_set_ = false;
   drop_partial_set();
+  volumes_.mark_unreported();
   for (auto& [id, local] : tasks_) {
     local.reported = local.is_restored;
     local.report_sequence = 0;
@@ -96,21 +97,27 @@ void Agent::adopt_terminal_status(LocalTask& local, const TaskStatus& logged) {
 void Agent::accept(WallTime wall, const Task& task) {
   if (const auto known = tasks_.find(task.id); known != tasks_.end()) {
     LocalTask& local = known->second;
-    const TaskState before = std::exchange(local.task.desired_state, task.desired_state);
+    const TaskState before = local.task.desired_state;
+    // Until the leader has decided about a disconnected task, its container stays as it is.
+    local.task.connectivity = task.connectivity;
+    if (!task.may_resume()) local.task.desired_state = task.desired_state;
     adopt_terminal_status(local, task.status);
-    if (has_ended_in_reboot(local, task.status)) fail_after_reboot(wall, local);
+    if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
     local.task.status = task.status;
     adopt_running_status(wall, local);
     reconcile(wall, local);
+    if (task.may_resume()) local.mark_unreported();
     // If there are no managers after a boot, the saved desired state decides.
     if (local.task.desired_state != before) save(local);
     return;
   }
   const std::optional<std::string> rejection =
-      wants_to_run(task) ? admission_error(task) : std::nullopt;
+      wants_to_run(task) || task.may_resume() ? admission_error(task) : std::nullopt;
   LocalTask& local = tasks_[task.id];
   local.task = task;
   specs_.share(local.task);
+  if (task.may_resume()) local.task.desired_state = TaskState::kReady;
+  local.volumes = named_volumes(task, node_);
   local.status = task.status;
   // Forgotten, and assigned again before its container has ended: its end will be reported
   if (terminating_.erase(task.id) > 0) {
@@ -122,14 +129,20 @@ void Agent::accept(WallTime wall, const Task& task) {
     log_decision("task rejected by this node", task, *rejection);
   } else {
     if (has_ended_in_reboot(local, task.status))
-      fail_after_reboot(wall, local);
+      recover_from_reboot(wall, local);
     else if (task.status.state < TaskState::kAccepted)
       update_status(wall, local, TaskState::kAccepted, "accepted");
     reconcile(wall, local);
   }
 }
 
-void Agent::fail_after_reboot(WallTime wall, LocalTask& local) {
+// The task has not failed, so its restart policy does not apply. It keeps its node, its addresses
+// and its anonymous volumes.
+void Agent::recover_from_reboot(WallTime wall, LocalTask& local) {
+  if (!runs_once(local.task)) {
+    if (local.is_restored || !is_interrupted(local.status)) interrupt(wall, local, "restarting");
+    return;
+  }
   local.container = ContainerPhase::kExited;  // its files may still exist
   // Its processes may, too, if the runtime has lost its own records of them
   effects_.push_back(StopContainer{local.task.id});
@@ -147,14 +160,22 @@ void Agent::reconcile(WallTime wall, LocalTask& local) {
   }
   switch (local.container) {
     case ContainerPhase::kNone:
+      if (is_shutting_down()) break;
       local.container = ContainerPhase::kPreparing;
+      local.is_stopped_by_shutdown = false;
+      if (is_interrupted(local.status)) local.status.message = "restarting";
       update_status(wall, local, TaskState::kPreparing, "preparing");
       save(local);
       effects_.push_back(MountImage{local.task.id, local.task.spec->container.image,
                                     local.task.spec->container.login});
       break;
     case ContainerPhase::kPrepared:
-      if (may_start(local.task)) start(wall, local);
+      if (!is_desired_to_work(local.task) || is_shutting_down()) break;
+      if (local.task.may_resume() && !offline_.is_active) break;  // it may have been replaced
+      if (auto wait = volume_to_wait_for(local))
+        update_status(wall, local, local.status.state, std::move(*wait));
+      else
+        start(wall, local);
       break;
     case ContainerPhase::kRunning:  // an earlier daemon may have begun to stop it
       if (is_unhealthy(local.status)) request_stop(wall, local);
@@ -173,16 +194,13 @@ void Agent::request_stop(WallTime wall, LocalTask& local) {
       return;
     case ContainerPhase::kStarting:
     case ContainerPhase::kRunning:
-      local.container = ContainerPhase::kStopping;
-      health_.stop(local.task.id);
-      effects_.push_back(StopContainer{local.task.id});
-      return;
+      return stop_container(local);
     case ContainerPhase::kPrepared:
       prepared_.erase(local.task.id);
       local.container = ContainerPhase::kExited;
       break;
     case ContainerPhase::kNone:  // anonymous volumes outlast a reboot
-      local.container = local.is_restored ? ContainerPhase::kExited : ContainerPhase::kGone;
+      local.container = may_have_remains(local) ? ContainerPhase::kExited : ContainerPhase::kGone;
       break;
     case ContainerPhase::kExited:
     case ContainerPhase::kGone:
@@ -190,6 +208,12 @@ void Agent::request_stop(WallTime wall, LocalTask& local) {
   }
   update_status(wall, local, TaskState::kShutdown, "shutdown");
   save(local);
+}
+
+void Agent::stop_container(LocalTask& local) {
+  local.container = ContainerPhase::kStopping;
+  health_.stop(local.task.id);
+  effects_.push_back(StopContainer{local.task.id});
 }
 
 void Agent::prepared(WallTime wall, TaskId id, Result<Prepared> outcome) {
@@ -228,8 +252,10 @@ void Agent::start(WallTime wall, LocalTask& local) {
     return;
   }
   local.container = ContainerPhase::kStarting;
-  local.status.container.health =
-      config->health_check ? HealthState::kStarting : HealthState::kHealthy;
+  if (!is_interrupted(local.status)) {  // otherwise, it would count as serving from now on
+    local.status.container.health =
+        config->health_check ? HealthState::kStarting : HealthState::kHealthy;
+  }
   effects_.push_back(StartContainer{std::move(config).value()});
 }
 
@@ -245,14 +271,14 @@ void Agent::forget(TaskId id) {
   // A container that is being prepared, started or stopped is removed when its event finds no task:
   // see prepared() and container_event().
   if (local.container == ContainerPhase::kExited ||
-      (local.container == ContainerPhase::kNone && local.is_restored))
+      (!owns_process(local.container) && may_have_remains(local)))
     effects_.push_back(RemoveContainer{id});
   if (local.container == ContainerPhase::kExited || local.container == ContainerPhase::kPrepared)
     unmount_image(id);
   if (stops || local.container == ContainerPhase::kStopping) {
     // Its reservation is free only when its processes have ended. A daemon that starts in the
     // meantime must know this, too.
-    terminating_[id] = local.task.spec->resources.reservations;
+    terminating_[id] = {local.task.spec->resources.reservations, local.volumes};
     local.task.desired_state = std::max(local.task.desired_state, TaskState::kShutdown);
     save(local);
   } else {
@@ -267,27 +293,6 @@ void Agent::forget(TaskId id) {
 
 void Agent::unmount_image(TaskId id) { effects_.emplace_back(UnmountImage{id}); }
 
-Instant Agent::tick(Instant now, WallTime wall) {
-  const Instant save_at = network_.save_if_due(now, effects_);
-  const Instant next = std::min(save_at, health_.tick(now, effects_));
-  // A leader is about to send the tasks that must run. If it does not, its session ends.
-  if (awaits_complete_set()) return next;
-  if (now >= std::min(offline_network_, offline_start_)) {
-    offline_network_ = kNever;
-    if (auto update = network_.take_restored()) effects_.push_back(std::move(*update));
-  }
-  if (now >= offline_start_) {
-    offline_start_ = kNever;
-    for (auto& [id, local] : tasks_) {
-      // Do not run a task again that may have completed: nobody here can tell.
-      const bool runs_once = local.task.spec->restart.condition == RestartCondition::kNone ||
-                             local.task.desired_state == TaskState::kComplete;
-      if (!local.is_restored || !runs_once) reconcile(wall, local);
-    }
-  }
-  return std::min({offline_start_, offline_network_, next});
-}
-
 void Agent::stop_all(WallTime wall) {
   std::vector<TaskId> ids;
   for (auto& [id, local] : tasks_) {
@@ -297,7 +302,7 @@ void Agent::stop_all(WallTime wall) {
   }
   for (const TaskId id : ids) forget(id);
   files_.forget_all(effects_);
-  if (auto update = network_.forget_all()) effects_.push_back(std::move(*update));
+  update_network(network_.forget_all());
   network_.save_all(effects_);
 }
 

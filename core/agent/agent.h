@@ -1,9 +1,8 @@
 #pragma once
 // Agent: manages the tasks on its node. It receives the tasks to run (assignments), accepts only as
-// many as the node's resources allow, and reports their states. Tasks keep running without a
-// manager. After a reboot without a manager, the agent starts its tasks again, except jobs and
-// tasks with the restart condition `none`. If a manager contacts it first, it reports these tasks
-// as failed, and their restart policy decides.
+// many as the node's resources allow, and reports their states. After a reboot, it starts a new
+// container for each task that is still assigned, except for jobs and tasks with the restart
+// condition `none`, which fail. Without a leader, it applies the restart policy itself.
 //
 // Pure: it receives the time and returns effects. Owned by core/node.
 
@@ -18,8 +17,10 @@
 
 #include "core/agent/effects.h"
 #include "core/agent/health_checks.h"
+#include "core/agent/local_endpoints.h"
 #include "core/agent/local_task.h"
 #include "core/agent/network_cache.h"
+#include "core/agent/node_volumes.h"
 #include "core/agent/secret_store.h"
 #include "core/agent/spec_pool.h"
 #include "core/base/time.h"
@@ -29,15 +30,20 @@
 
 namespace es::agent {
 
-// After a reboot, the agent waits this long for a leader before it starts its earlier tasks,
-// because they may run elsewhere by now. It must exceed the time to open a session with a reachable
-// leader; without one, it adds to the downtime of every task.
-constexpr Duration kOfflineStartDelay = seconds(3);
+// The agent waits this long for a leader before it starts containers by itself. After a reboot, its
+// tasks may run elsewhere by now. It must exceed an election and the time to open a session;
+// without a leader, it adds to the downtime of every task.
+constexpr Duration kOfflineDelay = seconds(3);
 // After a daemon restart that left containers running, the agent waits this long for a leader
 // before it applies the saved network state. The kernel still has the earlier daemon's rules, which
-// may be newer than the disk, so this is far above kOfflineStartDelay.
+// may be newer than the disk, so this is far above kOfflineDelay.
 constexpr Duration kOfflineNetworkDelay = seconds(30);
 
+// When the board shuts down, the leader has this long to take its tasks out of the balancers. Must
+// exceed a transfer of leadership, a new session and a write to the log.
+constexpr Duration kMaxDrainTime = seconds(2);
+// Other nodes learn this when this one does, and then need some milliseconds for their rules.
+constexpr Duration kDrainDelay = milliseconds(250);
 // How long a state before `running` may stay unreported, so that a quick start is one log entry
 // (docs/decisions/0001). Clients see these states later by at most this much.
 constexpr Duration kReportDelay = milliseconds(100);
@@ -60,7 +66,8 @@ class Agent {
  public:
   // `node` says how much tasks may reserve in total, and the host name that tasks in the node's
   // network see.
-  explicit Agent(NodeDescription node) : node_(std::move(node)) {}
+  explicit Agent(NodeDescription node, NodeId self = {})
+      : node_(std::move(node)), endpoints_(self) {}
 
   // Call this once, before anything else, with the records of an earlier run and the containers
   // that were found.
@@ -72,6 +79,16 @@ class Agent {
   void restore_files(std::vector<StoredFile> records) { files_.restore(std::move(records)); }
 
   void set_description(NodeDescription node) { node_ = std::move(node); }
+
+  // Takes all named volumes of this node.
+  void set_volumes(std::vector<VolumeSummary> all) { volumes_.set_inventory(std::move(all)); }
+
+  // While the board shuts down, no container starts, and all stop once they get no more traffic.
+  // This does not end their tasks: these start again after the boot, or after a call with false.
+  void set_shutting_down(Instant now, bool is_requested);
+  bool is_shutting_down() const { return shutdown_.stop_at != kNever; }
+  // Returns true if the board shuts down, and no container is left.
+  bool is_shut_down() const;
 
   // A leader opened a session. Everything that it has not acknowledged is reported again.
   void session_opened(uint64_t session);
@@ -122,6 +139,29 @@ class Agent {
   const SecretStore& files() const { return files_; }
 
  private:
+  // A container whose task was forgotten before it had ended. Of one that was found without a
+  // record, nothing is known.
+  struct Terminating {
+    Resources reservations = {};
+    std::optional<std::vector<std::string>> volumes = {};
+  };
+  // A complete set that is still arriving.
+  struct PartialSet {
+    std::set<TaskId> ids;
+    std::vector<Task> tasks;  // not accepted yet, in order of arrival
+    size_t bytes = 0;         // an upper bound for their size
+  };
+  // From the end of a session until the complete set of the next one.
+  struct Offline {
+    Instant at = kNever;          // when the agent begins to act by itself
+    bool is_active = false;       // that time has come
+    Instant network_at = kNever;  // when it applies the saved network state
+  };
+  struct Shutdown {
+    Instant stop_at = kNever;  // of the containers; kNever: the board stays on
+    bool is_stopping = false;  // that time has come
+  };
+
   // A leader has opened a session, but has not sent all tasks of this node yet.
   bool awaits_complete_set() const { return session_ != 0 && !has_complete_set_; }
   // Adds one message to the complete set. Returns false if the set is too large.
@@ -131,7 +171,8 @@ class Agent {
   void drop_partial_set();
   void accept(WallTime wall, const Task& task);
   static void adopt_terminal_status(LocalTask& local, const TaskStatus& logged);
-  void fail_after_reboot(WallTime wall, LocalTask& local);
+  void recover_from_reboot(WallTime wall, LocalTask& local);
+  void stop_container(LocalTask& local);
   void reconcile(WallTime wall, LocalTask& local);
   void request_stop(WallTime wall, LocalTask& local);
   void forget(TaskId id);
@@ -139,7 +180,16 @@ class Agent {
   void start(WallTime wall, LocalTask& local);
   void on_started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
   void adopt_running_status(WallTime wall, LocalTask& local);
+  bool interrupt_for_shutdown(WallTime wall, LocalTask& local);
   void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
+  void supervise_offline(Instant now, WallTime wall, LocalTask& local, bool is_start_due);
+  Instant advance_shutdown(Instant now);
+  bool gets_traffic(TaskId id, bool according_to_leader) const;
+  void update_network(std::optional<UpdateNetwork> update);
+  void update_endpoints();
+  void apply_saved_network();
+  bool has_open(const std::string& volume, bool only_if_stopping) const;
+  std::optional<std::string> volume_to_wait_for(const LocalTask& local) const;
   std::optional<std::string> admission_error(const Task& task) const;
   void update_status(WallTime wall, LocalTask& local, TaskState state, std::string message,
                      std::string err = {});
@@ -149,26 +199,23 @@ class Agent {
   NodeDescription node_;
   std::map<TaskId, LocalTask> tasks_;
   SpecPool specs_;
-  // Reservations of containers whose task was forgotten before they had ended; empty for a
-  // container that was found without a record. They count against kMaxTasks together with tasks_.
-  // At a start, there may be as many as the runtime can hold.
-  std::map<TaskId, Resources> terminating_;
+  // They count against kMaxTasks together with tasks_. At a start, there may be as many as the
+  // runtime can hold.
+  std::map<TaskId, Terminating> terminating_;
   std::map<TaskId, Prepared> prepared_;  // root file systems of tasks that wait to start
   std::vector<Effect> effects_;
   uint64_t session_ = 0;  // 0: none is open
   uint64_t assignment_sequence_ = 0;
   bool has_complete_set_ = false;  // the session's complete set has arrived
-  // For a complete set that is still arriving: the IDs of its tasks, the tasks that are not
-  // accepted yet, and an upper bound for their size.
-  std::set<TaskId> partial_set_ids_;
-  std::vector<Task> partial_set_;  // in order of arrival
-  size_t partial_set_bytes_ = 0;
+  PartialSet partial_set_;
   HealthChecks health_;
   SecretStore files_;
   NetworkCache network_;
+  LocalEndpoints endpoints_;
+  NodeVolumes volumes_;
   uint64_t report_sequence_ = 0;
-  Instant offline_start_ = kNever;    // of the restored tasks
-  Instant offline_network_ = kNever;  // of the saved network state
+  Offline offline_;
+  Shutdown shutdown_;
   Instant report_due_ = kNever;
 };
 

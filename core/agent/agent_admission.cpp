@@ -34,8 +34,8 @@ std::optional<std::string> Agent::admission_error(const Task& task) const {
   for (const auto& [id, local] : tasks_) {
     if (holds_resources(local)) count(local.task.spec->resources.reservations);
   }
-  for (const auto& [id, reserved] : terminating_) {
-    if (id != task.id) count(reserved);
+  for (const auto& [id, container] : terminating_) {
+    if (id != task.id) count(container.reservations);
   }
   const Resources& requested = task.spec->resources.reservations;
   const Resources& offer = node_.resources;

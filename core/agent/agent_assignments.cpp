@@ -16,10 +16,11 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
   // Removals first, because new tasks may need the resources that they free.
   for (const TaskId id : assignments.removed) {
     forget(id);
-    if (partial_set_ids_.erase(id) > 0)
-      std::erase_if(partial_set_, [&](const Task& task) { return task.id == id; });
+    if (partial_set_.ids.erase(id) > 0)
+      std::erase_if(partial_set_.tasks, [&](const Task& task) { return task.id == id; });
   }
-  if (auto update = network_.apply(assignments)) effects_.push_back(std::move(*update));
+  if (assignments.released) volumes_.set_released(*assignments.released);
+  update_network(network_.apply(assignments));
   files_.apply(assignments, effects_);
   if (assignments.complete) return collect_set(wall, assignments);
   for (const Task& task : assignments.put) accept(wall, task);
@@ -31,45 +32,45 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
 // the later version counts.
 bool Agent::collect_set(WallTime wall, const wire::Assignments& part) {
   for (const Task& task : part.put) {
-    const bool is_new = partial_set_ids_.insert(task.id).second;
+    const bool is_new = partial_set_.ids.insert(task.id).second;
     if (!is_new)
-      std::erase_if(partial_set_, [&](const Task& earlier) { return earlier.id == task.id; });
-    const bool has_known_spec = specs_.share(partial_set_.emplace_back(task));
-    partial_set_bytes_ += sizeof(Task) + (has_known_spec ? 0 : wire::encoded_size(*task.spec));
+      std::erase_if(partial_set_.tasks, [&](const Task& earlier) { return earlier.id == task.id; });
+    const bool has_known_spec = specs_.share(partial_set_.tasks.emplace_back(task));
+    partial_set_.bytes += sizeof(Task) + (has_known_spec ? 0 : wire::encoded_size(*task.spec));
   }
-  if (partial_set_ids_.size() > kMaxTasksInSet) return false;
+  if (partial_set_.ids.size() > kMaxTasksInSet) return false;
   if (part.more) {
-    if (partial_set_bytes_ > kMaxPartialSetBytes) accept_partial_set(wall);
+    if (partial_set_.bytes > kMaxPartialSetBytes) accept_partial_set(wall);
     return true;
   }
   has_complete_set_ = true;
-  offline_start_ = offline_network_ = kNever;
+  offline_ = {};
   forget_unassigned();
   accept_partial_set(wall);
-  partial_set_ids_.clear();
+  partial_set_.ids.clear();
   specs_.prune();
   return true;
 }
 
 void Agent::accept_partial_set(WallTime wall) {
-  partial_set_bytes_ = 0;
-  for (const Task& task : std::exchange(partial_set_, {})) accept(wall, task);
+  partial_set_.bytes = 0;
+  for (const Task& task : std::exchange(partial_set_.tasks, {})) accept(wall, task);
 }
 
 void Agent::forget_unassigned() {
   std::vector<TaskId> unassigned;
   for (const auto& [id, local] : tasks_) {
-    if (!partial_set_ids_.contains(id)) unassigned.push_back(id);
+    if (!partial_set_.ids.contains(id)) unassigned.push_back(id);
   }
   for (const TaskId id : unassigned) forget(id);
 }
 
 void Agent::drop_partial_set() {
-  partial_set_ids_.clear();
+  partial_set_.ids.clear();
   network_.drop_partial_set();
   files_.drop_partial_set();
-  partial_set_.clear();
-  partial_set_bytes_ = 0;
+  partial_set_.tasks.clear();
+  partial_set_.bytes = 0;
   specs_.prune();
 }
 

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "core/agent/agent.h"
+#include "core/agent/local_restart.h"
+#include "core/model/restart_policy.h"
 
 namespace es::agent {
 
@@ -28,6 +30,7 @@ void Agent::container_event(WallTime wall, TaskId id, const ports::ContainerEven
   } else if (const auto* failed = std::get_if<ports::ContainerStartFailed>(&event)) {
     local.container = ContainerPhase::kExited;
     if (is_terminal(local.status.state)) return;  // as in on_exited()
+    if (interrupt_for_shutdown(wall, local)) return;
     update_status(wall, local, TaskState::kFailed, "starting", failed->reason);
     save(local);
   } else {
@@ -44,8 +47,14 @@ void Agent::on_started(WallTime wall, LocalTask& local, const ports::ContainerSt
   // The container was starting when its task was reported as failed.
   if (is_terminal(local.status.state)) return request_stop(wall, local);
   if (!runs) return reconcile(wall, local);
+  if (is_interrupted(local.status)) {
+    if (!container.health_check) local.status.container.health = HealthState::kHealthy;
+    local.status.message = "waiting for the health check";
+    local.mark_unreported();
+  }
   local.status.container.container_id = local.task.id.to_string();
   local.status.container.pid = container.pid;
+  local.status.container.storage = container.storage;
   if (container.health_check) {
     if (local.container == ContainerPhase::kRunning)
       health_.watch(local.task.id, *container.health_check);
@@ -88,12 +97,23 @@ void Agent::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
   request_stop(wall, local);
 }
 
+// Whatever ends a container while the board shuts down, it says nothing about the task.
+bool Agent::interrupt_for_shutdown(WallTime wall, LocalTask& local) {
+  if (!local.is_stopped_by_shutdown && !shutdown_.is_stopping) return false;
+  if (!wants_to_run(local.task) || runs_once(local.task)) return false;
+  health_.forget(local.task.id);
+  interrupt(wall, local, kStoppedByShutdown);
+  save(local);  // a daemon that starts before the reboot finds the exit, too
+  return true;
+}
+
 void Agent::on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit) {
   health_.stop(local.task.id);
   const bool was_stopped =
       std::exchange(local.container, ContainerPhase::kExited) == ContainerPhase::kStopping;
   // The reason for the end was already reported, and this is only how it was stopped
   if (is_terminal(local.status.state)) return;
+  if (interrupt_for_shutdown(wall, local)) return;
   local.status.container.exit_code = exit.exit_code;
   local.status.container.oom_killed = exit.oom_killed;
   local.status.container.pid = 0;
@@ -102,6 +122,9 @@ void Agent::on_exited(WallTime wall, LocalTask& local, const ports::ContainerExi
     update_status(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
   } else if (!wants_to_run(local.task)) {
     update_status(wall, local, TaskState::kShutdown, "shutdown");
+  } else if (local.is_stopped_by_shutdown) {
+    update_status(wall, local, TaskState::kFailed, "started",
+                  "task: ended when the node shut down");
   } else if (was_stopped) {
     // Forgotten, and assigned again before it ended; exit code 0 is no success here
     update_status(wall, local, TaskState::kFailed, "started",

@@ -15,7 +15,7 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
            local.status.state == local.task.desired_state;
   };
   bool any = false;
-  bool due = false;
+  bool due = volumes_.has_unreported();
   for (auto one = tasks_.begin(); one != tasks_.end() && !due; ++one) {
     if (!unreported(one->second)) continue;
     any = true;
@@ -37,7 +37,10 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
     if (!unreported(local)) continue;
     local.report_sequence = report.sequence;
     report.observations.push_back({id, local.status});
+    // The leader keeps the record of a missing volume while a task may still create it.
+    if (is_terminal(local.status.state) && !local.volumes.empty()) volumes_.mark_unreported();
   }
+  report.inventory = volumes_.take_inventory();
   return report;
 }
 

@@ -5,7 +5,7 @@
 
 #include "core/agent/health_checks.h"
 #include "core/model/placeholders.h"
-#include "core/model/volume.h"
+#include "core/model/task_volumes.h"
 
 namespace es::agent {
 
@@ -96,21 +96,6 @@ std::string default_hostname(const Task& task, const NodeDescription& node) {
              : task.id.to_string().substr(0, kShortIdLength);
 }
 
-PlaceholderValues placeholder_values(const Task& task, const NodeDescription& node) {
-  PlaceholderValues values;
-  values.service_id = task.service_id.to_string();
-  values.service_name = task.service_name;
-  values.service_labels = task.service_labels;
-  values.node_id = task.node_id.to_string();
-  values.node_hostname = node.hostname;
-  values.node_architecture = machine_name(node.platform);
-  values.node_os = node.platform.os;
-  values.task_id = task.id.to_string();
-  values.task_slot = task.slot != 0 ? std::to_string(task.slot) : values.node_id;
-  values.task_name = task.service_name + "." + values.task_slot + "." + values.task_id;
-  return values;
-}
-
 }  // namespace
 
 Result<ports::Image> find_usable_image(const ports::Images& images, const std::string& reference,
@@ -130,7 +115,7 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
                                                      const NodeDescription& node,
                                                      const SecretStore& files) {
   ContainerSpec spec = task.spec->container;
-  const PlaceholderValues values = placeholder_values(task, node);
+  const PlaceholderValues values = placeholder_values(task, task.node_id, node);
   ES_CHECK(replace_placeholders(spec, values));
   ports::ContainerConfig config;
   config.task = task.id;
@@ -177,13 +162,10 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
 }
 
 std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node) {
-  ContainerSpec spec;
-  spec.mounts = task.spec->container.mounts;
   std::vector<std::string> names;
-  if (!replace_placeholders(spec, placeholder_values(task, node)).ok()) return names;
-  for (Mount& mount : spec.mounts) {
-    if (mount.is_volume() && !mount.source.empty()) names.push_back(std::move(mount.source));
-  }
+  if (!mounts_named_volume(*task.spec)) return names;
+  for (Volume& one : named_volumes_of(*task.spec, placeholder_values(task, task.node_id, node)))
+    names.push_back(std::move(one.name));
   return names;
 }
 

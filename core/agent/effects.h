@@ -61,6 +61,12 @@ struct AnnounceHealth {
 struct RemoveContainer {
   TaskId task;
 };
+// Rename a released volume. Result: Agent::set_volumes, if it succeeds.
+struct SetVolumeAside {
+  std::string name;
+  std::string new_name;
+};
+
 // Write the task's record, or delete it if `record` is empty.
 struct SaveTask {
   TaskId task;
@@ -94,6 +100,6 @@ struct MarkNode {
 
 using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
                             RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
-                            AnnounceHealth, CancelImagePull, LogRecord>;
+                            AnnounceHealth, CancelImagePull, LogRecord, SetVolumeAside>;
 
 }  // namespace es::agent

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "core/base/fields.h"
 #include "core/base/time.h"
@@ -31,6 +33,11 @@ constexpr bool owns_process(ContainerPhase container) {
 // A job's task has the desired state `complete`, and runs until then.
 inline bool wants_to_run(const Task& task) { return task.desired_state <= TaskState::kComplete; }
 
+// Returns false for a task that is only to be ready.
+inline bool is_desired_to_work(const Task& task) {
+  return task.desired_state == TaskState::kRunning || task.desired_state == TaskState::kComplete;
+}
+
 // On disk under the key "task/<id>".
 struct TaskRecord {
   Task task;          // as last assigned
@@ -55,6 +62,14 @@ struct LocalTask {
   // this status, whatever happens here.
   std::optional<TaskStatus> logged_terminal_status;
 
+  std::vector<std::string> volumes;  // that it mounts by name
+  bool is_adopted = false;           // an earlier daemon has started its container
+  bool is_stopped_by_shutdown = false;
+  // The timers of core/agent/local_restart.h
+  Instant waiting_since = kNever;
+  Instant stable_at = kNever;
+  std::vector<Instant> restarted_at;  // only for a policy with a window
+
   // Call this when `status` is a new observation.
   void mark_unreported() {
     is_restored = false;
@@ -62,5 +77,14 @@ struct LocalTask {
     report_sequence = 0;
   }
 };
+
+// Returns true if the task has run, and has no container here any more. `logged` is its status in
+// the tables. A state that was stored earlier, there or here, is not an observation of the present.
+inline bool has_ended_in_reboot(const LocalTask& local, const TaskStatus& logged) {
+  if (local.container != ContainerPhase::kNone || !wants_to_run(local.task)) return false;
+  if (is_terminal(logged.state) || is_terminal(local.status.state)) return false;
+  return local.status.state == TaskState::kRunning || logged.state == TaskState::kRunning ||
+         container_runs(logged);
+}
 
 }  // namespace es::agent

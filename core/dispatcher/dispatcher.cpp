@@ -48,6 +48,15 @@ std::vector<TaskId> removed_tasks(const state::Tables& tables, NodeId node,
   return gone;
 }
 
+wire::ReleasedVolumes released_volumes(const state::Tables& tables, NodeId node) {
+  wire::ReleasedVolumes released;
+  for (const auto& copy : tables.copies_on(node)) {
+    if (copy->state == CopyState::kReleased)
+      released.volumes.push_back({copy->name, set_aside_name(*copy)});
+  }
+  return released;
+}
+
 // A node has a secret or config only while one of its tasks needs it. Returns false if the window
 // is full.
 bool send_files(const state::Tables& tables, const std::vector<state::Ref<Task>>& tasks,
@@ -159,6 +168,10 @@ void Dispatcher::track(const state::Altered<Service>& service) {
   if (is_publishing(before) != is_publishing(after)) publishing_changed_.insert(id);
 }
 
+void Dispatcher::track(const state::Altered<VolumeCopy>& copy) {
+  if (copy.object().state == CopyState::kReleased) dirty_.insert(copy.object().node_id);
+}
+
 void Dispatcher::track(const state::Altered<Node>& node) {
   const bool same = node.before && node.after && node.before->data_ip() == node.after->data_ip() &&
                     node.before->network_address == node.after->network_address &&
@@ -180,6 +193,14 @@ void Dispatcher::track(const state::Altered<Task>& task) {
     for (const NetworkAddress& one : object.addresses) change.networks.insert(one.network);
   }
   if (object.node_id.empty()) return;
+  // Sent again even if it has changed back meanwhile, because the agent reports on a disconnected
+  // task when it gets it.
+  if (task.before && task.after && task.before->may_resume() != task.after->may_resume()) {
+    const auto session = sessions_.find(object.node_id);
+    if (session != sessions_.end() && session->second.sent.contains(object.id))
+      session->second.sent[object.id] = TaskState::kNew;
+    dirty_.insert(object.node_id);
+  }
   // Do not repeat what the agent itself reported. A global task has its node before the scheduler
   // has confirmed it, so the confirmation must be sent.
   const bool same = task.before && task.after &&
@@ -326,6 +347,8 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   for (const TaskId task : removed_tasks(tables, node, session)) {
     if (!flush.remove(task)) return;
   }
+  const wire::ReleasedVolumes released = released_volumes(tables, node);
+  if (session.released != released && !flush.put(released)) return;
   // Network state before tasks, so that a task can reach others as soon as it starts.
   update_subscriptions(tables, node, session);
   if (!send_network_state(tables, node, session, flush)) return;

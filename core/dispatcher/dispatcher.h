@@ -63,6 +63,7 @@ class Dispatcher {
   void track(const state::Altered<Node>& node);
   void track(const state::Altered<Network>& network);
   void track(const state::Altered<Service>& service);
+  void track(const state::Altered<VolumeCopy>& copy);
   template <class T>
   void track(const state::Altered<T>&) {}
   void fan_out_changes(const state::Tables& tables);

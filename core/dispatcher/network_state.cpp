@@ -112,7 +112,7 @@ std::optional<wire::ServiceEntry> entry_of(const state::Ref<Service>& service) {
 }
 
 std::optional<wire::Endpoint> endpoint_of(const state::Ref<Task>& task) {
-  if (!task) return std::nullopt;
+  if (!task || task->connectivity == Connectivity::kFenced) return std::nullopt;
   wire::Endpoint endpoint;
   endpoint.id = task->id;
   endpoint.node = task->node_id;

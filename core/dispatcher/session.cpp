@@ -85,8 +85,16 @@ bool SessionFlush::put(const StoredFile& file) {
   return true;
 }
 
+bool SessionFlush::put(const wire::ReleasedVolumes& released) {
+  const size_t bytes = wire::encoded_size(released);
+  if (!reserve(bytes)) return false;
+  session_.released = next_.released = released;
+  bytes_ += bytes;
+  return true;
+}
+
 void SessionFlush::finish() {
-  if (!session_.is_complete || bytes_ > 0) send(true);
+  if (!session_.is_complete || bytes_ > 0 || next_.released) send(true);
 }
 
 bool SessionFlush::reserve(size_t bytes) {
@@ -101,7 +109,7 @@ bool SessionFlush::reserve(size_t bytes) {
   const bool is_idle = session_.bytes_in_flight <= 2 * wire::kMaxDelayedAckBytes;
   if ((is_empty && is_idle) || session_.bytes_in_flight + bytes_ + bytes <= kWindowBytes)
     return true;
-  if (!is_empty) send(false);
+  if (!is_empty || next_.released) send(false);
   session_.is_blocked = true;
   return false;
 }

@@ -137,6 +137,7 @@ class Driver final : public ports::Transport::Listener {
   void execute(agent::StopContainer& effect);
   void execute(agent::RemoveContainer& effect);
   void execute(agent::ProbeContainer& effect);
+  void execute(agent::SetVolumeAside& effect);
   void execute(agent::AnnounceHealth&) {}  // the host sees every effect
 
   Ports ports_;

@@ -200,6 +200,10 @@ void Driver::execute(agent::StartContainer& effect) {
   ports_.runtime.start(std::move(effect.config));
 }
 
+void Driver::execute(agent::SetVolumeAside& effect) {
+  ports_.runtime.set_volume_aside(effect.name, effect.new_name);
+}
+
 void Driver::execute(agent::StopContainer& effect) { ports_.runtime.stop(effect.task); }
 
 void Driver::execute(agent::RemoveContainer& effect) { ports_.runtime.remove(effect.task); }

@@ -52,7 +52,7 @@ constexpr Rule kRules[] = {
     {K::kRegister, "Register", kFromMembers, kToManagers, 32 * kKiB, kSmall, 4},
     {K::kSessionInfo, "SessionInfo", kFromManagers, kToAll, 512 * kKiB, kLarge, 8},
     {K::kAssignments, "Assignments", kFromLeader, kToAll, kFrame, kLarge, 16},
-    {K::kStatusReport, "StatusReport", kFromMembers, kToLeader, kFrame, kSmall, 4},
+    {K::kStatusReport, "StatusReport", kFromMembers, kToLeader, kFrame, kSmall, 5},
     {K::kStatusAck, "StatusAck", kFromLeader, kToAll, kShort, kSmall, 4},
     {K::kCommandRequest, "CommandRequest", kFromManagers, kToManagers, kFrame, 4 * kLarge, 8},
     {K::kCommandReply, "CommandReply", kFromAnyManager, kToManagers, 512 * kKiB, kLarge, 8},

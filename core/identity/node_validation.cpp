@@ -152,12 +152,26 @@ void sanitize_text(std::string& text) {
 bool sanitize_observation(TaskStatus& status) {
   const bool is_reported =
       status.state >= TaskState::kAccepted && status.state <= TaskState::kRejected &&
-      status.container.health <= HealthState::kUnhealthy && to_string(status.state) != "unknown";
+      status.container.health <= HealthState::kUnhealthy &&
+      status.container.storage <= Storage::kStateful && to_string(status.state) != "unknown";
   if (!is_reported || status.container.container_id.size() > kMaxWordBytes * 2) return false;
   sanitize_text(status.message);
   sanitize_text(status.err);
   sanitize_text(status.container.container_id);
+  sanitize_text(status.restarts.last_error);
+  // The leader adds to these.
+  for (uint64_t* count : {&status.restarts.failure_streak, &status.restarts.local_count})
+    *count = std::min<uint64_t>(*count, UINT32_MAX);
   return true;
+}
+
+void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
+  std::erase_if(volumes,
+                [](const VolumeSummary& one) { return !check_volume_name(one.name).ok(); });
+  std::ranges::sort(volumes, {}, &VolumeSummary::name);
+  const auto duplicates = std::ranges::unique(volumes, {}, &VolumeSummary::name);
+  volumes.erase(duplicates.begin(), duplicates.end());
+  if (volumes.size() > kMaxVolumesPerNode) volumes.resize(kMaxVolumesPerNode);
 }
 
 }  // namespace es::identity

@@ -11,6 +11,8 @@
 #include "core/model/limits.h"
 #include "core/model/node.h"
 #include "core/model/task.h"
+#include "core/model/volume.h"
+#include "core/model/volume_copy.h"
 
 namespace es::identity {
 
@@ -42,5 +44,9 @@ void sanitize_text(std::string& text);
 // Applies sanitize_text() to the texts of `status`. Returns false if an agent must not report this
 // status.
 bool sanitize_observation(TaskStatus& status);
+
+// Drops the volumes that no honest node reports: invalid names, duplicates, and those above
+// kMaxVolumesPerNode.
+void sanitize_inventory(std::vector<VolumeSummary>& volumes);
 
 }  // namespace es::identity

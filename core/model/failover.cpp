@@ -5,8 +5,8 @@
 #include <string>
 
 #include "core/base/amount.h"
-#include "core/base/printable.h"
-#include "core/base/text.h"
+
+#include "core/base/utf8.h"
 
 namespace es {
 namespace {

@@ -136,6 +136,22 @@ Status replace_in(std::string& text, size_t begin, const char* setting,
 
 }  // namespace
 
+PlaceholderValues placeholder_values(const Task& task, NodeId node_id,
+                                     const NodeDescription& node) {
+  PlaceholderValues values;
+  values.service_id = task.service_id.to_string();
+  values.service_name = task.service_name;
+  values.service_labels = task.service_labels;
+  values.node_id = node_id.to_string();
+  values.node_hostname = node.hostname;
+  values.node_architecture = machine_name(node.platform);
+  values.node_os = node.platform.os;
+  values.task_id = task.id.to_string();
+  values.task_slot = task.slot != 0 ? std::to_string(task.slot) : values.node_id;
+  values.task_name = task.service_name + "." + values.task_slot + "." + values.task_id;
+  return values;
+}
+
 Status replace_placeholders(ContainerSpec& container, const PlaceholderValues& values) {
   size_t room_bytes = kMaxExpandedBytes;
   ES_CHECK(replace_in(container.hostname, 0, "Hostname", values, room_bytes));

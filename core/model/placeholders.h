@@ -21,6 +21,8 @@
 #include "core/base/result.h"
 #include "core/model/container_spec.h"
 #include "core/model/meta.h"
+#include "core/model/node.h"
+#include "core/model/task.h"
 
 namespace es {
 
@@ -44,6 +46,9 @@ struct PlaceholderValues {
   std::string task_slot;          // .Task.Slot; the node's id for tasks of a global service
   bool allows_any_label = false;  // the service is not known yet; missing labels are empty
 };
+
+// The values for the task if it runs on this node. The labels are Task::service_labels.
+PlaceholderValues placeholder_values(const Task& task, NodeId node_id, const NodeDescription& node);
 
 // Expands the placeholders in the container's settings. Errors: kInvalid, in one sentence that
 // names the setting and the placeholder.

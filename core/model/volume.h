@@ -1,6 +1,6 @@
 #pragma once
-// Volume: a directory with a name, on one node, that outlives the tasks that mount it. It is not
-// part of the replicated state (docs/decisions/0016).
+// Volume: a directory with a name, on one node, that outlives the tasks that mount it. The replicated
+// state only records where it is (core/model/volume_copy.h).
 
 #include <cstddef>
 #include <string>

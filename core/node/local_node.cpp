@@ -110,6 +110,10 @@ Instant LocalNode::announce_leave(Step& step) {
   return gossip_.next_deadline();
 }
 
+bool LocalNode::is_shut_down() const {
+  return agent_.is_shut_down() && !manager_.is_handing_over();
+}
+
 std::optional<NodeId> LocalNode::leader() const {
   const auto known = replica() ? replica()->leader() : session_.link().leader();
   return known ? std::optional(known->node) : std::nullopt;

@@ -22,6 +22,7 @@ wire::StatusReport sanitized(wire::StatusReport report) {
   std::erase_if(report.observations, [](wire::TaskObservation& seen) {
     return !identity::sanitize_observation(seen.status);
   });
+  if (report.inventory) identity::sanitize_inventory(report.inventory->volumes);
   return report;
 }
 
@@ -44,6 +45,15 @@ void LocalNode::route(Step& step, const EventBody& body) {
           },
           [&](const ContainerChanged& event) {
             agent_.container_event(step.wall, event.task, event.event);
+          },
+          [&](const VolumesChanged& event) { agent_.set_volumes(event.volumes); },
+          [&](const LinkChanged& event) { manager_.link_changed(step, event.has_link); },
+          [&](const ShutdownChanged& event) {
+            if (event.is_requested == agent_.is_shutting_down()) return;
+            agent_.set_shutting_down(step.now, event.is_requested);
+            manager_.set_shutting_down(step.now, event.is_requested);
+            session_.reopen(step,
+                            event.is_requested ? "this node shuts down" : "this node stays on");
           },
           [&](const ClientCommand& event) { manager_.submit(step, event); },
           [&](const ClientRead& event) { manager_.submit(step, event); },

@@ -103,7 +103,7 @@ LocalNode::LocalNode(LocalNodeOptions options, wire::Membership record, const St
       disk_(writes_),
       membership_(std::move(record), starts, options_.seed, writes_),
       gossip_(gossip_options(options_, membership_), now),
-      agent_(options_.description),
+      agent_(options_.description, membership_.record().node),
       session_(options_, membership_, writes_, disk_, agent_),
       manager_(options_, prng_, membership_, writes_, disk_, gossip_),
       renewer_(membership_.record(), options_.description,

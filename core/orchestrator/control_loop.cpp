@@ -7,9 +7,11 @@
 #include "core/orchestrator/orphans.h"
 #include "core/orchestrator/reaper.h"
 #include "core/orchestrator/reconcile.h"
+#include "core/orchestrator/reconnect.h"
 #include "core/orchestrator/restart.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/updater.h"
+#include "core/orchestrator/volume_inventory.h"
 #include "core/orchestrator/work_queue.h"
 
 namespace es::orchestrator {
@@ -33,11 +35,18 @@ struct ControlLoop::Impl {
 
   void track(const state::Altered<Cluster>& cluster) {
     needs_resync = needs_resync || cluster.created() || cluster.removed() ||
-                   cluster.before->spec.task_history != cluster.after->spec.task_history;
+                   cluster.before->spec.task_history != cluster.after->spec.task_history ||
+                   cluster.before->spec.labels != cluster.after->spec.labels ||
+                   cluster.before->feature_level != cluster.after->feature_level;
   }
   void track(const state::Altered<Node>& node) { nodes.add(node.object().id); }
   void track(const state::Altered<Service>& service) { services.add(service.object().id); }
-  void track(const state::Altered<Task>& task) { services.add(task.object().service_id); }
+  void track(const state::Altered<Task>& task) {
+    services.add(task.object().service_id);
+    // It may be orphaned now, or its node may have changed while it was disconnected.
+    if (task.before && task.after && task.before->may_resume() && !task.after->may_resume())
+      nodes.add(task.after->node_id);
+  }
   template <class T>
   void track(const state::Altered<T>&) {}
 
@@ -63,6 +72,8 @@ struct ControlLoop::Impl {
     round.wake = kNever;
     const state::Ref<Service> service = round.draft.service(id);
     if (service) {
+      reconcile_disconnected(round, *service);
+      bind_volumes_in_use(round.draft, *service);
       enforce_on_service(round, restarts, id);
       reconcile_mode(round, *service);
     }
@@ -112,6 +123,8 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
                          WallTime wall) {
   Impl& impl = *impl_;
   Round round{draft, liveness, now, wall, impl.prng};
+  round.policy = draft.failover_policy();
+  round.down_times = &impl.orphans.down_times();
   if (!std::exchange(impl.started, true)) impl.restarts.restore(round);
   draft.each_change([&](const auto& altered) { impl.track(altered); });
   for (const NodeId id :

@@ -11,7 +11,7 @@
 //     a service, or one of its tasks     the service
 //     a node, or its liveness            the node, and the services that have tasks there, are
 //                                        global, or are being updated
-//     the task history limit             everything
+//     the cluster's settings             everything
 //
 // The caller must wait until the writes are applied before the next run, and then pass the draft to
 // the scheduler.

@@ -12,7 +12,7 @@ namespace {
 using state::Ref;
 
 void shut_down(Round& round, const Slot& slot) {
-  for (const Ref<Task>& task : slot.tasks) round.set_desired(*task, TaskState::kShutdown);
+  for (const Ref<Task>& task : slot.tasks) round.evict(*task);
 }
 
 bool is_wanted_on(const Round& round, const Service& service, const Node& node) {
@@ -59,6 +59,7 @@ void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSuperviso
     if (!is_wanted_on(round, *service, *node)) continue;
     Slot slot = it == slots.end() ? Slot{{id, 0, node->id}, {}} : std::move(it->second);
     if (it != slots.end()) slots.erase(it);
+    if (std::ranges::any_of(slot.tasks, &Task::may_resume)) continue;  // until the node reports
     if (!slot.tasks.empty()) slot.tasks = restarts.updatable_tasks(round, *service, slot);
     if (slot.tasks.empty()) {
       // Ready, not running: on a node that has come back, the previous task may still be stopping.

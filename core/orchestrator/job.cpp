@@ -40,7 +40,7 @@ void reconcile_job_slot(Round& round, RestartSupervisor& restarts, const Service
     } else if (!on_invalid_node && !is_terminal(task->status.state)) {
       continue;
     } else if (has_successor || (on_invalid_node && is_global(service))) {
-      round.set_desired(*task, TaskState::kShutdown);
+      round.evict(*task);
     } else {
       restarts.restart(round, service, *task);
     }
@@ -77,6 +77,7 @@ bool is_free(const Round& round, RestartSupervisor& restarts, const Service& ser
              const Slot& slot) {
   if (is_in_progress(slot) || has_completed(slot)) return false;
   const Task& last = *slot.tasks.back();
+  if (is_global(service) && last.may_resume()) return false;
   const bool failed =
       last.status.state == TaskState::kFailed || last.status.state == TaskState::kRejected;
   return !failed || restarts.should_restart(round, service, last);

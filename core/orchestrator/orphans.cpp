@@ -12,6 +12,7 @@ void OrphanTracker::orphan(Round& round, NodeId id) {
   }
   for (const state::Ref<Task>& task : round.draft.tasks_of_node(id)) {
     if (task->status.state < TaskState::kAssigned || is_terminal(task->status.state)) continue;
+    if (task->may_resume() && !is_gone) continue;
     round.set_observed(*task, TaskState::kOrphaned,
                        is_gone ? "Task belonged to a node that has been deleted"
                                : "Task belonged to a node that has been down for 24 hours",

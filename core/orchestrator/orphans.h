@@ -15,7 +15,10 @@ constexpr Duration kNodeDownTimeout = hours(24);
 class OrphanTracker {
  public:
   // Orphans the tasks of the node if it is gone, or down for too long.
+  // A task that may resume is not orphaned, because nothing has replaced it.
   void orphan(Round& round, NodeId id);
+
+  const std::map<NodeId, Instant>& down_times() const { return down_since_; }
 
  private:
   std::map<NodeId, Instant> down_since_;  // as this leader observed it

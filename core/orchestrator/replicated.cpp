@@ -3,7 +3,9 @@
 #include <map>
 #include <set>
 
+#include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
+#include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
 
@@ -23,6 +25,43 @@ bool is_superfluous(const Round& round, const Service& service, const Slot& slot
     if (other->id == ended.id || other->desired_state > TaskState::kRunning) return false;
     return is_older(ended, *other) || (is_update_paused(service) && !has_ended(round, *other));
   });
+}
+
+// Returns the task that still has the slot while `task` moves it to another node; null: no move.
+Ref<Task> moving_from(const Round& round, const Task& task) {
+  if (task.replaces.empty() || task.desired_state > TaskState::kRunning) return nullptr;
+  const Ref<Task> old = round.draft.task(task.replaces);
+  return old && old->desired_state <= TaskState::kRunning ? old : nullptr;
+}
+
+// Ends the moves that the rebalancer has begun. One that fails is not tried again, because it would
+// fail for ever.
+void finish_moves(Round& round, const Service& service) {
+  for (const Ref<Task>& task : round.draft.tasks_of_service(service.id)) {
+    const Ref<Task> old = moving_from(round, *task);
+    if (!old || has_ended(round, *old)) continue;
+    if (is_on_invalid_node(round, *task) ||
+        is_dirty(service, *task, round.draft.node(task->node_id).get())) {
+      round.set_desired(*task, TaskState::kRemove);
+    } else if (is_serving(task->status)) {
+      round.set_desired(*old, TaskState::kShutdown);
+    } else if (is_terminal(task->status.state) || !task->status.err.empty()) {
+      round.set_desired(*task, TaskState::kRemove);
+      round.restart_decisions.push_back({*task, {}, false, true});
+      Task staying = *old;
+      staying.home_node = {};
+      round.draft.put(std::move(staying));
+      Service ended = service;
+      if (std::exchange(ended.is_rebalancing, false)) round.draft.put(std::move(ended));
+    }
+  }
+}
+
+// For the updater, a slot with two tasks is out of date.
+std::vector<Slot> without_moves(const Round& round, std::vector<Slot> slots) {
+  for (Slot& slot : slots)
+    std::erase_if(slot.tasks, [&](const Ref<Task>& task) { return moving_from(round, *task); });
+  return slots;
 }
 
 void restart_in_slots(Round& round, RestartSupervisor& restarts, const Service& service) {
@@ -88,6 +127,7 @@ std::set<uint64_t> fill_free_slots(Round& round, const Service& service,
 void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates,
                           ServiceId id) {
   updates.monitor_failures(round, *round.draft.service(id));
+  finish_moves(round, *round.draft.service(id));
   const Ref<Service> service = round.draft.service(id);
   restart_in_slots(round, restarts, *service);
 
@@ -103,11 +143,13 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
     }
   }
   if (occupied.size() > wanted) {
-    occupied = sorted_for_scale_down(std::move(occupied));
+    // Slots with data go from the top, so that those that stay are the ones of the next deploy.
+    if (!state::may_be_bound(round.draft, *service))
+      occupied = sorted_for_scale_down(std::move(occupied));
     for (size_t i = wanted; i < occupied.size(); ++i) remove_all(round, occupied[i]);
     occupied.resize(wanted);
   }
-  updates.advance(round, *service, occupied);
+  updates.advance(round, *service, without_moves(round, occupied));
   const std::set<uint64_t> in_use = fill_free_slots(round, *service, occupied, wanted);
   // The history of a slot is removed with the slot.
   for (const Slot& slot : free) {

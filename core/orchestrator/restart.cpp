@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/task_volumes.h"
+
 namespace es::orchestrator {
 
 namespace {
@@ -11,13 +13,11 @@ namespace {
 // boards without a real-time clock save the time.
 constexpr Duration kMaxClockLag = hours(2);
 
-bool condition_allows_restart(const Service& service, const Task& task) {
-  const RestartCondition condition = task.spec->restart.condition;
-  if (condition == RestartCondition::kNone) return false;
-  // A job that has completed must not run again.
-  return task.status.state != TaskState::kComplete ||
-         (condition == RestartCondition::kAny && !is_job(service));
+bool condition_allows(const Service& service, const Task& task) {
+  return condition_allows_restart(task.spec->restart, task.status.state, is_job(service));
 }
+
+uint64_t attempts_of(const Task& task) { return task.attempt + task.status.restarts.local_count; }
 
 Duration window_of(const RestartPolicy& policy) { return policy.window.value_or(Duration{}); }
 
@@ -33,14 +33,28 @@ std::optional<Duration> age_of(const Round& round, const Task& task) {
   return std::max(round.wall - task.meta.created_at, Duration{});
 }
 
-// The task's node is drained: the task has not failed, and this is not an attempt. If the node is
-// gone, the task may have killed it.
-bool is_being_drained(const Round& round, const Task& task) {
+// The task's node is drained or down: the task has not failed, and this is not an attempt. For a
+// job, a node that is down counts, because the job may have run.
+bool is_being_moved(const Round& round, const Service& service, const Task& task) {
   const state::Ref<Node> node = round.draft.node(task.node_id);
-  const bool is_drained = node && node->spec.availability == NodeAvailability::kDrain &&
-                          round.liveness.of(node->id) != NodeState::kDown;
-  return is_drained && task.desired_state <= TaskState::kComplete &&
-         !is_terminal(task.status.state);
+  if (!node || task.desired_state > TaskState::kComplete || is_terminal(task.status.state))
+    return false;
+  return round.liveness.of(node->id) == NodeState::kDown
+             ? !is_job(service)
+             : node->spec.availability == NodeAvailability::kDrain;
+}
+
+// Returns until when a task that should stop delays the others of its slot. `since`: when the wait
+// began.
+Instant blocks_until(const Round& round, const Task& old, Instant since) {
+  if (!is_stopping(old) || !round.draft.node(old.node_id)) return since;
+  const NodeState state = round.liveness.of(old.node_id);
+  // It may still write to its data, and its node may only be rebooting.
+  const bool has_data = old.connectivity != Connectivity::kFenced && is_stateful(old);
+  if (state == NodeState::kDown)
+    return has_data ? round.down_since(old.node_id) + round.policy.stateful_delay : since;
+  if (state != NodeState::kReady && old.may_resume()) return has_data ? kNever : since;
+  return since + kOldTaskTimeout;
 }
 
 // Returns true if the task ended by itself, and restart() has handled that.
@@ -66,7 +80,7 @@ void RestartSupervisor::restore(const Round& round) {
           record(*service, *task, round.now - *age);
       }
       const Task& last = *slot.tasks.back();
-      if (ended_by_itself(last) && last.attempt >= last.spec->restart.max_attempts)
+      if (ended_by_itself(last) && attempts_of(last) >= last.spec->restart.max_attempts)
         histories_[service->id].refused.insert(last.id);
     }
   }
@@ -84,10 +98,10 @@ void RestartSupervisor::record(const Service& service, const Task& successor, In
 bool RestartSupervisor::should_restart(const Round& round, const Service& service,
                                        const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
-  if (!condition_allows_restart(service, task)) return false;
-  if (policy.max_attempts == 0 || is_being_drained(round, task)) return true;
+  if (!condition_allows(service, task)) return false;
+  if (policy.max_attempts == 0 || is_being_moved(round, service, task)) return true;
   const Duration window = window_of(policy);
-  if (window.ns == 0) return task.attempt < policy.max_attempts;
+  if (window.ns == 0) return attempts_of(task) < policy.max_attempts;
   const ServiceHistory& history = histories_[service.id];
   if (history.refused.contains(task.id)) return false;
 
@@ -104,24 +118,31 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
       in_delay(round, task))
     return;
   const bool replace = should_restart(round, service, task);
-  round.set_desired(task, TaskState::kShutdown);
+  round.evict(task);
   if (!replace) {
     histories_[service.id].refused.insert(task.id);
-    round.restart_decisions.push_back({task, {}, condition_allows_restart(service, task)});
+    round.restart_decisions.push_back({task, {}, condition_allows(service, task)});
     return;
   }
 
   Task successor = new_task(round, service, slot_of(service, task), TaskState::kReady);
-  const bool is_drain = is_being_drained(round, task);
-  successor.attempt =
-      (task.spec_version == successor.spec_version ? task.attempt : 0) + (is_drain ? 0 : 1);
+  const bool is_move = is_being_moved(round, service, task);
+  const bool is_same_spec = task.spec_version == successor.spec_version;
+  successor.attempt = (is_same_spec ? attempts_of(task) : 0) + (is_move ? 0 : 1);
+  successor.home_node = inherited_home(task);
+  if (successor.home_node.empty() && service.spec.mode.replicated && !is_stateful(task) &&
+      round.liveness.of(task.node_id) == NodeState::kDown)
+    successor.home_node = task.node_id;
   // The delay slows down repeated failures. A task whose node was drained or died did not fail.
   if (!is_on_invalid_node(round, task)) {
-    successor.start_delay = task.spec->restart.delay.value_or(kDefaultRestartDelay);
+    uint64_t& streak = successor.status.restarts.failure_streak;
+    streak = next_failure_streak(task.status);
+    if (!(task.spec == successor.spec)) streak = std::min<uint64_t>(streak, 1);
+    successor.start_delay = restart_delay(task.spec->restart, streak);
     if (successor.attempt > kMaxQuickRestarts)
       successor.start_delay = std::max(successor.start_delay, kMinRestartDelay);
   }
-  if (!is_drain) record(service, successor, round.now);
+  if (!is_move) record(service, successor, round.now);
   round.restart_decisions.push_back({task, successor.id});
   round.draft.put(std::move(successor));
 }
@@ -148,20 +169,20 @@ std::vector<state::Ref<Task>> RestartSupervisor::updatable_tasks(const Round& ro
 bool RestartSupervisor::in_delay(Round& round, const Task& task) {
   const Instant since =
       histories_[task.service_id].ready_since.emplace(task.id, round.now).first->second;
-  if (round.now >= since + task.start_delay) return false;
-  round.wake_at(since + task.start_delay);
+  const Instant due = since + remaining_start_delay(task, task.status);
+  if (round.now >= due) return false;
+  round.wake_at(due);
   return true;
 }
 
 bool RestartSupervisor::may_start(Round& round, const Slot& slot, const Task& task) {
   if (in_delay(round, task)) return false;
   const Instant since = histories_[task.service_id].ready_since.at(task.id);
-  const bool occupied =
-      std::any_of(slot.tasks.begin(), slot.tasks.end(), [&](const state::Ref<Task>& other) {
-        return other->id != task.id && is_stopping(*other) && !is_node_lost(round, other->node_id);
-      });
-  if (!occupied || round.now >= since + kOldTaskTimeout) return true;
-  round.wake_at(since + kOldTaskTimeout);
+  Instant due = since;
+  for (const state::Ref<Task>& other : slot.tasks)
+    due = std::max(due, blocks_until(round, *other, since));
+  if (round.now >= due) return true;
+  round.wake_at(due);
   return false;
 }
 

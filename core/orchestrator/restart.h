@@ -11,6 +11,7 @@
 #include <map>
 #include <set>
 
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/slot.h"
 
@@ -20,15 +21,9 @@ namespace es::orchestrator {
 // defaultOldTaskTimeout).
 constexpr Duration kOldTaskTimeout = minutes(1);
 
-// Every restart is written to the SD cards of all managers. So after kMaxQuickRestarts, a task
-// waits at least kMinRestartDelay before each restart, even if its delay is 0. The minimum must
-// stay below kDefaultRestartDelay, so that it does not change the default policy.
+// Every restart is written to the SD cards of all managers, and only failures back off. So after
+// this many restarts, any task waits at least kMinRestartDelay, even if its delay is 0.
 constexpr uint64_t kMaxQuickRestarts = 20;
-constexpr Duration kMinRestartDelay = seconds(1);
-
-// At most this many restarts are counted within a window, which bounds the memory of a slot. A
-// higher max_attempts has the same effect as this number.
-constexpr size_t kMaxCountedRestarts = 1'000;
 
 class RestartSupervisor {
  public:

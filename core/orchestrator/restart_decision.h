@@ -11,6 +11,7 @@ struct RestartDecision {
   TaskId successor;  // empty: the task is not replaced
   // Without a successor: the reason is max_attempts, not the restart condition
   bool out_of_attempts = false;
+  bool is_failed_move = false;  // the task was to take over its slot, and the old one stays
 };
 
 }  // namespace es::orchestrator

@@ -1,6 +1,7 @@
 #pragma once
 // Round: the data of one run of the control loop.
 
+#include <map>
 #include <vector>
 
 #include "core/base/prng.h"
@@ -8,6 +9,7 @@
 #include "core/orchestrator/restart_decision.h"
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
+#include "core/state/reservations.h"
 
 namespace es::orchestrator {
 
@@ -19,6 +21,14 @@ struct Round {
   Prng& prng;
   Instant wake = kNever;
   std::vector<RestartDecision> restart_decisions = {};
+  FailoverPolicy policy = {};
+  // When this leader first saw each node that is down in that state
+  const std::map<NodeId, Instant>* down_times = nullptr;
+
+  // Pre: the node is down.
+  Instant down_since(NodeId node) const {
+    return down_times != nullptr && down_times->contains(node) ? down_times->at(node) : now;
+  }
 
   void wake_at(Instant at) { wake = earlier(wake, at); }
 
@@ -28,6 +38,20 @@ struct Round {
     if (!current || current->desired_state >= desired) return;
     Task changed = *current;
     changed.desired_state = desired;
+    if (changed.may_resume()) changed.connectivity = Connectivity::kConnected;
+    draft.put(std::move(changed));
+  }
+
+  // Shuts down a task that its slot still needs. If its node is down, it may resume later.
+  void evict(const Task& task) {
+    const state::Ref<Task> current = draft.task(task.id);
+    if (!current || current->desired_state >= TaskState::kShutdown) return;
+    Task changed = *current;
+    changed.desired_state = TaskState::kShutdown;
+    const state::Ref<Node> node = draft.node(changed.node_id);
+    if (node && liveness.of(node->id) == NodeState::kDown && state::holds_reservation(changed) &&
+        node->feature_level >= kFailoverLevel && draft.has_feature_level(kFailoverLevel))
+      changed.connectivity = Connectivity::kDisconnected;
     draft.put(std::move(changed));
   }
 

@@ -4,6 +4,8 @@
 #include <limits>
 #include <tuple>
 
+#include "core/state/new_task.h"
+
 namespace es::orchestrator {
 
 bool is_job(const Service& service) {
@@ -47,21 +49,15 @@ std::vector<Slot> slots_of(const Service& service, std::vector<state::Ref<Task>>
 }
 
 Task new_task(Round& round, const Service& service, const SlotKey& slot, TaskState desired) {
-  Task task;
-  task.id = TaskId::draw(round.prng);
-  task.spec = service.spec.task;
-  task.spec_version = service.spec_version;
-  task.service_id = service.id;
-  task.service_name = service.spec.name;
-  task.host_ports = host_ports_of(service.spec);
+  Task task = state::new_task_of(service, TaskId::draw(round.prng), round.wall);
   task.slot = slot.number;
   task.node_id = slot.node;
   task.desired_state = desired;
-  task.status.timestamp = round.wall;
-  task.status.state = TaskState::kPending;
-  task.status.message = "pending task scheduling";
-  if (service.job_status) task.job_iteration = service.job_status->iteration.index;
   return task;
+}
+
+NodeId inherited_home(const Task& task) {
+  return task.home_node == task.node_id ? NodeId() : task.home_node;
 }
 
 bool may_roll_back(const Service& service) {

@@ -39,6 +39,9 @@ bool is_older(const Task& a, const Task& b);
 // scheduler's confirmation.
 Task new_task(Round& round, const Service& service, const SlotKey& slot, TaskState desired);
 
+// The Task::home_node of the task's successor: none if the task is at home.
+NodeId inherited_home(const Task& task);
+
 // Returns true if the update may go back to the previous spec by itself.
 bool may_roll_back(const Service& service);
 

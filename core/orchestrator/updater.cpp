@@ -330,6 +330,7 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
   worker.updated = updated.id;
   for (const Ref<Task>& task : slot.tasks) {
     if (task->status.state == TaskState::kRunning) worker.old_node = task->node_id;
+    updated.home_node = inherited_home(*task);
     const bool has_reservation =
         state::holds_reservation(*task) && !is_node_lost(round, task->node_id);
     if (has_reservation || successors_.contains({service.id, task->id}))

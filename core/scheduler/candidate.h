@@ -24,6 +24,9 @@ struct Candidate {
 
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }
+  int64_t disconnected_count() const {
+    return committed->disconnected_count + drafted.disconnected_count;
+  }
   int64_t count_of(ServiceId service) const {
     return committed->count_of(service) + drafted.count_of(service);
   }

@@ -16,8 +16,9 @@ std::string on_nodes(const char* reason, size_t count) {
   return std::string(reason) + " on " + std::to_string(count) + (count == 1 ? " node" : " nodes");
 }
 
+// A node that has just returned gets no tasks until it is decided which of its old ones resume.
 bool is_ready(const Request&, const Candidate& candidate) {
-  return candidate.state == NodeState::kReady &&
+  return candidate.state == NodeState::kReady && candidate.disconnected_count() == 0 &&
          candidate.node->spec.availability == NodeAvailability::kActive;
 }
 std::string explain_ready(size_t count) {
@@ -100,6 +101,13 @@ bool below_max_replicas(const Request& request, const Candidate& candidate) {
 }
 std::string explain_max_replicas(size_t) { return "max replicas per node limit exceed"; }
 
+bool has_volumes(const Request& request, const Candidate& candidate) {
+  return request.volumes.allows(candidate.node->id);
+}
+std::string explain_volumes(size_t count) {
+  return on_nodes("a released volume is not set aside yet", count);
+}
+
 bool below_max_tasks(const Request&, const Candidate& candidate) {
   return candidate.held_count() < int64_t{kMaxTasksPerNode};
 }
@@ -124,7 +132,26 @@ const std::array<Filter, kFilterCount> kFilters = {{
     {has_free_ports, explain_ports},
     {below_max_replicas, explain_max_replicas},
     {below_max_tasks, explain_max_tasks},
+    {has_volumes, explain_volumes},  // the scheduler explains the other causes itself
 }};
+
+Request request_for(const state::Draft& draft, const Task& task) {
+  Request request{task};
+  if (const auto service = draft.service(task.service_id); service && service->spec.endpoint) {
+    request.needs_tunnel = draft.count<Node>() > 1 &&
+                           std::ranges::count(service->spec.endpoint->ports, PublishMode::kIngress,
+                                              &PublishedPort::mode) > 0;
+  }
+  for (const NetworkId id : networks_of(*task.spec)) {
+    request.needs_tunnel = true;
+    const auto network = draft.find<Network>(id);
+    if (!network) continue;
+    request.is_encrypted = request.is_encrypted || network->spec.encrypted;
+    request.has_ipv6 = request.has_ipv6 || network->spec.ipv6;
+  }
+  request.volumes = volume_constraint_of(draft, task);
+  return request;
+}
 
 bool FilterPipeline::passes(const Request& request, const Candidate& candidate) {
   for (size_t i = 0; i < kFilterCount; ++i) {

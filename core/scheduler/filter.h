@@ -9,6 +9,7 @@
 
 #include "core/model/task.h"
 #include "core/scheduler/candidate.h"
+#include "core/scheduler/volume_constraint.h"
 
 namespace es::scheduler {
 
@@ -19,7 +20,11 @@ struct Request {
   // True if this holds for any of its networks
   bool is_encrypted = false;
   bool has_ipv6 = false;
+  VolumeConstraint volumes = {};
 };
+
+// The result refers to `task`.
+Request request_for(const state::Draft& draft, const Task& task);
 
 struct Filter {
   bool (*passes)(const Request& request, const Candidate& candidate);
@@ -27,7 +32,7 @@ struct Filter {
 };
 
 // In the order of the checks. The first filter that fails is the reason for that node.
-constexpr size_t kFilterCount = 12;
+constexpr size_t kFilterCount = 13;
 extern const std::array<Filter, kFilterCount> kFilters;
 
 // Applies the filters to tasks and nodes, and counts the reasons (SwarmKit: scheduler/pipeline.go).

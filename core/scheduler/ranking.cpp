@@ -32,6 +32,22 @@ void keep_least_loaded(const std::string& descriptor, ServiceId service,
 
 }  // namespace
 
+std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>& all,
+                                 size_t index) {
+  const std::vector<PlacementPreference>& preferences = task.spec->placement.preferences;
+  std::vector<int64_t> load(preferences.size());
+  for (const Candidate& other : all) {
+    for (size_t level = 0; level < preferences.size(); ++level) {
+      const std::string& descriptor = preferences[level].spread.descriptor;
+      if (state::label_of(*other.node, descriptor) != state::label_of(*all[index].node, descriptor))
+        break;
+      load[level] += other.count_of(task.service_id);
+    }
+  }
+  load.push_back(all[index].count_of(task.service_id));
+  return load;
+}
+
 size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
                       const std::vector<size_t>& passing, const FailureTracker& failures,
                       Instant now) {

@@ -17,4 +17,8 @@ size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
                       const std::vector<size_t>& passing, const FailureTracker& failures,
                       Instant now);
 
+// Returns how many tasks of the service share each preference's label value with the node
+// all[index], and last how many are on that node. Lower is better, compared in this order.
+std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>& all, size_t index);
+
 }  // namespace es::scheduler

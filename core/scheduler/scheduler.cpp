@@ -12,6 +12,7 @@
 #include "core/scheduler/filter.h"
 #include "core/scheduler/ranking.h"
 #include "core/state/reservations.h"
+#include "core/state/volume_bindings.h"
 
 namespace es::scheduler {
 
@@ -21,10 +22,11 @@ using state::Draft;
 using state::Ref;
 using state::TaskGroup;
 
-// The node on which the task holds a reservation, and whether the spread counts the task there.
-std::pair<NodeId, bool> reservation_of(const Ref<Task>& task) {
+// The node on which the task holds a reservation, whether the spread counts the task there, and
+// whether it keeps new tasks away.
+std::tuple<NodeId, bool, bool> reservation_of(const Ref<Task>& task) {
   if (!task || !state::holds_reservation(*task)) return {};
-  return {task->node_id, task->desired_state <= TaskState::kComplete};
+  return {task->node_id, task->desired_state <= TaskState::kComplete, task->may_resume()};
 }
 
 uint64_t creation_index(const Task& task) {
@@ -120,8 +122,12 @@ class Round {
         .message = task.node_id.empty() ? "scheduler assigned task to node"
                                         : "scheduler confirmed task can run on preassigned node",
         .err = {},
-        .container = {}};
+        .container = {},
+        .restarts = task.status.restarts};
     candidates_.add(assigned);
+    const Ref<Service> service = draft_.service(task.service_id);
+    if (service && state::may_be_bound(draft_, *service))
+      state::bind_volumes(draft_, *service, assigned);
     draft_.put(std::move(assigned));
     return true;
   }
@@ -143,29 +149,26 @@ class Round {
     std::string pending_reason;
   };
 
-  Request request_for(const Task& task) const {
-    Request request{task};
-    if (const Ref<Service> service = draft_.service(task.service_id);
-        service && service->spec.endpoint) {
-      request.needs_tunnel = draft_.count<Node>() > 1 &&
-                             std::ranges::count(service->spec.endpoint->ports,
-                                                PublishMode::kIngress, &PublishedPort::mode) > 0;
-    }
-    for (const NetworkId id : networks_of(*task.spec)) {
-      request.needs_tunnel = true;
-      const Ref<Network> network = draft_.find<Network>(id);
-      if (!network) continue;
-      request.is_encrypted = request.is_encrypted || network->spec.encrypted;
-      request.has_ipv6 = request.has_ipv6 || network->spec.ipv6;
-    }
-    return request;
+  // Returns why the copy's node does not get the task.
+  std::string fault_of(const Request& request, const VolumeCopy& copy) const {
+    const auto index = candidates_.index_of(copy.node_id);
+    if (!index) return draft_.node(copy.node_id) ? "runs no tasks" : "was removed";
+    const Candidate& owner = candidates_.all()[*index];
+    const NodeAvailability availability = owner.node->spec.availability;
+    if (owner.state == NodeState::kDown) return "is down";
+    if (availability == NodeAvailability::kDrain) return "is drained";
+    if (availability == NodeAvailability::kPause) return "is paused";
+    if (owner.state != NodeState::kReady || owner.disconnected_count() > 0) return "is not ready";
+    FilterPipeline pipeline;
+    pipeline.passes(request, owner);
+    return "cannot run the task (" + pipeline.explanation() + ")";
   }
 
   // A task of a global service already has its node, but this node must pass, too.
   FilterResult filter_nodes(const Task& task) const {
     FilterResult found;
     FilterPipeline pipeline;
-    const Request request = request_for(task);
+    const Request request = request_for(draft_, task);
     const auto check = [&](size_t i) {
       if (pipeline.passes(request, candidates_.all()[i])) found.passing.push_back(i);
     };
@@ -175,7 +178,13 @@ class Round {
       return found;
     }
     for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
-    if (found.passing.empty()) {
+    if (!found.passing.empty()) return found;
+    if (!request.volumes.conflict.empty()) {
+      found.pending_reason = request.volumes.conflict;
+    } else if (!request.volumes.copies.empty()) {
+      const VolumeCopy& copy = *request.volumes.copies.front();
+      found.pending_reason = stranded_reason(draft_, copy, fault_of(request, copy));
+    } else {
       const std::string why = pipeline.explanation();
       found.pending_reason = why.empty() ? "no suitable node" : "no suitable node (" + why + ")";
     }

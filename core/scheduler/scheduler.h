@@ -40,6 +40,7 @@ class Scheduler {
   template <class T>
   void track(const state::Altered<T>&) {}
   void track(const state::Altered<Node>&) { needs_resync_ = true; }
+  void track(const state::Altered<VolumeCopy>&) { needs_resync_ = true; }
   void track(const state::Altered<Service>& service);
   void track(const state::Altered<Task>& task);
 

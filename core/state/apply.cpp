@@ -50,13 +50,15 @@ Refusal check_name(const Draft& staged, const Network& network) {
   return std::nullopt;
 }
 
-// The observed and the desired state of a task never move back, and its node and its addresses
-// never change.
+// The observed and the desired state of a task never move back, unless it resumes. Its node and
+// its addresses never change.
 void enforce_monotonic(const Task& before, Task& after) {
   if (after.status.state < before.status.state) {
     after.status = before.status;
   }
-  if (after.desired_state < before.desired_state) after.desired_state = before.desired_state;
+  const bool resumes = before.may_resume() && after.connectivity == Connectivity::kConnected;
+  if (after.desired_state < before.desired_state && !resumes)
+    after.desired_state = before.desired_state;
   if (!before.node_id.empty()) after.node_id = before.node_id;
   if (!before.addresses.empty()) after.addresses = before.addresses;
 }
@@ -119,6 +121,7 @@ Refusal stage(Draft& staged, const TaskUpdate& update) {
   if (update.status) after.status = *update.status;
   if (update.desired_state) after.desired_state = *update.desired_state;
   if (!update.addresses.empty()) after.addresses = update.addresses;
+  if (update.connectivity) after.connectivity = *update.connectivity;
   enforce_monotonic(*before, after);
   if (!(after == *before)) staged.put(std::move(after));
   return std::nullopt;

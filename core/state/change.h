@@ -50,19 +50,21 @@ struct TaskOfService {
 // The parts of a task that can change. Each part only moves forward (observed and desired state
 // rise, the node and the addresses are set once), so updates by the leader and reports by agents
 // merge in any order and need no version. apply() ignores a part that would move back, and an
-// update of a task that is gone.
+// update of a task that is gone. The exception is a task that resumes (see Connectivity).
 struct TaskUpdate {
   TaskId id;
   std::optional<NodeId> node_id;
   std::optional<TaskStatus> status;
   std::optional<TaskState> desired_state;
   std::vector<NetworkAddress> addresses = {};  // empty: unchanged
+  std::optional<Connectivity> connectivity = {};
 
   static constexpr auto fields() {
     using T = TaskUpdate;
     return field_list(field(1, "ID", &T::id), field(2, "NodeID", &T::node_id),
                       field(3, "Status", &T::status), field(4, "DesiredState", &T::desired_state),
-                      field(5, "Addresses", &T::addresses, since(2)));
+                      field(5, "Addresses", &T::addresses, since(2)),
+                      field(6, "Connectivity", &T::connectivity, since(6)));
   }
   bool operator==(const TaskUpdate&) const = default;
 };

@@ -30,11 +30,13 @@ std::optional<TaskUpdate> as_update(const Task& before, const Task& after) {
   rest.status = after.status;
   rest.desired_state = after.desired_state;
   rest.addresses = after.addresses;
+  rest.connectivity = after.connectivity;
   if (!(rest == after)) return std::nullopt;
   if (before.node_id != after.node_id) update.node_id = after.node_id;
   if (!(before.status == after.status)) update.status = after.status;
   if (before.desired_state != after.desired_state) update.desired_state = after.desired_state;
   if (before.addresses != after.addresses) update.addresses = after.addresses;
+  if (before.connectivity != after.connectivity) update.connectivity = after.connectivity;
   return update;
 }
 
@@ -49,17 +51,20 @@ Removal removal_of(const T& object) {
 bool by_slot(const Ref<Task>& a, const Ref<Task>& b) {
   return std::tie(a->slot, a->id) < std::tie(b->slot, b->id);
 }
-bool by_id(const Ref<Task>& a, const Ref<Task>& b) { return a->id < b->id; }
+template <class T>
+bool by_id(const Ref<T>& a, const Ref<T>& b) {
+  return a->id < b->id;
+}
 
-// Adds the pending tasks to the tables' result of a query.
-template <class Matches, class Less>
-std::vector<Ref<Task>> overlay(std::vector<Ref<Task>> found, const Rows<Task>& pending,
-                               Matches matches, Less less) {
+// Adds the pending objects to the tables' result of a query.
+template <class T, class Matches, class Less>
+std::vector<Ref<T>> overlay(std::vector<Ref<T>> found, const Rows<T>& pending, Matches matches,
+                            Less less) {
   if (pending.empty()) return found;
-  std::erase_if(found, [&](const Ref<Task>& task) { return pending.contains(task->id); });
+  std::erase_if(found, [&](const Ref<T>& object) { return pending.contains(object->id); });
   const auto committed = static_cast<std::ptrdiff_t>(found.size());
-  for (const auto& [id, task] : pending) {
-    if (task && matches(*task)) found.push_back(task);
+  for (const auto& [id, object] : pending) {
+    if (object && matches(*object)) found.push_back(object);
   }
   std::sort(found.begin() + committed, found.end(), less);
   std::inplace_merge(found.begin(), found.begin() + committed, found.end(), less);
@@ -75,6 +80,17 @@ bool frees_reservation(const Ref<Task>& before, const Ref<Task>& after) {
 Ref<Cluster> Draft::cluster() const {
   const Rows<Cluster>& clusters = pending<Cluster>();
   return clusters.empty() ? base_.cluster() : clusters.begin()->second;
+}
+
+// The level in the tables counts, because the draft's first change is encoded for it.
+bool Draft::has_feature_level(uint32_t level) const {
+  const Ref<Cluster> committed = base_.cluster();
+  return committed && committed->feature_level >= level;
+}
+
+FailoverPolicy Draft::failover_policy() const {
+  const Ref<Cluster> current = cluster();
+  return current ? failover_policy_of(current->spec.labels) : FailoverPolicy();
 }
 
 Ref<Service> Draft::service_by_name(std::string_view name) const {
@@ -124,6 +140,7 @@ std::vector<Ref<T>> Draft::all() const {
 template std::vector<Ref<Node>> Draft::all<Node>() const;
 template std::vector<Ref<Network>> Draft::all<Network>() const;
 template std::vector<Ref<StoredFile>> Draft::all<StoredFile>() const;
+template std::vector<Ref<VolumeCopy>> Draft::all<VolumeCopy>() const;
 template std::vector<Ref<Service>> Draft::all<Service>() const;
 template std::vector<Ref<Task>> Draft::all<Task>() const;
 
@@ -136,7 +153,19 @@ std::vector<Ref<Task>> Draft::tasks_of_service(ServiceId id) const {
 std::vector<Ref<Task>> Draft::tasks_of_node(NodeId id) const {
   return overlay(
       base_.tasks_of_node(id), pending<Task>(),
-      [id](const Task& task) { return task.node_id == id; }, by_id);
+      [id](const Task& task) { return task.node_id == id; }, by_id<Task>);
+}
+
+std::vector<Ref<VolumeCopy>> Draft::copies_named(const std::string& volume) const {
+  return overlay(
+      base_.copies_named(volume), pending<VolumeCopy>(),
+      [&](const VolumeCopy& copy) { return copy.name == volume; }, by_id<VolumeCopy>);
+}
+
+std::vector<Ref<VolumeCopy>> Draft::copies_on(NodeId id) const {
+  return overlay(
+      base_.copies_on(id), pending<VolumeCopy>(),
+      [id](const VolumeCopy& copy) { return copy.node_id == id; }, by_id<VolumeCopy>);
 }
 
 template <class T>

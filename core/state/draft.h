@@ -12,6 +12,7 @@
 #include <tuple>
 #include <vector>
 
+#include "core/model/failover.h"
 #include "core/state/change.h"
 #include "core/state/objects.h"
 #include "core/state/tables.h"
@@ -26,6 +27,9 @@ class Draft {
   const Tables& base() const { return base_; }
 
   Ref<Cluster> cluster() const;
+  // Returns true if all managers can read what this level has added.
+  bool has_feature_level(uint32_t level) const;
+  FailoverPolicy failover_policy() const;
   template <class T>
   Ref<T> find(const decltype(T::id)& id) const {
     const auto it = pending<T>().find(id);
@@ -43,9 +47,11 @@ class Draft {
   std::vector<Ref<Service>> services() const { return all<Service>(); }  // by id
   std::vector<Ref<Task>> tasks() const { return all<Task>(); }           // by id
   template <class T>
-  std::vector<Ref<T>> all() const;                              // by id
-  std::vector<Ref<Task>> tasks_of_service(ServiceId id) const;  // by slot, then id
-  std::vector<Ref<Task>> tasks_of_node(NodeId id) const;        // by id
+  std::vector<Ref<T>> all() const;                                             // by id
+  std::vector<Ref<Task>> tasks_of_service(ServiceId id) const;                 // by slot, then id
+  std::vector<Ref<Task>> tasks_of_node(NodeId id) const;                       // by id
+  std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;  // by id
+  std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                     // by id
 
   template <class T>
   size_t count() const {

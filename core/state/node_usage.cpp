@@ -8,6 +8,7 @@ void NodeUsage::count(const Task& task, int sign) {
   if (!holds_reservation(task)) return;
   (sign > 0 ? state::add : state::subtract)(reserved, task.spec->resources.reservations);
   held_count += sign;
+  if (task.may_resume()) disconnected_count += sign;
   for (const PublishedPort& port : task.host_ports) {
     const auto it = host_ports.try_emplace(key_of(port)).first;
     if ((it->second += sign) == 0) host_ports.erase(it);

@@ -10,19 +10,22 @@
 #include "core/base/id.h"
 #include "core/model/meta.h"
 #include "core/model/task.h"
+#include "core/model/task_volumes.h"
 
 namespace es::state {
 
 struct TaskGroup {
   ServiceId service;
   Version spec_version;
-  NodeId node;  // of a task of a global service; empty: any
+  NodeId node;        // of a task that was created for one node; empty: any
+  uint64_t slot = 0;  // only with named volumes, because each slot returns to its own copies
 
   auto operator<=>(const TaskGroup&) const = default;
 };
 
 inline TaskGroup group_of(const Task& task) {
-  return {task.service_id, task.spec_version, task.node_id};
+  return {task.service_id, task.spec_version, task.node_id,
+          mounts_named_volume(*task.spec) ? task.slot : 0};
 }
 
 inline bool needs_node(const Task& task) {

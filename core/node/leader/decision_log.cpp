@@ -79,6 +79,7 @@ struct DraftDescriber {
   void describe(const orchestrator::RestartDecision& decision) {
     const Task& task = decision.task;
     const auto service = draft.service(task.service_id);
+    if (decision.is_failed_move) return add(task_record("move failed", task, task.status.err), {});
     // A task of a global service cannot move. describe_global() logs that it stops.
     if (!has_ended(task) && orchestrator::is_global(*service)) return;
     LogRecord record;
@@ -125,6 +126,16 @@ struct DraftDescriber {
       record.component = "scheduler";
       add(std::move(record), {}, task.id);
     }
+    if (const auto old = draft.task(task.replaces); old && altered.created()) {
+      LogRecord record =
+          task_record("task moved", *old,
+                      old->home_node == task.node_id ? "its node is back" : kRequestedByClient);
+      record.fields.push_back({"new_task", task.id});
+      record.fields.push_back({"new_hostname", hostname(task.node_id)});
+      add(std::move(record), {}, task.id);
+    }
+    if (altered.before && task.desired_state < altered.before->desired_state)
+      add(task_record("task resumed", task, "its node is back"), {});
     if (altered.created() || altered.before->desired_state >= TaskState::kShutdown ||
         task.desired_state != TaskState::kShutdown || task.status.state < TaskState::kAssigned)
       return;
@@ -154,6 +165,24 @@ struct DraftDescriber {
     if (node.spec.availability == NodeAvailability::kPause)
       return line("node paused", kRequestedByClient);
     line("node activated", kRequestedByClient);
+  }
+
+  void describe(const state::Altered<VolumeCopy>& altered) {
+    const VolumeCopy& copy = altered.object();
+    const auto line = [&](Literal message, std::string_view reason) {
+      add({LogLevel::kInfo,
+           "scheduler",
+           message,
+           {{"volume", copy.name}, {"hostname", copy.hostname}, {"reason", reason}}},
+          {object_id(copy.id)});
+    };
+    const bool was_bound = altered.before && altered.before->state == CopyState::kBound;
+    if (altered.removed()) {
+      if (was_bound) line("volume unbound", "its node does not have it");
+    } else if (altered.created() || altered.before->state != copy.state) {
+      if (copy.state == CopyState::kBound) line("volume bound", "a task mounts it");
+      if (copy.state == CopyState::kReleased) line("volume released", kRequestedByClient);
+    }
   }
 
   void describe(const state::Altered<Service>& altered) {

@@ -73,7 +73,9 @@ void Leader::advance(Step& step) {
 }
 
 void Leader::update_liveness(Step& step) {
-  liveness_.set_heartbeat(replica_.tables().cluster()->spec.heartbeat);
+  const auto cluster = replica_.tables().cluster();
+  liveness_.set_heartbeat(cluster->spec.heartbeat);
+  liveness_.set_startup_grace(failover_policy_of(cluster->spec.labels).startup_grace);
   if (liveness_.refresh(step.now)) {
     reconciler_.mark_dirty();
     announcer_.reset_hello_backoff(step.now);

@@ -73,7 +73,9 @@ class Leader {
   void set_gossip_state(NodeId node, GossipState state, Instant since) {
     liveness_.set_gossip_state(node, state, since);
   }
-  void disk_hangs(Step& step) { roles_.disk_hangs(step); }
+  void set_link(const LinkState& link) { liveness_.set_link(link); }
+  // Transfers leadership, if the other managers can go on without this one.
+  void hand_over(Step& step, const char* reason) { roles_.hand_over(step, reason); }
 
   uint64_t term() const { return term_; }
   // Returns true if this member of Raft has replied within kPeerActivityTimeout.

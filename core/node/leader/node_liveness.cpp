@@ -35,7 +35,7 @@ NodeState state_without_session(const LivenessInfo& info, Instant now) {
 }  // namespace
 
 NodeState compute_state(const LivenessInfo& info, Instant now) {
-  if (info.has_left) return NodeState::kDown;
+  if (info.has_left || info.is_shutting_down) return NodeState::kDown;
   if (!info.last_contact) return state_without_session(info, now);
   if (now >= *info.last_contact + kSessionTimeout) return NodeState::kDown;
   const bool late = now >= *info.last_contact + kSessionLateTimeout;
@@ -74,7 +74,7 @@ wire::NodeStatusReason compute_reason(const LivenessInfo& info, Instant now) {
     return is_alive(info) || now < timeout_at ? wire::NodeStatusReason::kNone
                                               : wire::NodeStatusReason::kGossipSilent;
   }
-  return is_alive(info) && state != NodeState::kUnknown && !info.has_left
+  return is_alive(info) && state != NodeState::kUnknown && !info.has_left && !info.is_shutting_down
              ? wire::NodeStatusReason::kSessionSilent
              : wire::NodeStatusReason::kNone;
 }
@@ -86,6 +86,7 @@ const char* state_cause(const LivenessInfo& info, NodeState state) {
     return by_gossip ? "gossip reports it alive" : "its session is active";
   }
   if (info.has_left) return "it left the cluster";
+  if (info.is_shutting_down) return "it shuts down";
   if (gossip_reports_dead(info))
     return info.gossip == GossipState::kDead ? "gossip reports it dead" : "it left gossip";
   return info.last_contact ? "its session timed out" : "it has no session with this leader";
@@ -110,13 +111,15 @@ std::string reason_text(wire::NodeStatusReason reason, uint16_t gossip_port) {
 
 void NodeLiveness::admit(Instant now, NodeId node) {
   if (node == self_ || !admitted_.insert(node).second) return;
-  nodes_[node].known_since = now;
+  nodes_[node].known_since = nodes_[node].admitted_at = now;
   dirty_ = true;
 }
 
 LivenessInfo NodeLiveness::info_of(NodeId node) const {
-  const auto known = nodes_.find(node);
-  return known == nodes_.end() ? LivenessInfo() : known->second;
+  if (const auto known = nodes_.find(node); known != nodes_.end()) return known->second;
+  LivenessInfo info;
+  info.is_shutting_down = node == self_ && is_self_shutting_down_;
+  return info;
 }
 
 void NodeLiveness::forget(NodeId node) {
@@ -159,6 +162,39 @@ void NodeLiveness::record_leave(NodeId node) {
   dirty_ = !std::exchange(nodes_[node].has_left, true) || dirty_;
 }
 
+void NodeLiveness::set_shutting_down(NodeId node, bool is_shutting_down) {
+  bool& known = node == self_ ? is_self_shutting_down_ : nodes_[node].is_shutting_down;
+  dirty_ = std::exchange(known, is_shutting_down) != is_shutting_down || dirty_;
+}
+
+// Returns the state of a node that is silent for long enough to be down.
+NodeState NodeLiveness::postpone_down(Instant now, NodeId node, const LivenessInfo& info) {
+  const auto waits_until = [&](Instant deadline) {
+    if (now < deadline) next_deadline_ = earlier(next_deadline_, deadline);
+    return now < deadline;
+  };
+  if (info.has_left || info.is_shutting_down) return NodeState::kDown;
+  const Instant last_heard = info.last_contact.value_or(info.known_since);
+  if (heartbeat_ > kDefaultHeartbeatInterval && waits_until(last_heard + heartbeat_ * 3))
+    return NodeState::kDisconnected;
+  if (states_.of(node) == NodeState::kDown) return NodeState::kDown;
+
+  // The silence of the others says nothing about them. When the link returns, their ports of the
+  // switch may follow later.
+  if (!link_.is_up) return NodeState::kDisconnected;
+  if (link_.changed_at) {
+    const bool was_heard = (info.last_contact && *info.last_contact >= *link_.changed_at) ||
+                           (info.gossip == GossipState::kDead && !info.last_contact &&
+                            info.gossip_since > *link_.changed_at + kSessionTimeout);
+    if (!was_heard && waits_until(*link_.changed_at + startup_grace_))
+      return NodeState::kDisconnected;
+  }
+  const bool may_be_booting = startup_ && info.admitted_at <= startup_->term_start &&
+                              info.gossip == GossipState::kNotSeen && !info.last_contact;
+  return may_be_booting && waits_until(startup_->began_at + startup_grace_) ? NodeState::kUnknown
+                                                                            : NodeState::kDown;
+}
+
 // Moves everything that was due while this leader stalled to a little after the stall.
 void NodeLiveness::compensate_stall(Instant now, Duration late) {
   for (auto& [node, info] : nodes_) {
@@ -181,17 +217,13 @@ bool NodeLiveness::refresh(Instant now) {
     node_statuses_.push_back({node, state, reason});
   };
   const std::vector<wire::NodeStatus> before = std::exchange(node_statuses_, {});
-  take(self_, NodeState::kReady, wire::NodeStatusReason::kNone);
+  take(self_, is_self_shutting_down_ ? NodeState::kDown : NodeState::kReady,
+       wire::NodeStatusReason::kNone);
   for (const NodeId node : admitted_) {
     const LivenessInfo& info = nodes_[node];
     const wire::NodeStatusReason reason = compute_reason(info, now);
     NodeState state = compute_state(info, now);
-    const Instant timeout_at = info.last_contact.value_or(info.known_since) + heartbeat_ * 3;
-    if (state == NodeState::kDown && heartbeat_ > kDefaultHeartbeatInterval && !info.has_left &&
-        now < timeout_at) {
-      state = NodeState::kDisconnected;
-      next_deadline_ = earlier(next_deadline_, timeout_at);
-    }
+    if (state == NodeState::kDown) state = postpone_down(now, node, info);
     take(node, state, reason);
     next_deadline_ = earlier(next_deadline_, next_transition(info, now));
     if (reason != wire::NodeStatusReason::kGossipSilent)

@@ -16,7 +16,9 @@
 //                      | it dead                                         |
 //     left since then  | ready, unconfirmed | down         | down     | the same; not before 3 s
 //
-// A leave announcement on the session means down at once. The leader's own node is always ready.
+// A node that announces on its session that it leaves or shuts down is down at once. Otherwise, the
+// leader's own node is always ready. NodeLiveness::postpone_down() has the exceptions in which a
+// node gets more time.
 // The table avoids two mistakes: gossip may still consider a node dead when it registers, and would
 // then send no event if it dies again; or UDP is blocked, and gossip sends no events at all. With
 // both inputs, a dead node is down 1.5 s after gossip detects it (3 s); with the session alone,
@@ -67,11 +69,19 @@ enum class GossipState : uint8_t { kNotSeen, kAlive, kDead, kLeft };
 
 struct LivenessInfo {
   Instant known_since;  // to this leader: start of its term, or when it admitted the node
+  Instant admitted_at;  // the same, but not moved by a stall
   GossipState gossip = GossipState::kNotSeen;
   Instant gossip_since;
   std::optional<Instant> last_contact;  // last message on a session of this term
   Instant session_since;                // first message since the last gap
   bool has_left = false;                // and has sent nothing since
+  bool is_shutting_down = false;        // according to its last registration
+};
+
+// The link of the leader itself.
+struct LinkState {
+  bool is_up = true;
+  std::optional<Instant> changed_at = {};
 };
 
 // Implements the table above.
@@ -97,6 +107,21 @@ class NodeLiveness {
   void record_contact(Instant now, NodeId node);
   // The node announced on its session that it leaves.
   void record_leave(NodeId node);
+  // The node, which may be the leader's own, has registered with this Register::is_shutting_down.
+  void set_shutting_down(NodeId node, bool is_shutting_down);
+  void set_link(const LinkState& link) {
+    link_ = link;
+    dirty_ = true;
+  }
+  // `first_leader_at`: when the leader's daemon first knew a leader, which is when the site started
+  // unless it has seen the other nodes since. Nodes admitted after `term_start` get no grace.
+  void set_startup(Instant first_leader_at, Instant term_start) {
+    startup_ = Startup{first_leader_at, term_start};
+  }
+  // As in FailoverPolicy.
+  void set_startup_grace(Duration grace) {
+    dirty_ = std::exchange(startup_grace_, grace) != grace || dirty_;
+  }
   // As in ClusterSpec.
   void set_heartbeat(Duration period) {
     dirty_ = std::exchange(heartbeat_, period) != period || dirty_;
@@ -120,9 +145,19 @@ class NodeLiveness {
   std::vector<NodeId> take_unconfirmed();
 
  private:
+  struct Startup {
+    Instant began_at;
+    Instant term_start;
+  };
+
   void compensate_stall(Instant now, Duration late);
+  NodeState postpone_down(Instant now, NodeId node, const LivenessInfo& info);
 
   NodeId self_;
+  bool is_self_shutting_down_ = false;
+  LinkState link_;
+  std::optional<Startup> startup_;
+  Duration startup_grace_;
   Duration heartbeat_ = kDefaultHeartbeatInterval;
   std::map<NodeId, LivenessInfo> nodes_;  // also of members that only gossip knows yet
   std::set<NodeId> admitted_;

@@ -11,6 +11,7 @@ void Reconciler::on_event(const state::Event& event) {
   if (at_task_limit_) loop_.resync();  // there may be room now
   dirty_ = true;
   loop_.on_event(event);
+  rebalancer_.on_event(event);
   scheduler_.on_event(event);
 }
 
@@ -24,6 +25,8 @@ std::vector<orchestrator::RestartDecision> Reconciler::run(Step& step, state::Dr
                                                            const state::Liveness& liveness) {
   if (!has_work(step.now) && draft.empty()) return {};
   loop_deadline_ = loop_.run(draft, liveness, step.now, step.wall);
+  loop_deadline_ =
+      earlier(loop_deadline_, rebalancer_.run(draft, liveness, step.now, step.wall, step.prng));
   scheduler_.run(draft, liveness, step.now, step.wall, loop_.successors());
   allocator_.run(draft, step.prng, step.wall);
   dirty_ = false;

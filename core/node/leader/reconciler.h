@@ -1,12 +1,13 @@
 #pragma once
-// Reconciler: runs the control loop, the scheduler and the allocator on a draft, if something has
-// changed or one of their deadlines has passed.
+// Reconciler: runs the control loop, the rebalancer, the scheduler and the allocator on a draft, if
+// something has changed or one of their deadlines has passed.
 
 #include <vector>
 
 #include "core/allocator/allocator.h"
 #include "core/node/step.h"
 #include "core/orchestrator/control_loop.h"
+#include "core/scheduler/rebalancer.h"
 #include "core/scheduler/scheduler.h"
 
 namespace es::node {
@@ -36,6 +37,7 @@ class Reconciler {
 
  private:
   orchestrator::ControlLoop loop_;
+  scheduler::Rebalancer rebalancer_;
   scheduler::Scheduler scheduler_;
   allocator::Allocator allocator_;
   bool dirty_ = true;  // the tables or the node statuses changed since the loop ran

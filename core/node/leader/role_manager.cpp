@@ -182,15 +182,15 @@ void RoleManager::transfer_leadership(Step& step, const std::vector<raft::PeerId
   }
 }
 
-// This node cannot vote until its disk responds, so the other voters must be a quorum.
-void RoleManager::disk_hangs(Step& step) {
+// This node cannot be counted on to vote, so the other voters must be a quorum.
+void RoleManager::hand_over(Step& step, const char* reason) {
   const raft::Raft& raft = replica_.raft();
   const auto& voters = raft.config().voters;
   const auto others = std::count_if(voters.begin(), voters.end(), [&](raft::PeerId voter) {
     return voter != raft.id() && is_active(step.now, voter);
   });
   if (static_cast<size_t>(others) < raft::quorum_of(voters.size())) return;
-  transfer_leadership(step, {}, "the disk of this node is not responding");
+  transfer_leadership(step, {}, reason);
 }
 
 }  // namespace es::node

@@ -37,8 +37,8 @@ class RoleManager {
   // Proposes the next change of the members, if one is due and safe. Returns true if it did.
   bool change_members(Step& step);
   // Transfers leadership to an active voter that has all committed entries, if the other active
-  // voters are a quorum. Used when the disk has not finished a write for kDiskTimeout.
-  void disk_hangs(Step& step);
+  // voters are a quorum. `reason` is for the log.
+  void hand_over(Step& step, const char* reason);
 
  private:
   std::optional<raft::MemberChange> next_change(Step& step);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/orchestrator/enforcer.h"
+#include "core/orchestrator/volume_inventory.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -20,6 +21,8 @@ std::string comparable_bytes(wire::SessionInfo info) {
 // state is older than the one before it, and repeating a state does not make it newer.
 TaskStatus recorded(const Task& task, const TaskStatus& reported, WallTime wall) {
   TaskStatus seen = orchestrator::status_to_record(task, reported);
+  if (seen.container.storage == Storage::kUnknown)
+    seen.container.storage = task.status.container.storage;
   const WallTime before = task.status.timestamp;
   if (seen.state == task.status.state)
     seen.timestamp = before;
@@ -33,6 +36,7 @@ TaskStatus recorded(const Task& task, const TaskStatus& reported, WallTime wall)
 void SessionServer::open(Step& step, NodeId from, const wire::Register& registration) {
   incarnations_[from] = registration.incarnation;
   liveness_.record_contact(step.now, from);
+  liveness_.set_shutting_down(from, registration.is_shutting_down);
   if (!session_limiter_.allow(step.now, from)) return;  // it asks again
   const uint64_t session = dispatcher_.open(from);
   const wire::SessionInfo info = session_info(from, session);
@@ -48,7 +52,7 @@ bool SessionServer::report(Step& step, NodeId from, const wire::StatusReport& re
     step.send(from, {}, dispatcher_.state(step.now, from, {report.session, report.sequence}));
     return true;
   }
-  Report received{report.session, report.sequence, {}};
+  Report received{report.session, report.sequence, {}, report.inventory};
   for (const wire::TaskObservation& seen : report.observations) {
     // Deleted in the meantime, or not a task of this node.
     const auto task = replica_.tables().task(seen.task);
@@ -76,12 +80,21 @@ void SessionServer::queue_report(NodeId from, Report&& report) {
     else
       kept.seen.try_emplace(task, std::move(status));
   }
+  // An earlier inventory may not show the volumes of the tasks in a later report. The agent sends
+  // a new one with each end of such a task.
+  if (report.inventory && (newer || !kept.inventory)) kept.inventory = std::move(report.inventory);
   kept.sequence = std::max(kept.sequence, report.sequence);
 }
 
 void SessionServer::process(Step& step, state::Draft& draft, Completions& completions) {
   for (auto& [from, report] : std::exchange(reports_, {})) {
     for (const auto& [id, reported] : report.seen) {
+      if (const auto known = draft.task(id);
+          known && known->connectivity == Connectivity::kDisconnected) {
+        Task reconnected = *known;
+        reconnected.connectivity = Connectivity::kReconnected;
+        draft.put(std::move(reconnected));
+      }
       const auto task = draft.task(id);
       if (!task) continue;
       const TaskStatus seen = recorded(*task, reported, step.wall);
@@ -93,6 +106,8 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       observed.status = seen;
       draft.put(std::move(observed));
     }
+    if (report.inventory)
+      orchestrator::record_inventory(draft, from, report.inventory->volumes, step.prng);
     auto done = [this, to = from, kept = std::move(report)](Step& later,
                                                             const Status& written) mutable {
       if (written.ok())

@@ -68,6 +68,7 @@ class SessionServer {
     uint64_t session = 0;
     uint64_t sequence = 0;  // of the last report in `seen`
     std::map<TaskId, TaskStatus> seen;
+    std::optional<wire::VolumeInventory> inventory = {};
   };
 
   void queue_report(NodeId from, Report&& report);

@@ -190,11 +190,30 @@ void Manager::member_changed(Instant now, const gossip::MemberRecord& member) {
   if (replica_ && member.state == gossip::MemberState::kDead) replica_->peer_lost(member.node);
 }
 
+void Manager::link_changed(Step& step, bool has_link) {
+  if (link_.is_up == has_link) return;
+  link_ = {has_link, step.now};
+  step.log("manager").info(has_link ? Literal("the link of this node is back")
+                                    : Literal("this node has no link"));
+  if (leader_) leader_->set_link(link_);
+}
+
+void Manager::set_shutting_down(Instant now, bool is_shutting_down) {
+  is_shutting_down_ = is_shutting_down;
+  hand_over_deadline_ = is_shutting_down ? now + kHandOverTimeout : kNever;
+}
+
+bool Manager::is_handing_over() const {
+  return hand_over_deadline_ != kNever && leader_ && replica_->raft().config().voters.size() > 1;
+}
+
 std::vector<NodeId> Manager::advance(Step& step, const LeaderLink& link) {
+  if (step.now >= hand_over_deadline_) hand_over_deadline_ = kNever;
   std::vector<NodeId> removed;
   if (replica_ && replica_->is_outdated() && !outdated_) halt_outdated(step);
   if (!is_running()) return removed;
-  update_quiescence(*replica_, leader(), link, gossip_, !forwarder_.is_empty() || disk_.hangs());
+  update_quiescence(*replica_, leader(), link, gossip_,
+                    !forwarder_.is_empty() || disk_.hangs() || is_shutting_down_);
   replica_->tick(step.now);
   raft::Index diverged = 0;
   do {
@@ -220,7 +239,9 @@ std::vector<NodeId> Manager::advance(Step& step, const LeaderLink& link) {
     forwarder_.read_results(step.now, output.reads);
     // While too much waits for the disk, the leader starts nothing. The next completed write wakes
     // it.
-    if (leader_ && disk_.hangs()) leader_->disk_hangs(step);
+    if (leader_ && disk_.hangs())
+      leader_->hand_over(step, "the disk of this node is not responding");
+    if (leader_ && is_shutting_down_) leader_->hand_over(step, "this node shuts down");
     if (leader_ && !replica_->is_backed_up()) leader_->advance(step);
     forwarder_.advance(step, *replica_, service_error());
   } while (replica_->raft().has_output());
@@ -231,7 +252,8 @@ std::vector<NodeId> Manager::advance(Step& step, const LeaderLink& link) {
 
 Instant Manager::next_deadline() const {
   if (!replica_) return kNever;
-  const Instant next = earlier(replica_->next_deadline(), forwarder_.next_deadline());
+  const Instant next =
+      std::min({replica_->next_deadline(), forwarder_.next_deadline(), hand_over_deadline_});
   return leader_ && !replica_->is_backed_up() ? earlier(next, leader_->next_deadline()) : next;
 }
 
@@ -240,12 +262,15 @@ Instant Manager::next_deadline() const {
 void Manager::update_leader(Step& step) {
   const raft::Raft& raft = replica_->raft();
   const bool leads = replica_->leads();
+  if (raft.leader() != 0) first_leader_at_ = earlier(first_leader_at_, step.now);
   if (leader_ && (!leads || leader_->term() != raft.term())) {
     step_down(step, replica_->is_outdated() ? "its version is too old"
                                             : step_down_reason(raft, leader_->term()));
   }
   if (leader_ || !leads || raft.log().term(replica_->applied_index()) != raft.term()) return;
   NodeLiveness liveness(step.self);
+  liveness.set_link(link_);
+  liveness.set_startup(first_leader_at_, step.now);
   for (const auto& [id, node] : replica_->tables().rows<es::Node>()) liveness.admit(step.now, id);
   for (const auto& [id, member] : gossip_.members())
     liveness.set_gossip_state(id, gossip_state_of(member.record), member.since);

@@ -24,6 +24,9 @@ namespace es::node {
 // Limit for requests that wait until an elected leader is ready. Must not exceed
 // kMaxQueuedCommands, because all of them enter that queue at once.
 constexpr size_t kMaxEarlyRequests = 1'024;
+// How long a leader that shuts down tries to transfer leadership. A transfer takes one round trip;
+// this covers one that fails after an election timeout.
+constexpr Duration kHandOverTimeout = seconds(2);
 
 class Manager {
  public:
@@ -77,6 +80,12 @@ class Manager {
   NotLeader leader_hint() const;
   void member_changed(Instant now, const gossip::MemberRecord& member);
   void add_address(const wire::ManagerAddress& manager);
+  void link_changed(Step& step, bool has_link);
+
+  // While the board shuts down, this node passes leadership on whenever it has it.
+  void set_shutting_down(Instant now, bool is_shutting_down);
+  // Returns true while this node leads although it shuts down, for at most kHandOverTimeout.
+  bool is_handing_over() const;
 
   // Runs Raft, the leader and the forwarder. `link`: of this node's session. Returns the nodes that
   // were removed from the tables.
@@ -105,6 +114,10 @@ class Manager {
   // Requests that arrived between the election and this leader's first own entry. Other nodes know
   // the leader before it is ready.
   std::deque<std::pair<NodeId, LeaderRequest>> early_requests_;
+  LinkState link_;
+  Instant first_leader_at_ = kNever;  // when this daemon first knew a leader
+  bool is_shutting_down_ = false;
+  Instant hand_over_deadline_ = kNever;
   bool outdated_ = false;  // the log contains entries that this version cannot read
   std::optional<StateHashCheck> leader_state_hash_;  // to compare once the tables reach its index
 };

@@ -73,7 +73,7 @@ void AgentSession::register_if_due(Step& step) {
 void AgentSession::send_register(Step& step, const wire::ManagerAddress& to) const {
   step.send(to, wire::Register{options_.description, membership_.record().address,
                                membership_.incarnation(), membership_.start_count(),
-                               options_.bounds.feature_level});
+                               options_.bounds.feature_level, agent_.is_shutting_down()});
 }
 
 // `leader`: of the session; empty if none was open.

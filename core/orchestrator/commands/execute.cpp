@@ -6,10 +6,12 @@
 #include "core/base/ascii.h"
 #include "core/model/limits.h"
 #include "core/model/removed_nodes.h"
+#include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
+#include "core/orchestrator/commands/volume_release.h"
 #include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/bounds.h"
@@ -220,6 +222,7 @@ void apply_spec(Service& service, const ServiceSpec& spec) {
   }
   if (spec == service.spec) return resume_update(service);
   service.update_status.reset();
+  if (!keeps_task) service.is_rebalancing = false;  // the update places all tasks anew
   ServiceSpec before = std::exchange(service.spec, spec);
   const Version before_version = std::exchange(service.spec_version, service.meta.version);
   if (keeps_previous) return;
@@ -289,8 +292,12 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
   after.spec = command.spec;
   ES_CHECK(checked_size(after));
   ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
+  CommandResult result{command.id.to_string(), {}};
+  if (after.spec.availability == NodeAvailability::kDrain &&
+      before->spec.availability != NodeAvailability::kDrain)
+    result.warnings = stranded_volumes(draft, command.id);
   draft.put_update(std::move(after));
-  return CommandResult{command.id.to_string(), {}};
+  return result;
 }
 
 Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& context) {
@@ -310,8 +317,10 @@ Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& conte
     add_removed(after.removed_nodes, command.id);
     draft.put(std::move(after));
   }
+  CommandResult result{command.id.to_string(), stranded_volumes(draft, command.id)};
+  forget_unbound_copies(draft, command.id);
   draft.remove(command.id);
-  return CommandResult{command.id.to_string(), {}};
+  return result;
 }
 
 bool is_secret_or_empty(const std::string& secret) {
@@ -424,6 +433,42 @@ Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
   if (!file) return not_found("secret or config " + command.id.to_string() + " not found");
   ES_CHECK(check_unused(draft, *file));
   draft.remove<StoredFile>(command.id);
+  return CommandResult{command.id.to_string(), {}};
+}
+
+Outcome run(const ReleaseVolume& command, Draft& draft, const CommandContext& context) {
+  return release_volume(command, draft, context.liveness);
+}
+
+// Returns why the tasks of the service do not move; null: they can.
+const char* why_immovable(const Draft& draft, const Service& service) {
+  if (is_job(service)) return "it is a job";
+  if (is_global(service)) return "it is global";
+  if (is_update_in_progress(service)) return "it is being updated; try again afterwards";
+  if (is_update_paused(service)) return "its update is paused; finish or roll back that first";
+  if (service.spec.task->restart.condition == RestartCondition::kNone)
+    return "its restart condition is none";
+  const bool has_state = std::ranges::any_of(
+      draft.tasks_of_service(service.id),
+      [](const Ref<Task>& task) { return is_serving(task->status) && is_stateful(*task); });
+  return has_state ? "its tasks write to a volume or to a directory of their node" : nullptr;
+}
+
+Outcome run(const RebalanceService& command, Draft& draft, const CommandContext&) {
+  std::vector<Ref<Service>> services{draft.service(command.id)};
+  if (command.id.empty()) {
+    services = draft.services();
+    std::erase_if(services, [&](const Ref<Service>& one) { return why_immovable(draft, *one); });
+  } else if (!services.front()) {
+    return not_found("service " + command.id.to_string() + " not found");
+  } else if (const char* why = why_immovable(draft, *services.front())) {
+    return precondition("service " + services.front()->spec.name + " cannot be rebalanced: " + why);
+  }
+  for (const Ref<Service>& service : services) {
+    Service requested = *service;
+    requested.is_rebalancing = true;
+    draft.put(std::move(requested));
+  }
   return CommandResult{command.id.to_string(), {}};
 }
 

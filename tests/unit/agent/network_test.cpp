@@ -70,9 +70,9 @@ TEST_CASE("after a reboot without a manager, the saved network state applies") {
   bench.save(kStart);
   bench.save(kLater);
   bench.reboot(kStart);
-  CHECK(bench.agent.tick(kStart, kWall) == kStart + kOfflineStartDelay);
+  CHECK(bench.agent.tick(kStart, kWall) == kStart + kOfflineDelay);
   CHECK(taken<UpdateNetwork>(bench.agent).empty());
-  bench.agent.tick(kStart + kOfflineStartDelay, kWall);
+  bench.agent.tick(kStart + kOfflineDelay, kWall);
   const auto restored = taken<UpdateNetwork>(bench.agent);
   REQUIRE(restored.size() == 1);
   CHECK(restored[0].put == std::vector{service(1, "web")});

@@ -17,8 +17,8 @@ TEST_CASE(
   running.state = TaskState::kRunning;
   agent.restore(Instant{0}, kWall, {{task(1), running}, {once, running}, {job, running}}, {});
   CHECK(agent.take_effects().empty());
-  CHECK(agent.tick(Instant{0}, kWall) == Instant{0} + kOfflineStartDelay);
-  agent.tick(Instant{0} + kOfflineStartDelay, kWall);
+  CHECK(agent.tick(Instant{0}, kWall) == Instant{0} + kOfflineDelay);
+  agent.tick(Instant{0} + kOfflineDelay, kWall);
   const auto prepared = taken<MountImage>(agent);
   REQUIRE(prepared.size() == 1);
   CHECK(prepared[0].task == id_of(1));
@@ -309,7 +309,7 @@ TEST_CASE("a state from before this boot is not reported as an observation") {
   agent.restore(Instant{0}, kWall, {{task(1), running}, {task(2), running}},
                 {{id_of(2), ports::ContainerStarted{9}}});
   // There is no leader, so the first task starts again
-  agent.tick(Instant{0} + kOfflineStartDelay, kWall);
+  agent.tick(Instant{0} + kOfflineDelay, kWall);
   agent.session_opened(kSession);
   wire::Assignments all;
   all.session = kSession;

@@ -117,7 +117,7 @@ TEST_CASE("no task starts by itself while a set arrives, and all do if it stays 
   part.complete = true;
   part.more = true;
   REQUIRE(agent.assign(kWall, part));
-  const Instant late = Instant{0} + kOfflineStartDelay * 4;
+  const Instant late = Instant{0} + kOfflineDelay * 4;
   agent.tick(late, kWall);
   CHECK(taken<MountImage>(agent).empty());
   agent.session_closed();

@@ -1,0 +1,25 @@
+// The volumes of a task, as far as its specification shows them.
+#pragma once
+
+#include <vector>
+
+#include "core/model/placeholders.h"
+#include "core/model/task.h"
+#include "core/model/volume.h"
+
+namespace es {
+
+bool mounts_named_volume(const TaskSpec& spec);
+
+// Returns the volumes that the mounts name, in their order, with the values of their placeholders.
+// Returns none if a placeholder has no value; such a task cannot start.
+std::vector<Volume> named_volumes_of(const TaskSpec& spec, const PlaceholderValues& values);
+
+// Returns true if a task of this specification may be stateful (see Storage). Each writable bind
+// mount counts, because it may be a directory; the volumes of the image do not.
+bool may_be_stateful(const TaskSpec& spec);
+
+// What the task's node has reported; before that, may_be_stateful().
+bool is_stateful(const Task& task);
+
+}  // namespace es

@@ -1,0 +1,121 @@
+#include "core/orchestrator/commands/volume_release.h"
+
+#include <algorithm>
+
+#include "core/base/utf8.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::orchestrator {
+namespace {
+
+using Copies = std::vector<state::Ref<VolumeCopy>>;
+
+constexpr size_t kMaxVolumesNamed = 32;  // keeps the warnings within one HTTP header
+
+template <class Keep>
+Copies only(Copies copies, Keep keep) {
+  std::erase_if(copies, [&](const state::Ref<VolumeCopy>& copy) { return !keep(*copy); });
+  return copies;
+}
+
+bool is_bound(const VolumeCopy& copy) { return copy.state == CopyState::kBound; }
+
+// Returns the copies that the command means, of those that are bound or unbound.
+Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draft& draft,
+                                 const state::Liveness& liveness) {
+  const Copies all = only(draft.copies_named(command.name), [](const VolumeCopy& copy) {
+    return is_bound(copy) || copy.state == CopyState::kUnbound;
+  });
+  const std::string volume = "volume " + shortened(command.name);
+  if (all.empty()) return not_found(volume + " is not bound to a node; see `edgeswarm volume ls`");
+  std::string hostnames;
+  for (const auto& copy : all)
+    hostnames += (hostnames.empty() ? "" : ", ") + state::hostname_of(draft, *copy);
+
+  const Copies bound = only(all, is_bound);
+  Copies chosen;
+  if (!command.node.empty()) {
+    chosen = only(all, [&](const VolumeCopy& copy) {
+      const auto node = draft.node(copy.node_id);
+      return command.node == copy.node_id.to_string() ||
+             command.node == state::hostname_of(draft, copy) ||
+             (node && command.node == node->spec.name);
+    });
+    if (chosen.size() == 1) return chosen;
+    if (chosen.empty())
+      return not_found(volume + " is not on " + shortened(command.node) + ", but on " + hostnames);
+    return Error{Errc::kPrecondition, "several nodes with " + volume + " are named " +
+                                          shortened(command.node) + "; use the ID of one"};
+  }
+  if (all.size() == 1) return all;
+  // Otherwise, the next task would start on one of the stale copies.
+  if (bound.size() == 1) {
+    return only(all, [&](const VolumeCopy& copy) {
+      return is_bound(copy) || state::tasks_using(draft, copy).empty();
+    });
+  }
+  chosen = only(bound, [&](const VolumeCopy& copy) {
+    const auto node = draft.node(copy.node_id);
+    return !node || node->spec.availability == NodeAvailability::kDrain ||
+           liveness.of(node->id) == NodeState::kDown;
+  });
+  if (!chosen.empty()) return chosen;
+  return Error{Errc::kPrecondition,
+               volume + " has copies on " + hostnames + "; choose one with --node"};
+}
+
+}  // namespace
+
+Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft& draft,
+                                     const state::Liveness& liveness) {
+  ES_TRY(const Copies copies, copies_to_release(command, draft, liveness));
+  CommandResult result;
+  for (const state::Ref<VolumeCopy>& copy : copies) {
+    for (const state::Ref<Task>& user : state::tasks_using(draft, *copy)) {
+      Task fenced = *user;
+      fenced.connectivity = Connectivity::kFenced;
+      fenced.desired_state = std::max(fenced.desired_state, TaskState::kShutdown);
+      draft.put(std::move(fenced));
+    }
+    VolumeCopy released = *copy;
+    released.state = CopyState::kReleased;
+    released.claims.clear();
+    draft.put(std::move(released));
+
+    const std::string& hostname = state::hostname_of(draft, *copy);
+    result.warnings.push_back("the copy on " + hostname + " is kept there as volume " +
+                              set_aside_name(*copy));
+    if (liveness.of(copy->node_id) == NodeState::kReady) continue;
+    result.warnings.push_back(hostname +
+                              " is cut off and cannot know of the release: it may run its task "
+                              "until it reaches a manager, but no other node sends it traffic");
+  }
+  return result;
+}
+
+std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node) {
+  Copies bound = only(draft.copies_on(node), is_bound);
+  std::ranges::sort(bound, {}, [](const auto& copy) { return copy->name; });
+  std::vector<std::string> warnings;
+  for (const state::Ref<VolumeCopy>& copy : bound) {
+    if (warnings.size() == kMaxVolumesNamed) {
+      warnings.push_back(std::to_string(bound.size() - kMaxVolumesNamed) +
+                         " more volumes stay there; see `edgeswarm volume ls`");
+      break;
+    }
+    warnings.push_back("volume " + copy->name + " stays on " + state::hostname_of(draft, *copy) +
+                       ", and tasks that mount it wait; to start them without its data, run "
+                       "`edgeswarm volume release " +
+                       copy->name + "`");
+  }
+  return warnings;
+}
+
+void forget_unbound_copies(state::Draft& draft, NodeId node) {
+  for (const state::Ref<VolumeCopy>& copy : draft.copies_on(node)) {
+    if (copy->state == CopyState::kUnbound || copy->state == CopyState::kExempt)
+      draft.remove<VolumeCopy>(copy->id);
+  }
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,105 @@
+#include "core/orchestrator/reconnect.h"
+
+#include <algorithm>
+
+#include "core/orchestrator/dirty.h"
+#include "core/orchestrator/slot.h"
+#include "core/state/constraint.h"
+#include "core/state/reservations.h"
+
+namespace es::orchestrator {
+namespace {
+
+using state::Ref;
+
+void set_connectivity(Round& round, Task task, Connectivity connectivity) {
+  if (std::exchange(task.connectivity, connectivity) != connectivity)
+    round.draft.put(std::move(task));
+}
+
+// Returns true if a task of the slot that should work is on a node that is not lost, and `has`.
+template <class Predicate>
+bool has_replacement(const Round& round, const Slot& slot, Predicate has) {
+  return std::ranges::any_of(slot.tasks, [&](const Ref<Task>& listed) {
+    const Ref<Task> task = round.draft.task(listed->id);
+    return task->desired_state <= TaskState::kComplete && has(*task) &&
+           !is_node_lost(round, task->node_id);
+  });
+}
+
+bool is_eligible(const Round& round, const Service& service, const Task& task, const Node& node) {
+  Resources others = round.draft.base().usage_of(node.id).reserved;
+  state::subtract(others, task.spec->resources.reservations);
+  return node.spec.availability != NodeAvailability::kDrain &&
+         state::meets_constraints(service.spec.task->placement.constraints, node) &&
+         state::fits(state::allocatable(node), others, task.spec->resources.reservations);
+}
+
+// An original that does not serve, as after a reboot, still has its node's data and images. It
+// stays unless a replacement has started.
+bool should_resume(const Round& round, const Service& service, const Slot& slot, const Task& task,
+                   const Node& node) {
+  if (is_unhealthy(task.status) || is_dirty(service, task, &node)) return false;
+  if (!is_eligible(round, service, task, node)) return false;
+  const auto has_completed = [&](const Ref<Task>& other) {
+    return other->status.state == TaskState::kComplete &&
+           other->job_iteration == task.job_iteration;
+  };
+  if (service.job_status &&
+      (task.job_iteration.value_or(0) != service.job_status->iteration.index ||
+       std::ranges::any_of(slot.tasks, has_completed)))
+    return false;
+  return is_serving(task.status) || !has_replacement(round, slot, [](const Task& other) {
+           return container_runs(other.status);
+         });
+}
+
+// The replacements are deleted, so that the newest task of a slot still shows its state.
+void resume(Round& round, const Service& service, const Slot& slot, Task task) {
+  for (const Ref<Task>& other : slot.tasks) {
+    if (is_older(task, *other))
+      round.set_desired(*other, TaskState::kRemove);
+    else if (other->id != task.id)
+      round.set_desired(*other, TaskState::kShutdown);
+  }
+  const bool has_started = container_runs(task.status) || is_interrupted(task.status);
+  task.desired_state = has_started ? working_state(service) : TaskState::kReady;
+  set_connectivity(round, std::move(task), Connectivity::kConnected);
+}
+
+void reconcile_original(Round& round, const Service& service, const Slot& slot, const Task& task) {
+  const Ref<Node> node = round.draft.node(task.node_id);
+  if (!node || is_terminal(task.status.state))
+    return set_connectivity(round, task, Connectivity::kConnected);
+
+  const NodeState state = round.liveness.of(node->id);
+  if (state == NodeState::kDown) {
+    const Instant deadline = round.down_since(node->id) + round.policy.keep_original;
+    const bool is_expired = round.now >= deadline;
+    if (!is_expired) round.wake_at(deadline);
+    // Without a replacement, nothing would be gained by stopping the original.
+    const bool gives_up = is_expired && has_replacement(round, slot, state::holds_reservation);
+    return set_connectivity(round, task,
+                            gives_up ? Connectivity::kConnected : Connectivity::kDisconnected);
+  }
+  if (state != NodeState::kReady || task.connectivity != Connectivity::kReconnected) return;
+  if (should_resume(round, service, slot, task, *node))
+    resume(round, service, slot, task);
+  else
+    set_connectivity(round, task, Connectivity::kConnected);
+}
+
+}  // namespace
+
+void reconcile_disconnected(Round& round, const Service& service) {
+  std::vector<Ref<Task>> tasks = round.draft.tasks_of_service(service.id);
+  if (std::ranges::none_of(tasks, &Task::may_resume)) return;
+  for (const Slot& slot : slots_of(service, std::move(tasks))) {
+    for (const Ref<Task>& listed : slot.tasks) {
+      const Ref<Task> task = round.draft.task(listed->id);
+      if (task->may_resume()) reconcile_original(round, service, slot, *task);
+    }
+  }
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,77 @@
+#include "core/orchestrator/volume_inventory.h"
+
+#include <map>
+#include <string>
+
+#include "core/state/reservations.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::orchestrator {
+namespace {
+
+using state::Ref;
+
+// A board that leaves and joins again has a new node ID, and still has its volumes.
+Ref<VolumeCopy> copy_of_removed_node(const state::Draft& draft, const VolumeSummary& volume) {
+  for (const Ref<VolumeCopy>& copy : draft.copies_named(volume.name)) {
+    if (copy->exists && copy->created_at == volume.created_at && !draft.node(copy->node_id))
+      return copy;
+  }
+  return nullptr;
+}
+
+void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& volume,
+                   Ref<VolumeCopy> known, Prng& prng) {
+  if (known && known->state == CopyState::kReleased && known->exists &&
+      known->created_at != volume.created_at) {  // set aside, and another one created since
+    draft.remove<VolumeCopy>(known->id);
+    known = nullptr;
+  }
+  if (!known) known = copy_of_removed_node(draft, volume);
+  if (!known && draft.count<VolumeCopy>() >= kMaxReportedCopies) return;
+  VolumeCopy copy = known ? *known : VolumeCopy();
+  if (!known) copy.id = VolumeCopyId::draw(prng);
+  copy.name = volume.name;
+  copy.node_id = node.id;
+  copy.hostname = node.description.hostname;
+  copy.exists = true;
+  copy.created_at = volume.created_at;
+  if (!volume.is_bindable && copy.state != CopyState::kReleased) {
+    copy.state = CopyState::kExempt;
+    copy.claims.clear();
+  } else if (copy.state == CopyState::kExempt) {
+    copy.state = CopyState::kUnbound;
+  }
+  if (!known || copy != *known) draft.put(std::move(copy));
+}
+
+}  // namespace
+
+void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSummary>& volumes,
+                      Prng& prng) {
+  const Ref<Node> node = draft.node(id);
+  if (!node || !draft.has_feature_level(kFailoverLevel)) return;
+  std::map<std::string, Ref<VolumeCopy>> missing;
+  for (const Ref<VolumeCopy>& copy : draft.copies_on(id)) missing[copy->name] = copy;
+  for (const VolumeSummary& volume : volumes) {
+    const auto known = missing.extract(volume.name);
+    record_volume(draft, *node, volume, known ? known.mapped() : nullptr, prng);
+  }
+  for (const auto& [name, copy] : missing) {
+    if (state::tasks_using(draft, *copy).empty()) draft.remove<VolumeCopy>(copy->id);
+  }
+}
+
+void bind_volumes_in_use(state::Draft& draft, const Service& service) {
+  if (!state::may_be_bound(draft, service)) return;
+  for (const Ref<Task>& task : draft.tasks_of_service(service.id)) {
+    // The upgrade may have come with a reboot, which has ended the task.
+    const bool is_about_to_restart =
+        task->desired_state == TaskState::kRunning && !task->status.container.container_id.empty();
+    if (is_about_to_restart ||
+        (task->desired_state <= TaskState::kComplete && state::holds_reservation(*task)))
+      state::bind_volumes(draft, service, *task);
+  }
+}
+
+}  // namespace es::orchestrator

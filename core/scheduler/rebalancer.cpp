@@ -1,0 +1,243 @@
+#include "core/scheduler/rebalancer.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "core/model/restart_policy.h"
+#include "core/model/task_volumes.h"
+#include "core/scheduler/filter.h"
+#include "core/scheduler/ranking.h"
+#include "core/state/new_task.h"
+#include "core/state/reservations.h"
+
+namespace es::scheduler {
+namespace {
+
+using state::Draft;
+using state::Ref;
+
+constexpr int kMaxFlaps = 2;  // the delay doubles this often
+
+bool is_displaced(const Ref<Task>& task) {
+  return task && !task->home_node.empty() && task->home_node != task->node_id &&
+         task->desired_state <= TaskState::kRunning;
+}
+
+// Returns true if no task of the service is on its way in or out. Pending tasks without a node, and
+// tasks on lost nodes, may stay as they are for a long time, and do not count.
+bool is_settled(const Draft& draft, const state::Liveness& liveness, ServiceId service) {
+  return std::ranges::all_of(draft.tasks_of_service(service), [&](const Ref<Task>& task) {
+    if (is_terminal(task->status.state) || liveness.of(task->node_id) != NodeState::kReady)
+      return true;
+    if (task->desired_state > TaskState::kRunning) return false;
+    const Ref<Task> old = draft.task(task->replaces);
+    return !old || old->desired_state > TaskState::kRunning;
+  });
+}
+
+bool can_move(const Task& task) {
+  return task.desired_state == TaskState::kRunning && is_serving(task.status) && !runs_once(task) &&
+         !is_stateful(task);
+}
+
+bool is_updating(const Service& service) {
+  return is_update_in_progress(service) || is_update_paused(service);
+}
+
+// Compares the nodes as they would be without the moving task.
+class MovePlanner {
+ public:
+  MovePlanner(Draft& draft, const state::Liveness& liveness, WallTime wall, Prng& prng)
+      : draft_(draft), wall_(wall), prng_(prng), candidates_(draft, liveness) {}
+
+  // Begins the move unless the service would be spread less evenly afterwards.
+  bool move_home(const Service& service, const Task& task) {
+    const auto from = candidates_.index_of(task.node_id);
+    const auto home = candidates_.index_of(task.home_node);
+    if (!from || !home || !FilterPipeline().passes(request_for(draft_, task), node(*home)))
+      return false;
+    candidates_.remove(task);
+    const bool is_even =
+        spread_load(task, candidates_.all(), *home) <= spread_load(task, candidates_.all(), *from);
+    candidates_.add(task);
+    if (is_even) begin_move(service, task, task.home_node);
+    return is_even;
+  }
+
+  // Begins to move a task of the service that has a less loaded node, from the most loaded one.
+  bool move_any(const Service& service) {
+    std::map<size_t, Ref<Task>> by_node;  // the tasks of a node are alike
+    for (const Ref<Task>& task : draft_.tasks_of_service(service.id)) {
+      const auto from = candidates_.index_of(task->node_id);
+      if (from && can_move(*task)) by_node[*from] = task;
+    }
+    std::vector<std::pair<size_t, Ref<Task>>> tasks(by_node.begin(), by_node.end());
+    std::ranges::stable_sort(tasks, std::greater(),
+                             [&](const auto& one) { return load(*one.second, one.first); });
+    for (const auto& [from, task] : tasks) {
+      const std::optional<size_t> to = better_node(*task, from);
+      if (!to) continue;
+      begin_move(service, *task, node(*to).node->id);
+      return true;
+    }
+    return false;
+  }
+
+ private:
+  const Candidate& node(size_t index) const { return candidates_.all()[index]; }
+
+  std::vector<int64_t> load(const Task& task, size_t index) const {
+    std::vector<int64_t> levels = spread_load(task, candidates_.all(), index);
+    levels.push_back(node(index).task_count());
+    return levels;
+  }
+
+  // Each move lowers a load, so rebalancing ends.
+  std::optional<size_t> better_node(const Task& task, size_t from) {
+    const Request request = request_for(draft_, task);
+    std::optional<size_t> best;
+    candidates_.remove(task);
+    std::vector<int64_t> lowest = load(task, from);
+    for (size_t i = 0; i < candidates_.all().size(); ++i) {
+      if (!FilterPipeline().passes(request, node(i))) continue;
+      std::vector<int64_t> levels = load(task, i);
+      if (levels >= lowest) continue;
+      lowest = std::move(levels);
+      best = i;
+    }
+    candidates_.add(task);
+    return best;
+  }
+
+  void begin_move(const Service& service, const Task& old, NodeId to) {
+    Task task = state::new_task_of(service, TaskId::draw(prng_), wall_);
+    task.slot = old.slot;
+    task.node_id = to;
+    task.desired_state = TaskState::kRunning;
+    task.attempt = old.spec_version == task.spec_version ? old.attempt : 0;
+    task.replaces = old.id;
+    draft_.put(std::move(task));
+  }
+
+  Draft& draft_;
+  WallTime wall_;
+  Prng& prng_;
+  Candidates candidates_;
+};
+
+void forget_home(Draft& draft, const std::set<TaskId>& tasks) {
+  for (const TaskId id : tasks) {
+    if (!is_displaced(draft.task(id))) continue;
+    Task task = *draft.task(id);
+    task.home_node = {};
+    draft.put(std::move(task));
+  }
+}
+
+}  // namespace
+
+void Rebalancer::on_event(const state::Event& event) {
+  std::visit([this](const auto& altered) { this->track(altered); }, event);
+}
+
+void Rebalancer::track(const state::Altered<Task>& task) {
+  if (is_displaced(task.before)) {
+    const auto home = displaced_.find(task.before->home_node);
+    if (home != displaced_.end() && home->second.erase(task.before->id) > 0 && home->second.empty())
+      displaced_.erase(home);
+  }
+  if (is_displaced(task.after)) displaced_[task.after->home_node].insert(task.after->id);
+}
+
+void Rebalancer::track(const state::Altered<Service>& service) {
+  if (service.after && service.after->is_rebalancing)
+    requested_.insert(service.after->id);
+  else
+    requested_.erase(service.object().id);
+}
+
+void Rebalancer::track(const state::Altered<Node>& node) {
+  if (node.removed()) nodes_.erase(node.before->id);
+}
+
+void Rebalancer::observe(const state::Liveness& liveness, Instant now) {
+  for (const NodeId id :
+       liveness.changed_since(std::exchange(seen_liveness_changes_, liveness.changes()))) {
+    Stability& node = nodes_[id];
+    const NodeState state = liveness.of(id);
+    node.ready_since = state == NodeState::kReady ? now : kNever;
+    if (state == NodeState::kReady && std::exchange(node.is_down, false)) node.returned_at = now;
+    if (state != NodeState::kDown || std::exchange(node.is_down, true)) continue;
+    const bool flaps = node.returned_at != kNever && now < node.returned_at + kFlapWindow;
+    node.flaps = flaps ? std::min(node.flaps + 1, kMaxFlaps) : 0;
+  }
+}
+
+Instant Rebalancer::stable_at(NodeId id, const FailoverPolicy& policy) const {
+  const auto node = nodes_.find(id);
+  if (node == nodes_.end() || node->second.ready_since == kNever) return kNever;
+  return node->second.ready_since + policy.rebalance_delay * (int64_t{1} << node->second.flaps);
+}
+
+Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
+                        Prng& prng) {
+  if (!std::exchange(is_started_, true)) {
+    for (const auto& [id, task] : draft.base().rows<Task>()) track(state::Altered<Task>{{}, task});
+    for (const auto& [id, one] : draft.base().rows<Service>())
+      track(state::Altered<Service>{{}, one});
+  }
+  observe(liveness, now);
+  if (displaced_.empty() && requested_.empty()) return kNever;
+
+  // Ending a drain or a pause moves nothing.
+  for (const auto& [id, tasks] : displaced_) {
+    const Ref<Node> home = draft.node(id);
+    if (!home || home->spec.availability != NodeAvailability::kActive) forget_home(draft, tasks);
+  }
+  if (now < move_deadline_ && !is_settled(draft, liveness, moving_)) return move_deadline_;
+
+  std::optional<MovePlanner> planner;  // it costs as much as the nodes are many
+  std::map<ServiceId, bool> settled;
+  // Returns true if `plan` has begun a move.
+  const auto try_move = [&](ServiceId id, const auto& plan) {
+    const Ref<Service> service = draft.service(id);
+    if (!service || is_updating(*service)) return false;
+    if (!settled.contains(id)) settled[id] = is_settled(draft, liveness, id);
+    if (!settled[id]) return false;
+    if (!planner) planner.emplace(draft, liveness, wall, prng);
+    if (!plan(*service)) return false;
+    moving_ = id;
+    move_deadline_ = now + kMoveTimeout;
+    return true;
+  };
+
+  for (const ServiceId id : requested_) {
+    const auto move_or_finish = [&](const Service& service) {
+      if (!service.is_rebalancing) return false;
+      if (planner->move_any(service)) return true;
+      Service balanced = service;
+      balanced.is_rebalancing = false;
+      draft.put(std::move(balanced));
+      return false;
+    };
+    if (try_move(id, move_or_finish)) return move_deadline_;
+  }
+  Instant next = kNever;
+  const FailoverPolicy policy = draft.failover_policy();
+  for (const auto& [home, tasks] : displaced_) {
+    if (const Instant due = stable_at(home, policy); now < due) {
+      next = earlier(next, due);
+      continue;
+    }
+    for (const TaskId id : tasks) {
+      const Ref<Task> task = draft.task(id);
+      if (!is_displaced(task) || !can_move(*task)) continue;
+      const auto move = [&](const Service& service) { return planner->move_home(service, *task); };
+      if (try_move(task->service_id, move)) return move_deadline_;
+    }
+  }
+  return next;
+}
+
+}  // namespace es::scheduler

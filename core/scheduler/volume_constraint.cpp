@@ -1,0 +1,160 @@
+#include "core/scheduler/volume_constraint.h"
+
+#include <algorithm>
+
+#include "core/model/task_volumes.h"
+#include "core/state/constraint.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::scheduler {
+namespace {
+
+using state::Draft;
+using state::Ref;
+using Copies = std::vector<Ref<VolumeCopy>>;
+
+constexpr size_t kMaxCopiesNamed = 8;  // keeps a pending reason short
+
+template <class Keep>
+Copies filtered(Copies copies, Keep keep) {
+  std::erase_if(copies, [&](const Ref<VolumeCopy>& copy) { return !keep(*copy); });
+  return copies;
+}
+
+Copies in_state(const Copies& copies, CopyState state) {
+  return filtered(copies, [&](const VolumeCopy& copy) { return copy.state == state; });
+}
+
+bool has_node(const Copies& copies, NodeId node) {
+  return std::ranges::any_of(copies, [&](const auto& copy) { return copy->node_id == node; });
+}
+
+// "volume db is on pi-1, pi-2"
+std::string location_of(const Draft& draft, const Copies& copies) {
+  std::vector<std::string> hostnames;
+  for (const Ref<VolumeCopy>& copy : copies) hostnames.push_back(state::hostname_of(draft, *copy));
+  std::ranges::sort(hostnames);
+  std::string text = "volume " + copies.front()->name + " is on ";
+  for (size_t i = 0; i < std::min(hostnames.size(), kMaxCopiesNamed); ++i)
+    text += (i == 0 ? "" : ", ") + hostnames[i];
+  return hostnames.size() > kMaxCopiesNamed ? text + ", …" : text;
+}
+
+// Replicas get a copy each, as in Swarm, unless they share the volume with another service.
+bool may_add_copy(const Draft& draft, const Service& service, const std::string& name) {
+  const auto& replicated = service.spec.mode.replicated;
+  if (!replicated || replicated->replicas.value_or(1) <= 1) return false;
+  return std::ranges::none_of(draft.services(), [&](const Ref<Service>& other) {
+    const auto mounts_it = [&](const Mount& one) { return one.is_volume() && one.source == name; };
+    return other->id != service.id && other->spec.mode.replicated &&
+           std::ranges::any_of(other->spec.task->container.mounts, mounts_it);
+  });
+}
+
+// Returns the copies of one volume among which the task must choose; none: it gets a new one. Sets
+// `conflict` if nothing shows which of several has the right data.
+Copies copies_for(const Draft& draft, const Service& service, const Task& task, const Copies& all,
+                  std::string& conflict) {
+  const Copies bound = in_state(all, CopyState::kBound);
+  const VolumeClaim claim{service.spec.name, task.slot};
+  Copies copies = filtered(bound, [&](const VolumeCopy& copy) { return copy.has_claim(claim); });
+  if (!copies.empty()) return copies;
+  const auto is_of_sibling = [&](const Ref<VolumeCopy>& copy) {
+    return std::ranges::count(copy->claims, claim.service, &VolumeClaim::service) > 0;
+  };
+  if (std::ranges::any_of(bound, is_of_sibling) && may_add_copy(draft, service, all.front()->name))
+    return {};
+
+  copies = bound.empty() ? in_state(all, CopyState::kUnbound) : bound;
+  if (copies.size() <= 1) return copies;
+  const auto narrow = [&](auto keep) {
+    Copies kept = filtered(copies, keep);
+    if (kept.empty()) return false;
+    copies = std::move(kept);
+    return true;
+  };
+  if (narrow([&](const VolumeCopy& copy) { return !state::tasks_using(draft, copy).empty(); }))
+    return copies;
+  // A constraint is how users of Swarm say where the data is.
+  narrow([&](const VolumeCopy& copy) {
+    const Ref<Node> node = draft.node(copy.node_id);
+    return !node || state::meets_constraints(task.spec->placement.constraints, *node);
+  });
+  if (copies.size() > 1) {
+    conflict = location_of(draft, copies) +
+               ", and no copy is in use; choose one with a constraint, or set the others aside "
+               "with `edgeswarm volume release " +
+               copies.front()->name + " --node NODE`";
+  }
+  return copies;
+}
+
+// For a name with placeholders of the node, each node would have another volume. So only the copy
+// that the slot has used counts.
+Copies claimed_copies(const Draft& draft, const Service& service, const Task& task) {
+  return filtered(draft.all<VolumeCopy>(), [&](const VolumeCopy& copy) {
+    if (!copy.has_claim({service.spec.name, task.slot})) return false;
+    const Ref<Node> node = draft.node(copy.node_id);
+    NodeDescription description = node ? node->description : NodeDescription();
+    description.hostname = copy.hostname;
+    return std::ranges::count(state::bindable_volumes(draft, task, copy.node_id, description),
+                              copy.name) > 0;
+  });
+}
+
+void restrict_to(const Draft& draft, const Copies& copies, VolumeConstraint& constraint) {
+  if (copies.empty() || !constraint.conflict.empty()) return;
+  if (constraint.copies.empty()) {
+    constraint.copies = copies;
+    return;
+  }
+  Copies common = filtered(constraint.copies,
+                           [&](const VolumeCopy& copy) { return has_node(copies, copy.node_id); });
+  if (common.empty()) {
+    constraint.conflict = location_of(draft, constraint.copies) + ", but " +
+                          location_of(draft, copies) +
+                          "; to start without the data of one, run `edgeswarm volume release` "
+                          "with its name";
+  } else {
+    constraint.copies = std::move(common);
+  }
+}
+
+}  // namespace
+
+bool VolumeConstraint::allows(NodeId node) const {
+  return conflict.empty() && !excluded.contains(node) && (copies.empty() || has_node(copies, node));
+}
+
+VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
+  VolumeConstraint constraint;
+  const Ref<Service> service = draft.service(task.service_id);
+  if (!service || !state::may_be_bound(draft, *service)) return constraint;
+
+  // Two made-up nodes show which names depend on the node.
+  NodeDescription other;
+  other.hostname = other.platform.os = other.platform.architecture = "other";
+  const std::vector<std::string> names = state::bindable_volumes(draft, task, {}, {});
+  const std::vector<std::string> other_names =
+      state::bindable_volumes(draft, task, NodeId{{0, 1}}, other);
+  if (names != other_names) restrict_to(draft, claimed_copies(draft, *service, task), constraint);
+
+  for (const std::string& name : names) {
+    if (std::ranges::count(other_names, name) == 0) continue;
+    const Copies all = draft.copies_named(name);
+    for (const Ref<VolumeCopy>& copy : in_state(all, CopyState::kReleased))
+      constraint.excluded.insert(copy->node_id);
+    restrict_to(draft, copies_for(draft, *service, task, all, constraint.conflict), constraint);
+  }
+  return constraint;
+}
+
+std::string stranded_reason(const Draft& draft, const VolumeCopy& copy, const std::string& fault) {
+  const std::string& hostname = state::hostname_of(draft, copy);
+  const bool is_only_copy = in_state(draft.copies_named(copy.name), CopyState::kBound).size() <= 1;
+  return "volume " + copy.name + " is on " + hostname + ", which " + fault +
+         "; to start without its data, run `edgeswarm volume release " + copy.name +
+         (is_only_copy ? "" : " --node " + hostname) + "`";
+}
+
+}  // namespace es::scheduler

@@ -1,0 +1,30 @@
+// VolumeConstraint: the nodes on which a task finds its data (docs/decisions/0026).
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/model/volume_copy.h"
+#include "core/state/draft.h"
+
+namespace es::scheduler {
+
+struct VolumeConstraint {
+  // The task must run on the node of one of these copies, all of one volume. Empty: on any node.
+  std::vector<state::Ref<VolumeCopy>> copies;
+  std::set<NodeId> excluded;  // these nodes have yet to set a released copy aside
+  std::string conflict;       // why no node is possible, with the remedy; empty: no conflict
+
+  bool allows(NodeId node) const;
+};
+
+// Returns the constraint for a task that needs a node.
+VolumeConstraint volume_constraint_of(const state::Draft& draft, const Task& task);
+
+// Returns the pending reason of a task whose data is in `copy`. `fault` is what the node does:
+// "is down".
+std::string stranded_reason(const state::Draft& draft, const VolumeCopy& copy,
+                            const std::string& fault);
+
+}  // namespace es::scheduler

@@ -1,0 +1,92 @@
+#include "core/state/volume_bindings.h"
+
+#include <algorithm>
+
+#include "core/base/hash.h"
+#include "core/model/limits.h"
+#include "core/model/task_volumes.h"
+#include "core/state/bounds.h"
+#include "core/state/reservations.h"
+
+namespace es::state {
+namespace {
+
+std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,
+                               const NodeDescription& description) {
+  if (!mounts_named_volume(*task.spec)) return {};
+  PlaceholderValues values = placeholder_values(task, node, description);
+  if (const Ref<Service> service = draft.service(task.service_id))
+    values.service_labels = service->spec.labels;
+  return named_volumes_of(*task.spec, values);
+}
+
+// The scheduler draws no random numbers. A task creates at most one copy of each name.
+VolumeCopyId copy_id(TaskId task, const std::string& name) {
+  Hash64 hash;
+  hash.add(name);
+  return {{task.bits.high ^ hash.value(), task.bits.low ^ hash.value()}};
+}
+
+}  // namespace
+
+bool may_be_bound(const Draft& draft, const Service& service) {
+  const ServiceMode& mode = service.spec.mode;
+  return !mode.global && !mode.global_job && mounts_named_volume(*service.spec.task) &&
+         draft.has_feature_level(kFailoverLevel);
+}
+
+std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, NodeId node,
+                                          const NodeDescription& description) {
+  std::vector<std::string> names;
+  for (Volume& volume : volumes_on(draft, task, node, description)) {
+    if (is_bindable(volume)) names.push_back(std::move(volume.name));
+  }
+  return names;
+}
+
+std::vector<Ref<Task>> tasks_using(const Draft& draft, const VolumeCopy& copy) {
+  const Ref<Node> node = draft.node(copy.node_id);
+  if (!node) return {};
+  std::vector<Ref<Task>> tasks = draft.tasks_of_node(copy.node_id);
+  std::erase_if(tasks, [&](const Ref<Task>& task) {
+    return !holds_reservation(*task) ||
+           std::ranges::count(volumes_on(draft, *task, node->id, node->description), copy.name,
+                              &Volume::name) == 0;
+  });
+  return tasks;
+}
+
+void bind_volumes(Draft& draft, const Service& service, const Task& task) {
+  const Ref<Node> node = draft.node(task.node_id);
+  if (!node) return;
+  const VolumeClaim claim{service.spec.name, task.slot};
+  const bool claims = service.spec.mode.replicated.has_value();  // the slots of a job do not return
+  for (const std::string& name : bindable_volumes(draft, task, node->id, node->description)) {
+    const std::vector<Ref<VolumeCopy>> copies = draft.copies_named(name);
+    const auto own =
+        std::ranges::find(copies, node->id, [](const auto& one) { return one->node_id; });
+    VolumeCopy copy;
+    if (own != copies.end()) {
+      copy = **own;
+    } else if (is_full<VolumeCopy>(draft)) {
+      continue;
+    } else {
+      copy.id = copy_id(task.id, name);
+      copy.name = name;
+      copy.node_id = node->id;
+    }
+    if (copy.state == CopyState::kReleased || copy.state == CopyState::kExempt) continue;
+    copy.state = CopyState::kBound;
+    copy.hostname = node->description.hostname;
+    if (claims && !copy.has_claim(claim)) copy.claims.push_back(claim);
+    if (copy.claims.size() > kMaxTasksPerNode) copy.claims.erase(copy.claims.begin());
+    if (own == copies.end() || copy != **own) draft.put(std::move(copy));
+  }
+}
+
+const std::string& hostname_of(const Draft& draft, const VolumeCopy& copy) {
+  const Ref<Node> node = draft.node(copy.node_id);  // the draft or the tables keep it alive
+  return node ? node->description.hostname : copy.hostname;
+}
+
+}  // namespace es::state
