@@ -156,6 +156,8 @@ list(TRANSFORM files REPLACE "/test_(.*)\\.py" ".\\1")
 foreach(file ${files})
   if(file IN_LIST quick_e2e)
     es_e2e_test(e2e.${file} ${file} ${native} QUICK NEEDS build.daemon)
+  elseif(file STREQUAL "outages.postgresql") # 20 outages of up to a minute, each followed by up to two minutes until tasks move back
+    es_e2e_test(e2e.${file} ${file} ${native} -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS build.daemon tools.e2e)
   else()
     es_e2e_test(e2e.${file} ${file} ${native} NEEDS build.daemon tools.e2e)
   endif()

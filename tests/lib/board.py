@@ -139,6 +139,11 @@ class Board:
         remove_cgroups(self.task_ids())
         shutil.rmtree(self.run_dir, ignore_errors=True)
 
+    def shut_down(self):
+        """Powers off in order, as `poweroff` does: the tasks stop before the power goes."""
+        self.es("shutdown")
+        self.power_off()
+
     def task_ids(self):
         try:
             return sorted(os.listdir(os.path.join(self.run_dir, "tasks")))

@@ -45,20 +45,25 @@ IMAGES = {
 }
 
 
+def library_path():
+    """LD_LIBRARY_PATH for the programs of the examples."""
+    root = os.path.realpath(f"{CACHE}/examples")
+    return ":".join(f"{root}{prefix}/lib/{os.uname().machine}-linux-gnu" for prefix in ("", "/usr"))
+
+
 def with_libraries(paths):
     """For each path in the image, where the file is on this machine."""
     root = os.path.realpath(f"{CACHE}/examples")
     assert os.path.isdir(root), "the programs of the examples are missing; run ./dev tools e2e"
     elsewhere = {"/usr/bin/prometheus": shutil.which("prometheus"), "/usr/bin/redis-server": f"{root}/usr/bin/redis-check-rdb"}
     files = {path: elsewhere.get(path, root + path) for path in paths}
-    search = ":".join(f"{root}{prefix}/lib/{os.uname().machine}-linux-gnu" for prefix in ("", "/usr"))
-    needed = subprocess.run(["ldd", *files.values()], env={**os.environ, "LD_LIBRARY_PATH": search},
+    needed = subprocess.run(["ldd", *files.values()], env={**os.environ, "LD_LIBRARY_PATH": library_path()},
                             capture_output=True, text=True, check=False).stdout
     return files | {path.removeprefix(root): path for path in re.findall(r"(/\S+) \(0x", needed)}
 
 
 def make_image(lab, name):
-    """Returns the path of an archive."""
+    """Returns the path of an archive. `image load` names it "postgres:15-alpine", for example."""
     paths, directories, settings = IMAGES[name]
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w") as tar:
@@ -69,4 +74,4 @@ def make_image(lab, name):
             info.uid = info.gid = NOBODY
             tar.addfile(info)
     layers = [busybox_layer(lab), gzip_layer(out.getvalue())]
-    return lab.write("debian.tar", archive_of_layers(layers, settings=settings))
+    return lab.write("debian.tar", archive_of_layers(layers, name.rpartition("/")[2], settings))

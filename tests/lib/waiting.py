@@ -28,3 +28,14 @@ def wait_for(what, condition, timeout=20, interval=0.05):
             detail = f"; last seen: {seen}" if seen not in (None, False) else ""
             raise Failed(f"expected within {timeout:g} s: {what}{detail}")
         time.sleep(interval)
+
+
+def expect_unchanged(what, observe, duration, interval=0.2):
+    """Polls `observe` for `duration`, and raises Failed if its value changes. For what must not
+    happen when a timer of the daemon expires. Both times are in seconds."""
+    __tracebackhide__ = True
+    first, began = observe(), time.monotonic()
+    while time.monotonic() - began < duration:
+        time.sleep(interval)
+        if (seen := observe()) != first:
+            raise Failed(f"expected no change of {what}; {first} became {seen} after {time.monotonic() - began:.1f} s")
