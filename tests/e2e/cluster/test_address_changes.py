@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from lib.outages import STARTUP_GRACE_S
 from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
@@ -80,7 +81,9 @@ def test_worker_off(lab):
     """The leader moves while a worker is off: the worker is Down, and found when it is back."""
     lab["w1"].power_off()
     change_address(lab.leader())
-    down = wait_status(lab, {"w1": "Down", "w2": "Ready", "m1": "Ready", "m2": "Ready", "m3": "Ready"}, 30)
+    wait_status(lab, {"w2": "Ready", "m1": "Ready", "m2": "Ready", "m3": "Ready"}, 30)
+    # If the same board leads again, it has not seen w1 since its start.
+    down = wait_status(lab, {"w1": "Down", "w2": "Ready", "m1": "Ready", "m2": "Ready", "m3": "Ready"}, STARTUP_GRACE_S + 10)
     lab["w1"].power_on()
     back = wait_all_ready(lab)
     print(f"Down after {down:.1f} s, Ready {back:.1f} s after the power came back")

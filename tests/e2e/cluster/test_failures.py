@@ -95,18 +95,19 @@ def test_leader_board_lost(lab):
 
 
 def test_link_down(lab):
-    """A cable is pulled: the tasks keep running, are replaced, and do not run twice afterwards."""
+    """A cable is pulled: its task keeps running and is replaced. Afterwards it stays, and the replacement stops."""
     manager = lab["m1"]
     manager.es("service", "create", "--detach", "--name", "web", "--replicas", "5", *SLEEPER)
-    manager.wait_running("web", 5)
+    before = {task["ID"] for task in manager.wait_running("web", 5)}
+    shims = {name: board.shims() for name, board in lab.boards.items()}
     lab.lan.unplug(lab["w2"].port)
     wait_for("five tasks without w2",
              lambda: "w2" not in manager.placement("web") and len(manager.running("web")) == 5, 20)
     assert len(lab["w2"].shims()) == 1
     lab.lan.replug(lab["w2"].port)
     wait_for("w2 to be ready", lambda: manager.nodes()["w2"]["Status"] == "Ready", 30)
-    wait_for("the old task of w2 to end", lambda: not lab["w2"].shims(), 20)
-    assert len(manager.running("web")) == 5, manager.placement("web")
+    wait_for("only the first processes", lambda: {name: board.shims() for name, board in lab.boards.items()} == shims, 20)
+    assert {task["ID"] for task in manager.running("web")} == before, manager.placement("web")
 
 
 @pytest.fixture
@@ -206,6 +207,4 @@ def test_quorum_lost(lab):
         lab[name].start_daemon()
     lab.wait_ready(["m1", "m2", "m3", "w1", "w2"], 3)
     manager = lab.leader()
-    manager.wait_running("web", 5)
-    kept = before & {task["ID"] for task in manager.running("web")}
-    assert len(kept) >= 3
+    wait_for("the same tasks", lambda: {task["ID"] for task in manager.running("web")} == before)

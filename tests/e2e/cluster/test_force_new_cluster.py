@@ -2,6 +2,7 @@
 data."""
 import pytest
 
+from lib.outages import STARTUP_GRACE_S
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
@@ -35,7 +36,8 @@ def test_force_new_cluster(lab):
     nodes = first.nodes()
     assert {name: node["ID"] for name, node in nodes.items()} == ids, nodes
     assert [name for name in nodes if nodes[name]["ManagerStatus"]] == ["m1"], nodes
-    first.wait_running("web", 5, timeout=30)
+    wait_for("five tasks on the remaining boards", lambda: sum(len(lab[name].shims()) for name in shims) == 5, STARTUP_GRACE_S + 30)
+    first.wait_running("web", 5)
     for name, before in shims.items():
         assert set(before) <= set(lab[name].shims())
     first.es("service", "create", "--detach", "--name", "after", *SLEEPER)

@@ -132,9 +132,10 @@ def test_token_not_in_process_list(lab):
 
 
 def test_blackout(lab):
-    """The whole cluster loses power and comes back."""
+    """The whole cluster loses power and comes back, with the same tasks on the same boards."""
     lab["m1"].es("service", "create", "--detach", "--name", "before", "--replicas", "3", *SLEEPER)
     lab["m1"].wait_running("before", 3)
+    tasks = {name: board.tasks_with_shims() for name, board in lab.boards.items()}
     ids = {name: node["ID"] for name, node in lab["m1"].nodes().items()}
     for board in lab.boards.values():
         board.power_off()
@@ -143,7 +144,9 @@ def test_blackout(lab):
     lab.wait_ready(list(lab.boards), 3)
     seen = {name: node["ID"] for name, node in lab.manager().nodes().items()}
     assert seen == ids
+    wait_for("the same tasks", lambda: {name: board.tasks_with_shims() for name, board in lab.boards.items()} == tasks)
     lab.leader().wait_running("before", 3)
+    assert len(lab.leader().tasks("before")) == 3, "expected no failed task"
 
 
 def test_stale_token(lab):

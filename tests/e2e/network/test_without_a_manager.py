@@ -1,6 +1,7 @@
 """Boards that boot in the field, without a manager, find the networks of their tasks again."""
 import pytest
 
+from lib.outages import STARTUP_GRACE_S
 from lib.outside import Outside
 from lib.programs import shell
 from lib.tasks import run_in_netns
@@ -103,5 +104,5 @@ def test_manager_avoids_board_that_is_off(lab):
     lab["m1"].power_on()
     seen = set()
     wait_for("the manager to miss w2", lambda: seen.update(responses(lab)) or
-             lab["m1"].nodes()["w2"]["Status"] == "Down")
+             lab["m1"].nodes()["w2"]["Status"] == "Down", STARTUP_GRACE_S + 20)
     assert "" not in seen

@@ -67,9 +67,11 @@ def test_data_survives(lab):
     board.kill_daemon()
     board.start_daemon()
     expect_starts(2)
+    (task,) = board.wait_running("db", 1)
     board.power_off()
     board.power_on()
     expect_starts(3)
+    assert board.tasks_with_shims() == [task["ID"]], "expected the same task after the power cut"
     reset_cluster(lab)
     board.es("volume", "prune", "-f")
     assert names(board, "-f", "dangling=true") == ["db-1"], names(board)

@@ -171,8 +171,10 @@ def test_reboot(lab):
     board.power_off()
     os.rmdir(flag)
     board.power_on()
-    wait_for("its start without a manager", lambda: lab.outside.fetch(board.ip, 8080))
+    wait_for("its start without a manager", lambda: fetch_from(board, task, "127.0.0.1"))
+    assert lab.outside.fetch(board.ip, 8080) == "", "expected no connection without a manager"
     manager.power_on()
-    wait_for("no more connections", lambda: lab.outside.fetch(board.ip, 8080) == "")
+    lab.wait_ready(lab.boards, 1)
+    wait_for("no connection with a manager", lambda: lab.outside.fetch(board.ip, 8080) == "")
     os.mkdir(flag)
     wait_for("the same task", lambda: lab.outside.fetch(board.ip, 8080) == task["ID"][:12])
