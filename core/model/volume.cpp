@@ -73,6 +73,12 @@ Status check_volume(const Volume& volume) {
   }
   if (bytes > kMaxVolumeSettingBytes)
     return invalid("the labels and options of a volume can have at most 8 KiB");
+  const auto disposable = volume.labels.find(kDisposableLabel);
+  if (disposable != volume.labels.end() && disposable->second != "true" &&
+      disposable->second != "false") {
+    return invalid("invalid value \"" + shortened(disposable->second) + "\" of the label " +
+                   kDisposableLabel + ": use true or false");
+  }
   if (volume.is_bind()) return check_bind(volume);
   if (volume.is_nfs() &&
       (volume.flag_value("addr").empty() || volume.option("device").find(':') == std::string::npos))

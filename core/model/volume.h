@@ -61,7 +61,7 @@ inline std::string anonymous_volume(TaskId task, size_t number) {
 }
 
 // Validation of user input. Errors: kInvalid; kUnsupported for drivers, types and mount flags that
-// edgeswarm does not implement.
+// edgeswarm does not implement. Pre: placeholders have been replaced.
 Status check_volume_name(const std::string& name);
 Status check_volume_driver(const std::string& driver);
 Status check_volume(const Volume& volume);

@@ -56,6 +56,10 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   ES_TRY(auto member, Member::start(std::move(member_ports), std::move(options),
                                     std::move(identity), loaded, containers));
   node_.member.set(std::move(member));
+  runtime->volumes().watch([&current = node_.member](std::vector<VolumeSummary> volumes) {
+    if (Member* running = current.get(); running != nullptr && !running->node().has_left())
+      running->driver().handle(node::VolumesChanged{std::move(volumes)});
+  });
   node_.log.info("this node is in a cluster",
                  {{"node", membership->node}, {"cluster", membership->cluster}});
   poll_timer_.after(kHostPollInterval);

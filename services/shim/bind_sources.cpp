@@ -18,7 +18,7 @@ void remove_option(char* options, size_t size, const char* quoted_name) {
   }
 }
 
-bool adjust_options(int config, const BindSource& source) {
+bool adjust_options(int config, const BindSource& source, bool& is_stateful) {
   const long flags = mount_flags(source.path);
   if (flags < 0 || seek(config, source.options_offset) < 0) return false;
   char options[kMaxMountOptionBytes];
@@ -33,12 +33,14 @@ bool adjust_options(int config, const BindSource& source) {
   const int directory = open_at(AT_FDCWD, source.path, O_PATH | O_DIRECTORY);
   if (directory == -ENOTDIR) remove_option(options, size, "\"rro\"");
   if (directory >= 0) close(directory);
+  if (source.may_hold_state && directory != -ENOTDIR && (flags & MS_RDONLY) == 0)
+    is_stateful = true;
   return seek(config, source.options_offset) >= 0 && write(config, options, size) == n;
 }
 
 }  // namespace
 
-bool prepare_bind_mounts(const Options& options, Reason& reason) {
+bool prepare_bind_mounts(const Options& options, bool& is_stateful, Reason& reason) {
   for (char** word = options.words; word + 1 != options.runtime; ++word) {
     BindSource source;
     if (!parse_source(*word, source)) continue;
@@ -49,7 +51,7 @@ bool prepare_bind_mounts(const Options& options, Reason& reason) {
       return false;
     }
     const int config = open_at(kTaskDirectory, "config.json", O_RDWR);
-    const bool is_adjusted = config >= 0 && adjust_options(config, source);
+    const bool is_adjusted = config >= 0 && adjust_options(config, source, is_stateful);
     if (config >= 0) close(config);
     if (!is_adjusted) {
       reason.add("cannot copy the mount flags of the bind source path ");

@@ -88,7 +88,8 @@ int run(char** argv, char** envp) {
     return 1;
   }
   log.open(kLogDirectory, options.segment_bytes, options.segments);
-  if (!prepare_bind_mounts(options, reason)) {
+  bool is_stateful = false;
+  if (!prepare_bind_mounts(options, is_stateful, reason)) {
     start_failed(reason);
     return 1;
   }
@@ -100,7 +101,7 @@ int run(char** argv, char** envp) {
   task_output.open('o', options.has_terminal ? receive_terminal(kConsoleSocket) : out[0]);
   if (options.has_terminal) expose_input(task_output.fd());
   task_errors.open('e', err[0]);
-  write_started_record(kTaskDirectory, pid);
+  write_started_record(kTaskDirectory, pid, is_stateful);
   close(kStartingPipe);
 
   Exit exit = exit_of_status(watch(pid, child_signals));

@@ -69,7 +69,9 @@ bool parse_options(char** argv, Options& out) {
 }
 
 bool parse_source(const char* word, BindSource& out) {
-  const Bytes value = after_prefix(bytes_of(word), bytes_of("--source="));
+  Bytes value = after_prefix(bytes_of(word), bytes_of("--data-source="));
+  out.may_hold_state = value.data != nullptr;
+  if (!out.may_hold_state) value = after_prefix(bytes_of(word), bytes_of("--source="));
   for (size_t i = 0; i < value.size; ++i) {
     if (value.data[i] != ':') continue;
     out.path = value.data + i + 1;

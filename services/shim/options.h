@@ -44,10 +44,11 @@ struct Options {
 // Returns false if the command line is invalid.
 bool parse_options(char** argv, Options& out);
 
-// The source of a bind mount, from --source=OFFSET:PATH.
+// The source of a bind mount, from --source=OFFSET:PATH or --data-source=OFFSET:PATH.
 struct BindSource {
   const char* path = nullptr;
-  size_t options_offset = 0;  // in config.json
+  size_t options_offset = 0;    // in config.json
+  bool may_hold_state = false;  // --data-source
 };
 
 // Returns false if `word` is another option, or invalid.

@@ -52,10 +52,11 @@ void write_shim_record(int directory) {
   write_record(directory, "shim.tmp", "shim", record);
 }
 
-void write_started_record(int directory, int pid) {
+void write_started_record(int directory, int pid, bool is_stateful) {
   Record record;
   add_line(record, "pid", static_cast<uint64_t>(pid));
   add_line(record, "started_ns", static_cast<uint64_t>(now_ns()));
+  add_line(record, "stateful", is_stateful ? 1 : 0);
   write_record(directory, "started.tmp", "started", record);
 }
 

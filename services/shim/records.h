@@ -17,7 +17,7 @@ void reserve_exit_record(int directory);
 
 // Writes the shim's process id, for a daemon that finds the directory locked.
 void write_shim_record(int directory);
-void write_started_record(int directory, int pid);
+void write_started_record(int directory, int pid, bool is_stateful);
 
 struct Exit {
   int code = 0;    // 128 + signal if a signal ended it

@@ -145,7 +145,8 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
   else if (config.open_stdin)
     command.push_back("--stdin");
   for (const BindSource& source : bundle.bind_sources)
-    command.push_back("--source=" + std::to_string(source.options_offset) + ":" + source.path);
+    command.push_back((source.may_hold_state ? "--data-source=" : "--source=") +
+                      std::to_string(source.options_offset) + ":" + source.path);
   return with_oci_runtime(context, std::move(command),
                           run_command(context.oci_runtime, runtime_state_directory(options),
                                       directory.path(), directory.name(), config.tty));

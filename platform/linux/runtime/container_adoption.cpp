@@ -79,7 +79,8 @@ ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& direc
   RunningContainer& container = watch(directory, task, stop, shim_pid, std::move(shim_process));
   // It is still starting: a later event reports the process id.
   if (!container.resume()) container.expect_start({}, options_.start_timeout);
-  return ports::ContainerStarted{container.pid(), read_health(directory.path())};
+  return ports::ContainerStarted{container.pid(), read_health(directory.path()),
+                                 read_storage(directory.path())};
 }
 
 // Cleans up a container that no shim watches, and returns its last event. Kills it if it has no

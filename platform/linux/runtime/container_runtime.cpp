@@ -130,7 +130,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
             return os::read_small_file(own).value_or("");
           },
           options_.log.with_component("network"), options_.has_ipv6),
-      volumes_(loop, options_.volumes_directory),
+      volumes_(loop, options_.volumes_directory, options_.log),
       queue_timer_(loop, [this] { process_queue(); }),
       cgroup_timer_(loop, [this] {
         for (const auto& [name, tries] : std::exchange(busy_cgroups_, {}))

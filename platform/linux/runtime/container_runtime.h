@@ -42,6 +42,9 @@ class ContainerRuntime final : public ports::Runtime {
   void stop(TaskId task) override;
   void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
+  void set_volume_aside(const std::string& name, const std::string& new_name) override {
+    volumes_.set_aside(name, new_name);
+  }
   void update_network(const std::vector<wire::NetworkState>& states,
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
@@ -49,7 +52,7 @@ class ContainerRuntime final : public ports::Runtime {
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
   const dataplane::TaskNetwork& network() const { return network_; }
-  ports::Volumes& volumes() { return volumes_; }
+  volumes::LocalVolumes& volumes() { return volumes_; }
 
   // The program that creates the containers: "crun" or "runc".
   std::string_view oci_runtime_name() const { return name_of(oci_runtime_.kind); }

@@ -41,7 +41,8 @@ constexpr const char* kInitPath = "/sbin/docker-init";
 // on a file server that hangs (services/shim/bind_sources.h).
 struct BindSource {
   std::string path;
-  size_t options_offset = 0;  // in config.json: the mount options that depend on the source
+  size_t options_offset = 0;    // in config.json: the mount options that depend on the source
+  bool may_hold_state = false;  // the container is stateful if this is a writable directory
 };
 
 struct OciConfig {

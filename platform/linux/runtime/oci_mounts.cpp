@@ -102,7 +102,8 @@ BindSource write_bind_mount(JsonWriter& out, const Mount& mount, const BundleInf
   for (const char* flag : {"ro", "nosuid", "nodev", "noexec"}) out.text(flag);
   if (mount.read_only && info.recursive_read_only) out.text("rro");
   end_mount(out);
-  return {mount.source, offset};
+  const Volume volume{{}, mount.volume.labels, mount.volume.driver.options};
+  return {mount.source, offset, !mount.read_only && holds_state(volume)};
 }
 
 }  // namespace

@@ -68,7 +68,8 @@ void RunningContainer::check_started() {
   }
   start_timer_.cancel();
   const bool stop_now = std::exchange(stop_requested_, false);
-  listener_(ports::ContainerStarted{pid_, read_health(directory_.path())});
+  listener_(ports::ContainerStarted{pid_, read_health(directory_.path()),
+                                    read_storage(directory_.path())});
   if (stop_now) stop();
 }
 

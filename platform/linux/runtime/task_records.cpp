@@ -47,6 +47,12 @@ int read_container_pid(const std::string& task_directory) {
   return static_cast<int>(number(read_record(task_directory + "/started"), "pid"));
 }
 
+Storage read_storage(const std::string& task_directory) {
+  const RecordLines lines = read_record(task_directory + "/started");
+  if (!lines.contains("stateful")) return Storage::kUnknown;
+  return number(lines, "stateful") != 0 ? Storage::kStateful : Storage::kStateless;
+}
+
 int read_shim_pid(const std::string& task_directory) {
   return static_cast<int>(number(read_record(task_directory + "/shim"), "pid"));
 }

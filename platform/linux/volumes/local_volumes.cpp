@@ -1,11 +1,25 @@
 #include "platform/linux/volumes/local_volumes.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace es::volumes {
 
-LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory)
+namespace {
+
+// Tasks may wait for the report, but a disk that fails to read rarely recovers at once.
+constexpr Duration kScanRetryInterval = seconds(10);
+
+bool is_named_volume(const Mount& mount) {
+  return mount.is_volume() && !mount.volume.labels.contains(kAnonymousLabel);
+}
+
+}  // namespace
+
+LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log)
     : store_(std::move(directory)),
+      log_(std::move(log)),
+      scan_timer_(loop, [this] { start_scan(); }),
       results_(loop, loop::Jobs::kMaxJobs),
       disk_([this](std::function<void()> work) { results_.post(std::move(work)); }, 1) {
   disk_.start<std::string>([this](const loop::Job&) { return store_.empty_trash(); },
@@ -26,30 +40,41 @@ void LocalVolumes::find(std::string name, Done<Volume> done) {
 }
 
 void LocalVolumes::create(Volume volume, Done<Volume> done) {
-  disk_.start<Volume>(
-      [this, volume = std::move(volume)](const loop::Job&) { return store_.create(volume); },
-      std::move(done));
+  const auto work = [this, volume = std::move(volume)](const loop::Job& job) {
+    Result<Volume> created = store_.create(volume);
+    scan(job);
+    return created;
+  };
+  disk_.start<Volume>(work, std::move(done));
 }
 
 void LocalVolumes::remove(std::vector<std::string> names, Done<uint64_t> done) {
-  const auto work = [this, names = std::move(names)](const loop::Job&) -> Result<uint64_t> {
-    uint64_t sum = 0;
-    for (const std::string& name : names) {
-      ES_TRY(const uint64_t freed, store_.remove(name));
-      sum += freed;
-    }
-    return sum;
+  const auto work = [this, names = std::move(names)](const loop::Job& job) {
+    Result<uint64_t> freed = remove_each(names);
+    scan(job);
+    return freed;
   };
   disk_.start<uint64_t>(work, std::move(done));
 }
 
+Result<uint64_t> LocalVolumes::remove_each(const std::vector<std::string>& names) const {
+  uint64_t sum = 0;
+  for (const std::string& name : names) {
+    ES_TRY(const uint64_t freed, store_.remove(name));
+    sum += freed;
+  }
+  return sum;
+}
+
 void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
                           Done<std::vector<Mount>> done) {
+  uses_.erase(task);  // of its earlier container
   for (const Mount& mount : mounts) {
     if (mount.is_volume()) uses_[task].push_back(mount.source);
   }
-  const auto work = [this, mounts = std::move(mounts),
-                     rootfs = std::move(rootfs)](const loop::Job&) -> Result<std::vector<Mount>> {
+  const bool has_named = std::ranges::any_of(mounts, is_named_volume);
+  auto attach_each = [this, mounts = std::move(mounts),
+                      rootfs = std::move(rootfs)]() -> Result<std::vector<Mount>> {
     std::vector<Mount> attached;
     for (const Mount& mount : mounts) {
       Result<Mount> one = mount.is_volume() ? store_.attach(mount, rootfs) : mount;
@@ -58,6 +83,11 @@ void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string ro
       attached.push_back(std::move(one).value());
     }
     return attached;
+  };
+  const auto work = [this, has_named, attach_each = std::move(attach_each)](const loop::Job& job) {
+    Result<std::vector<Mount>> result = attach_each();
+    if (has_named) scan(job);
+    return result;
   };
   disk_.start<std::vector<Mount>>(work, std::move(done));
 }
@@ -83,8 +113,54 @@ void LocalVolumes::release(TaskId task) {
     for (const auto& [other, used] : uses_) {
       for (const std::string& name : used) std::erase(*names, name);
     }
-    remove(std::move(names).value(), [](const auto&) {});
+    disk_.start<uint64_t>(
+        [this, unused = std::move(names).value()](const loop::Job&) { return remove_each(unused); },
+        [](const auto&) {});
   });
+}
+
+void LocalVolumes::set_aside(std::string name, std::string new_name) {
+  const auto work = [this, name, new_name = std::move(new_name)](const loop::Job& job) {
+    Status renamed = store_.set_aside(name, new_name);
+    scan(job);
+    return renamed;
+  };
+  disk_.start(work, [this, name = std::move(name)](const Status& renamed) {
+    if (!renamed.ok())
+      log_.error("cannot set a volume aside", {{"volume", name}, {"error", renamed.error()}});
+  });
+}
+
+void LocalVolumes::watch(Listener listener) {
+  listener_ = std::move(listener);
+  reported_.reset();
+  start_scan();
+}
+
+void LocalVolumes::start_scan() {
+  const auto work = [this](const loop::Job& job) {
+    scan(job);
+    return Status();
+  };
+  disk_.start(work, [this](const Status& started) {
+    if (!started.ok()) report(started.error());
+  });
+}
+
+// Also after work that has failed, because a part of it may be done.
+void LocalVolumes::scan(const loop::Job& job) {
+  job.post([this, volumes = store_.summarize()] { report(volumes); });
+}
+
+void LocalVolumes::report(const Result<std::vector<VolumeSummary>>& volumes) {
+  if (!listener_) return;
+  if (!volumes.ok()) {
+    log_.error("cannot list the volumes of this node", {{"error", volumes.error()}});
+    scan_timer_.after(kScanRetryInterval);
+  } else if (reported_ != *volumes) {
+    reported_ = *volumes;
+    listener_(*volumes);
+  }
 }
 
 }  // namespace es::volumes

@@ -2,20 +2,26 @@
 // LocalVolumes: implements the Volumes port, and prepares the volumes of containers. It runs on the
 // loop's thread. A serial queue of jobs does the work on the disk, in the order of the calls.
 
+#include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/ports/volumes.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/mailbox.h"
+#include "platform/linux/loop/timer.h"
 #include "platform/linux/volumes/volume_store.h"
 
 namespace es::volumes {
 
 class LocalVolumes final : public ports::Volumes {
  public:
-  LocalVolumes(loop::Loop& loop, std::string directory);
+  using Listener = std::function<void(std::vector<VolumeSummary>)>;
+
+  LocalVolumes(loop::Loop& loop, std::string directory, Logger log);
   // Waits for the work that was requested.
   ~LocalVolumes() override;
 
@@ -35,10 +41,26 @@ class LocalVolumes final : public ports::Volumes {
   // Call it when the task's container is gone. Removes its anonymous volumes, unless another one
   // uses them.
   void release(TaskId task);
+  // See ports::Runtime::set_volume_aside(). Logs a failure.
+  void set_aside(std::string name, std::string new_name);
+  // Calls `listener` with all named volumes: soon, and whenever they have changed, before the
+  // `done` of that change. While they cannot be read, it is not called. Replaces an earlier one.
+  void watch(Listener listener);
 
  private:
+  // These two run in jobs.
+  Result<uint64_t> remove_each(const std::vector<std::string>& names) const;
+  void scan(const loop::Job& job);
+
+  void start_scan();
+  void report(const Result<std::vector<VolumeSummary>>& volumes);
+
   const VolumeStore store_;
-  std::map<TaskId, std::vector<std::string>> uses_;  // no list is empty
+  Logger log_;
+  Listener listener_;
+  std::optional<std::vector<VolumeSummary>> reported_;  // to this listener
+  loop::Timer scan_timer_;                              // only after a failure
+  std::map<TaskId, std::vector<std::string>> uses_;     // no list is empty
   loop::Mailbox results_;
   loop::Jobs disk_;  // last: its thread ends first
 };

@@ -39,6 +39,19 @@ bool holds_volume(const std::string& directory) {
   return os::exists(directory + "/volume") || os::exists(directory + "/_data");
 }
 
+// Unlike os::exists(), does not take a failure of the disk for a missing file.
+Result<bool> is_present(const std::string& path) {
+  if (access(path.c_str(), F_OK) == 0) return true;
+  if (errno == ENOENT || errno == ENOTDIR) return false;
+  return os::os_error("cannot access " + path);
+}
+
+// The name that the volume had when it was released; empty if it was not.
+std::string released_name(const Volume& volume) {
+  const auto label = volume.labels.find(kReleasedLabel);
+  return label == volume.labels.end() ? std::string() : label->second;
+}
+
 Status make_data_directory(const std::string& directory) {
   const std::string data = directory + "/_data";
   if (os::exists(data) || (mkdir(data.c_str(), 0700) == 0 && chmod(data.c_str(), 0755) == 0))
@@ -94,10 +107,15 @@ Result<os::FileHandle> new_tmpfs(const std::string& options) {
 
 }  // namespace
 
-std::vector<std::string> VolumeStore::names() const {
+// Stops at one more than the limit, which only a user who copies directories can exceed.
+Result<std::vector<std::string>> VolumeStore::names() const {
   std::vector<std::string> found;
   os::DirectoryReader directory(directory_);
-  while (const dirent* one = directory && found.size() < kMaxVolumes ? directory.next() : nullptr) {
+  if (!directory && errno == ENOENT) return found;
+  while (found.size() <= kMaxVolumesPerNode) {
+    const dirent* one = directory ? directory.next() : nullptr;
+    if (one == nullptr && errno != 0) return os::os_error("cannot read " + directory_);
+    if (one == nullptr) break;
     if (one->d_name[0] != '.') found.emplace_back(one->d_name);
   }
   std::ranges::sort(found);
@@ -106,17 +124,42 @@ std::vector<std::string> VolumeStore::names() const {
 
 Result<std::vector<Volume>> VolumeStore::list() const {
   std::vector<Volume> volumes;
-  for (const std::string& name : names()) {
+  ES_TRY(const std::vector<std::string> all, names());
+  for (const std::string& name : all) {
     if (holds_volume(directory_of(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
   }
   return volumes;
 }
 
+Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
+  ES_TRY(const std::vector<std::string> all, names());
+  if (all.size() > kMaxVolumesPerNode)
+    return Error{Errc::kLimit, directory_ + " has too many volumes; remove unused ones"};
+  std::vector<VolumeSummary> summaries;
+  for (const std::string& name : all) {
+    if (!check_volume_name(name).ok()) continue;
+    ES_TRY(const bool has_record, is_present(directory_of(name) + "/volume"));
+    ES_TRY(const bool has_data, is_present(data_path(name)));
+    if (!has_record && !has_data) continue;
+    Result<Volume> record = read_record(name);
+    if (!record.ok() && record.error().code != Errc::kCorrupt) return record.error();
+    const Volume volume = std::move(record).value_or({name, {}, {}});  // its data is still there
+    if (!volume.labels.contains(kAnonymousLabel))
+      summaries.push_back({name, volume.created_at, is_bindable(volume)});
+  }
+  return summaries;
+}
+
 Result<Volume> VolumeStore::find(const std::string& name) const {
   if (!check_volume_name(name).ok() || !holds_volume(directory_of(name)))
     return not_found("get " + shortened(name) + ": no such volume");
+  return read_record(name);
+}
+
+Result<Volume> VolumeStore::read_record(const std::string& name) const {
   const std::string record = directory_of(name) + "/volume";
-  if (!os::exists(record)) return Volume{name, {}, {}};  // copied here from Docker
+  ES_TRY(const bool has_record, is_present(record));
+  if (!has_record) return Volume{name, {}, {}};  // copied here from Docker
   ES_TRY(const std::string bytes, os::read_small_file(record));
   auto volume = wire::decode<Volume>(bytes);
   if (!volume.ok())
@@ -139,10 +182,13 @@ Result<Volume> VolumeStore::create(Volume volume) const {
     ES_CHECK(make_data_directory(directory_of(volume.name)));  // users remove it to start again
     return find(volume.name);
   }
-  if (names().size() >= kMaxVolumes) {
-    return Error{Errc::kLimit, "this node has reached its limit of " + std::to_string(kMaxVolumes) +
+  ES_TRY(const std::vector<std::string> all, names());
+  if (all.size() >= kMaxVolumesPerNode) {
+    return Error{Errc::kLimit, "this node has reached its limit of " +
+                                   std::to_string(kMaxVolumesPerNode) +
                                    " volumes; remove unused ones with `volume prune`"};
   }
+  if (volume.is_bind()) ES_CHECK(check_device_not_released(volume));
   if (volume.is_tmpfs()) {
     ES_TRY([[maybe_unused]] const auto trial, new_tmpfs(volume.option("o")));
   }
@@ -152,6 +198,35 @@ Result<Volume> VolumeStore::create(Volume volume) const {
   ES_CHECK(save_volume(scratch, volume));
   ES_CHECK(os::rename_durably(scratch, directory_of(volume.name)));
   return volume;
+}
+
+// The files of a volume with o=bind are the user's, and stay where they are when it is set aside.
+Status VolumeStore::check_device_not_released(const Volume& volume) const {
+  const std::string device = normalized_path(volume.option("device"));
+  ES_TRY(const std::vector<Volume> all, list());
+  for (const Volume& other : all) {
+    if (released_name(other) != volume.name || !other.is_bind() ||
+        normalized_path(other.option("device")) != device)
+      continue;
+    return Error{Errc::kConflict,
+                 device + " holds a released copy; move its files away if they are outdated, " +
+                     "then run `edgeswarm volume rm " + other.name + "` on this node"};
+  }
+  return {};
+}
+
+// The label comes first, so that `volume prune` never sees the new name without it.
+Status VolumeStore::set_aside(const std::string& name, const std::string& new_name) const {
+  ES_CHECK(check_volume_name(name));
+  ES_CHECK(check_volume_name(new_name));
+  if (!holds_volume(directory_of(name)) || holds_volume(directory_of(new_name))) return {};
+  Result<Volume> record = read_record(name);
+  if (!record.ok() && record.error().code != Errc::kCorrupt) return record.error();
+  Volume volume = std::move(record).value_or({name, {}, {}});
+  volume.labels.erase(kAnonymousLabel);
+  volume.labels[kReleasedLabel] = name;
+  ES_CHECK(save_volume(directory_of(name), volume));
+  return os::rename_durably(directory_of(name), directory_of(new_name));
 }
 
 // There are several, because a mount point or an immutable file can make one stay.
@@ -183,10 +258,15 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
 
 Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const {
   ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
+  if (released_name(volume) == volume.name) {
+    return Error{Errc::kConflict, "this copy was released; to use it all the same, remove " +
+                                      directory_of(volume.name) + "/volume"};
+  }
   // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)
     ES_CHECK(save_volume(directory_of(volume.name), volume));
   mount.type = MountType::kBind;
+  mount.volume.labels = volume.labels;
   mount.volume.driver.options = volume.options;
   mount.source = volume.is_bind() ? volume.option("device") : data_path(volume.name);
   mount.read_only = mount.read_only || volume.has_flag("ro");

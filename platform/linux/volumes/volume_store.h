@@ -17,11 +17,9 @@
 #include "core/base/result.h"
 #include "core/model/mount.h"
 #include "core/model/volume.h"
+#include "core/model/volume_copy.h"
 
 namespace es::volumes {
-
-// Per node. Bounds the time and memory of list(), which reads the record of each volume.
-constexpr size_t kMaxVolumes = 4'096;
 
 // For the errors, see core/ports/volumes.h.
 class VolumeStore {
@@ -30,15 +28,21 @@ class VolumeStore {
   explicit VolumeStore(std::string directory) : directory_(std::move(directory)) {}
 
   Result<std::vector<Volume>> list() const;
+  // Returns all named volumes, by name, or an error: the cluster takes a missing one for removed.
+  Result<std::vector<VolumeSummary>> summarize() const;
   Result<Volume> find(const std::string& name) const;
+  // Errors: also kConflict for a volume with o=bind whose directory holds its released copy.
   Result<Volume> create(Volume volume) const;
+  // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
+  Status set_aside(const std::string& name, const std::string& new_name) const;
   // Returns the number of bytes that were freed.
   Result<uint64_t> remove(const std::string& name) const;
   // Completes earlier removals, as far as possible. Returns a free path for the next one.
   Result<std::string> empty_trash() const;
 
   // Creates the volume of the mount if necessary, and fills an empty one from `rootfs`, in which
-  // nothing may run yet. Returns the bind mount that gives it to a container.
+  // nothing may run yet. Returns the bind mount that gives it to a container, with the labels and
+  // options that the volume really has.
   Result<Mount> attach(Mount mount, const std::string& rootfs) const;
 
   // Any thread may call this.
@@ -47,7 +51,9 @@ class VolumeStore {
  private:
   std::string directory_of(const std::string& name) const { return directory_ + "/" + name; }
   std::string nfs_path(const std::string& name) const { return directory_ + "/.nfs/" + name; }
-  std::vector<std::string> names() const;
+  Result<std::vector<std::string>> names() const;
+  Result<Volume> read_record(const std::string& name) const;
+  Status check_device_not_released(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
   Status fill(const std::string& name, int source) const;
   Status move_seed(const std::string& name) const;

@@ -51,6 +51,33 @@ std::string mounts_seen(Sandbox& sandbox, std::vector<Mount> mounts) {
   return sandbox.run(config);
 }
 
+ES_CONTAINER_TEST("only a directory that the container can write to makes it stateful") {
+  Sandbox sandbox;
+  const NodeMount plain(sandbox.directory() + "/plain");
+  const NodeMount locked(sandbox.directory() + "/locked", MS_RDONLY);
+  Mount cache{MountType::kVolume, "cache", "/mnt"};
+  cache.volume.labels[kDisposableLabel] = "true";
+  const std::pair<Mount, Storage> cases[] = {
+      {bind_mount(plain.path()), Storage::kStateful},
+      {bind_mount(plain.path(), true), Storage::kStateless},
+      {bind_mount(locked.path()), Storage::kStateless},
+      {Mount{MountType::kBind, plain.path() + "/file", "/given"}, Storage::kStateless},
+      {Mount{MountType::kTmpfs, "", "/mnt"}, Storage::kStateless},
+      {Mount{MountType::kVolume, "data", "/mnt"}, Storage::kStateful},
+      {Mount{MountType::kVolume, "data", "/mnt", true}, Storage::kStateless},
+      {cache, Storage::kStateless},
+      // The labels of the existing volume count.
+      {Mount{MountType::kVolume, "cache", "/mnt"}, Storage::kStateless}};
+  for (const auto& one : cases) {
+    CAPTURE(one.first.source);
+    auto config = sandbox.script("true");
+    config.mounts = {one.first};
+    sandbox.run(config);
+    REQUIRE(sandbox.started(config.task) != nullptr);
+    CHECK(sandbox.started(config.task)->storage == one.second);
+  }
+}
+
 ES_CONTAINER_TEST("a bind mount keeps the flags of its source") {
   for (const std::string& oci_runtime : installed_oci_runtimes()) {
     CAPTURE(oci_runtime);

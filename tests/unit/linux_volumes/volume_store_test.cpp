@@ -119,9 +119,70 @@ TEST_CASE("manual changes in one volume block neither it nor others") {
   CHECK(count_files(disk.path() + "/volumes") == 0);
 }
 
+TEST_CASE("the summary has all named volumes, or fails") {
+  const Disk disk;
+  CHECK(disk.store.summarize()->empty());
+  REQUIRE(disk.store.create({"anonymous", {{kAnonymousLabel, ""}}, {}}).ok());
+  REQUIRE(disk.store.create({"cache", {{kDisposableLabel, "true"}}, {}}).ok());
+  const WallTime created = disk.store.create({"db", {}, {}})->created_at;
+  std::ofstream(disk.make("volumes/torn") + "/volume") << "\xff";
+  disk.make("volumes/lost+found");
+  const auto all = disk.store.summarize();
+  REQUIRE(all->size() == 3);
+  CHECK(!all->at(0).is_bindable);
+  CHECK(all->at(1) == VolumeSummary{"db", created, true});
+  CHECK(all->at(2) == VolumeSummary{"torn", {}, true});
+
+  std::filesystem::create_symlink("loop", disk.path() + "/volumes/loop");
+  CHECK(!disk.store.summarize().ok());
+  CHECK(!VolumeStore(disk.path() + "/volumes/loop").summarize().ok());
+}
+
+TEST_CASE("a volume that is set aside keeps its files, and is not reused") {
+  const Disk disk;
+  REQUIRE(disk.attach().ok());
+  std::ofstream(disk.data + "/row") << "old";
+  REQUIRE(disk.store.set_aside("db", "db.released-1").ok());
+  CHECK(disk.store.find("db.released-1")->labels == Labels{{kReleasedLabel, "db"}});
+  CHECK(disk.store.set_aside("db", "db.released-2").ok());
+  CHECK(!disk.store.find("db.released-2").ok());
+
+  REQUIRE(disk.attach().ok());
+  CHECK(count_files(disk.data) == 0);
+  CHECK(disk.store.set_aside("db", "db.released-1").ok());  // a repeated request
+  CHECK(disk.store.find("db")->labels.empty());
+  CHECK(read_file(disk.store.data_path("db.released-1") + "/row") == "old");
+}
+
+TEST_CASE("after a power cut between the label and the new name, no task gets the volume") {
+  const Disk disk;
+  REQUIRE(disk.store.create({"db", {{kReleasedLabel, "db"}}, {}}).ok());
+  CHECK(disk.attach().error().code == Errc::kConflict);
+  REQUIRE(disk.store.set_aside("db", "db.released-1").ok());
+  CHECK(disk.attach().ok());
+}
+
+TEST_CASE("the directory of a released volume with o=bind is not reused") {
+  const Disk disk;
+  const auto at = [](const char* device) {
+    return Volume{"db", {}, {{"o", "bind"}, {"device", device}}};
+  };
+  REQUIRE(disk.store.create(at("/mnt/usb")).ok());
+  REQUIRE(disk.store.set_aside("db", "db.released-1").ok());
+  CHECK(disk.store.create(at("/mnt/usb/")).error().code == Errc::kConflict);
+  REQUIRE(disk.store.remove("db.released-1").ok());
+  CHECK(disk.store.create(at("/mnt/usb")).ok());
+}
+
+TEST_CASE("a volume is disposable or not") {
+  const Disk disk;
+  CHECK(disk.store.create({"db", {{kDisposableLabel, "yes"}}, {}}).error().code == Errc::kInvalid);
+  CHECK(disk.store.create({"db", {{kDisposableLabel, "false"}}, {}}).ok());
+}
+
 TEST_CASE("a node has a limited number of volumes") {
   const Disk disk;
-  for (size_t i = 0; i < kMaxVolumes; ++i) disk.make("volumes/v" + std::to_string(i));
+  for (size_t i = 0; i < kMaxVolumesPerNode; ++i) disk.make("volumes/v" + std::to_string(i));
   CHECK(disk.attach().error().code == Errc::kLimit);
 }
 
