@@ -62,6 +62,11 @@ void Call::reply(const Json& document, int status) const {
 
 void Call::reply_empty(int status) const { responder.send({status, {}, {}}); }
 
+void Call::reply_warnings(const std::vector<std::string>& warnings) const {
+  if (warnings.empty()) return reply_empty();
+  reply({{"Warnings", warnings}});
+}
+
 void Call::fail(const Error& error) const {
   responder.send(http::error_response(status_of(error.code), error.message));
 }

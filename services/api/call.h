@@ -46,6 +46,9 @@ class Call : public Backends {
 
   void reply(const Json& document, int status = 200) const;
   void reply_empty(int status = 200) const;
+  // Sends {"Warnings": [...]}, or no body if there are none. Docker's clients ignore the body of
+  // a response that has none in Docker.
+  void reply_warnings(const std::vector<std::string>& warnings) const;
   void fail(const Error& error) const;
 
   // Wraps a function that handles a result. If the result is an error, sends it as the response

@@ -23,19 +23,25 @@ NodeView node_view(const Backends& backends, const Node& node) {
   return view;
 }
 
-TaskStatus current_status(const Backends& backends, NodeId self, const Task& task) {
+namespace {
+
+// One early failure may be an accident; a second one in a row is a crash loop.
+constexpr uint64_t kMinCrashLoopFailures = 2;
+
+TaskStatus latest_status(const Backends& backends, NodeId self, const Task& task) {
   const bool is_live = task.status.state > TaskState::kAssigned && !is_terminal(task.status.state);
   if (!is_live || task.node_id != self) return task.status;
   const auto observed = backends.tasks.observed_status(task.id);
+  // The status of a running task still changes when its node restarts the container.
+  if (observed && observed->state == TaskState::kRunning) return *observed;
   if (observed) return observed->state > task.status.state ? *observed : task.status;
   TaskStatus status;
   status.timestamp = task.status.timestamp;
   status.state = TaskState::kAssigned;
   status.message = "not checked yet since this node started";
+  status.restarts = task.status.restarts;
   return status;
 }
-
-namespace {
 
 // The networks of a task, with its addresses there.
 Json attachments_document(const state::Tables& tables, const Task& task) {
@@ -57,6 +63,12 @@ Json attachments_document(const state::Tables& tables, const Task& task) {
 }
 
 }  // namespace
+
+TaskStatus current_status(const Backends& backends, NodeId self, const Task& task) {
+  TaskStatus status = latest_status(backends, self, task);
+  if (is_interrupted(status)) status.state = TaskState::kStarting;
+  return status;
+}
 
 Json task_view(const Backends& backends, NodeId self, const Task& task) {
   Task current = task;
@@ -85,20 +97,27 @@ Json service_status(const Backends& backends, const Service& service) {
   uint64_t running = 0;
   uint64_t wanted_to_run = 0;
   uint64_t completed = 0;
+  uint64_t crash_looping = 0;
   for (const auto& task : backends.cluster.tables()->tasks_of_service(service.id)) {
     if (is_job && task->job_iteration.value_or(0) != iteration) continue;
-    const TaskState state = current_status(backends, self, *task).state;
+    const TaskStatus status = current_status(backends, self, *task);
+    const TaskState state = status.state;
     if (state == TaskState::kComplete) ++completed;
     const bool is_done = is_job && state == TaskState::kComplete;
-    if (task->desired_state <= TaskState::kComplete && !is_done) ++wanted_to_run;
+    if (task->desired_state <= TaskState::kComplete && !is_done) {
+      ++wanted_to_run;
+      if (status.restarts.failure_streak >= kMinCrashLoopFailures) ++crash_looping;
+    }
     // The last report of a node that is down may be outdated.
     if (state == TaskState::kRunning &&
         backends.cluster.liveness(task->node_id) != NodeState::kDown)
       ++running;
   }
-  return Json{{"RunningTasks", running},
-              {"DesiredTasks", desired_tasks(service, wanted_to_run)},
-              {"CompletedTasks", is_job ? completed : 0}};
+  Json out{{"RunningTasks", running},
+           {"DesiredTasks", desired_tasks(service, wanted_to_run)},
+           {"CompletedTasks", is_job ? completed : 0}};
+  if (crash_looping > 0) out["CrashLoopingTasks"] = crash_looping;
+  return out;
 }
 
 }  // namespace es::api

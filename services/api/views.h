@@ -14,11 +14,12 @@ NodeView node_view(const Backends& backends, const Node& node);
 // Returns the current status of a task. `self` is this node. For tasks of other nodes, this is the
 // reported status in the tables. For its own tasks, this node uses its own observation: a status
 // from before its start may be outdated, so the task counts as assigned until the node has observed
-// it.
+// it. A task that is_interrupted() counts as starting.
 TaskStatus current_status(const Backends& backends, NodeId self, const Task& task);
 Json task_view(const Backends& backends, NodeId self, const Task& task);
 
 // ServiceStatus: the number of tasks that run, that should run, and, for jobs, that have completed.
+// CrashLoopingTasks, which Docker does not have, is present only if there are some.
 Json service_status(const Backends& backends, const Service& service);
 
 }  // namespace es::api

@@ -132,6 +132,12 @@ Json task_document(const Task& task) {
     for (const PublishedPort& port : task.host_ports)
       out["Status"]["PortStatus"]["Ports"].push_back(json::write(port));
   }
+  // Docker has no Restarts. A task that was never restarted has none either.
+  if (const uint64_t count = task.attempt + task.status.restarts.local_count; count > 0)
+    out["Status"]["Restarts"]["Count"] = count;
+  if (task.desired_state == TaskState::kReady && task.start_delay > Duration{})
+    out["Status"]["Restarts"]["NextAttemptAt"] =
+        json::write(task.meta.created_at + task.start_delay);
   return out;
 }
 

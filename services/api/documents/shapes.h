@@ -282,7 +282,7 @@ struct Shape<Service> {
 template <>
 struct Shape<ContainerStatus> {
   static constexpr std::array<std::string_view, 3> kAlways{"ContainerID", "PID", "ExitCode"};
-  static constexpr std::array<std::string_view, 1> kHidden{"Health"};
+  static constexpr std::array<std::string_view, 2> kHidden{"Health", "Storage"};
 };
 
 template <>
@@ -293,9 +293,9 @@ struct Shape<TaskStatus> {
 template <>
 struct Shape<Task> {
   static constexpr std::array<std::string_view, 3> kAlways{"Spec", "Status", "DesiredState"};
-  static constexpr std::array<std::string_view, 8> kHidden{
-      "SpecVersion", "ServiceName",   "JobIteration", "Attempt",
-      "StartDelay",  "ServiceLabels", "Addresses",    "HostPorts"};
+  static constexpr std::array<std::string_view, 11> kHidden{
+      "SpecVersion", "ServiceName", "JobIteration", "Attempt",    "StartDelay", "ServiceLabels",
+      "Addresses",   "HostPorts",   "Connectivity", "HomeNodeID", "Replaces"};
 };
 
 }  // namespace es::json

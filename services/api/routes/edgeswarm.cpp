@@ -1,8 +1,10 @@
 // /edgeswarm/v1, for functions that Docker's API does not have, and /metrics.
 
+#include "core/model/volume.h"
 #include "services/api/access.h"
 #include "services/api/documents/metrics_text.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
 
 namespace es::api {
@@ -47,6 +49,30 @@ void join(const CallPtr& call) {
       }));
 }
 
+void submit_for_warnings(const CallPtr& call, orchestrator::Command command) {
+  call->cluster.submit(std::move(command),
+                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
+                         call->reply_warnings(result.warnings);
+                       }));
+}
+
+// ?node= selects one of several copies.
+void release_volume(const CallPtr& call) {
+  const std::string& name = call->argument(0);
+  if (const Status valid = check_volume_name(name); !valid.ok()) return call->fail(valid.error());
+  submit_for_warnings(call, orchestrator::ReleaseVolume{name, std::string(call->query("node"))});
+}
+
+// A service has the member Rebalancing until its tasks have moved.
+void rebalance_service(const CallPtr& call) {
+  ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
+  submit_for_warnings(call, orchestrator::RebalanceService{service->id});
+}
+
+void rebalance_all_services(const CallPtr& call) {
+  submit_for_warnings(call, orchestrator::RebalanceService{});
+}
+
 void show_metrics(const CallPtr& call) {
   call->responder.send(
       {200, {{"Content-Type", "text/plain; version=0.0.4"}}, metrics_text(call->host.metrics())});
@@ -54,6 +80,9 @@ void show_metrics(const CallPtr& call) {
 
 constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/join", Access::kAnyNode, join},
+    Route{"POST", "/edgeswarm/v1/volumes/{}/release", Access::kManager, release_volume},
+    Route{"POST", "/edgeswarm/v1/services/{}/rebalance", Access::kLinearizable, rebalance_service},
+    Route{"POST", "/edgeswarm/v1/services/rebalance", Access::kManager, rebalance_all_services},
     Route{"GET", "/metrics", Access::kAnyNode, show_metrics},
 };
 

@@ -108,7 +108,9 @@ Json tasks_in(const state::Tables& tables, NetworkId network, ServiceId service)
   Json tasks = Json::array();
   for (const auto& task : tables.tasks_of_service(service)) {
     const auto address = std::ranges::find(task->addresses, network, &NetworkAddress::network);
-    if (address == task->addresses.end() || task->status.state != TaskState::kRunning) continue;
+    if (address == task->addresses.end() || task->status.state != TaskState::kRunning ||
+        is_interrupted(task->status))
+      continue;
     const auto node = tables.node(task->node_id);
     tasks.push_back({{"Name", container_name(*task)},
                      {"EndpointID", task->id.to_string()},

@@ -65,16 +65,18 @@ void update_node(const CallPtr& call) {
   ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  call->cluster.submit(
-      orchestrator::UpdateNode{node->id, version, std::move(spec)},
-      Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
+  call->cluster.submit(orchestrator::UpdateNode{node->id, version, std::move(spec)},
+                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
+                         call->reply_warnings(result.warnings);
+                       }));
 }
 
 void remove_node(const CallPtr& call) {
   ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
-  call->cluster.submit(
-      orchestrator::RemoveNode{node->id, call->flag("force")},
-      Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
+  call->cluster.submit(orchestrator::RemoveNode{node->id, call->flag("force")},
+                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
+                         call->reply_warnings(result.warnings);
+                       }));
 }
 
 constexpr std::array kNodeRoutes{

@@ -176,6 +176,9 @@ void update_swarm(const CallPtr& call) {
   const ClusterSpec before = cluster ? cluster->spec : ClusterSpec();
   if (spec.force_rotate == 0)
     spec.force_rotate = before.force_rotate;  // docker-py sends only what changes
+  if (const Json* labels = json::find_member(body, "Labels");
+      labels == nullptr || labels->is_null())
+    spec.labels = before.labels;  // they contain the failover settings
   orchestrator::UpdateCluster update{version, spec, {}};
   const bool rotates_ca = spec.force_rotate != before.force_rotate;
   if (rotates_ca) {

@@ -1,8 +1,10 @@
 #include "services/api/routes/volumes.h"
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "core/agent/container.h"
@@ -46,7 +48,9 @@ class VolumeUsers {
   std::optional<TaskId> of(const std::string& name) const {
     auto user = users_.find(name);
     const auto owner = TaskId::parse(name.substr(0, name.find('-')));
-    if (user == users_.end() && owner) user = users_.find(anonymous_volume(*owner, 0));
+    const bool is_set_aside = name.find('.') != std::string::npos;  // see set_aside_name()
+    if (user == users_.end() && owner && !is_set_aside)
+      user = users_.find(anonymous_volume(*owner, 0));
     return user == users_.end() ? std::nullopt : std::optional(user->second);
   }
 
@@ -54,17 +58,63 @@ class VolumeUsers {
   std::map<std::string, TaskId> users_;
 };
 
-Json volume_document(StorageBackend& storage, const Volume& volume) {
+// Returns the host names of the nodes to which a volume is bound; none on a worker. `is_here`: this
+// node has the volume. The tables may not know yet that it was removed.
+std::vector<std::string> bound_nodes(const Backends& backends, const std::string& name,
+                                     bool is_here) {
+  std::vector<std::string> nodes;
+  const state::Tables* tables = backends.cluster.tables();
+  if (tables == nullptr) return nodes;
+  for (const auto& copy : tables->copies_named(name)) {
+    if (copy->state != CopyState::kBound) continue;
+    if (!is_here && copy->exists && copy->node_id == backends.membership.status().node) continue;
+    const auto node = tables->node(copy->node_id);
+    nodes.push_back(node ? node->description.hostname : copy->hostname + " (removed)");
+  }
+  std::ranges::sort(nodes);
+  return nodes;
+}
+
+// Returns the names that the cluster knows, except those in `local`.
+std::set<std::string> other_volume_names(const Backends& backends,
+                                         const std::vector<Volume>& local) {
+  std::set<std::string> names;
+  if (const state::Tables* tables = backends.cluster.tables()) {
+    for (const auto& [id, copy] : tables->rows<VolumeCopy>()) names.insert(copy->name);
+  }
+  for (const Volume& volume : local) names.erase(volume.name);
+  return names;
+}
+
+// If the volume is missing here and bound to another node, adds that node and the remedy.
+Error with_volume_location(const Backends& backends, const std::string& name, Error error) {
+  if (error.code != Errc::kNotFound) return error;
+  std::string nodes;
+  for (const std::string& node : bound_nodes(backends, name, false))
+    nodes += (nodes.empty() ? "" : ", ") + node;
+  if (nodes.empty()) return error;
+  error.message += " on this node; it is bound to " + nodes +
+                   ": run this command there, or end the binding with `edgeswarm volume release " +
+                   name + "`";
+  return error;
+}
+
+// Of a volume that is not here, only the name and the nodes are known. Docker leaves the members of
+// Status to the driver.
+Json volume_document(const Backends& backends, const Volume& volume, bool is_here = true) {
   const auto or_null = [](const Labels& labels) {
     return labels.empty() ? Json() : json::write(labels);
   };
-  return {{"CreatedAt", json::write(volume.created_at)},
-          {"Driver", kVolumeDriver},
-          {"Labels", or_null(volume.labels)},
-          {"Mountpoint", storage.volumes()->data_path(volume.name)},
-          {"Name", volume.name},
-          {"Options", or_null(volume.options)},
-          {"Scope", "local"}};
+  Json out{{"CreatedAt", json::write(volume.created_at)},
+           {"Driver", kVolumeDriver},
+           {"Labels", or_null(volume.labels)},
+           {"Mountpoint", is_here ? backends.storage.volumes()->data_path(volume.name) : ""},
+           {"Name", volume.name},
+           {"Options", or_null(volume.options)},
+           {"Scope", "local"}};
+  if (const auto nodes = bound_nodes(backends, volume.name, is_here); !nodes.empty())
+    out["Status"]["BoundTo"] = nodes;
+  return out;
 }
 
 void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
@@ -74,12 +124,18 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
   volumes.list(Call::then<std::vector<Volume>>(call, [call, filters, dangling](const auto& all) {
     const VolumeUsers users(*call);
     Json list = Json::array();
-    for (const Volume& volume : all) {
-      if (dangling && *dangling == users.of(volume.name).has_value()) continue;
-      if (filters.matches_substring("name", volume.name) &&
+    const auto add = [&](const Volume& volume, bool is_here) {
+      // Scripts remove what is dangling, so that must be on this node.
+      const bool is_dangling = is_here && !users.of(volume.name);
+      if (dangling.value_or(is_dangling) == is_dangling &&
+          filters.matches_substring("name", volume.name) &&
           filters.matches_exactly("driver", kVolumeDriver) &&
           filters.matches_labels("label", volume.labels))
-        list.push_back(volume_document(call->storage, volume));
+        list.push_back(volume_document(*call, volume, is_here));
+    };
+    for (const Volume& volume : all) add(volume, true);
+    for (const std::string& name : other_volume_names(*call, all)) {
+      if (!bound_nodes(*call, name, false).empty()) add(Volume{name, {}, {}}, false);
     }
     call->reply({{"Volumes", std::move(list)}, {"Warnings", nullptr}});
   }));
@@ -89,15 +145,12 @@ void publish_volume_event(const Call& call, const char* action, const std::strin
   call.events.add({"volume", action, name, {{"driver", kVolumeDriver}}, call.system.now()});
 }
 
-Done<Volume> reply_volume(const CallPtr& call, int status) {
-  return Call::then<Volume>(call, [call, status](const Volume& volume) {
-    if (status == 201) publish_volume_event(*call, "create", volume.name);
-    call->reply(volume_document(call->storage, volume), status);
-  });
-}
-
 void inspect_volume(const CallPtr& call, ports::Volumes& volumes) {
-  volumes.find(call->argument(0), reply_volume(call, 200));
+  volumes.find(call->argument(0), [call](const Result<Volume>& found) {
+    if (!found.ok())
+      return call->fail(with_volume_location(*call, call->argument(0), found.error()));
+    call->reply(volume_document(*call, *found));
+  });
 }
 
 Result<Volume> read_volume(const Call& call) {
@@ -119,14 +172,19 @@ Result<Volume> read_volume(const Call& call) {
 
 void create_volume(const CallPtr& call, ports::Volumes& volumes) {
   ES_REPLY_TRY(Volume volume, call, read_volume(*call));
-  volumes.create(std::move(volume), reply_volume(call, 201));
+  volumes.create(std::move(volume), Call::then<Volume>(call, [call](const Volume& created) {
+                   publish_volume_event(*call, "create", created.name);
+                   call->reply(volume_document(*call, created), 201);
+                 }));
 }
 
 void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
   volumes.find(call->argument(0), [call](const Result<Volume>& found) {
-    if (!found.ok() && found.error().code == Errc::kNotFound)
-      return call->flag("force") ? call->reply_empty(204) : call->fail(found.error());
     const std::string& name = call->argument(0);
+    if (!found.ok() && found.error().code == Errc::kNotFound) {
+      return call->flag("force") ? call->reply_empty(204)
+                                 : call->fail(with_volume_location(*call, name, found.error()));
+    }
     if (const auto user = VolumeUsers(*call).of(name))
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
@@ -149,8 +207,9 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
     std::vector<std::string> names;
     for (const Volume& volume : all) {
       // Like Docker, this keeps volumes with options.
-      const bool is_kept =
-          users.of(volume.name) || !volume.options.empty() || filters.excludes(volume.labels);
+      const bool is_kept = users.of(volume.name) || !volume.options.empty() ||
+                           volume.labels.contains(kReleasedLabel) ||
+                           filters.excludes(volume.labels);
       const bool is_meant = takes_named == true || volume.labels.contains(kAnonymousLabel);
       if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))
         names.push_back(volume.name);
@@ -185,7 +244,7 @@ Json volume_usages(const Backends& backends, const std::vector<Volume>& volumes)
   const VolumeUsers users(backends);
   Json list = Json::array();
   for (const Volume& volume : volumes)
-    list.emplace_back(volume_document(backends.storage, volume))["UsageData"]["RefCount"] =
+    list.emplace_back(volume_document(backends, volume))["UsageData"]["RefCount"] =
         users.of(volume.name) ? 1 : 0;
   return list;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// /volumes: those of this node.
+// /volumes: those of this node. A manager also lists those that are bound to other nodes.
 
 #include <vector>
 

@@ -1,10 +1,47 @@
 #include "services/cli/args/cluster_settings.h"
 
+#include <array>
+
+#include "core/model/failover.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/json/json.h"
 
 namespace es::cli {
+
+namespace {
+
+struct FailoverFlag {
+  std::string_view name;
+  std::string_view help;
+};
+
+// In the order of kFailoverSettings.
+constexpr std::array kFailoverFlags{
+    FailoverFlag{"failover-stateful-delay",
+                 "Time until the stateful tasks of a node that is down are replaced (default 1m)"},
+    FailoverFlag{"failover-keep-original",
+                 "A node that returns within this time keeps its running tasks (default 10m)"},
+    FailoverFlag{"failover-startup-grace",
+                 "Time for nodes to appear after the whole cluster has started (default 30s)"},
+    FailoverFlag{"failover-rebalance-delay",
+                 "Time until a node that has returned gets its tasks back (default 30s)"}};
+static_assert(kFailoverFlags.size() == kFailoverSettings.size());
+
+void declare_failover_settings(Syntax& syntax, Json& changes) {
+  for (size_t i = 0; i < kFailoverFlags.size(); ++i) {
+    const std::string label(kFailoverSettings[i].label);
+    syntax.value(kFailoverFlags[i].name, "DURATION", kFailoverFlags[i].help,
+                 [&changes, label](const std::string& text) -> Status {
+                   if (!check_failover_labels(Labels{{label, text}}).ok())
+                     return invalid("must be a duration from 0s to 24h");
+                   changes["Labels"][label] = text;
+                   return {};
+                 });
+  }
+}
+
+}  // namespace
 
 void declare_cluster_settings(Syntax& syntax, Json& changes) {
   const auto duration = [&changes](const char* group, const char* name) {
@@ -31,6 +68,7 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
                  ES_TRY(changes["Orchestration"]["TaskHistoryRetentionLimit"], parse_integer(text));
                  return {};
                });
+  declare_failover_settings(syntax, changes);
   syntax.refuse("external-ca", "external certificate authorities are not supported");
   for (const char* name : {"max-snapshots", "snapshot-interval"})
     syntax.refuse(name, "not supported: edgeswarm takes snapshots automatically");

@@ -21,6 +21,10 @@ UpdateResult parse_update_result(const Json& response, std::string id) {
   return changed;
 }
 
+void print_warnings(const Console& console, const UpdateResult& changed) {
+  for (const std::string& warning : changed.warnings) console.err(one_line(warning) + "\n");
+}
+
 Result<UpdateResult> update_object(
     EngineClient& engine, const std::string& path, const EditObject& edit,
     const std::vector<std::pair<std::string, std::string>>& parameters) {
@@ -46,7 +50,7 @@ Result<UpdateResult> update_object(
 
 Status finish_change(Call& call, EngineClient& engine, const std::string& name,
                      const UpdateResult& changed, const WaitOptions& options) {
-  for (const std::string& warning : changed.warnings) call.console.err(one_line(warning) + "\n");
+  print_warnings(call.console, changed);
   call.console.out(name + "\n");
   return options.detach ? Status()
                         : wait_until_converged(call.console, engine, changed.id, options.quiet);

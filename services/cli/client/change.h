@@ -22,6 +22,9 @@ struct UpdateResult {
 // Extracts the warnings from the response to a create or update request.
 UpdateResult parse_update_result(const Json& response, std::string id);
 
+// Prints each warning as one line on standard error.
+void print_warnings(const Console& console, const UpdateResult& changed);
+
 // Updates the object at `path`: "/nodes/ID", "/services/NAME" or "/swarm". After a version
 // conflict, reads and edits it again, so `edit` may run several times. `parameters` are added to
 // the query, after the version. Errors: those of `edit` and of the daemon; kOutOfSequence if all

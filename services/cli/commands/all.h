@@ -29,6 +29,7 @@ Result<int> service_logs(Call& call);
 Result<int> service_scale(Call& call);
 Result<int> service_update(Call& call);
 Result<int> service_rollback(Call& call);
+Result<int> service_rebalance(Call& call);
 Result<int> service_rm(Call& call);
 
 Result<int> network_create(Call& call);
@@ -39,6 +40,7 @@ Result<int> network_prune(Call& call);
 Result<int> volume_create(Call& call);
 Result<int> volume_ls(Call& call);
 Result<int> volume_prune(Call& call);
+Result<int> volume_release(Call& call);
 
 // For secrets and configs.
 Result<int> file_create(Call& call);

@@ -1,4 +1,5 @@
 #include "core/base/printable.h"
+#include "core/model/failover.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
@@ -11,6 +12,19 @@
 namespace es::cli {
 
 namespace {
+
+std::string failover_lines(const Json& cluster) {
+  if (cluster.is_null()) return {};
+  Labels labels;
+  for (const auto& label : value_at(cluster, "/Spec/Labels").items())
+    labels[label.key()] = text_of(label.value());
+  const FailoverPolicy policy = failover_policy_of(labels);
+  return pretty_line(1, "Failover", "") +
+         pretty_line(2, "Stateful delay", go_duration(policy.stateful_delay)) +
+         pretty_line(2, "Keep original", go_duration(policy.keep_original)) +
+         pretty_line(2, "Startup grace", go_duration(policy.startup_grace)) +
+         pretty_line(2, "Rebalance delay", go_duration(policy.rebalance_delay));
+}
 
 std::string swarm_lines(const Json& swarm) {
   const bool is_manager = flag_at(swarm, "/ControlAvailable");
@@ -25,6 +39,7 @@ std::string swarm_lines(const Json& swarm) {
     out += pretty_line(1, "Cluster ID", text_at(swarm, "/Cluster/ID"));
     out += pretty_line(1, "Nodes", std::to_string(number_at(swarm, "/Nodes")));
     out += pretty_line(1, "Managers", std::to_string(number_at(swarm, "/Managers")));
+    out += failover_lines(value_at(swarm, "/Cluster"));
   }
   std::string managers;
   for (const Json& manager : value_at(swarm, "/RemoteManagers"))

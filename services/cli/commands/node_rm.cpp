@@ -1,5 +1,5 @@
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/engine_client.h"
+#include "services/cli/client/change.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/json/json.h"
@@ -16,7 +16,9 @@ Result<int> node_rm(Call& call) {
 
   EngineClient engine(call.socket_path);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(engine.remove("/nodes/" + path_escape(name) + query({{"force", force ? "1" : ""}})));
+    ES_TRY(const Json response,
+           engine.remove("/nodes/" + path_escape(name) + query({{"force", force ? "1" : ""}})));
+    print_warnings(call.console, parse_update_result(response, name));
     call.console.out(name + "\n");
     return {};
   });

@@ -59,8 +59,10 @@ Result<int> node_update(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.socket_path);
-  ES_CHECK(update_object(engine, "/nodes/" + path_escape(names.front()),
-                         [&](Json& node) { return edit_spec(edits, node["Spec"]); }));
+  ES_TRY(const UpdateResult changed,
+         update_object(engine, "/nodes/" + path_escape(names.front()),
+                       [&](Json& node) { return edit_spec(edits, node["Spec"]); }));
+  print_warnings(call.console, changed);
   call.console.out(names.front() + "\n");
   return kExitSuccess;
 }

@@ -38,6 +38,11 @@ std::string replicas(const Json& service) {
   return max_per_node == 0 ? text : text + " (max " + std::to_string(max_per_node) + " per node)";
 }
 
+// Between its failures, a task in a crash loop counts as running.
+std::string crash_loop_suffix(const Json& service) {
+  return number_at(service, "/ServiceStatus/CrashLoopingTasks") > 0 ? " (crash loop)" : "";
+}
+
 // Omits host-mode ports, which `service ps` shows with their nodes.
 Json ingress_ports(const Json& ports) {
   Json found = Json::array();
@@ -55,7 +60,7 @@ Result<int> service_ls(Call& call) {
     return {short_id(text_at(service, "/ID")),
             text_at(service, "/Spec/Name"),
             mode_name(service),
-            replicas(service),
+            replicas(service) + crash_loop_suffix(service),
             image.substr(0, image.find('@')),
             ports_text(ingress_ports(value_at(service, "/Endpoint/Ports")))};
   };

@@ -6,12 +6,18 @@ namespace es::cli {
 
 Result<int> volume_ls(Call& call) {
   const auto row_of = [](const Json& volume) -> std::vector<std::string> {
-    return {text_at(volume, "/Name"), text_at(volume, "/Driver"), text_at(volume, "/Mountpoint")};
+    std::string nodes;
+    for (const Json& node : value_at(volume, "/Status/BoundTo"))
+      nodes += (nodes.empty() ? "" : ", ") + text_of(node);
+    return {text_at(volume, "/Name"), text_at(volume, "/Driver"), nodes,
+            text_at(volume, "/Mountpoint")};
   };
-  return list_objects(
-      call, {"volume ls", "volume ls --filter dangling=true"},
-      {{"Name", "VOLUME NAME"}, {"Driver", "DRIVER"}, {"Mountpoint", "MOUNTPOINT", false}}, row_of,
-      {.list_pointer = "/Volumes"});
+  return list_objects(call, {"volume ls", "volume ls --filter dangling=true"},
+                      {{"Name", "VOLUME NAME"},
+                       {"Driver", "DRIVER"},
+                       {"Node", "NODE"},
+                       {"Mountpoint", "MOUNTPOINT", false}},
+                      row_of, {.list_pointer = "/Volumes"});
 }
 
 }  // namespace es::cli

@@ -59,14 +59,13 @@ void drop_empty(const Table& table, Layout& layout) {
   }
 }
 
-// Hides the column that has notes. Returns false if there is none.
-bool drop_note_column(const Table& table, Layout& layout) {
-  for (size_t i = 0; i < layout.shown.size(); ++i) {
-    if (!table.columns[layout.shown[i]].has_notes) continue;
-    layout.hide(i);
-    return true;
+// Hides the columns that have notes. Returns false if there are none.
+bool drop_note_columns(const Table& table, Layout& layout) {
+  const size_t count = layout.shown.size();
+  for (size_t i = count; i-- > 0;) {
+    if (table.columns[layout.shown[i]].has_notes) layout.hide(i);
   }
-  return false;
+  return layout.shown.size() < count;
 }
 
 void shrink_columns(const Table& table, Layout& layout, size_t terminal_columns) {
@@ -135,7 +134,7 @@ std::string Table::render_clean(size_t terminal_columns) const {
     layout.min_width = 0;
   }
   if (is_too_wide()) drop_empty(*this, layout);
-  const bool shows_notes = is_too_wide() && drop_note_column(*this, layout);
+  const bool shows_notes = is_too_wide() && drop_note_columns(*this, layout);
   if (is_too_wide()) shrink_columns(*this, layout, terminal_columns);
   std::vector<std::string> headers;
   for (const TableColumn& column : columns) headers.push_back(column.header);

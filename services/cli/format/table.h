@@ -20,7 +20,7 @@ struct Table {
 
   // If `terminal_columns` is 0, there is no terminal, and nothing is cut. If a terminal is too
   // narrow, render() first makes the gaps smaller, then hides empty columns, then shows notes below
-  // the rows instead of the column that has notes, and then cuts texts, the widest column first.
+  // the rows instead of the columns that have notes, and then cuts texts, the widest column first.
   std::string render(size_t terminal_columns) const;
 
  private:

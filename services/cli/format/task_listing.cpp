@@ -53,6 +53,24 @@ std::string error_cell(const std::string& error, bool no_trunc) {
   return "\"" + (no_trunc ? line : ellipsis(line, kErrorWidth)) + "\"";
 }
 
+// The reason why a task waits is not cut if it names a command, or the volumes and their nodes.
+bool has_remedy(const Json& task) {
+  const std::string reason = text_at(task, "/Status/Err");
+  return text_at(task, "/Status/State") == "pending" &&
+         (reason.find('`') != reason.npos || reason.find("volume ") != reason.npos);
+}
+
+// "3", or "3, next in 16s". Empty for the history of a slot, and if there was no restart.
+std::string restarts_cell(const Json& task, WallTime now) {
+  const std::string desired = text_at(task, "/DesiredState");
+  const int64_t count = number_at(task, "/Status/Restarts/Count");
+  if (count == 0 || desired == "shutdown" || desired == "remove") return {};
+  const WallTime next = time_at(task, "/Status/Restarts/NextAttemptAt");
+  if (next == WallTime{} || next <= now) return std::to_string(count);
+  const int64_t whole_seconds = ((next - now).ns - 1) / seconds(1).ns + 1;
+  return std::to_string(count) + ", next in " + go_duration(seconds(whole_seconds));
+}
+
 // "busybox:latest@sha256:…" -> "busybox:latest".
 std::string image_cell(const Json& task, bool no_trunc) {
   const std::string image = text_at(task, "/Spec/ContainerSpec/Image");
@@ -83,15 +101,21 @@ Result<std::vector<TaskRow>> read_tasks(const Console& console, EngineClient& en
   ES_CHECK(engine.for_each(target, [&](const Json& task) -> Status {
     const std::string id = text_at(task, "/ID");
     const std::string name = task_name(task, services);
-    const std::string error = text_at(task, "/Status/Err");
+    const std::string own_error = text_at(task, "/Status/Err");
+    const std::string error =
+        own_error.empty() ? text_at(task, "/Status/Restarts/LastError") : own_error;
+    const std::string restarts = restarts_cell(task, console.now());
+    std::string note =
+        restarts.empty() ? "" : "Restarts: " + restarts + (error.empty() ? "" : ". ");
+    if (!error.empty()) note += (own_error.empty() ? "Last error: " : "Error: ") + error;
     rows.push_back(
         {name,
          time_at(task, "/CreatedAt"),
          {options.no_trunc ? id : short_id(id), name, image_cell(task, options.no_trunc),
           resolved(nodes, text_at(task, "/NodeID")), capitalized(text_at(task, "/DesiredState")),
-          state_cell(task, console.now()), error_cell(error, options.no_trunc),
-          ports_text(value_at(task, "/Status/PortStatus/Ports"))},
-         error.empty() ? "" : "Error: " + error});
+          state_cell(task, console.now()), error_cell(error, options.no_trunc || has_remedy(task)),
+          ports_text(value_at(task, "/Status/PortStatus/Ports")), restarts},
+         std::move(note)});
     return {};
   }));
   std::ranges::stable_sort(rows, task_row_less);
@@ -101,6 +125,9 @@ Result<std::vector<TaskRow>> read_tasks(const Console& console, EngineClient& en
 }  // namespace
 
 Status print_tasks(const Console& console, EngineClient& engine, const ListOptions& options) {
+  ES_TRY(std::vector<TaskRow> rows, read_tasks(console, engine, options));
+  const bool has_restarts =
+      std::ranges::any_of(rows, [](const TaskRow& row) { return !row.cells.back().empty(); });
   Listing listing;
   listing.columns = {{"ID", "ID"},
                      {"Name", "NAME", true, 10},
@@ -109,8 +136,8 @@ Status print_tasks(const Console& console, EngineClient& engine, const ListOptio
                      {"DesiredState", "DESIRED STATE", true, 8},
                      {"CurrentState", "CURRENT STATE"},
                      {"Error", "ERROR", true, 12, true},
-                     {"Ports", "PORTS"}};
-  ES_TRY(std::vector<TaskRow> rows, read_tasks(console, engine, options));
+                     {"Ports", "PORTS"},
+                     {"Restarts", "RESTARTS", has_restarts, 0, true}};
   const bool is_table = options.format.empty() || options.format == "table";
   std::string previous;
   for (TaskRow& row : rows) {

@@ -104,6 +104,9 @@ std::vector<TaskView> current_tasks(const Json& tasks, const std::set<std::strin
 }
 
 ProgressLine task_line(const std::string& label, const TaskView& task) {
+  // A command that the reason recommends is at its end. Only a terminal cuts this line.
+  if (task.state == "pending" && task.error.find('`') != std::string::npos)
+    return {label, one_line(task.error), 0, false};
   if (!task.error.empty())
     return {label, ellipsis(one_line(task.error), kMaxErrorCharacters), 0, false};
   const bool is_in_progress = task.desired < kStepOfComplete && task.observed < kStepOfComplete;

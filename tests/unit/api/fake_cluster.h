@@ -32,6 +32,14 @@ class FakeCluster : public ClusterBackend {
   NodeId node_named(const std::string& hostname) const;
   const state::Tables& replica() const { return tables_; }
 
+  // Writes an object to the tables, without a round of the control loop.
+  template <class T>
+  void put(T object) {
+    state::Draft draft(tables_);
+    draft.put(std::move(object));
+    propose(draft);
+  }
+
   // Tests may change these.
   FakeSystem system;
   FakeHost host;

@@ -148,6 +148,19 @@ TEST_CASE("the progress of a task that cannot run shows why") {
             .has("\n    Error: task: non-zero exit (137): out of memory\n"));
 }
 
+TEST_CASE("failover settings") {
+  const Cluster cluster;
+  CHECK(cluster.run({"info"}).has("  Stateful delay:       1m0s\n"));
+  REQUIRE(cluster.run({"swarm", "update", "--failover-stateful-delay", "90s"}).code ==
+          kExitSuccess);
+  REQUIRE(cluster.run({"swarm", "update", "--failover-keep-original", "1h"}).code == kExitSuccess);
+  CHECK(
+      cluster.run({"info"}).has("  Stateful delay:       1m30s\n"
+                                "  Keep original:        1h0m0s\n"
+                                "  Startup grace:        30s\n"));
+  CHECK(cluster.run({"swarm", "update", "--failover-startup-grace", "25h"}).code == kExitUsage);
+}
+
 TEST_CASE("nodes") {
   const Cluster cluster;
   const auto nodes = cluster.run({"node", "ls"});

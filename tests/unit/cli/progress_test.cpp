@@ -80,6 +80,11 @@ TEST_CASE("what counts as running") {
        two,
        {run, task(1, "running", "starting"), task(2, "running", "running")},
        "overall progress: 1 out of 2 tasks"},
+      {"the replacement stops, and the original resumes",
+       two,
+       {task(1, "remove", "running"), run, task(2, "shutdown", "running"),
+        task(2, "running", "running")},
+       "overall progress: 2 out of 2 tasks (converged)"},
       {"global without tasks yet", global, Json::array(), "overall progress: 0 out of 0 tasks"},
       {"global",
        global,
@@ -121,6 +126,10 @@ TEST_CASE("the reason of a failure is shown until the next task of the slot runs
   CHECK(shown({first, second, made("44", task(1, "running", "running"))}) == "running");
   CHECK(shown({made("44", task(1, "running", "pending", "", "no suitable node")), second}) ==
         "no suitable node");
+  const char* const remedy =
+      "volume db is on pi-2, which is down; to start without its data, run `edgeswarm volume "
+      "release db`";
+  CHECK(shown({made("44", task(1, "running", "pending", "", remedy)), second}) == remedy);
   // A later success hides the error of an earlier task.
   CHECK(shown({first, ended, made("44", task(1, "ready", "preparing"))}) == "preparing");
   CHECK(shown({second, made("44", task(2, "ready", "preparing"))}) == "no such image");
