@@ -35,6 +35,9 @@ class Transport {
     // The last connection of the channel ended, or a new one could not be opened; not called after
     // disconnect().
     virtual void on_peer_lost(NodeId peer, Channel channel) = 0;
+    // The peer accepts connections, but they make no progress, even with small segments. Its
+    // control connections were closed.
+    virtual void on_peer_stalled(NodeId) {}
     virtual void on_datagram(const SocketAddress& from, std::string_view bytes) = 0;
     virtual void on_sync(std::string_view bytes) = 0;
     // A member with a manager's certificate replied to discovery at this address.

@@ -27,6 +27,7 @@ transport::PeerLinks::Callbacks PeerTransport::link_callbacks() {
     if (!bulk && closed.kind == transport::CloseKind::kByUs) return;
     listener_->on_peer_lost(node, bulk ? ports::Channel::kBulk : ports::Channel::kControl);
   };
+  callbacks.on_stalled = [this](NodeId node) { listener_->on_peer_stalled(node); };
   callbacks.on_member_found = [this](const PeerIdentity& peer, const SocketAddress& address) {
     if (peer.role != NodeRole::kManager) return;
     listener_->on_manager_found(peer.node, address);

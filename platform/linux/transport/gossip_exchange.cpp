@@ -1,6 +1,7 @@
 #include "platform/linux/transport/gossip_exchange.h"
 
 #include "core/base/big_endian.h"
+#include "platform/linux/transport/segment_size.h"
 #include "platform/linux/transport/sockets.h"
 
 namespace es::transport {
@@ -41,6 +42,7 @@ class GossipExchange::Stream {
 
   void call(const sockaddr_storage& to, std::string sealed) {
     request_ = std::move(sealed);
+    use_small_segments(tcp_, to.ss_family);
     const int code = loop::connect<&Stream::on_connected>(tcp_, to);
     if (code != 0) fail(unavailable(uv_strerror(code)));
   }

@@ -43,7 +43,8 @@ JoinCall::JoinCall(loop::Loop& loop, const SocketAddress& manager, const crypto:
     end(Error{Errc::kLimit, "the request is larger than 16 KiB"});
     return;
   }
-  const ConnectionId id = transport_.dial(manager, {.ca_digest = ca_digest});
+  const ConnectionId id =
+      transport_.dial(manager, {.ca_digest = ca_digest, .segment_size = SegmentSize::kSmall});
   // on_closed reports a dial that failed at once.
   (void)transport_.send(id, std::move(request));
 }

@@ -11,12 +11,17 @@ namespace {
 // dial takes much less. Must stay below TlsConnection::Limits::handshake_timeout.
 constexpr Duration kPendingDialGracePeriod = seconds(1);
 
+// How long new bulk connections use small segments after a stall. They cost a tenth of the
+// throughput; trying large ones again costs another stall.
+constexpr Duration kSmallSegmentsTtl = hours(1);
+
 }  // namespace
 
 PeerLinks::PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log)
     : loop_(loop),
       limits_(limits),
       callbacks_(std::move(callbacks)),
+      log_(log),
       sweeper_(loop, [this] { sweep(); }),
       transport_(
           loop, limits.transport,
@@ -82,15 +87,25 @@ Result<ConnectionId> PeerLinks::connection_for(const Key& key, Link& link) {
   const std::string name = "node " + key.first.to_string();
   if (link.address.empty()) return unavailable("the address of " + name + " is unknown");
   if (loop_.now() < link.next_dial) return unavailable(name + " could not be reached a moment ago");
-  link.sending = transport_.dial(link.address, {.channel = key.second, .node = key.first});
-  connections_[link.sending] = {
-      .key = key, .peer = {}, .dialed = true, .last_used = loop_.now(), .begun = loop_.now()};
+  const bool is_small =
+      key.second == Channel::kControl || small_segments_until_.contains(key.first);
+  const SegmentSize size = is_small ? SegmentSize::kSmall : SegmentSize::kPathMtu;
+  link.sending = transport_.dial(link.address,
+                                 {.channel = key.second, .node = key.first, .segment_size = size});
+  connections_[link.sending] = {.key = key,
+                                .peer = {},
+                                .dialed = true,
+                                .last_used = loop_.now(),
+                                .begun = loop_.now(),
+                                .segment_size = size};
   return link.sending;
 }
 
 void PeerLinks::dial_unknown(const SocketAddress& address) {
   if (unknown_dials_.size() >= kMaxUnknownDials) return;
-  unknown_dials_.emplace(transport_.dial(address, {.channel = Channel::kControl}), address);
+  unknown_dials_.emplace(
+      transport_.dial(address, {.channel = Channel::kControl, .segment_size = SegmentSize::kSmall}),
+      address);
 }
 
 // Returns the newest connection that the node with the lower id dialed, or else the newest of the
@@ -157,7 +172,8 @@ void PeerLinks::replace_older(Link& link, const Opened& opened) {
     last = id;
   }
   // The peer lost its bulk connections, too, whichever side dialed them.
-  if (last != 0 && opened.channel == Channel::kControl) close_bulk(opened.peer->node);
+  if (last != 0 && opened.channel == Channel::kControl)
+    close_link(opened.peer->node, Channel::kBulk);
 }
 
 // Two nodes may dial each other at the same moment, so a recent dial continues. But if a dial takes
@@ -194,15 +210,34 @@ void PeerLinks::on_closed(ConnectionId id, const Closed& closed) {
   // A peer that is gone, or was power-cycled, is gone on both channels. Without this, new bulk
   // messages would wait until TCP notices.
   if (was_open && link.open.empty() && key.second == Channel::kControl && closed.was_reset())
-    close_bulk(key.first);
+    close_link(key.first, Channel::kBulk);
   // This is a clone of this node, or this node itself: no other node is down.
   const bool is_self = transport_.self() && transport_.self()->node == key.first;
-  if (link.open.empty() && !is_self && callbacks_.on_down)
-    callbacks_.on_down(key.first, key.second, closed);
+  if (is_self) return;
+  // First, because on_down may dial again.
+  const bool is_lost = closed.stall != Stall::kNone && on_stall(connection.mapped(), closed);
+  if (link.open.empty() && callbacks_.on_down) callbacks_.on_down(key.first, key.second, closed);
+  if (is_lost && callbacks_.on_stalled) callbacks_.on_stalled(key.first);
 }
 
-void PeerLinks::close_bulk(NodeId node) {
-  const auto link = links_.find({node, Channel::kBulk});
+// Returns true if not even small segments pass. A handshake always fills segments, so a dial shows
+// this.
+bool PeerLinks::on_stall(const Connection& connection, const Closed& closed) {
+  const auto [node, channel] = connection.key;
+  if (channel == Channel::kBulk &&
+      small_segments_until_.insert_or_assign(node, loop_.now() + kSmallSegmentsTtl).second) {
+    log_.info("using small TCP segments", {{"node", node}, {"reason", closed.reason}});
+  }
+  if (closed.stall != Stall::kInHandshake || connection.segment_size != SegmentSize::kSmall ||
+      connected(node, channel))
+    return false;
+  // Heartbeats and session checks may still pass, and would hide that nothing else does.
+  close_link(node, Channel::kControl);
+  return true;
+}
+
+void PeerLinks::close_link(NodeId node, Channel channel) {
+  const auto link = links_.find({node, channel});
   if (link == links_.end()) return;
   for (const ConnectionId id : link->second.open) transport_.close(id);
 }
@@ -226,6 +261,8 @@ void PeerLinks::sweep() {
     }
   }
   std::erase_if(links_, [&](const auto& entry) { return is_expired(entry.second); });
+  std::erase_if(small_segments_until_,
+                [&](const auto& entry) { return entry.second <= loop_.now(); });
   if (!links_.empty()) sweeper_.after(std::min(limits_.spare_timeout, limits_.idle_timeout));
 }
 

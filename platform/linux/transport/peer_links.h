@@ -4,6 +4,9 @@
 // yet, reports failures quickly, and closes when it is idle. Messages arrive at most once, and in
 // order while a link keeps its connection. When the connection changes, messages can be lost or
 // reordered; Raft and the sessions tolerate this.
+//
+// Control connections always use small segments, and bulk connections after one has stalled. If
+// even those do not pass, the node's control connections are closed (decision 0028).
 
 #include <functional>
 #include <map>
@@ -46,6 +49,8 @@ class PeerLinks {
     // The request of an unauthenticated peer, which may only ask to join. Call reply() or drop().
     std::function<void(ConnectionId, const SocketAddress&, std::string_view payload)>
         on_unauthenticated;
+    // Follows on_down if the node accepts connections, but not even small segments pass.
+    std::function<void(NodeId)> on_stalled = {};
   };
 
   PeerLinks(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log);
@@ -109,6 +114,7 @@ class PeerLinks {
     bool dialed = false;
     Instant last_used;
     Instant begun;
+    SegmentSize segment_size = SegmentSize::kPathMtu;  // only while it is being dialed
   };
 
   Result<ConnectionId> connection_for(const Key& key, Link& link);
@@ -119,7 +125,8 @@ class PeerLinks {
   void abandon_dial(Link& link, ConnectionId opened, bool was_unknown);
   void on_message(ConnectionId id, std::string_view payload);
   void on_closed(ConnectionId id, const Closed& closed);
-  void close_bulk(NodeId node);
+  bool on_stall(const Connection& connection, const Closed& closed);
+  void close_link(NodeId node, Channel channel);
   void back_off(Link& link, const Closed& closed);
   void sweep();
   bool is_expired(const Link& link) const;
@@ -127,7 +134,9 @@ class PeerLinks {
   loop::Loop& loop_;
   Limits limits_;
   Callbacks callbacks_;
+  Logger log_;
   size_t ca_count_ = 0;
+  std::map<NodeId, Instant> small_segments_until_;  // for bulk connections
   std::map<Key, Link> links_;
   std::map<ConnectionId, Connection> connections_;  // to members
   std::map<ConnectionId, SocketAddress> unauthenticated_;

@@ -26,10 +26,14 @@ constexpr unsigned kKeepAliveSeconds = 15;
 // connection closes, and the next message opens a new one.
 constexpr uint64_t kMaxBytesPerKey = uint64_t{64} << 30;
 
-// A peer that does not acknowledge data for this long is gone (RFC 5482). Bulk data may cross slow
-// links.
+// A handshake that times out has stalled if the peer was silent for this long. Must exceed half of
+// Limits::handshake_timeout, which is the longest silence that a long round trip alone can cause.
+constexpr Duration kHandshakeStallTimeout = seconds(3);
+
+// A peer that acknowledges no data for this long is gone (RFC 5482). Bulk data may cross slow
+// links, but a path that drops its packets must be noticed within 15 s.
 Duration user_timeout(Channel channel) {
-  return channel == Channel::kControl ? seconds(3) : seconds(20);
+  return channel == Channel::kControl ? seconds(3) : seconds(12);
 }
 
 void set_user_timeout(const loop::Handle<uv_tcp_t>& tcp, Duration timeout) {
@@ -55,13 +59,14 @@ TlsConnection::TlsConnection(loop::Loop& loop, TlsSession session, TlsSession::S
   deadline_.after(limits.handshake_timeout);
 }
 
-void TlsConnection::dial(const SocketAddress& address, Channel channel) {
+void TlsConnection::dial(const SocketAddress& address, Channel channel, SegmentSize segment_size) {
   ES_ASSERT(state_ == State::kNew);
   state_ = State::kConnecting;
   address_ = address;
   channel_ = channel;
   const auto native = to_native(address);
   if (!native.ok()) return fail(CloseKind::kUnreachable, native.error().message);
+  if (segment_size == SegmentSize::kSmall) use_small_segments(tcp_, native->ss_family);
   const int code = loop::connect<&TlsConnection::on_connected>(tcp_, *native);
   if (code != 0) fail(CloseKind::kUnreachable, uv_strerror(code));
 }
@@ -81,6 +86,7 @@ void TlsConnection::accept(loop::Handle<uv_tcp_t> accepted) {
 
 void TlsConnection::start() {
   state_ = State::kHandshake;
+  last_received_ = loop_.now();
   uv_tcp_nodelay(tcp_.get(), 1);
   uv_tcp_keepalive(tcp_.get(), 1, kKeepAliveSeconds);
   set_user_timeout(tcp_, user_timeout(channel_));
@@ -92,11 +98,9 @@ void TlsConnection::start() {
 
 void TlsConnection::on_read(ssize_t count, const char* bytes) {
   if (count == 0) return;
-  if (count < 0) {
-    const auto code = static_cast<int>(count);
-    return fail(CloseKind::kLost,
-                code == UV_EOF ? "the peer closed the connection unexpectedly" : uv_strerror(code));
-  }
+  if (count == UV_EOF) return fail(CloseKind::kLost, "the peer closed the connection unexpectedly");
+  if (count < 0) return fail_io(static_cast<int>(count));
+  last_received_ = loop_.now();
   session_.feed({bytes, static_cast<size_t>(count)});
   if (state_ == State::kHandshake) handshake();
   if (state_ == State::kAwaitingHello || state_ == State::kOpen) read_frames();
@@ -240,7 +244,7 @@ void TlsConnection::write_out() {
   std::string& output = session_.output();
   const uv_buf_t now = uv_buf_init(output.data(), static_cast<unsigned>(output.size()));
   const int taken = uv_try_write(tcp_.stream(), &now, 1);
-  if (taken < 0 && taken != UV_EAGAIN) return fail(CloseKind::kLost, uv_strerror(taken));
+  if (taken < 0 && taken != UV_EAGAIN) return fail_io(taken);
   output.erase(0, static_cast<size_t>(std::max(taken, 0)));
   if (output.empty()) {
     if (queue_.empty() && output.capacity() > kMaxIdleOutputBytes) std::string().swap(output);
@@ -253,8 +257,15 @@ void TlsConnection::write_out() {
 
 void TlsConnection::on_written(int status) {
   writing_ = false;
-  if (status != 0) return fail(CloseKind::kLost, uv_strerror(status));
+  if (status != 0) return fail_io(status);
   flush();
+}
+
+// `code`: the error of a read or a write, from libuv.
+void TlsConnection::fail_io(int code) {
+  const bool is_in_handshake = code == UV_ETIMEDOUT && state_ != State::kOpen;
+  close({CloseKind::kLost, uv_strerror(code),
+         is_in_handshake ? Stall::kInHandshake : Stall::kPossible});
 }
 
 void TlsConnection::on_deadline() {
@@ -264,7 +275,9 @@ void TlsConnection::on_deadline() {
     case State::kOpen:
       return fail(CloseKind::kByUs, "an unauthenticated peer timed out");
     default:
-      return fail(CloseKind::kProtocol, "the peer did not complete the handshake in time");
+      const bool is_silent = loop_.now() - last_received_ >= kHandshakeStallTimeout;
+      return close({CloseKind::kProtocol, "the peer did not complete the handshake in time",
+                    is_silent ? Stall::kInHandshake : Stall::kPossible});
   }
 }
 

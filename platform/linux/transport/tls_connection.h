@@ -14,6 +14,7 @@
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/transport/frame.h"
+#include "platform/linux/transport/segment_size.h"
 #include "platform/linux/transport/tls_session.h"
 
 namespace es::transport {
@@ -27,9 +28,19 @@ enum class CloseKind {
   kProtocol,     // not our protocol, or over a limit
 };
 
+// Signs that the path drops large packets.
+enum class Stall {
+  kNone,
+  // Data was not acknowledged in time. Or the peer reset the connection, which is how this side
+  // learns that the peer's data was not.
+  kPossible,
+  kInHandshake,  // TCP's handshake worked, and then the peer was silent in that of TLS
+};
+
 struct Closed {
   CloseKind kind = CloseKind::kByUs;
   std::string reason;  // for the log
+  Stall stall = Stall::kNone;
 
   // True if the peer's process or the way to it is gone. False if one side ended the connection.
   bool was_reset() const { return kind == CloseKind::kLost || kind == CloseKind::kUnreachable; }
@@ -68,7 +79,7 @@ class TlsConnection {
   TlsConnection& operator=(const TlsConnection&) = delete;
 
   // Call one of these, once. on_closed reports errors.
-  void dial(const SocketAddress& address, Channel channel);
+  void dial(const SocketAddress& address, Channel channel, SegmentSize segment_size);
   void accept(loop::Handle<uv_tcp_t> accepted);
 
   // Queues the payload until the connection is open. Errors: kLimit if the queue is full (the
@@ -108,6 +119,7 @@ class TlsConnection {
   void on_written(int status);
   void on_deadline();
   void fail(CloseKind kind, std::string reason) { close({kind, std::move(reason)}); }
+  void fail_io(int code);
 
   loop::Loop& loop_;
   TlsSession session_;
@@ -118,6 +130,7 @@ class TlsConnection {
   SocketAddress address_;
   Channel channel_ = Channel::kControl;
   Instant last_used_;
+  Instant last_received_;  // or when TCP's handshake ended
   FrameReader reader_;
   std::deque<std::string> queue_;
   size_t front_sent_ = 0;  // encrypted bytes of queue_.front(), including the header

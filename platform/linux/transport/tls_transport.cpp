@@ -193,7 +193,7 @@ ConnectionId TlsTransport::dial(const SocketAddress& address, const DialOptions&
   }
   Entry& entry = add(std::move(session).value(), TlsSession::Side::kClient);
   ++outbound_handshakes_;
-  entry.connection.dial(address, options.channel);
+  entry.connection.dial(address, options.channel, options.segment_size);
   return entry.id;
 }
 

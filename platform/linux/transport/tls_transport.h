@@ -37,6 +37,7 @@ struct DialOptions {
   std::optional<NodeId> node = std::nullopt;  // the expected peer; empty: any member
   // Dials as a joiner: presents no certificate, and trusts only the CA with this digest.
   std::optional<crypto::Digest> ca_digest = std::nullopt;
+  SegmentSize segment_size = SegmentSize::kPathMtu;
 };
 
 class TlsTransport {
