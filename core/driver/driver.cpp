@@ -125,6 +125,8 @@ SocketAddress Driver::address_of(NodeId node) const {
 }
 
 Status Driver::send_out_of_band(NodeId to, const Envelope& envelope, const SocketAddress& address) {
+  if (const NodeId via = node_->router().relay_to(to); !via.empty())
+    return send_through(via, {to, encode(envelope)}, ports::Channel::kBulk);
   return ports_.transport.send(to, address.empty() ? address_of(to) : address,
                                ports::Channel::kBulk, encode(envelope));
 }
@@ -134,8 +136,12 @@ void Driver::log_malformed(NodeId from, const Error& error) {
       {LogLevel::kWarn, "transport", "invalid message", {{"node", from}, {"error", error}}});
 }
 
-// The first bytes decide whether the sender may send this message. Only then is the rest read.
 void Driver::on_message(const PeerIdentity& from, std::string_view bytes) {
+  receive(from, bytes, {});
+}
+
+// The first bytes decide whether the sender may send this message. Only then is the rest read.
+void Driver::receive(const PeerIdentity& from, std::string_view bytes, NodeId via) {
   const auto kind = kind_of(bytes);
   if (kind && !node_->authorize(from, *kind, ports_.clock.now())) {
     return handle(node::PeerRefused{from});
@@ -143,8 +149,12 @@ void Driver::on_message(const PeerIdentity& from, std::string_view bytes) {
   auto envelope = kind ? decode_as(*kind, bytes) : Result<Envelope>(corrupt("it has no kind"));
   if (!envelope.ok()) return log_malformed(from.node, envelope.error());
   if (auto* message = std::get_if<node::Message>(&envelope->content)) {
-    return handle(node::PeerMessage{from, {}, std::move(*message)});
+    return handle(node::PeerMessage{from, {}, std::move(*message), via});
   }
+  if (auto* request = std::get_if<wire::RelayRequest>(&envelope->content))
+    return relay(from, std::move(*request));
+  if (const auto* relayed = std::get_if<wire::Relayed>(&envelope->content))
+    return receive_relayed(from, *relayed);
   ports_.host.received_out_of_band(from.node, std::move(*envelope));
 }
 
@@ -168,6 +178,7 @@ void Driver::on_unauthenticated_message(uint64_t connection, const SocketAddress
 void Driver::on_peer_lost(NodeId peer, ports::Channel channel) {
   if (channel == ports::Channel::kControl) return handle(node::PeerLost{peer});
   ports_.host.bulk_lost(peer);
+  for (const NodeId behind : node_->router().nodes_behind(peer)) ports_.host.bulk_lost(behind);
   handle(node::BulkLost{peer});
 }
 

@@ -86,6 +86,7 @@ class Driver final : public ports::Transport::Listener {
   void on_unauthenticated_message(uint64_t connection, const SocketAddress& from,
                                   std::string_view bytes) override;
   void on_peer_lost(NodeId peer, ports::Channel channel) override;
+  void on_peer_stalled(NodeId peer) override { handle(node::PeerLost{peer, true}); }
   void on_datagram(const SocketAddress& from, std::string_view bytes) override;
   void on_sync(std::string_view bytes) override;
   void on_manager_found(NodeId node, const SocketAddress& address) override;
@@ -106,6 +107,14 @@ class Driver final : public ports::Transport::Listener {
   void disconnect_due(Instant now);
   void update_discovery();
   SocketAddress address_of(NodeId node) const;
+
+  // `via`: the follower that relayed the message; empty: none.
+  void receive(const PeerIdentity& from, std::string_view bytes, NodeId via);
+
+  // relay.cpp
+  Status send_through(NodeId relay, wire::RelayRequest request, ports::Channel channel);
+  void relay(const PeerIdentity& from, wire::RelayRequest request);
+  void receive_relayed(const PeerIdentity& via, const wire::Relayed& relayed);
 
   // effects.cpp
   void execute(node::Effects& effects);

@@ -46,12 +46,15 @@ void Driver::execute(node::SendMessage& effect) {
   const Envelope envelope{std::move(effect.message)};
   const node::Body& body = std::get<node::Message>(envelope.content).body;
   std::string bytes = encode(envelope);
-  if (effect.on_all_connections)
+  const bool is_direct = effect.relay.empty();
+  if (effect.on_all_connections && is_direct)
     return ports_.transport.send_on_all_connections(to, effect.address, std::move(bytes));
   const bool bulk = is_bulk(body, bytes.size());
-  const Status sent = ports_.transport.send(to, effect.address,
-                                            bulk ? ports::Channel::kBulk : ports::Channel::kControl,
-                                            std::move(bytes));
+  const auto channel = bulk ? ports::Channel::kBulk : ports::Channel::kControl;
+  const Status sent =
+      is_direct
+          ? ports_.transport.send(to, effect.address, channel, std::move(bytes))
+          : send_through(effect.relay, {to, std::move(bytes), effect.on_all_connections}, channel);
   if (sent.ok()) return;
   if (std::holds_alternative<wire::Assignments>(body))
     return inbox_.push_back(node::AssignmentsUnsent{to});
@@ -60,10 +63,11 @@ void Driver::execute(node::SendMessage& effect) {
   if (sent.error().code != Errc::kLimit) return;
   // If the queue is full, the peer may get nothing after the earlier messages for a while, so its
   // session has a gap now.
+  const NodeId peer = is_direct ? to : effect.relay;
   if (bulk)
-    inbox_.push_back(node::BulkLost{to});
+    inbox_.push_back(node::BulkLost{peer});
   else
-    inbox_.push_back(node::PeerLost{to});
+    inbox_.push_back(node::PeerLost{peer});
 }
 
 void Driver::execute(node::ReplyToJoiner& effect) {

@@ -1,6 +1,6 @@
 #pragma once
-// Envelope: the content of a link between two nodes: messages of the core, and logs and images,
-// which the core does not process.
+// Envelope: the content of a link between two nodes: messages of the core, and logs, images and
+// relayed envelopes, which the core does not process.
 
 #include <optional>
 #include <string>
@@ -13,6 +13,7 @@
 #include "core/node/message.h"
 #include "core/wire/image_exchange.h"
 #include "core/wire/log_stream.h"
+#include "core/wire/relay.h"
 
 namespace es::driver {
 
@@ -20,7 +21,7 @@ namespace es::driver {
 struct Envelope {
   std::variant<node::Message, wire::LogSubscribe, wire::LogCredit, wire::LogStop, wire::LogChunk,
                wire::ImageSearch, wire::ImagePoll, wire::ImageOffers, wire::BlobRequest,
-               wire::BlobChunk>
+               wire::BlobChunk, wire::RelayRequest, wire::Relayed>
       content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }

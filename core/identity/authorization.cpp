@@ -80,6 +80,9 @@ constexpr Rule kRules[] = {
     {K::kImageOffers, "ImageOffers", kFromMembers, kToAll, 16 * kKiB, kSmall, 4},
     {K::kBlobChunk, "BlobChunk", kFromMembers, kToAll, 65 * kKiB, kSmall, 4},
     {K::kBlobRequest, "BlobRequest", kFromMembers, kToAll, kShort, kSmall, 4},
+    // Only a manager may speak for another node. The payload is checked again by its own rule.
+    {K::kRelayRequest, "RelayRequest", kFromMembers, bit(Receiver::kManager), kFrame, kSmall, 4},
+    {K::kRelayed, "Relayed", kFromManagers, kToLeader | bit(Receiver::kWorker), kFrame, kSmall, 4},
 };
 
 }  // namespace

@@ -43,8 +43,8 @@ enum class MessageKind : uint8_t {
   kStateHashCheck = 22,
   kIdentityConflict = 23,
   kAssignmentsAck = 24,
-  // Messages for logs and images, which the core does not process (core/driver/envelope.h): the
-  // position there, plus 64.
+  // Messages for logs, images and relays, which the core does not process
+  // (core/driver/envelope.h): the position there, plus 64.
   kLogSubscribe = 66,
   kLogCredit = 67,
   kLogStop = 68,
@@ -54,6 +54,8 @@ enum class MessageKind : uint8_t {
   kImageOffers = 72,
   kBlobRequest = 73,
   kBlobChunk = 74,
+  kRelayRequest = 75,
+  kRelayed = 76,
 };
 
 // How the receiver classifies a sender.

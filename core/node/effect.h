@@ -26,6 +26,7 @@ struct SendMessage {
   SocketAddress address;  // empty: the last known address
   Message message;
   bool on_all_connections = false;  // over all connections with the node, not only the best one
+  NodeId relay = {};                // the follower that passes it on; empty: it goes directly
 };
 // Replies on the connection of an UnauthenticatedMessage.
 struct ReplyToJoiner {

@@ -24,6 +24,7 @@ struct PeerMessage {
   PeerIdentity from;
   SocketAddress address;  // the sender's address
   Message message;
+  NodeId relay = {};  // the follower that passed it on, and verified the certificate; empty: none
 };
 // A member sent a message that it may not send (LocalNode::authorize). The message was not read.
 struct PeerRefused {
@@ -38,6 +39,7 @@ struct UnauthenticatedMessage {
 // The connection to a peer broke. Messages may be lost in both directions.
 struct PeerLost {
   NodeId node;
+  bool is_stalled = false;  // it accepts connections, but they make no progress
 };
 
 // The bulk channel to a peer broke. Messages on it may be lost, but the peer may still be

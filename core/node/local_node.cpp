@@ -14,6 +14,7 @@ void LocalNode::step(const Event& event, Effects& out) {
   if (!left_) {
     route(step, event.body);
     run_to_completion(step);
+    router_.route(step);
   }
   out.wake_at = left_ ? announce_leave(step) : next_deadline();
 }
@@ -38,8 +39,10 @@ void LocalNode::run_to_completion(Step& step) {
     gossip_.watch(step.now, followed_leader(replica(), session_.link()));
     discovery_.pump_gossip(step);
     disk_.detect_hang(step);
-    for (const NodeId removed : manager_.advance(step, session_.link()))
+    for (const NodeId removed : manager_.advance(step, session_.link())) {
       arbiter_.detector().forget(removed);
+      router_.forget(removed);
+    }
     arbiter_.advance(step);
     agent_deadline_ = agent_.tick(step.now, step.wall);
     pump_agent(step);
@@ -66,6 +69,7 @@ void LocalNode::pump_agent(Step& step) {
   if (fence_reason()) return;
   if (session_.advance(step)) discovery_.session_checked(step);
   session_.register_if_due(step);
+  router_.advance(step);
   discovery_.advance(step);
   membership_.advance(step.now);
 }
@@ -75,7 +79,8 @@ Instant LocalNode::next_deadline() const {
   if (fence_reason()) return next;
   return std::min({next, disk_.hang_deadline(), membership_.next_deadline(),
                    gossip_.next_deadline(), session_.next_deadline(), manager_.next_deadline(),
-                   renewer_.next_deadline(), discovery_.next_deadline(), arbiter_.next_deadline()});
+                   renewer_.next_deadline(), discovery_.next_deadline(), arbiter_.next_deadline(),
+                   router_.next_deadline()});
 }
 
 // A fenced board runs no tasks, casts no votes, sends no more messages or gossip, and waits for its

@@ -19,6 +19,7 @@
 #include "core/node/membership/certificate_renewer.h"
 #include "core/node/membership/peer_authorizer.h"
 #include "core/node/membership/peer_discovery.h"
+#include "core/node/session/session_router.h"
 
 namespace es::node {
 
@@ -66,6 +67,7 @@ class LocalNode {
   const Replica* replica() const { return manager_.replica(); }
   const agent::Agent& agent() const { return agent_; }
   const WriteQueue& writes() const { return writes_; }
+  const SessionRouter& router() const { return router_; }
   const gossip::Gossip& gossip() const { return gossip_; }
   // Why this node's disk accepts no writes; empty if it works.
   std::optional<std::string> disk_error() const { return disk_.error(); }
@@ -117,12 +119,12 @@ class LocalNode {
   void on(Step& step, const StoreReopened& event);
   void on(Step& step, const DescriptionChanged& event);
   void receive(Step& step, const PeerIdentity& from, const SocketAddress& address,
-               const Message& message);
+               const Message& message, NodeId relay = {});
   void receive_raft(Step& step, NodeId from, const SocketAddress& address,
                     const raft::Message& message, uint64_t incarnation);
-  void receive_register(Step& step, NodeId from, const wire::Register& registration);
+  void receive_register(Step& step, NodeId from, const wire::Register& registration, NodeId relay);
   void receive_session_info(Step& step, NodeId from, const wire::SessionInfo& info,
-                            uint64_t incarnation);
+                            uint64_t incarnation, NodeId relay);
   void follow_leader_hint(Step& step, uint64_t term, const wire::ManagerAddress& hint);
 
   // A component refers only to members above it.
@@ -140,6 +142,7 @@ class LocalNode {
   PeerDiscovery discovery_;
   CloneArbiter arbiter_;
   ConflictResolver resolver_;
+  SessionRouter router_{session_, manager_};
   Instant agent_deadline_ = kNever;
   bool left_ = false;
 };

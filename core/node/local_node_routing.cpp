@@ -105,7 +105,7 @@ void LocalNode::on(Step& step, const PeerMessage& event) {
   if (registration != nullptr && !authorizer_.validate(step, from, *registration)) return;
   if (const auto* report = std::get_if<wire::StatusReport>(&message.body))
     return receive(step, event.from, event.address, {sanitized(*report), message.incarnation});
-  receive(step, event.from, event.address, message);
+  receive(step, event.from, event.address, message, event.relay);
 }
 
 void LocalNode::on(Step& step, const UnauthenticatedMessage& event) {
@@ -115,6 +115,10 @@ void LocalNode::on(Step& step, const UnauthenticatedMessage& event) {
 }
 
 void LocalNode::on(Step& step, const PeerLost& event) {
+  router_.peer_lost(step, event.node);
+  if (leads() && event.is_stalled) manager_.leader()->peer_stalled(event.node);
+  // A relayed session does not depend on the direct connection.
+  if (session_.is_open() && !router_.relay_to(event.node).empty()) return;
   arbiter_.detector().peer_lost(event.node);
   if (replica()) manager_.replica()->peer_lost(event.node);
   session_.peer_lost(step, event.node, "the connection broke");
@@ -124,6 +128,10 @@ void LocalNode::on(Step& step, const BulkLost& event) {
   if (replica()) manager_.replica()->bulk_lost(event.node);
   if (leads()) manager_.leader()->bulk_lost(step, event.node);
   session_.bulk_lost(step.now, event.node);
+  for (const NodeId behind : router_.nodes_behind(event.node)) {
+    if (leads()) manager_.leader()->bulk_lost(step, behind);
+    session_.bulk_lost(step.now, behind);
+  }
 }
 
 void LocalNode::on(Step& step, const Persisted& event) {
@@ -151,7 +159,7 @@ void LocalNode::on(Step& step, const DescriptionChanged& event) {
 
 // The sender was already authorized.
 void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddress& address,
-                        const Message& message) {
+                        const Message& message, NodeId relay) {
   const NodeId sender = from.node;
   const uint64_t incarnation = message.incarnation;
   Leader* const leading = manager_.leader();
@@ -170,7 +178,7 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
             // Another board with the same identity may lead elsewhere.
             if (arbiter_.is_leading_board(sender, incarnation, body.term)) manager_.receive(body);
           },
-          [&](const wire::Register& body) { receive_register(step, sender, body); },
+          [&](const wire::Register& body) { receive_register(step, sender, body, relay); },
           [&](const wire::CertificateRequest& body) {
             if (leading) leading->certificate_request(step, sender, body);
           },
@@ -188,7 +196,7 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
             if (leading) leading->leaving(sender, body);
           },
           [&](const wire::SessionInfo& body) {
-            receive_session_info(step, sender, body, incarnation);
+            receive_session_info(step, sender, body, incarnation, relay);
           },
           [&](const wire::Assignments& body) { session_.receive(step, sender, body); },
           [&](const wire::SessionState& body) { session_.receive(step, sender, body); },
@@ -203,7 +211,10 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
             discovery_.set_manager_address(step.now, sender, body.leader.address);
             follow_leader_hint(step, body.term, body.leader);
           },
-          [&](const NotLeader& body) { follow_leader_hint(step, body.term, body.leader); },
+          [&](const NotLeader& body) {
+            router_.leader_named(step, sender, body.leader.node);
+            follow_leader_hint(step, body.term, body.leader);
+          },
           [&](const Removed&) { end_membership(step, "it was removed from the cluster"); },
           [&](const IdentityChallenge& body) {
             step.send_on_all_connections(sender, {},
@@ -236,17 +247,22 @@ void LocalNode::follow_leader_hint(Step& step, uint64_t term, const wire::Manage
   session_.follow_hint(step, term, discovery_.locate(hint));
 }
 
-void LocalNode::receive_register(Step& step, NodeId from, const wire::Register& registration) {
+void LocalNode::receive_register(Step& step, NodeId from, const wire::Register& registration,
+                                 NodeId relay) {
   const bool is_admitted = arbiter_.admit(step, from, registration);
   if (!leads()) return step.send(from, registration.address, manager_.leader_hint());
+  router_.registered(from, relay, is_admitted);
   if (is_admitted) manager_.leader()->register_node(step, from, registration);
 }
 
 void LocalNode::receive_session_info(Step& step, NodeId from, const wire::SessionInfo& info,
-                                     uint64_t incarnation) {
+                                     uint64_t incarnation, NodeId relay) {
   const AgentSession::InfoResult result = session_.receive(step, from, info);
   if (result == AgentSession::InfoResult::kIgnored) return;
-  if (result == AgentSession::InfoResult::kOpened) resolver_.session_opened(incarnation);
+  if (result == AgentSession::InfoResult::kOpened) {
+    resolver_.session_opened(incarnation);
+    router_.session_opened(step, from, relay);
+  }
   if (!info.managers.empty()) authorizer_.set_hinted_leader({});
   discovery_.update(step, info);
   // This node was demoted and promoted while it was away. Raft has dropped its old ID and waits for

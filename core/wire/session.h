@@ -51,7 +51,12 @@ struct ManagerAddress {
 
 // A node's state depends on two signals, gossip and its session. This is the missing one
 // (core/node/leader/node_liveness.h).
-enum class NodeStatusReason : uint8_t { kNone = 0, kGossipSilent = 1, kSessionSilent = 2 };
+enum class NodeStatusReason : uint8_t {
+  kNone = 0,
+  kGossipSilent = 1,
+  kSessionSilent = 2,
+  kConnectionStalled = 3,  // the session is silent, and connections make no progress
+};
 
 // The status of a node, according to the leader.
 struct NodeStatus {

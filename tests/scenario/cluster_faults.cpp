@@ -81,6 +81,19 @@ Status ClusterScenario::slow(Line& line) {
   return {};
 }
 
+// Drops large packets to and from each other board, until `heal`.
+Status ClusterScenario::black_hole(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_TRY(const auto above, line.option("above"));
+  if (!above) return invalid("'black-hole' needs above=, in bytes");
+  ES_CHECK(line.finish());
+  ES_TRY(const uint64_t max_bytes, parse_number(*above));
+  if (max_bytes == 0) return invalid("'above=0' would be a cut");
+  world_.limit_packets(*board, static_cast<size_t>(max_bytes));
+  return {};
+}
+
 Status ClusterScenario::heal(Line& line) {
   ES_CHECK(line.finish());
   world_.heal();

@@ -44,6 +44,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"reboot", &ClusterScenario::reboot},
       Handler{"cut", &ClusterScenario::cut},
       Handler{"slow", &ClusterScenario::slow},
+      Handler{"black-hole", &ClusterScenario::black_hole},
       Handler{"heal", &ClusterScenario::heal},
       Handler{"readdress", &ClusterScenario::readdress},
       Handler{"clock", &ClusterScenario::clock},

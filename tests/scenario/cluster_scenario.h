@@ -38,6 +38,7 @@ class ClusterScenario {
   Status reboot(Line& line);
   Status cut(Line& line);
   Status slow(Line& line);
+  Status black_hole(Line& line);
   Status heal(Line& line);
   Status readdress(Line& line);
   Status clock(Line& line);

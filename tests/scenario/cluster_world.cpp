@@ -287,6 +287,14 @@ void ClusterWorld::slow(const sim::Board& board, uint64_t bytes_per_second) {
   }
 }
 
+void ClusterWorld::limit_packets(const sim::Board& board, size_t max_bytes) {
+  for (size_t other = 0; other < cluster_.size(); ++other) {
+    if (other == board.index()) continue;
+    cluster_.world().network.limit_packets(board.index(), other, max_bytes);
+    cluster_.world().network.limit_packets(other, board.index(), max_bytes);
+  }
+}
+
 Status ClusterWorld::take_leader_down() {
   ES_CHECK(start_managers());
   cluster_.run_until(kWaitTimeout, [&] { return cluster_.leader() != nullptr; });

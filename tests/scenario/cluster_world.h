@@ -76,6 +76,7 @@ class ClusterWorld {
   // Drops all packets between the two boards.
   void cut(const sim::Board& a, const sim::Board& b);
   void slow(const sim::Board& board, uint64_t bytes_per_second);
+  void limit_packets(const sim::Board& board, size_t max_bytes);
   void block_gossip(const sim::Board& board) {
     cluster_.world().network.block_datagrams(board.index());
   }

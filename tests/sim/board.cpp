@@ -327,6 +327,11 @@ void Board::on_connection_lost(size_t peer, ports::Channel channel) {
     driver_->on_peer_lost(who, channel);
 }
 
+void Board::on_stalled(size_t peer) {
+  const NodeId who = peers_(peer).id_;
+  if (driver_ && !who.empty() && who != id_) driver_->on_peer_stalled(who);
+}
+
 // Managers on the LAN respond and prove their identity with their certificates.
 void Board::discover_managers() {
   for (const auto& [ip, index] : world_.board_by_ip) {
@@ -454,9 +459,11 @@ void Board::send_datagram(const SocketAddress& to, std::string_view bytes) {
   Board& peer = peers_(found->second);
   const SocketAddress from{address_.ip, to.port};
   world_.network.send_datagram(
-      index_, peer.index_, [&peer, from, key = gossip_keys_.front(), bytes = std::string(bytes)] {
+      index_, peer.index_,
+      [&peer, from, key = gossip_keys_.front(), bytes = std::string(bytes)] {
         if (peer.driver_ && peer.can_decrypt(key)) peer.driver_->on_datagram(from, bytes);
-      });
+      },
+      bytes.size());
 }
 
 void Board::send_sync(const SocketAddress& to, std::string_view bytes) {

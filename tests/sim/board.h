@@ -102,6 +102,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   // The invariants were checked for all events so far.
   void mark_checked() { touched_ = false; }
   void on_connection_lost(size_t peer, ports::Channel channel);
+  void on_stalled(size_t peer);
 
   // --- faults
   // Gives the board a new address, as a new DHCP lease does: its connections end, and the old

@@ -29,6 +29,7 @@ Cluster::Cluster(const ClusterOptions& options)
   world_->network.on_break([this](size_t at, size_t peer, ports::Channel channel) {
     boards_[at]->on_connection_lost(peer, channel);
   });
+  world_->network.on_stall([this](size_t at, size_t peer) { boards_[at]->on_stalled(peer); });
 }
 
 Board& Cluster::make(const std::string& name, NodeDescription description, NodeRole role,

@@ -9,14 +9,14 @@ namespace es::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kNames = {
-    "kill",        "power off",    "die at write", "restart loop", "cut off",
-    "cut one way", "cut pair",     "split",        "clog",         "slow",
-    "disk stalls", "disk refuses", "clock jumps",  "1970",         "starts hang",
-    "exits lost",  "move",         "corruption",   "wiped"};
+    "kill",        "power off",   "die at write", "restart loop", "cut off",
+    "cut one way", "cut pair",    "split",        "clog",         "slow",
+    "black hole",  "disk stalls", "disk refuses", "clock jumps",  "1970",
+    "starts hang", "exits lost",  "move",         "corruption",   "wiped"};
 
 // The first kinds are the most common on real boards.
 constexpr std::array<uint64_t, kFaultKinds> kWeights = {6, 6, 6, 2, 4, 3, 3, 3, 2, 2,
-                                                        3, 3, 1, 1, 2, 2, 2, 2, 1};
+                                                        3, 3, 3, 1, 1, 2, 2, 2, 2, 1};
 
 std::string seconds_text(Duration time) {
   return std::to_string(time.ms() / 1'000) + "." + std::to_string(time.ms() % 1'000 / 100) + " s";
@@ -43,6 +43,8 @@ uint64_t draw_amount(Prng& prng, FaultKind kind) {
       return 2'000 + prng.below(200'000);
     case FaultKind::kSlow:
       return 50 + prng.below(5'000);
+    case FaultKind::kBlackHole:
+      return 200 + prng.below(kLargePacketBytes - 200);
     case FaultKind::kWallJumps:
       return prng.below(2 * 86'400 * 400);
     default:
@@ -137,6 +139,7 @@ void FaultInjector::inject(const Fault& fault) {
     case FaultKind::kSplit:
     case FaultKind::kClog:
     case FaultKind::kSlow:
+    case FaultKind::kBlackHole:
       return inject_network(fault);
     default:
       return inject_board(fault);
@@ -163,6 +166,12 @@ void FaultInjector::inject_network(const Fault& fault) {
     case FaultKind::kClog:
       return for_each_other(fault.board,
                             [&](size_t b) { network.clog(fault.board, b, fault.amount); });
+    case FaultKind::kBlackHole:
+      return for_each_other(fault.board, [&](size_t b) {
+        const auto max_bytes = static_cast<size_t>(fault.amount);
+        network.limit_packets(fault.board, b, max_bytes);
+        if (max_bytes % 2 == 0) network.limit_packets(b, fault.board, max_bytes);
+      });
     default:
       return for_each_other(fault.board, [&](size_t b) {
         network.slow(fault.board, b, milliseconds(static_cast<int64_t>(fault.amount)));
@@ -224,6 +233,7 @@ void FaultInjector::repair(const Fault& fault) {
     case FaultKind::kSplit:
     case FaultKind::kClog:
     case FaultKind::kSlow:
+    case FaultKind::kBlackHole:
       return network.heal();
     case FaultKind::kDiskRefuses:
       board.disk().set_refusing(false);

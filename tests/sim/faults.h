@@ -22,6 +22,7 @@ enum class FaultKind : uint8_t {
   kSplit,        // separates boards with a set bit in `amount` from the rest
   kClog,         // `amount` bytes a second from the board to each other board
   kSlow,         // `amount` milliseconds more each way
+  kBlackHole,  // drops the board's packets above `amount` bytes; odd amount: only those it sends
   kDiskStalls,
   kDiskRefuses,  // no space or EIO; odd amount: the operator restarts the daemon afterwards
   kWallJumps,    // by `amount` seconds minus 400 days

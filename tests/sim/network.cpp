@@ -37,6 +37,28 @@ Duration Network::draw_delay() {
   return options_.min_delay + nanoseconds(static_cast<int64_t>(prng_.below(spread)));
 }
 
+size_t Network::largest_packet(Board a, Board b, Channel channel) {
+  const bool is_small =
+      channel == Channel::kControl || connection(a, b, channel).has_small_segments;
+  return is_small ? kSmallPacketBytes : kLargePacketBytes;
+}
+
+bool Network::fits(Board from, Board to, size_t packet_bytes) {
+  const size_t limit = wire(from, to).max_packet_bytes;
+  return limit == 0 || packet_bytes <= limit;
+}
+
+// A connection timed out because of a large packet. See PeerLinks::on_stall.
+void Network::shrink_segments(Board from, Board to, Channel channel) {
+  const bool was_small = largest_packet(from, to, channel) == kSmallPacketBytes;
+  connection(from, to, channel).has_small_segments = true;
+  if (!was_small || connected(from, to, channel)) return;
+  if (connected(from, to, Channel::kControl)) break_connection(from, to, Channel::kControl);
+  schedule_.after(options_.min_delay, [this, from, to] {
+    if (stalled_) stalled_(from, to);
+  });
+}
+
 Status Network::dial(Board from, Board to, Channel channel) {
   Connection& link = connection(from, to, channel);
   if (backs_off(from, to, channel)) return unavailable("the last dial failed");
@@ -48,6 +70,14 @@ Status Network::dial(Board from, Board to, Channel channel) {
     refuse(from, to, channel);
     return {};
   }
+  // The handshake fills segments in both directions.
+  const size_t packet_bytes = largest_packet(from, to, channel);
+  if (!fits(from, to, packet_bytes) || !fits(to, from, packet_bytes)) {
+    connection(from, to, channel).has_lost_packet = true;
+    start_timeout(from, to, channel);
+    return {};
+  }
+  link.has_lost_packet = false;
   link.open = true;
   link.half_open = false;
   wire(from, to).backoffs[number(channel)].failures = 0;
@@ -83,7 +113,10 @@ Status Network::send(Board from, Board to, Channel channel, size_t size_bytes,
     queued += static_cast<size_t>(wait_ns / 1'000 * way.bytes_per_second / 1'000'000);
   }
   if (queued + size_bytes > kSendQueueBytes) return Error{Errc::kLimit, "the queue is full"};
-  if (!passes(from, to) || !flow.stalled.empty()) {
+  const bool is_too_large = !fits(
+      from, to, std::min(size_bytes + kPacketOverheadBytes, largest_packet(from, to, channel)));
+  if (is_too_large) connection(from, to, channel).has_lost_packet = true;
+  if (is_too_large || !passes(from, to) || !flow.stalled.empty()) {
     flow.stalled.push_back({size_bytes, std::move(deliver)});
     flow.stalled_bytes += size_bytes;
     start_timeout(from, to, channel);
@@ -132,7 +165,9 @@ void Network::reschedule(Board from, Board to, Channel channel) {
     transmit(from, to, channel, std::move(message));
 }
 
-void Network::send_datagram(Board from, Board to, std::function<void()> deliver) {
+void Network::send_datagram(Board from, Board to, std::function<void()> deliver,
+                            size_t size_bytes) {
+  if (!fits(from, to, size_bytes + kPacketOverheadBytes)) return;
   if (datagrams_blocked_.contains(from) || datagrams_blocked_.contains(to)) return;
   if (!passes(from, to) || prng_.below(1'000) < options_.datagram_loss_per_mille) return;
   const auto carry = [&](std::function<void()> what) {
@@ -168,7 +203,8 @@ void Network::start_timeout(Board from, Board to, Channel channel) {
     if (now.generation != generation) return;
     now.has_timeout = false;
     const bool usable = passes(from, to) && passes(to, from) && at(from).powered && at(to).powered;
-    if (now.open && usable) return;
+    if (now.open && usable && !now.has_lost_packet) return;
+    if (now.has_lost_packet) shrink_segments(from, to, channel);
     failed_dial(from, to, channel);
     if (now.open)
       break_connection(from, to, channel);
@@ -186,6 +222,7 @@ void Network::drop_connection(Board a, Board b, Channel channel) {
   link.open = false;
   link.half_open = false;
   link.has_timeout = false;
+  link.has_lost_packet = false;
   for (Flow* flow : {&wire(a, b).flows[number(channel)], &wire(b, a).flows[number(channel)]}) {
     flow->stalled.clear();
     flow->stalled_bytes = 0;
@@ -253,10 +290,16 @@ void Network::slow(Board from, Board to, Duration delay) {
   wire(from, to).delay = delay;
 }
 
+void Network::limit_packets(Board from, Board to, size_t max_bytes) {
+  changed_at_ = schedule_.now();
+  wire(from, to).max_packet_bytes = max_bytes;
+}
+
 bool Network::is_healthy() const {
   for (const auto& row : wires_) {
     for (const Wire& way : row) {
-      if (way.cut || way.bytes_per_second != 0 || way.delay.ns != 0) return false;
+      if (way.cut || way.bytes_per_second != 0 || way.delay.ns != 0 || way.max_packet_bytes != 0)
+        return false;
     }
   }
   return options_.datagram_loss_per_mille < 100;
@@ -287,6 +330,7 @@ void Network::heal() {
   for (Board from = 0; from < wires_.size(); ++from) {
     for (Board to = 0; to < wires_[from].size(); ++to) {
       Wire& way = wires_[from][to];
+      way.max_packet_bytes = 0;
       // Messages on their way arrive soon, too. Otherwise, all later ones would wait behind them.
       const bool was_slow = std::exchange(way.delay, {}).ns != 0 || way.bytes_per_second != 0;
       if (was_slow) clog(from, to, 0);

@@ -20,6 +20,10 @@ namespace es::sim {
 // These two limits equal those of the product's transport (platform/linux/transport).
 constexpr Duration kSilenceTimeout = seconds(3);  // until TCP gives up on a silent peer
 constexpr size_t kSendQueueBytes = 8 << 20;
+// Sizes of IP packets: the largest with normal and with small segments, and one without a message.
+constexpr size_t kLargePacketBytes = 1'500;
+constexpr size_t kSmallPacketBytes = 576;
+constexpr size_t kPacketOverheadBytes = 80;
 
 struct NetworkOptions {
   Duration min_delay = microseconds(200);
@@ -45,9 +49,12 @@ class Network {
   // kUnavailable (a dial failed a moment ago), kLimit (the queue is full).
   Status send(Board from, Board to, Channel channel, size_t size_bytes,
               std::function<void()> deliver);
-  void send_datagram(Board from, Board to, std::function<void()> deliver);
+  void send_datagram(Board from, Board to, std::function<void()> deliver, size_t size_bytes = 0);
   using Broken = std::function<void(Board at, Board peer, Channel channel)>;
   void on_break(Broken broken) { broken_ = std::move(broken); }
+  // Called for a board whose dial fails although it uses small segments.
+  using Stalled = std::function<void(Board at, Board peer)>;
+  void on_stall(Stalled stalled) { stalled_ = std::move(stalled); }
   bool connected(Board a, Board b, Channel channel) { return connection(a, b, channel).open; }
   // Dials an address with no daemon, or with another one; `from` learns that it failed.
   Status dial_unreachable(Board from, Board to, Channel channel);
@@ -61,6 +68,8 @@ class Network {
   void clog(Board from, Board to, uint64_t bytes_per_second);
   // Adds `delay` to everything in this direction.
   void slow(Board from, Board to, Duration delay);
+  // Silently drops larger packets in this direction; 0: none. Connections react as in the product.
+  void limit_packets(Board from, Board to, size_t max_bytes);
   void heal();
   // The board loses its power. Its connections vanish without notice to the peers.
   void power_off(Board board);
@@ -76,7 +85,7 @@ class Network {
   // Drops all datagrams to and from the board, like a firewall that passes TCP but not UDP.
   void block_datagrams(Board board) { datagrams_blocked_.insert(board); }
   void set_options(NetworkOptions options) { options_ = options; }
-  // No wire is cut, clogged or slow, and few packets are lost.
+  // No wire is cut, clogged, slow or limited, and few packets are lost.
   bool is_healthy() const;
   // When a wire last got better or worse.
   Instant changed_at() const { return changed_at_; }
@@ -100,7 +109,9 @@ class Network {
     bool half_open = false;  // one end vanished without notice, and the other does not know yet
     Board survivor = 0;      // the end that does not know, if `half_open`
     bool has_timeout = false;
-    uint64_t generation = 0;  // increases with each lost connection
+    bool has_lost_packet = false;     // it was too large; the connection will time out
+    bool has_small_segments = false;  // for bulk; stays when the connection is lost
+    uint64_t generation = 0;          // increases with each lost connection
   };
   // Kept by the side that dials: the two directions back off separately.
   struct Backoff {
@@ -112,6 +123,7 @@ class Network {
     bool cut = false;
     Duration delay;
     uint64_t bytes_per_second = 0;
+    size_t max_packet_bytes = 0;
     Flow flows[2];
     Backoff backoffs[2];
     Connection connections[2];  // only used in the wire from the lower to the higher board number
@@ -127,6 +139,9 @@ class Network {
   Connection& connection(Board a, Board b, Channel channel);
   Host& at(Board board);
   bool passes(Board from, Board to) { return from == to || !wire(from, to).cut; }
+  size_t largest_packet(Board a, Board b, Channel channel);
+  bool fits(Board from, Board to, size_t packet_bytes);
+  void shrink_segments(Board from, Board to, Channel channel);
   Duration draw_delay();
   Status dial(Board from, Board to, Channel channel);
   void transmit(Board from, Board to, Channel channel, Message message);
@@ -149,6 +164,7 @@ class Network {
   std::vector<Host> hosts_;
   std::set<Board> datagrams_blocked_;
   Broken broken_;
+  Stalled stalled_;
   Instant changed_at_;
 };
 

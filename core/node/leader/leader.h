@@ -62,6 +62,7 @@ class Leader {
                      const wire::SessionCheck& check);
 
   void bulk_lost(Step& step, NodeId node) { sessions_.bulk_lost(step, node); }
+  void peer_stalled(NodeId node) { liveness_.record_stall(node); }
   void assignments_unsent(NodeId node) { sessions_.assignments_unsent(node); }
   void certificate_signed(Step& step, const CertificateSigned& outcome) {
     certificates_.certificate_signed(step, outcome);

@@ -74,9 +74,10 @@ wire::NodeStatusReason compute_reason(const LivenessInfo& info, Instant now) {
     return is_alive(info) || now < timeout_at ? wire::NodeStatusReason::kNone
                                               : wire::NodeStatusReason::kGossipSilent;
   }
-  return is_alive(info) && state != NodeState::kUnknown && !info.has_left && !info.is_shutting_down
-             ? wire::NodeStatusReason::kSessionSilent
-             : wire::NodeStatusReason::kNone;
+  if (!is_alive(info) || state == NodeState::kUnknown || info.has_left || info.is_shutting_down)
+    return wire::NodeStatusReason::kNone;
+  return info.is_stalled ? wire::NodeStatusReason::kConnectionStalled
+                         : wire::NodeStatusReason::kSessionSilent;
 }
 
 const char* state_cause(const LivenessInfo& info, NodeState state) {
@@ -105,6 +106,9 @@ std::string reason_text(wire::NodeStatusReason reason, uint16_t gossip_port) {
     case wire::NodeStatusReason::kSessionSilent:
       return "responds on UDP port " + port +
              ", but is not connected: check that it can reach the managers' TCP port";
+    case wire::NodeStatusReason::kConnectionStalled:
+      return "its connections make no progress, even with small segments: the link seems to drop "
+             "large packets; check the MTU of the switches, bridges and tunnels on the way";
   }
   return {};
 }
@@ -155,6 +159,12 @@ void NodeLiveness::record_contact(Instant now, NodeId node) {
   if (!info.last_contact || now >= *info.last_contact + kSessionTimeout) info.session_since = now;
   info.last_contact = now;
   info.has_left = false;
+  info.is_stalled = false;
+}
+
+void NodeLiveness::record_stall(NodeId node) {
+  if (node == self_ || !admitted_.contains(node)) return;
+  dirty_ = !std::exchange(nodes_[node].is_stalled, true) || dirty_;
 }
 
 void NodeLiveness::record_leave(NodeId node) {

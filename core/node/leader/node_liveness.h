@@ -75,6 +75,7 @@ struct LivenessInfo {
   std::optional<Instant> last_contact;  // last message on a session of this term
   Instant session_since;                // first message since the last gap
   bool has_left = false;                // and has sent nothing since
+  bool is_stalled = false;              // a connection made no progress since the last message
   bool is_shutting_down = false;        // according to its last registration
 };
 
@@ -122,6 +123,8 @@ class NodeLiveness {
   void set_startup_grace(Duration grace) {
     dirty_ = std::exchange(startup_grace_, grace) != grace || dirty_;
   }
+  // The node accepts connections, but they make no progress. This only changes the reason.
+  void record_stall(NodeId node);
   // As in ClusterSpec.
   void set_heartbeat(Duration period) {
     dirty_ = std::exchange(heartbeat_, period) != period || dirty_;

@@ -1,3 +1,4 @@
+#include "core/base/printable.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
@@ -43,6 +44,7 @@ Result<int> node_ls(Call& call) {
                      {"ManagerStatus", "MANAGER STATUS"},
                      {"EngineVersion", "ENGINE VERSION"},
                      {"Self", "SELF", false}};
+  std::string warnings;
   const std::string target = "/nodes" + query({{"filters", filters_document(options.filters)}});
   ES_CHECK(engine.for_each(target, [&](const Json& node) -> Status {
     const std::string id = text_at(node, "/ID");
@@ -52,6 +54,10 @@ Result<int> node_ls(Call& call) {
          capitalized(text_at(node, "/Status/State")),
          capitalized(text_at(node, "/Spec/Availability")), manager_status(node),
          text_at(node, "/Description/Engine/EngineVersion"), id == self ? "true" : "false"});
+    const std::string message = text_at(node, "/Status/Message");
+    if (!message.empty() && text_at(node, "/Status/State") != "ready")
+      warnings +=
+          one_line("WARNING: " + text_at(node, "/Description/Hostname") + ": " + message) + "\n";
     return {};
   }));
   listing.sort_by("Hostname");
@@ -59,6 +65,7 @@ Result<int> node_ls(Call& call) {
     call.console.out(listing.ids());
   else
     ES_CHECK(listing.print(call.console, options.format));
+  if (!options.quiet && options.format.empty() && !warnings.empty()) call.console.err(warnings);
   return kExitSuccess;
 }
 

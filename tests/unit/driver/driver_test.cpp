@@ -256,6 +256,43 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("only a manager may speak for another node, and only with a worker's rights") {
+  Bench bench;
+  for (int i = 0; i < 50 && !bench.driver().node().leads(); ++i) {
+    bench.complete_writes();
+    bench.pass(milliseconds(100));
+  }
+  const PeerIdentity other{bench.me.cluster, NodeId{{4, 4}}, NodeRole::kManager};
+  const std::string chunk = encode(Envelope{wire::LogChunk{1, {}}});
+  struct Case {
+    const char* name;
+    PeerIdentity via;
+    wire::Relayed relayed;
+    bool is_accepted;
+  };
+  for (const Case& c : {
+           Case{"through a manager", bench.me, {bench.peer, chunk}, true},
+           Case{"through a worker", bench.peer, {other, chunk}, false},
+           Case{"through an unconfirmed manager", other, {bench.peer, chunk}, false},
+           Case{"in the receiver's name", bench.me, {bench.me, chunk}, false},
+           Case{"a vote",
+                bench.me,
+                {other, encode(Envelope{node::Message{raft::Message{}}})},
+                false},
+           Case{"nested",
+                bench.me,
+                {other, encode(Envelope{wire::Relayed{bench.peer, chunk}})},
+                false},
+       }) {
+    CAPTURE(c.name);
+    const uint64_t refused = bench.driver().node().refused_messages();
+    bench.logs.clear();
+    bench.driver().on_message(c.via, encode(Envelope{c.relayed}));
+    CHECK(bench.logs.size() == (c.is_accepted ? 1u : 0u));
+    CHECK(bench.driver().node().refused_messages() == refused + (c.is_accepted ? 0u : 1u));
+  }
+}
+
 TEST_CASE("a request from inside a callback is handled after the current step") {
   Bench bench;
   int results = 0;

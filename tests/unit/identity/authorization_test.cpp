@@ -60,6 +60,8 @@ constexpr Row kTable[] = {
     {"ImageOffers", "wuml", "wuml", "wuml"},
     {"BlobRequest", "wuml", "wuml", "wuml"},
     {"BlobChunk", "wuml", "wuml", "wuml"},
+    {"RelayRequest", "-", "wuml", "-"},
+    {"Relayed", "ml", "-", "ml"},
 };
 
 const char* senders_of(const Row& row, Receiver receiver) {
@@ -95,7 +97,7 @@ TEST_CASE("every kind of message, sender and receiver") {
 }
 
 TEST_CASE("no sender may send a kind of message that this version does not know") {
-  for (const int kind : {0, 25, 64, 65, 75, 255}) {
+  for (const int kind : {0, 25, 64, 65, 77, 255}) {
     CAPTURE(kind);
     const auto unknown = static_cast<MessageKind>(kind);
     CHECK(rule_of(unknown) == nullptr);
