@@ -160,8 +160,11 @@ std::vector<Invariants::Allocation> Invariants::allocations_of(const Service& se
   std::vector<Allocation> allocations;
   for (const NetworkAddress& one : service.endpoint.vips)
     allocations.emplace_back("address", one.address);
-  for (const PublishedPort& port : service.endpoint.ports)
-    if (port.published != 0) allocations.emplace_back(to_string(port.protocol), port.published);
+  // A port in host mode is unique only on its node; see check_node().
+  for (const PublishedPort& port : service.endpoint.ports) {
+    if (port.published != 0 && port.mode == PublishMode::kIngress)
+      allocations.emplace_back(to_string(port.protocol), port.published);
+  }
   return allocations;
 }
 

@@ -15,6 +15,8 @@ RaftSimReport& RaftSimReport::operator+=(const RaftSimReport& other) {
   snapshots_installed += other.snapshots_installed;
   changes += other.changes;
   reads_confirmed += other.reads_confirmed;
+  quiescences += other.quiescences;
+  quiescent_faults += other.quiescent_faults;
   lost_quorums += other.lost_quorums;
   return *this;
 }
@@ -24,7 +26,8 @@ std::string RaftSimReport::summary() const {
          ", crashes " + std::to_string(crashes) + ", corruptions " + std::to_string(corruptions) +
          ", lies " + std::to_string(lies) + ", snapshots " + std::to_string(snapshots_installed) +
          ", changes " + std::to_string(changes) + ", reads " + std::to_string(reads_confirmed) +
-         ", lost quorums " + std::to_string(lost_quorums);
+         ", quiescences " + std::to_string(quiescences) + ", faults in them " +
+         std::to_string(quiescent_faults) + ", lost quorums " + std::to_string(lost_quorums);
 }
 
 }  // namespace es::sim

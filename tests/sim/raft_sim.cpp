@@ -20,6 +20,7 @@ raft::Options node_options(const RaftSimOptions& options, raft::PeerId id) {
   result.pre_vote = options.pre_vote;
   result.check_quorum = options.check_quorum;
   // Small bounds, so that the nodes reach each of them.
+  result.heartbeats_before_quiescence = 2;
   result.max_inflight = 4;
   result.max_inflight_bytes = 400;
   result.max_append_bytes = 200;
@@ -57,6 +58,7 @@ RaftSimOptions raft_sim_options(uint64_t seed) {
   options.voters = seed % 5 == 0 ? 5 : seed % 7 == 0 ? 1 : 3;
   options.pre_vote = seed % 4 != 1;
   options.check_quorum = seed % 4 != 2;
+  options.quiescence = seed % 3 == 0;
   return options;
 }
 
@@ -83,6 +85,7 @@ void RaftSim::boot(raft::PeerId id, const raft::Restored& restored) {
     return report_violation("node " + std::to_string(id) +
                             " does not start: " + raft.error().message);
   nodes_[id].raft.emplace(std::move(raft).value());
+  nodes_[id].raft->allow_quiescence(options_.quiescence);
   process_output(id);
 }
 
@@ -433,6 +436,7 @@ void RaftSim::recover() {
       process_output(leader.id());
     }
     if (!converged()) continue;
+    if (options_.quiescence) check_quiescence();
     // Check that the cluster still works: one more write must reach all nodes.
     raft::Raft& leader = *nodes_[any_leader()].raft;
     if (!leader.propose("the last write").ok()) continue;  // a transfer is under way
@@ -451,6 +455,7 @@ void RaftSim::recover() {
 
 RaftSimReport RaftSim::run() {
   for (int i = 0; i < options_.steps && report_.violation.empty(); ++i) {
+    if (options_.quiescence) quiescence_step();
     random_step();
     while (network_.size() > kMaxMessagesInFlight) network_.erase(network_.begin());
   }

@@ -2,8 +2,9 @@
 // RaftSim: a cluster of Raft nodes alone, with one seed. First come all kinds of faults: lost,
 // duplicated and reordered messages, cuts, slow, failing and lying disks, power loss before and
 // after an unreported write, corruption, membership changes, transfers, and messages with
-// impossible numbers. Then everything works again, and the cluster must agree. The same seed gives
-// the same trace hash on every machine.
+// impossible numbers. Then everything works again, and the cluster must agree. Some runs have idle
+// periods, so that faults hit a quiescent group. The same seed gives the same trace hash on every
+// machine.
 
 #include <cstdint>
 #include <map>
@@ -28,6 +29,7 @@ struct RaftSimOptions {
   int steps = 3000;     // with faults
   bool pre_vote = true;
   bool check_quorum = true;
+  bool quiescence = false;  // nodes allow it, and the run has idle periods
 };
 
 struct RaftSimReport {
@@ -42,6 +44,8 @@ struct RaftSimReport {
   uint64_t snapshots_installed = 0;
   uint64_t changes = 0;
   uint64_t reads_confirmed = 0;
+  uint64_t quiescences = 0;       // idle periods after which a leader and its peers were quiescent
+  uint64_t quiescent_faults = 0;  // faults that were injected while they still were
   // Runs in which a majority needs nodes that lost entries, so that no leader may be elected
   uint64_t lost_quorums = 0;
 
@@ -71,6 +75,12 @@ class RaftSim {
   void deliver(size_t position, bool keep);
   raft::PeerId any_node() { return 1 + prng_.below(nodes_.size()); }
   raft::PeerId any_leader();
+
+  // raft_quiescence.cpp
+  bool is_group_quiescent() const;
+  bool idle_until_quiescent();
+  void quiescence_step();
+  void check_quiescence();
 
   void random_step();
   void inject_network_fault();

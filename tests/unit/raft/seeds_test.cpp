@@ -41,6 +41,8 @@ TEST_CASE("the five properties hold under faults, and the cluster converges afte
   CHECK(total.snapshots_installed > count / 10);
   CHECK(total.changes > count / 2);
   CHECK(total.reads_confirmed > count / 2);
+  CHECK(total.quiescences > count / 2);
+  CHECK(total.quiescent_faults > count / 2);
   CHECK(total.lost_quorums < count / 20);
 }
 
