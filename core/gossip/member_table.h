@@ -23,6 +23,7 @@ struct Member {
   std::optional<Suspicion> suspicion;  // set while record.state is kSuspect
   bool has_acked = false;              // has ever acked a probe by this node
   Instant steady_from{0};              // see Gossip::is_steady()
+  SocketAddress acked_from = {};       // source of its last direct ack of a probe; empty: none
 };
 
 class MemberTable {

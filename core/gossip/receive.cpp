@@ -152,6 +152,7 @@ void Gossip::handle(Instant now, const SocketAddress& from, NodeId sender, const
     if (ack.node.empty()) apply_acked_incarnation(now, acked_probe, ack.incarnation);
     Member* member = ack.node.empty() ? table_.find(sender) : nullptr;
     if (member != nullptr && !std::exchange(member->has_acked, true)) prefers_acked_ = false;
+    if (member != nullptr && !acked_probe.is_challenge) member->acked_from = from;
   }
   compare_digest(now, from, ack.digest);
 }

@@ -29,7 +29,7 @@ void Gossip::apply_rumour(Instant now, Rumour rumour) {
     return;
   }
   const MemberRecord& held = member->record;
-  if (rumour.record.state == MemberState::kDead && held.live() &&
+  if (rumour.record.state == MemberState::kDead && held.state != MemberState::kDead &&
       !is_expected_death(now, *member, rumour.record)) {
     rumour.record.state = MemberState::kSuspect;  // why: see gossip.h
   }
@@ -54,11 +54,11 @@ bool Gossip::is_plausible(const MemberRecord& record, const Member* member) cons
 }
 
 // Only the suspicions of live members shorten the time to refute. Rumours without a reporter do
-// not, and a member cannot report itself.
+// not, and a member cannot report itself. This node knows its own suspicions without a rumour.
 bool Gossip::may_confirm(const Rumour& rumour) const {
   if (rumour.reporter == rumour.record.node) return false;
   const Member* reporter = table_.find(rumour.reporter);
-  return rumour.reporter == self_.node || (reporter != nullptr && reporter->record.live());
+  return reporter != nullptr && reporter->record.live();
 }
 
 // Another node's suspicion timed out. This node accepts the death if it suspects the member itself,
@@ -102,8 +102,14 @@ void Gossip::announce(Instant now) {
 
 // Pre: the rumour is about `member` and supersedes the known record, or `member` is new.
 void Gossip::update_member(Instant now, Member& member, Rumour rumour) {
-  if (member.record.state != rumour.record.state || member.since == Instant{}) member.since = now;
+  // A suspicion of a higher incarnation is a new one, and gets its own time to be refuted.
+  const bool is_new_state =
+      member.record.state != rumour.record.state || rumour.record.state == MemberState::kSuspect;
+  if (is_new_state || member.since == Instant{}) member.since = now;
   table_.set_record(member, rumour.record);
+  // If the new address is false, no probe would tell the member of the rumour.
+  if (!member.acked_from.empty() && member.acked_from != rumour.record.address)
+    send(member.acked_from, rumour.record.node, Spread{}, {rumour});
   member.suspicion.reset();
   if (rumour.record.state == MemberState::kSuspect) {
     member.suspicion.emplace(options_.timing, now, live_members(), rumour.reporter);

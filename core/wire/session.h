@@ -247,11 +247,14 @@ struct SessionState {
   // If the agent does not have all assignments up to here, some were lost.
   uint64_t assignment_sequence = 0;
   bool reports_missing = false;  // not all reports up to report_sequence arrived
+  // A probe: gossip reports the node dead, so it must send a SessionCheck at once.
+  bool check_requested = false;
 
   static constexpr auto fields() {
     return field_list(field(1, "Session", &SessionState::session),
                       field(2, "AssignmentSequence", &SessionState::assignment_sequence),
-                      field(3, "ReportsMissing", &SessionState::reports_missing));
+                      field(3, "ReportsMissing", &SessionState::reports_missing),
+                      field(4, "CheckRequested", &SessionState::check_requested));
   }
   bool operator==(const SessionState&) const = default;
 };

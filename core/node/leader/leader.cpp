@@ -41,6 +41,12 @@ void Leader::leaving(NodeId from, const Leaving& message) {
   liveness_.record_leave(from);
 }
 
+void Leader::set_gossip_state(Step& step, NodeId node, GossipState state) {
+  if (state == GossipState::kDead && liveness_.info_of(node).gossip != state)
+    sessions_.probe(step, node);
+  liveness_.set_gossip_state(node, state, step.now);
+}
+
 void Leader::applied(Step& step, const ReplicaOutput& output) {
   for (const state::Event& event : output.events) {
     reconciler_.on_event(event);

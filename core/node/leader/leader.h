@@ -71,9 +71,8 @@ class Leader {
   void secret_drawn(Instant now, std::string secret) {
     gossip_keys_.secret_drawn(now, std::move(secret));
   }
-  void set_gossip_state(NodeId node, GossipState state, Instant since) {
-    liveness_.set_gossip_state(node, state, since);
-  }
+  // Probes the session of a node that gossip begins to report dead.
+  void set_gossip_state(Step& step, NodeId node, GossipState state);
   void set_link(const LinkState& link) { liveness_.set_link(link); }
   // Transfers leadership, if the other managers can go on without this one.
   void hand_over(Step& step, const char* reason) { roles_.hand_over(step, reason); }

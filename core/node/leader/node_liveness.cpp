@@ -18,7 +18,7 @@ bool is_alive(const LivenessInfo& info) { return info.gossip == GossipState::kAl
 // A report of gossip that the node is dead or has left counts until the node itself contradicts it.
 bool gossip_reports_dead(const LivenessInfo& info) {
   const bool gone = info.gossip == GossipState::kDead || info.gossip == GossipState::kLeft;
-  return gone && (!info.last_contact || *info.last_contact <= info.gossip_since);
+  return gone && (!info.last_contact || *info.last_contact < info.gossip_since);
 }
 
 NodeState state_without_session(const LivenessInfo& info, Instant now) {
@@ -41,8 +41,9 @@ NodeState compute_state(const LivenessInfo& info, Instant now) {
   const bool late = now >= *info.last_contact + kSessionLateTimeout;
   if (!gossip_reports_dead(info)) return late ? NodeState::kDisconnected : NodeState::kReady;
   // "Left" may come from another node: a node that really leaves announces this on its session.
-  // "Dead" is what gossip found itself.
+  // "Dead" counts only while the probe of the session is not answered.
   if (info.gossip == GossipState::kLeft) return late ? NodeState::kDown : NodeState::kReady;
+  if (!late && now < info.gossip_since + kSessionProbeTimeout) return NodeState::kReady;
   return now >= info.gossip_since + kDownGracePeriod ? NodeState::kDown : NodeState::kDisconnected;
 }
 
@@ -54,6 +55,7 @@ Instant next_transition(const LivenessInfo& info, Instant now) {
   if (info.has_left) return next;
   if (gossip_reports_dead(info)) consider(info.gossip_since + kDownGracePeriod);
   if (info.last_contact) {
+    if (gossip_reports_dead(info)) consider(info.gossip_since + kSessionProbeTimeout);
     consider(*info.last_contact + kSessionLateTimeout);
     consider(*info.last_contact + kSessionTimeout);
     if (!is_alive(info))
@@ -208,6 +210,8 @@ NodeState NodeLiveness::postpone_down(Instant now, NodeId node, const LivenessIn
 // Moves everything that was due while this leader stalled to a little after the stall.
 void NodeLiveness::compensate_stall(Instant now, Duration late) {
   for (auto& [node, info] : nodes_) {
+    if (gossip_reports_dead(info) && info.gossip_since + kDownGracePeriod + late >= now)
+      info.gossip_since = now;  // the answer to the probe may be waiting
     if (info.last_contact)
       info.last_contact = std::min(now, *info.last_contact + late + kStallGracePeriod);
     info.known_since = std::min(now, info.known_since + late + kStallGracePeriod);

@@ -12,9 +12,12 @@
 //     not seen         | ready, unconfirmed | disconnected | down     | unknown; down after 5 s
 //     dead, but later  | ready, unconfirmed | disconnected | down     | impossible
 //     session contact  |                    |              |          |
-//     dead since then  | disconnected; down 1.5 s after gossip declared  | the same; not before 3 s
-//                      | it dead                                         |
+//     dead since then  | disconnected 0.3 s, and down 1.5 s after gossip | disconnected; down as on
+//                      | declared it dead                                | the left, not before 3 s
 //     left since then  | ready, unconfirmed | down         | down     | the same; not before 3 s
+//
+// Any member can forge gossip. So the leader probes the session of a node that is declared dead,
+// and the answer is a later session contact.
 //
 // A node that announces on its session that it leaves or shuts down is down at once. Otherwise, the
 // leader's own node is always ready. NodeLiveness::postpone_down() has the exceptions in which a
@@ -60,6 +63,11 @@ constexpr Duration kHelloGracePeriod = seconds(3);
 // new ones. So a daemon that is killed or upgraded, and starts again within this time, keeps its
 // tasks. It adds to the time until the tasks of a dead node move.
 constexpr Duration kDownGracePeriod = milliseconds(1'500);
+
+// How long a node that gossip declares dead stays ready while its session is probed, so that a
+// false report does not steer new tasks to other nodes. Must exceed a round trip, and stay far
+// below kDownGracePeriod.
+constexpr Duration kSessionProbeTimeout = milliseconds(300);
 
 // How long gossip may take to confirm a session before the leader warns of a blocked UDP port. Must
 // exceed the time that a node needs to join gossip, or to refute its death.

@@ -142,6 +142,13 @@ bool SessionServer::session_check(Step& step, NodeId from, const wire::SessionCh
   return current;
 }
 
+void SessionServer::probe(Step& step, NodeId node) {
+  if (!dispatcher_.sessions().contains(node)) return;
+  wire::SessionState state = dispatcher_.state(step.now, node, {});
+  state.check_requested = true;
+  step.send(node, {}, state);
+}
+
 void SessionServer::bulk_lost(Step& step, NodeId node) {
   if (dispatcher_.on_connection_lost(node))
     step.send(node, {}, dispatcher_.state(step.now, node, {}));

@@ -43,6 +43,8 @@ class SessionServer {
   bool acknowledged(Instant now, NodeId from, const wire::AssignmentsAck& ack);
   // Replies with the state of the session. Returns true if `check` belongs to the open session.
   bool session_check(Step& step, NodeId from, const wire::SessionCheck& check);
+  // Asks the node for a session check at once. Does nothing if it has no session.
+  void probe(Step& step, NodeId node);
   // Messages to the node on the bulk channel may be lost.
   void bulk_lost(Step& step, NodeId node);
   // Assignments were not sent: the node was unreachable, or too much waits for it. The agent learns

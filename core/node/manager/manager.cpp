@@ -185,9 +185,10 @@ NotLeader Manager::leader_hint() const {
   return {replica_->raft().term(), is_other ? *known : wire::ManagerAddress{}};
 }
 
-void Manager::member_changed(Instant now, const gossip::MemberRecord& member) {
-  if (leader_) leader_->set_gossip_state(member.node, gossip_state_of(member), now);
-  if (replica_ && member.state == gossip::MemberState::kDead) replica_->peer_lost(member.node);
+// Raft is not told of a death, or a rumour could depose the leader. A suspicion has ended its
+// quiescence, and its own timeout is shorter than that of gossip.
+void Manager::member_changed(Step& step, const gossip::MemberRecord& member) {
+  if (leader_) leader_->set_gossip_state(step, member.node, gossip_state_of(member));
 }
 
 void Manager::link_changed(Step& step, bool has_link) {

@@ -78,7 +78,7 @@ class Manager {
   void pass_to_leader(Step& step, NodeId from, LeaderRequest request);
   // Returns the reply to a registration while this node does not lead.
   NotLeader leader_hint() const;
-  void member_changed(Instant now, const gossip::MemberRecord& member);
+  void member_changed(Step& step, const gossip::MemberRecord& member);
   void add_address(const wire::ManagerAddress& manager);
   void link_changed(Step& step, bool has_link);
 

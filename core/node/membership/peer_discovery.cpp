@@ -124,13 +124,13 @@ void PeerDiscovery::member_changed(Step& step, const gossip::MemberRecord& membe
   if (member.state == gossip::MemberState::kAlive && moved != managers.end())
     set_manager_address(step.now, member.node, {member.address.ip, moved->address.port});
   std::erase_if(unconfirmed_, [&](const UnconfirmedPeer& one) { return one.node == member.node; });
-  manager_.member_changed(step.now, member);
+  manager_.member_changed(step, member);
   // Without waiting for the leader, which may be on the lost node. A node that has left does not
   // count, because any member can claim that. A node that really leaves announces this on its
   // sessions, and closes them.
   const bool is_dead = member.state == gossip::MemberState::kDead;
   step.out.add(agent::MarkNode{member.node, is_dead});
-  if (is_dead) session_.peer_lost(step, member.node, "gossip reports that the leader is dead");
+  if (is_dead) session_.peer_reported_dead(step.now, member.node);
 }
 
 void PeerDiscovery::add_unconfirmed_peers(Step& step, const agent::UpdateNetwork& update) {

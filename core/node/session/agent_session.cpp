@@ -55,6 +55,7 @@ void AgentSession::receive(Step& step, NodeId from, const wire::Assignments& ass
 void AgentSession::receive(Step& step, NodeId from, const wire::SessionState& state) {
   if (!link_.follows(from) || !is_open()) return;  // it is already being opened again
   link_.reply_received();
+  if (state.check_requested) link_.check_now(step.now);
   // After a broken connection, the leader sends nothing until it has an acknowledgement.
   ack_pending_ = ack_pending_ || late_ack_bytes_ > 0;
   if (agent_.is_in_sync(state)) return;
@@ -90,6 +91,13 @@ void AgentSession::reopen(Step& step, std::string_view reason) {
 
 void AgentSession::peer_lost(Step& step, NodeId node, std::string_view reason) {
   if (link_.lost(step.now, node)) closed(step, node, reason);
+}
+
+void AgentSession::peer_reported_dead(Instant now, NodeId node) {
+  if (link_.session_leader() == node)
+    link_.probe(now);
+  else
+    link_.lost(now, node);
 }
 
 // The message that this agent is ready may be lost. A session check says the same.

@@ -46,6 +46,9 @@ class AgentSession {
   void reopen(Step& step, std::string_view reason);
   // Closes the session if `node` is its leader. `reason` is for the log.
   void peer_lost(Step& step, NodeId node, std::string_view reason);
+  // Gossip says so, which any member can forge. If `node` is the leader, the session is closed only
+  // if it does not answer a probe.
+  void peer_reported_dead(Instant now, NodeId node);
   // Messages from `node` on the bulk channel may be lost.
   void bulk_lost(Instant now, NodeId node);
   // Schedules a session check at once, because the session may be broken.

@@ -24,6 +24,9 @@ constexpr Duration kMaxRegisterBackoff = seconds(4);
 // failure detection without gossip.
 constexpr Duration kSessionCheckInterval = seconds(5);
 constexpr Duration kSessionReplyTimeout = seconds(3);
+// How long a leader that gossip reports dead may take to reply. Must exceed a round trip with one
+// retransmission.
+constexpr Duration kLeaderProbeTimeout = seconds(1);
 // Routine work is done this much early if the node is awake anyway, as it is for each probe. Waking
 // up is most of what an idle node costs. Must exceed the time between two probes, and stay well
 // below kSessionCheckInterval.
@@ -71,6 +74,11 @@ class LeaderLink {
 
   // Schedules a session check at once, because the session may be broken.
   void check_now(Instant now) { next_check_ = earlier(next_check_, now); }
+  // Like check_now(), but the reply is due within kLeaderProbeTimeout. Pre: a session is open.
+  void probe(Instant now) {
+    check_now(now);
+    reply_deadline_ = earlier(reply_deadline_, now + kLeaderProbeTimeout);
+  }
   // Returns true if it is time to check the session. reply_received() must follow within
   // kSessionReplyTimeout.
   bool check_due(Instant now);

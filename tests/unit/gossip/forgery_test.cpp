@@ -173,6 +173,35 @@ TEST_CASE("forged rumours cannot remove a member that replies, and a real death 
   }
 }
 
+TEST_CASE("no sequence of rumours is a death before the member had time to refute it") {
+  using enum MemberState;
+  const Rumour death{record_of(2, kDead, 2), node_id(1)};
+  for (const Rumour& before : {
+           Rumour{record_of(2, kSuspect, 2), node_id(0)},  // in the name of the receiver
+           Rumour{record_of(2, kSuspect, 2), node_id(1)},  // after an older suspicion
+           Rumour{record_of(2, kLeft, 1), node_id(1)},
+       }) {
+    Gossip gossip = lone_node();
+    gossip.receive(kStart, address_of(1),
+                   datagram(1, {{record_of(1), {}}, {record_of(2, kSuspect), node_id(1)}}));
+    gossip.receive(kStart + milliseconds(700), address_of(1), datagram(1, {before, death}));
+    CHECK(gossip.members().at(node_id(2)).record.state == kSuspect);
+  }
+}
+
+TEST_CASE("a member learns at once of a rumour that gives it a false address") {
+  VirtualNetwork network(35);
+  network.form(5);
+  network.run(seconds(30));  // node 0 has probed each member
+  const uint64_t incarnation = network.at(1).self().incarnation;
+  MemberRecord lie = record_of(1, MemberState::kSuspect, incarnation + 1);
+  lie.address = address_of(100);
+  network.at(0).receive(network.now(), address_of(4), datagram(4, {{lie, node_id(4)}}));
+  network.collect(0);
+  network.run(milliseconds(50));
+  CHECK(network.at(1).self().incarnation > lie.incarnation);
+}
+
 TEST_CASE("slow: hundreds of invented members do not hide a death") {
   for (const size_t nodes : {size_t{3}, size_t{5}, size_t{7}}) {
     for (uint64_t seed = 0; seed < 5; ++seed) {

@@ -27,6 +27,18 @@ TEST_CASE("a session is logged when it is established, and with the reason when 
     CHECK(session.next_deadline() == parts.step.now);
     CHECK_FALSE(session.advance(parts.step));
   }
+  SUBCASE("gossip reports the leader dead, and it answers only the first probe") {
+    reason = "did not reply in time";
+    for (const bool answers : {true, false}) {
+      session.peer_reported_dead(parts.step.now, kManagerNode);
+      CHECK(session.advance(parts.step));
+      if (answers)
+        session.receive(parts.step, kManagerNode, wire::SessionState{NodeParts::kFirstSession});
+      parts.wait(kLeaderProbeTimeout);
+      session.advance(parts.step);
+      CHECK(session.is_open() == answers);
+    }
+  }
   SUBCASE("the manager does not know it") {
     reason = "no longer has this session";
     session.receive(parts.step, kManagerNode, wire::SessionState{});
