@@ -147,11 +147,14 @@ void RequestForwarder::advance(Step& step, Replica& replica,
                          replica.raft().term() != waiting.sent_term && !waiting.ready_at_index;
     if (leaderless || deposed || step.now >= waiting.deadline) {
       const bool was_sent = !is_read && !waiting.sent_to.empty();
+      std::string advice = kCheckOutcomeAdvice;
+      if (!replica.leader()) advice += std::string(" ") + kNoLeader;
       abandon(step, waiting,
               deposed         ? kLeaderLost
               : service_error ? *service_error
               : was_sent      ? kLeaderTimedOut
-                              : unavailable(kNoLeader));
+                              : unavailable(kNoLeader),
+              advice.c_str());
       entry = remove(entry);
       continue;
     }

@@ -116,9 +116,10 @@ class RequestForwarder {
   Instant next_deadline_ = kNever;
 };
 
-// Swarm's message. Users of the CLI and the API know it.
+// Swarm's message, which users of the CLI and the API know, and then the way out.
 constexpr const char* kNoLeader =
     "The swarm does not have a leader. It's possible that too few managers are online. Make sure "
-    "more than half of the managers are online.";
+    "more than half of the managers are online. Start, connect or unlock the missing managers; if "
+    "they are lost for good, run `edgeswarm init --force-new-cluster` on one remaining manager.";
 
 }  // namespace es::node
