@@ -63,6 +63,7 @@ struct InitOptions {
   NodeAvailability availability = NodeAvailability::kActive;
   std::string data_path = {};  // address or interface; empty: the advertised address
   NetworkPlan network_plan = {};
+  std::string unlock_key = {};  // kUnlockKeyBytes, only with spec.auto_lock; empty: a random one
 };
 
 struct JoinOptions {

@@ -55,7 +55,9 @@ Result<NewMembership> create_cluster(const api::InitOptions& options,
   cluster.spec = options.spec;
   cluster.network_plan = options.network_plan;
   cluster.network_plan.tunnel_secret = random.next();
-  if (options.spec.auto_lock) cluster.unlock_key = crypto::random_bytes(kUnlockKeyBytes);
+  cluster.unlock_key = options.unlock_key;
+  if (options.spec.auto_lock && cluster.unlock_key.empty())
+    cluster.unlock_key = crypto::random_bytes(kUnlockKeyBytes);
   cluster.join_secrets = {crypto::random_bytes(identity::kSecretBytes),
                           crypto::random_bytes(identity::kSecretBytes)};
   cluster.root_ca = {ca.certificate().der(), std::string(ca.key().to_pem().view())};

@@ -1,10 +1,10 @@
 // /swarm
 
 #include "core/allocator/subnet.h"
-#include "core/base/base64.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/membership/lifecycle.h"
+#include "core/model/unlock_key.h"
 #include "core/orchestrator/commands/validate.h"
 #include "services/api/access.h"
 #include "services/api/documents/documents.h"
@@ -18,7 +18,6 @@ namespace es::api {
 namespace {
 
 constexpr size_t kSecretBytes = 16;
-constexpr std::string_view kUnlockKeyPrefix = "SWMKEY-1-";  // then base 64 without padding
 
 struct InitForm {
   std::string listen_address;
@@ -69,6 +68,22 @@ Error already_in_swarm() {
       "join another one.");
 }
 
+// Returns nothing if the member UnlockKey is missing or is not a key.
+std::optional<std::string> unlock_key_in(const Json& body) {
+  const Json* given = json::find_member(body, "UnlockKey");
+  if (given == nullptr || !given->is_string()) return std::nullopt;
+  return parse_unlock_key(trimmed(given->get_ref<const std::string&>()));
+}
+
+// Not in Docker: a client may choose the next unlock key, so that it can show the key before it
+// takes effect. Returns an empty key if the client has chosen none. Errors: kInvalid.
+Result<std::string> read_chosen_unlock_key(const Json& body, const ClusterSpec& spec) {
+  if (json::find_member(body, "UnlockKey") == nullptr) return std::string();
+  if (!spec.auto_lock) return invalid("UnlockKey needs AutoLockManagers; turn autolock on");
+  if (auto key = unlock_key_in(body)) return *std::move(key);
+  return invalid("UnlockKey must be SWMKEY-1- and 32 random bytes in base 64 without padding");
+}
+
 Result<InitOptions> read_init(const Json& body) {
   InitForm form;
   json::UnknownNames unknown;
@@ -80,6 +95,9 @@ Result<InitOptions> read_init(const Json& body) {
     ES_CHECK(orchestrator::validate(options.spec));
   }
   options.spec.auto_lock = options.spec.auto_lock || form.auto_lock;
+  ES_TRY(options.unlock_key, read_chosen_unlock_key(body, options.spec));
+  if (options.force_new_cluster && !options.unlock_key.empty())
+    return invalid("a forced new cluster keeps its unlock key; rotate the key afterwards");
   options.data_path = form.data_path;
   NetworkPlan& plan = options.network_plan;
   if (form.data_port != 0) plan.data_port = form.data_port;
@@ -188,7 +206,9 @@ void update_swarm(const CallPtr& call) {
     update.fresh_secrets.worker = call->system.random_bytes(kSecretBytes);
   if (rotates_ca || call->flag("rotateManagerToken"))
     update.fresh_secrets.manager = call->system.random_bytes(kSecretBytes);
-  if (spec.auto_lock && (!before.auto_lock || call->flag("rotateManagerUnlockKey")))
+  ES_REPLY_TRY(update.fresh_unlock_key, call, read_chosen_unlock_key(body, spec));
+  if (spec.auto_lock && update.fresh_unlock_key.empty() &&
+      (!before.auto_lock || call->flag("rotateManagerUnlockKey")))
     update.fresh_unlock_key = call->system.random_bytes(kUnlockKeyBytes);
   call->cluster.submit(
       std::move(update),
@@ -203,21 +223,13 @@ void show_unlock_key(const CallPtr& call) {
         call->cluster.tables() == nullptr ? nullptr : call->cluster.tables()->cluster();
     if (!cluster)
       return call->fail(unavailable("this node does not know the unlock key; ask another manager"));
-    std::string text = base64(cluster->unlock_key);
-    std::erase(text, '=');
-    call->reply({{"UnlockKey", text.empty() ? text : std::string(kUnlockKeyPrefix) + text}});
+    call->reply({{"UnlockKey", format_unlock_key(cluster->unlock_key)}});
   });
 }
 
 void unlock_swarm(const CallPtr& call) {
   const Json body = call->body().value_or(Json::object());
-  const Json* given = json::find_member(body, "UnlockKey");
-  const std::string text(
-      given != nullptr && given->is_string() ? trimmed(given->get_ref<const std::string&>()) : "");
-  const auto key = text.starts_with(kUnlockKeyPrefix)
-                       ? from_base64(text.substr(kUnlockKeyPrefix.size()) + "=")
-                       : std::nullopt;
-  call->membership.unlock(key.value_or(""),
+  call->membership.unlock(unlock_key_in(body).value_or(""),
                           Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 

@@ -3,6 +3,8 @@
 #include <array>
 
 #include "core/model/failover.h"
+#include "core/model/unlock_key.h"
+#include "platform/linux/crypto/random.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/json/json.h"
@@ -39,6 +41,12 @@ void declare_failover_settings(Syntax& syntax, Json& changes) {
                    return {};
                  });
   }
+}
+
+std::string unlock_key_lines(const std::string& key, bool quiet) {
+  if (quiet) return key + "\n";
+  return "After each start of a manager, run `edgeswarm unlock` and enter this key:\n\n    " + key +
+         "\n\nKeep it in a safe place. Without it, managers cannot start.\n";
 }
 
 }  // namespace
@@ -86,11 +94,27 @@ Status print_unlock_key(const Console& console, EngineClient& engine, bool quiet
   if (key.empty())
     return Error{Errc::kPrecondition,
                  "there is no unlock key; to get one, run `edgeswarm swarm update --autolock`"};
-  console.out(
-      quiet ? key + "\n"
-            : "After each start of a manager, run `edgeswarm unlock` and enter this key:\n\n    " +
-                  key + "\n\nKeep it in a safe place. Without it, managers cannot start.\n");
+  console.out(unlock_key_lines(key, quiet));
   return {};
+}
+
+Status set_new_unlock_key(const Console& console, EngineClient& engine, bool quiet,
+                          const std::function<Status(const std::string& key)>& send) {
+  const std::string key = format_unlock_key(crypto::random_bytes(kUnlockKeyBytes));
+  console.out(unlock_key_lines(key, quiet));
+  const Status sent = send(key);
+  // This read waits behind the one after which the manager changes the lock of its disk.
+  const Result<Json> current = sent.ok() ? engine.get("/swarm/unlockkey") : sent.error();
+  if (!current.ok()) {
+    console.err(
+        "The new key may not be in effect. Keep it, and any earlier key, until `edgeswarm "
+        "unlock-key` shows which one is.\n");
+    return current.error();
+  }
+  if (text_at(*current, "/UnlockKey") == key) return {};
+  // A daemon of an older version draws its own key, or another client has changed it since.
+  console.err("That key is not in effect. Keep the following one instead.\n");
+  return print_unlock_key(console, engine, quiet);
 }
 
 }  // namespace es::cli

@@ -1,6 +1,7 @@
 #pragma once
 // What `init` and the `swarm` commands have in common.
 
+#include <functional>
 #include <string>
 
 #include "services/cli/client/change.h"
@@ -17,5 +18,11 @@ Status update_cluster(EngineClient& engine, const EditObject& edit, const std::s
 // Prints the unlock key, with instructions unless `quiet` is set. Errors: kPrecondition without
 // autolock; those of the daemon.
 Status print_unlock_key(const Console& console, EngineClient& engine, bool quiet);
+
+// Draws a new unlock key, prints it like print_unlock_key(), and only then calls `send`, which must
+// pass it to the daemon as UnlockKey. So no key takes effect that was not shown, whenever a process
+// ends. Errors: those of `send` and of the daemon, with advice on which key to keep.
+Status set_new_unlock_key(const Console& console, EngineClient& engine, bool quiet,
+                          const std::function<Status(const std::string& key)>& send);
 
 }  // namespace es::cli

@@ -31,6 +31,26 @@ void declare_network_plan(Syntax& syntax, Json& body) {
                });
 }
 
+// Returns the ID of this node. `has_new_key`: the cluster gets an unlock key, which is printed
+// first.
+Result<Json> request_init(Call& call, EngineClient& engine, Json body, bool has_new_key) {
+  if (!has_new_key) return engine.post("/swarm/init", body);
+  // A member refuses the request, and its user must not take a new key for the valid one.
+  ES_TRY(const Json node, engine.get("/info"));
+  const std::string state = text_at(node, "/Swarm/LocalNodeState");
+  if (state != "inactive" && state != "pending")
+    return unavailable("this node is already part of a swarm; run `edgeswarm leave` first");
+  Json node_id;
+  const auto send = [&](const std::string& key) -> Status {
+    body["UnlockKey"] = key;
+    ES_TRY(node_id, engine.post("/swarm/init", body));
+    return {};
+  };
+  ES_CHECK(set_new_unlock_key(call.console, engine, false, send));
+  call.console.out("\n");
+  return node_id;
+}
+
 }  // namespace
 
 Result<int> init(Call& call) {
@@ -72,13 +92,14 @@ Result<int> init(Call& call) {
   body["Spec"] = spec;
 
   EngineClient engine(call.socket_path);
-  ES_TRY(const Json node_id, engine.post("/swarm/init", body));
+  const bool has_new_key = !force && flag_at(spec, "/EncryptionConfig/AutoLockManagers");
+  ES_TRY(const Json node_id, request_init(call, engine, body, has_new_key));
   ES_TRY(const Json swarm, engine.get("/swarm"));
   call.console.out("Cluster created. This node (" + text_of(node_id) +
                    (force ? ") is its only manager.\n\n" : ") is its first manager.\n\n") +
                    join_lines("worker", text_at(swarm, "/JoinTokens/Worker")) + "\n" +
                    join_lines("manager", text_at(swarm, "/JoinTokens/Manager")));
-  if (flag_at(swarm, "/Spec/EncryptionConfig/AutoLockManagers")) {
+  if (force && flag_at(swarm, "/Spec/EncryptionConfig/AutoLockManagers")) {
     call.console.out("\n");
     ES_CHECK(print_unlock_key(call.console, engine, false));
   }

@@ -9,6 +9,15 @@
 
 namespace es::cli {
 
+namespace {
+
+Result<bool> has_autolock(EngineClient& engine) {
+  ES_TRY(const Json cluster, engine.get("/swarm"));
+  return flag_at(cluster, "/Spec/EncryptionConfig/AutoLockManagers");
+}
+
+}  // namespace
+
 Result<int> swarm_update(Call& call) {
   Json changes = Json::object();
   Syntax syntax(call, {"swarm update --task-history-limit 2", "swarm update --autolock"});
@@ -21,10 +30,19 @@ Result<int> swarm_update(Call& call) {
     cluster["Spec"].update(changes, true);
     return Status();
   };
-  ES_CHECK(update_cluster(engine, edit, ""));
+  const auto send = [&](const std::string& key) {
+    changes["UnlockKey"] = key;
+    return update_cluster(engine, edit, "");
+  };
+  const bool wants_lock = flag_at(changes, "/EncryptionConfig/AutoLockManagers");
+  ES_TRY(const bool has_lock, wants_lock ? has_autolock(engine) : false);
+  if (wants_lock && !has_lock) {
+    ES_CHECK(set_new_unlock_key(call.console, engine, false, send));
+  } else {
+    ES_CHECK(update_cluster(engine, edit, ""));
+    if (wants_lock) ES_CHECK(print_unlock_key(call.console, engine, false));
+  }
   call.console.out("Cluster updated.\n");
-  if (flag_at(changes, "/EncryptionConfig/AutoLockManagers"))
-    ES_CHECK(print_unlock_key(call.console, engine, false));
   return kExitSuccess;
 }
 
@@ -81,8 +99,17 @@ Result<int> swarm_unlock_key(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.socket_path);
-  if (rotate) ES_CHECK(update_cluster(engine, {}, "rotateManagerUnlockKey"));
-  ES_CHECK(print_unlock_key(call.console, engine, quiet));
+  const auto send = [&](const std::string& key) {
+    if (!quiet) call.console.out("Keep the old key, too, until each manager has taken this one.\n");
+    const auto edit = [&](Json& cluster) {
+      cluster["Spec"]["UnlockKey"] = key;
+      return Status();
+    };
+    return update_cluster(engine, edit, "rotateManagerUnlockKey");
+  };
+  ES_TRY(const bool rotates, rotate ? has_autolock(engine) : false);
+  ES_CHECK(rotates ? set_new_unlock_key(call.console, engine, quiet, send)
+                   : print_unlock_key(call.console, engine, quiet));
   return kExitSuccess;
 }
 

@@ -170,6 +170,30 @@ TEST_CASE("info") {
   CHECK(info["Warnings"][0].get<std::string>().find("cgroup_enable=memory") != std::string::npos);
 }
 
+TEST_CASE("info warns if the quorum needs every reachable manager") {
+  ApiFixture it;
+  it.cluster.unreachable.insert(it.cluster.node_named("es3"));
+  CHECK(json::print(it.call("GET", "/info")->json()["Warnings"]).find("only 2 of 3") !=
+        std::string::npos);
+}
+
+TEST_CASE("a client may choose the unlock key") {
+  ApiFixture it;
+  const auto update = [&](bool auto_lock, const std::string& key) {
+    Json swarm = it.call("GET", "/swarm")->json();
+    swarm["Spec"]["EncryptionConfig"]["AutoLockManagers"] = auto_lock;
+    swarm["Spec"]["UnlockKey"] = key;
+    const std::string version = json::print(swarm["Version"]["Index"]);
+    return it.call("POST", "/swarm/update?version=" + version, json::print(swarm["Spec"]))->status;
+  };
+  const std::string key = "SWMKEY-1-" + std::string(42, 'B') + "A";
+  CHECK(update(false, key) == 400);
+  CHECK(update(true, "SWMKEY-1-AAA") == 400);
+  CHECK(update(true, key) == 200);
+  CHECK(it.call("GET", "/swarm/unlockkey")->json()["UnlockKey"] == key);
+  CHECK(json::print(it.call("GET", "/swarm")->json()).find("SWMKEY") == std::string::npos);
+}
+
 TEST_CASE("version") {
   ApiFixture it;
   const Json version = it.call("GET", "/version")->json();
