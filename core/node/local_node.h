@@ -41,6 +41,9 @@ class LocalNode {
   // Returns what must be on disk before a node that was admitted is created. `incarnation`: from
   // the JoinRequest.
   static ports::Batch joined(const wire::Membership& membership, uint64_t incarnation = 0);
+  // Returns the content of a new store for a node whose store is damaged. `membership`: never older
+  // than the lost record. Errors: kPrecondition for an only manager.
+  static Result<ports::Batch> rejoined(wire::Membership membership);
   // Returns nothing if the disk contains no cluster. Errors: kCorrupt.
   static Result<std::optional<wire::Membership>> membership_on(const ports::Loaded& loaded);
 

@@ -1,5 +1,6 @@
 // The first records of a node, and its start from the content of its disk.
 
+#include <algorithm>
 #include <utility>
 
 #include "core/node/local_node.h"
@@ -22,13 +23,16 @@ gossip::Options gossip_options(const LocalNodeOptions& options, const LocalMembe
   return out;
 }
 
+bool knows_other_manager(const wire::Membership& membership) {
+  return std::ranges::any_of(membership.managers,
+                             [&](const auto& one) { return one.node != membership.node; });
+}
+
 // Corrupt entries are restored from a leader, so there must be another manager. The log may not be
 // readable up to the entry that adds it, so the membership is checked, too.
 Status check_can_heal(const Replica& replica, const wire::Membership& membership) {
   if (!replica.raft().is_healing() || replica.raft().config().voters.size() > 1) return {};
-  for (const wire::ManagerAddress& manager : membership.managers) {
-    if (manager.node != membership.node) return {};
-  }
+  if (knows_other_manager(membership)) return {};
   return Error{Errc::kCorrupt,
                "log entries up to " + std::to_string(replica.raft().hard_state().lost_index) +
                    " are corrupt on disk, and this node knows no other manager to get them from"};
@@ -76,6 +80,20 @@ ports::Batch LocalNode::joined(const wire::Membership& membership, uint64_t inca
   batch.reset_log = true;
   batch.records[kMembershipRecord] = wire::encode(membership);
   batch.records[kStartsRecord] = wire::encode(Starts{0, incarnation});
+  return batch;
+}
+
+Result<ports::Batch> LocalNode::rejoined(wire::Membership membership) {
+  if (membership.role == NodeRole::kManager) {
+    if (!knows_other_manager(membership)) {
+      return Error{Errc::kPrecondition,
+                   "this node knows no other manager to get the cluster's state from"};
+    }
+    membership.role = NodeRole::kWorker;
+    membership.lost_raft_id = std::exchange(membership.raft_id, 0);
+  }
+  ports::Batch batch;
+  batch.records[kMembershipRecord] = wire::encode(membership);
   return batch;
 }
 

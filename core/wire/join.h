@@ -59,6 +59,9 @@ struct Membership {
   std::string advertise;
   SocketAddress listen;
   std::string data_path;
+  // The Raft ID whose log and vote this node has lost; 0: none. It never uses this ID again, and
+  // is a worker until the leader has given it a new one (docs/decisions/0006).
+  uint64_t lost_raft_id = 0;
 
   static constexpr auto fields() {
     using M = Membership;
@@ -68,7 +71,8 @@ struct Membership {
         field(6, "Managers", &M::managers), field(7, "GossipKeys", &M::gossip_keys),
         field(8, "TimeFloor", &M::time_floor), field(9, "RemovedNodes", &M::removed_nodes),
         field(10, "FormerManagers", &M::former_managers), field(21, "Advertise", &M::advertise),
-        field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path));
+        field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path),
+        field(24, "LostRaftID", &M::lost_raft_id));
   }
   bool operator==(const Membership&) const = default;
 };

@@ -25,13 +25,15 @@ struct Register {
   uint64_t starts = 0;       // including this one; see gossip::Options::start
   uint32_t feature_level = kFirstFeatureLevel;
   bool is_shutting_down = false;  // the node counts as down until it registers without this
+  uint64_t lost_raft_id = 0;      // asks for a new one; see Membership::lost_raft_id
 
   static constexpr auto fields() {
     return field_list(
         field(1, "Description", &Register::description), field(2, "Address", &Register::address),
         field(3, "Incarnation", &Register::incarnation), field(4, "Starts", &Register::starts),
         field(5, "FeatureLevel", &Register::feature_level),
-        field(6, "ShuttingDown", &Register::is_shutting_down));
+        field(6, "ShuttingDown", &Register::is_shutting_down),
+        field(7, "LostRaftID", &Register::lost_raft_id));
   }
   bool operator==(const Register&) const = default;
 };

@@ -37,6 +37,9 @@ struct Settings {
   std::string config_file;  // that these settings came from; empty: none
   std::string data_dir = "/var/lib/edgeswarm";
   std::string store_dir() const { return data_dir + "/store"; }
+  // The last store that was set aside.
+  std::string damaged_store_dir() const { return data_dir + "/store.damaged"; }
+  std::string membership_backup_path() const { return data_dir + "/membership"; }
   // This file exists while the data of a former cluster is being removed.
   std::string leave_marker_path() const { return data_dir + "/left"; }
   std::string run_dir = "/run/edgeswarm";

@@ -27,7 +27,10 @@ void Autolock::reconcile() {
     is_checking_ = false;
     const auto key = current.ok() ? desired_lock() : std::nullopt;
     if (!key) return;
-    if (const Status changed = node_.data.vault().set_lock(*key); !changed.ok()) {
+    // A store that was set aside has the same data key, and may be a manager's.
+    Status changed = key->empty() ? node_.data.remove_damaged_store() : Status();
+    if (changed.ok()) changed = node_.data.vault().set_lock(*key);
+    if (!changed.ok()) {
       retry_timer_.after(seconds(10));
       return node_.host.warn("cannot change the lock of this node: " + changed.error().message);
     }

@@ -4,14 +4,18 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <set>
 
+#include "core/node/local_node.h"
+#include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/os/written_bytes.h"
 
 namespace es::daemon {
 
@@ -47,7 +51,13 @@ Status DataDirectory::acquire() {
     ES_TRY(os::FileHandle lock, lock_directory(directory));
     locks_.push_back(std::move(lock));
   }
+  written_before_bytes_ = os::written_bytes(settings_.data_dir);
   return {};
+}
+
+uint64_t DataDirectory::written_bytes() const {
+  return std::max(os::written_bytes(settings_.data_dir), written_before_bytes_) -
+         written_before_bytes_;
 }
 
 Result<ports::Loaded> DataDirectory::open_store() {
@@ -58,17 +68,97 @@ Result<ports::Loaded> DataDirectory::open_store() {
   if (!was_made && crypto::NodeIdentity::exists(settings_.data_dir)) {
     return corrupt("this node is in a cluster (" + settings_.data_dir +
                    "/node.pem), but its store in " + settings_.store_dir() +
-                   " is gone: restore it, or remove " + settings_.data_dir + " and join again");
+                   " is gone, or lacks edge.made");
   }
   ES_TRY(aead_, vault_.data_key(!was_made));
-  store::StoreOptions store_options;
-  store_options.dir = settings_.store_dir();
-  store_options.aead = &*aead_;
-  store_options.post = post_;
-  store_options.log = log_;
-  store_options.geometry.alignment_bytes = settings_.store_alignment_bytes;
-  store_ = std::make_unique<store::SqliteStore>(std::move(store_options));
-  return store_->load();
+  store::StoreOptions options = store_options(settings_.store_dir());
+  options.before_commit = [this](const ports::Batch& batch) { return before_commit(batch); };
+  store_ = std::make_unique<store::SqliteStore>(std::move(options));
+  ES_TRY(ports::Loaded loaded, store_->load());
+  ES_CHECK(reconcile_backup(loaded));
+  return loaded;
+}
+
+Status DataDirectory::reconcile_backup(const ports::Loaded& loaded) const {
+  ES_TRY(const auto stored, node::LocalNode::membership_on(loaded));
+  const auto copy = backup().load();
+  if (stored && copy.ok() && stored->node == copy->node && stored->role == NodeRole::kWorker &&
+      copy->role == NodeRole::kManager)
+    return corrupt("it lacks the promotion of this node, which may have voted since");
+  // The backup may be damaged, or missing after an upgrade. A read-only disk must not stop a start.
+  std::optional<std::string> record;
+  if (stored) record = loaded.records.at(node::kMembershipRecord);
+  static_cast<void>(backup().save(record).ok());
+  return {};
+}
+
+store::StoreOptions DataDirectory::store_options(std::string directory) const {
+  store::StoreOptions options;
+  options.dir = std::move(directory);
+  options.aead = &*aead_;
+  options.post = post_;
+  options.log = log_;
+  options.geometry.alignment_bytes = settings_.store_alignment_bytes;
+  return options;
+}
+
+// Runs on the store's thread.
+Status DataDirectory::before_commit(const ports::Batch& batch) const {
+  const auto record = batch.records.find(node::kMembershipRecord);
+  if (record == batch.records.end()) return {};
+  // A demoted manager deletes its log, which has the cluster's secrets. So has a damaged store.
+  if (batch.reset_log && record->second) {
+    ES_TRY(const auto membership, wire::decode<wire::Membership>(*record->second));
+    if (membership.role == NodeRole::kWorker) ES_CHECK(remove_damaged_store());
+  }
+  return backup().save(record->second);
+}
+
+// The new store appears complete or not at all: an empty one would mean that the node is in no
+// cluster. If the daemon ends between the two renames, the next one finds no store, and gets here.
+Result<ports::Loaded> DataDirectory::replace_store() {
+  close_store();
+  auto batch = rejoin_batch();
+  if (!batch.ok())
+    return batch.error().code == Errc::kIo ? batch.error() : with_remedy(batch.error().message);
+  const std::string directory = settings_.store_dir();
+  const bool has_store = os::exists(directory);
+  if (has_store) ES_CHECK(remove_damaged_store());
+  ES_CHECK(create_store(directory + ".new", std::move(*batch)));
+  if (has_store) ES_CHECK(os::rename_durably(directory, settings_.damaged_store_dir()));
+  ES_CHECK(os::rename_durably(directory + ".new", directory));
+  return open_store();
+}
+
+Result<ports::Batch> DataDirectory::rejoin_batch() {
+  ES_TRY(aead_, vault_.data_key(false));
+  if (!crypto::NodeIdentity::exists(settings_.data_dir)) return ports::Batch();  // in no cluster
+  ES_TRY(wire::Membership membership, backup().load());
+  return node::LocalNode::rejoined(std::move(membership));
+}
+
+Status DataDirectory::create_store(const std::string& directory, ports::Batch batch) const {
+  ES_CHECK(os::remove_tree(directory));
+  store::StoreOptions options = store_options(directory);
+  options.post = [](const std::function<void()>& completion) { completion(); };
+  Status written;
+  {
+    store::SqliteStore created(std::move(options));
+    ES_CHECK(created.load());
+    created.write(std::move(batch), [&written](Status status) { written = std::move(status); });
+  }  // waits for the store's thread
+  return written;
+}
+
+Error DataDirectory::with_remedy(const std::string& damage) const {
+  return corrupt(damage + "; restore " + settings_.data_dir + " from a backup, or move `store` " +
+                 "and `node.pem` out of it, start the daemon, and run `edgeswarm init` or " +
+                 "`edgeswarm join` (this ends the node's tasks, and keeps its volumes and images)");
+}
+
+Status DataDirectory::remove_damaged_store() const {
+  const std::string directory = settings_.damaged_store_dir();
+  return os::exists(directory) ? os::remove_tree(directory) : Status();
 }
 
 // If the daemon ends before this is complete, the marker stays, and the next daemon continues.
@@ -80,6 +170,8 @@ Status DataDirectory::erase() {
   if (const Status marked = set_leave_marker(); !marked.ok())
     log_.warn("cannot write the leave marker", {{"error", marked.error()}});
   ES_CHECK(vault_.erase());
+  ES_CHECK(os::remove_file(settings_.membership_backup_path()));
+  ES_CHECK(remove_damaged_store());
   ES_CHECK(os::remove_tree(settings_.store_dir()));
   // Its removal, and that of the store's directory next to it, become durable together.
   return remove_leave_marker();

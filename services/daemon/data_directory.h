@@ -14,6 +14,7 @@
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/store/sqlite_store.h"
 #include "services/config/settings.h"
+#include "services/daemon/membership_backup.h"
 
 namespace es::daemon {
 
@@ -30,6 +31,14 @@ class DataDirectory {
   // Closes the store if it is open, opens it, and returns its content. Errors: kIo, kCorrupt,
   // kUnsupported; kInvalid while the vault is locked.
   Result<ports::Loaded> open_store();
+  // After open_store() has failed with kCorrupt: sets the store aside, in place of an earlier one,
+  // and opens a new one that has only the membership. Errors: kIo; kCorrupt, with the reason and
+  // the remedy, if the node cannot get its state from others. The store is unchanged then.
+  Result<ports::Loaded> replace_store();
+  // Returns `damage`, and what the operator can do if the node cannot repair it.
+  Error with_remedy(const std::string& damage) const;
+  // Removes the store that was set aside, if there is one. Errors: kIo.
+  Status remove_damaged_store() const;
   // Writes the queued batches first.
   void close_store() { store_.reset(); }
   // Pre: open_store() has succeeded.
@@ -37,6 +46,8 @@ class DataDirectory {
   store::StoreCounters counters() const {
     return store_ ? store_->counters() : store::StoreCounters{};
   }
+  // What was written to the disk of the data directory since acquire(); see os::written_bytes().
+  uint64_t written_bytes() const;
   crypto::Vault& vault() { return vault_; }
 
   // Closes the store, and removes the membership's data: log, tasks, keys. Errors: kIo.
@@ -50,12 +61,19 @@ class DataDirectory {
   Status remove_leave_marker();
 
  private:
+  store::StoreOptions store_options(std::string directory) const;
+  MembershipBackup backup() const { return {settings_.membership_backup_path(), *aead_, log_}; }
+  Status reconcile_backup(const ports::Loaded& loaded) const;
+  Status before_commit(const ports::Batch& batch) const;
+  Result<ports::Batch> rejoin_batch();
+  Status create_store(const std::string& directory, ports::Batch batch) const;
   Status set_leave_marker();
 
   const config::Settings& settings_;
   loop::Post post_;
   Logger log_;
   std::vector<os::FileHandle> locks_;
+  uint64_t written_before_bytes_ = 0;
   crypto::Vault vault_{settings_.data_dir};
   std::optional<crypto::Aead> aead_;
   std::unique_ptr<store::SqliteStore> store_;

@@ -103,14 +103,14 @@ void MembershipSteps::end(membership::Step step, const Status& status,
 // disk may recover by itself, and there may be no one to restart the daemon.
 Status MembershipSteps::open_store(bool may_wait) {
   const std::string directory = node_.settings.store_dir();
-  auto loaded = node_.data.open_store();
+  auto loaded = open_or_replace_store();
   while (may_wait && !loaded.ok() && loaded.error().code == Errc::kIo &&
          store::was_created(directory)) {
     node_.log.error("cannot open the store; retrying",
                     {{"error", loaded.error()}, {"interval", kDiskRetryInterval}});
     os::notify_systemd("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + one_line(loaded.error().message));
     node_.loop.run_until(node_.loop.now() + kDiskRetryInterval, [] { return false; });
-    loaded = node_.data.open_store();
+    loaded = open_or_replace_store();
   }
   ES_TRY(loaded_, std::move(loaded));
   if (loaded_.lost) {
@@ -120,6 +120,25 @@ Status MembershipSteps::open_store(bool may_wait) {
         "/rot); this manager does not vote until the other managers have sent these entries again");
   }
   return {};
+}
+
+Result<ports::Loaded> MembershipSteps::open_or_replace_store() {
+  auto loaded = node_.data.open_store();
+  if (loaded.ok() || loaded.error().code != Errc::kCorrupt) return loaded;
+  const std::string damage =
+      "the store in " + node_.settings.store_dir() + " is damaged: " + loaded.error().message;
+  loaded = node_.data.replace_store();
+  if (!loaded.ok()) return Error{loaded.error().code, damage + "; " + loaded.error().message};
+  node_.host.warn(damage + "; what was left of it is set aside as " +
+                  node_.settings.damaged_store_dir() + ", and this node has a new store");
+  const auto membership = node::LocalNode::membership_on(*loaded).value_or(std::nullopt);
+  if (membership && membership->lost_raft_id != 0) {
+    node_.host.warn(
+        "this manager has lost its Raft log, and is a worker until the other managers have added "
+        "it again; if they are no majority without it, run `edgeswarm init --force-new-cluster` "
+        "on one of them");
+  }
+  return loaded;
 }
 
 void MembershipSteps::adopt_containers() {
@@ -141,8 +160,11 @@ Status MembershipSteps::start_member() {
         identity.error().code,
         "this node is in a cluster, but its identity cannot be used: " + identity.error().message};
   }
-  ES_CHECK(supervisor_.start(std::move(*identity), std::exchange(loaded_, {}),
-                             std::exchange(adopted_, {})));
+  const Status started = supervisor_.start(std::move(*identity), std::exchange(loaded_, {}),
+                                           std::exchange(adopted_, {}));
+  if (!started.ok() && started.error().code == Errc::kCorrupt)
+    return node_.data.with_remedy(started.error().message);
+  ES_CHECK(started);
   entering_.reset();
   return {};
 }

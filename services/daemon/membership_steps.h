@@ -34,6 +34,7 @@ class MembershipSteps {
   void end(membership::Step step, const Status& status = {},
            membership::Outcome on_error = membership::Outcome::kFailed);
   Status open_store(bool may_wait);
+  Result<ports::Loaded> open_or_replace_store();
   void adopt_containers();
   Status start_member();
   Status create(const api::InitOptions& options);

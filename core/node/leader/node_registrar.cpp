@@ -66,6 +66,9 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
       node.earlier_incarnation =
           node.earlier_incarnation == registration.incarnation ? 0 : replaced;
     }
+    // RoleManager then removes the old ID from Raft, and adds the new one as a learner.
+    const bool needs_raft_id = node.manager && node.manager->raft_id == registration.lost_raft_id;
+    if (needs_raft_id) node.manager->raft_id = draft.cluster()->next_raft_id;
     if (node == *known) continue;
     if (const Result<size_t> size = orchestrator::checked_size(node); !size.ok()) {
       step.log("leader").warn("ignoring the description of a node",
@@ -76,6 +79,14 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
       held_until_ = earlier(held_until_, registration_limiter_.next_allowed(id));
       held_registrations_[id] = std::move(registration);
       continue;
+    }
+    if (needs_raft_id) {
+      Cluster cluster = *draft.cluster();
+      ++cluster.next_raft_id;
+      draft.put(std::move(cluster));
+      step.log("leader").warn(
+          "manager gets a new Raft ID",
+          {{"node", id}, {"raft_id", node.manager->raft_id}, {"reason", "it has lost its store"}});
     }
     draft.put(std::move(node));
     auto done = [this, from = id, kept = std::move(registration)](Step&, const Status& written) {

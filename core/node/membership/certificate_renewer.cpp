@@ -5,6 +5,8 @@
 namespace es::node {
 
 void CertificateRenewer::update(Step& step, const wire::SessionInfo& info) {
+  // The leader has not replaced the ID yet. With it, this node could vote twice in a term.
+  if (info.raft_id != 0 && info.raft_id <= membership_.lost_raft_id) return;
   wanted_raft_id_ = info.role == membership_.role ? 0 : info.raft_id;
   wanted_trust_ = info.trust_bundle_hash;
   const bool was_wanted =

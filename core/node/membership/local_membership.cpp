@@ -89,6 +89,7 @@ bool LocalMembership::set_address(NodeId node, const SocketAddress& address) {
 void LocalMembership::set_role(NodeRole role, uint64_t raft_id) {
   record_.role = role;
   record_.raft_id = raft_id;
+  record_.lost_raft_id = 0;
   writes_.forget_raft();
   ports::Batch batch;
   batch.reset_log = true;

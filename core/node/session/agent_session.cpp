@@ -72,9 +72,12 @@ void AgentSession::register_if_due(Step& step) {
 }
 
 void AgentSession::send_register(Step& step, const wire::ManagerAddress& to) const {
-  step.send(to, wire::Register{options_.description, membership_.record().address,
-                               membership_.incarnation(), membership_.start_count(),
-                               options_.bounds.feature_level, agent_.is_shutting_down()});
+  wire::Register registration{options_.description, membership_.record().address,
+                              membership_.incarnation(), membership_.start_count(),
+                              options_.bounds.feature_level};
+  registration.is_shutting_down = agent_.is_shutting_down();
+  registration.lost_raft_id = membership_.record().lost_raft_id;
+  step.send(to, std::move(registration));
 }
 
 // `leader`: of the session; empty if none was open.

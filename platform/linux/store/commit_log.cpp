@@ -11,7 +11,8 @@ namespace es::store {
 namespace {
 
 constexpr size_t kRecordHeaderBytes = Epoch::kIdBytes + 3 * sizeof(uint64_t);
-constexpr size_t kZeroFillBytes = 64 << 10;  // per write; bounds the buffer
+constexpr size_t kFillBytes = 64 << 10;  // per write; bounds the buffer
+constexpr size_t kSectorBytes = 512;     // the smallest unit that a medium loses
 // The log grows only while this much is free: a larger log only saves checkpoints, so it must not
 // take the last space. Must be well above Geometry::max_log_bytes.
 constexpr uint64_t kMinFreeForGrowthBytes = 16 << 20;
@@ -29,7 +30,7 @@ std::string record_header(const Epoch& epoch, uint64_t number, uint64_t sealed_b
   return std::move(out).take();
 }
 
-// std::string_view::find() is slow if the ID begins with a zero, because the file is full of them.
+// std::string_view::find() is slow if the ID begins with the byte that fills the file.
 size_t find_epoch_id(std::string_view bytes, const Epoch& epoch, size_t from) {
   const void* found =
       memmem(bytes.data() + from, bytes.size() - from, epoch.id().data(), epoch.id().size());
@@ -37,11 +38,11 @@ size_t find_epoch_id(std::string_view bytes, const Epoch& epoch, size_t from) {
                           : static_cast<size_t>(static_cast<const char*>(found) - bytes.data());
 }
 
-Status fill_with_zeros(Disk& disk, uint64_t from, uint64_t to) {
-  const std::string zeros(kZeroFillBytes, '\0');
-  for (uint64_t at = from; at < to; at += zeros.size()) {
+Status fill_unused(Disk& disk, uint64_t from, uint64_t to) {
+  const std::string unused(kFillBytes, kUnusedByte);
+  for (uint64_t at = from; at < to; at += unused.size()) {
     const auto length = static_cast<size_t>(to - at);
-    ES_CHECK(disk.write(kLogFile, at, std::string_view(zeros).substr(0, length)));
+    ES_CHECK(disk.write(kLogFile, at, std::string_view(unused).substr(0, length)));
   }
   return disk.sync(kLogFile);
 }
@@ -52,7 +53,7 @@ Status fill_with_zeros(Disk& disk, uint64_t from, uint64_t to) {
 // before and after a successful probe, and all other units must be readable.
 Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes,
                              CorruptionReport& corruption) {
-  std::string bytes(file_bytes, '\0');
+  std::string bytes(file_bytes, kUnusedByte);
   bool has_bad_unit = false;
   for (size_t at = 0; at < file_bytes; at += unit_bytes) {
     auto unit = disk.read(kLogFile, at, unit_bytes);
@@ -87,10 +88,23 @@ ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignme
     auto body = epoch.open(rest.substr(0, static_cast<size_t>(sealed_bytes)), header);
     if (!body.ok()) continue;
     log.bodies[number] = std::move(body).value();
+    log.end_offset = at + kRecordHeaderBytes + static_cast<size_t>(sealed_bytes);
     if (at % alignment_bytes != 0 && log.first_from_copy == 0) log.first_from_copy = number;
   }
   return log;
 }
+
+std::optional<size_t> find_erased_sector(std::string_view bytes, size_t from, bool is_patterned) {
+  for (auto at = static_cast<size_t>(round_up(from, kSectorBytes));
+       at + kSectorBytes <= bytes.size(); at += kSectorBytes) {
+    const std::string_view sector = bytes.substr(at, kSectorBytes);
+    const bool may_be_erased = sector[0] == '\xff' || (is_patterned && sector[0] == '\0');
+    if (may_be_erased && sector.find_first_not_of(sector[0]) == sector.npos) return at;
+  }
+  return std::nullopt;
+}
+
+Status CommitLog::refill() { return fill_unused(*disk_, 0, capacity_bytes_); }
 
 Status CommitLog::append(Epoch& epoch, std::string body) {
   const std::string header =
@@ -105,7 +119,7 @@ Status CommitLog::append(Epoch& epoch, std::string body) {
        std::initializer_list<std::string_view>{previous_record_, record, header}) {
     if (frame.size() + copy.size() <= frame_bytes) frame += copy;
   }
-  frame.resize(frame_bytes);
+  frame.resize(frame_bytes, kUnusedByte);
 
   ES_CHECK(disk_->write(kLogFile, end_, frame));
   ES_CHECK(disk_->sync(kLogFile));
@@ -124,7 +138,7 @@ Result<uint64_t> CommitLog::reserve() {
                                     : std::max(file_bytes - file_bytes % kMinBytes, kMinBytes);
   capacity_bytes_ = std::min(round_up(wanted_bytes, kMinBytes), max_bytes_);
   if (file_bytes >= capacity_bytes_) return capacity_bytes_;
-  const Status filled = fill_with_zeros(*disk_, file_bytes, capacity_bytes_);
+  const Status filled = fill_unused(*disk_, file_bytes, capacity_bytes_);
   if (filled.ok()) return capacity_bytes_;
   // Free the space again. Also, the next start must not rely on a size that may not be durable.
   static_cast<void>(disk_->truncate(kLogFile, file_bytes).ok());

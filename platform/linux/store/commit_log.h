@@ -1,8 +1,8 @@
 #pragma once
 // CommitLog: the file edge.log, with one sealed record for each commit of the current epoch. A
 // record is one write and one sync. It begins and ends at the alignment, so an interrupted write
-// cannot harm an earlier record. The file is filled with zeros in advance, so the sync has no
-// metadata to write.
+// cannot harm an earlier record. The file is filled in advance, so the sync has no metadata to
+// write.
 //
 // The medium writes the padding anyway. So as far as there is space, it holds copies of the
 // previous record, of the record itself, and of its header. Small records therefore survive
@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,21 +25,28 @@
 namespace es::store {
 
 constexpr const char* kLogFile = "edge.log";
+// Fills unused space. It must differ from erased flash, which reads as 0x00 or 0xff.
+constexpr char kUnusedByte = 0x5a;
 
 struct ScannedLog {
   std::map<uint64_t, std::string> bodies;  // of the intact records, by number; the first is 1
   uint64_t newest_header = 0;              // the highest number in an intact header
   uint64_t first_from_copy = 0;  // the first record of which only a copy is intact; 0: none
+  size_t end_offset = 0;         // after the intact record that is last in the file
 };
 
 // Reads the first `file_bytes` of the log, in units of `unit_bytes`. An interrupted write may leave
 // a unit that the medium cannot read. If the disk works otherwise, one such unit is returned as
-// zeros and reported in `corruption`. Errors: kIo.
+// unused and reported in `corruption`. Errors: kIo.
 Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes,
                              CorruptionReport& corruption);
 
 // Finds the records of `epoch` anywhere in `bytes`, so damage does not hide the ones after it.
 ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes);
+
+// Returns the offset of the first sector of 512 bytes, at or after `from`, that has only ones, or
+// only zeros if `is_patterned` (see Superblock).
+std::optional<size_t> find_erased_sector(std::string_view bytes, size_t from, bool is_patterned);
 
 // Errors of all methods: kIo.
 class CommitLog {
@@ -63,6 +71,8 @@ class CommitLog {
   Result<uint64_t> reserve();
   // Begins at the start of the file again. Pre: reserve(); the records are no longer needed.
   Status restart();
+  // Marks the whole file as unused. Pre: nothing was appended since restart().
+  Status refill();
 
  private:
   Disk* disk_;

@@ -34,6 +34,10 @@ Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aea
   ES_TRY(loaded, edge->load_pages());
   for (const std::string& message : edge->corruption_.messages)
     edge->notices_.push_back("the store is damaged: " + message);
+  if (const auto offset = edge->pages_.erased_offset()) {
+    edge->notices_.push_back("edge.log is erased at byte " + std::to_string(*offset) +
+                             ", after its last intact commit; if there were more, they are lost");
+  }
   if (edge->corruption_.found() || edge->pages_.page_bytes() != geometry.page_bytes()) {
     edge->salvaged_.emplace();
     edge->salvaged_->entries = loaded.entries;

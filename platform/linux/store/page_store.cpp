@@ -51,6 +51,7 @@ Status PageStore::recover(CorruptionReport& corruption) {
   generation_ = newest.superblock.generation;
   intact_superblock_ = newest.copy;
   summary_ = newest.superblock.summary;
+  is_log_patterned_ = newest.superblock.is_log_patterned;
   if (newest.superblock.log_bytes != 0) ES_CHECK(replay_log(newest, corruption));
   // After a reopen, the counters of the disk are ahead of the stored ones.
   if (summary_.wear.flushes > disk_.wear().flushes) disk_.wear() = summary_.wear;
@@ -74,6 +75,8 @@ Status PageStore::replay_log(const NewestSuperblock& newest, CorruptionReport& c
   if (log.newest_header > last + 1)
     return corrupt(commit_name(last + 1) + " and all commits after it are damaged");
   dropped_torn_commit_ = log.newest_header > last;
+  erased_offset_ = find_erased_sector(bytes, log.end_offset, is_log_patterned_);
+  needs_refill_ = find_erased_sector(bytes, 0, is_log_patterned_).has_value();
   if (log.first_from_copy != 0 && log.first_from_copy < log.newest_header)
     corruption.add(commit_name(log.first_from_copy) + " is damaged, but its copy is intact");
 
@@ -111,6 +114,7 @@ Status PageStore::make_writable() {
     ES_CHECK(disk_.sync(kPagesFile));
   }
   ES_CHECK(begin_epoch(false));
+  if (std::exchange(needs_refill_, false)) ES_CHECK(log_.refill());  // report the damage only once
   return disk_.sync_directory();
 }
 
@@ -206,9 +210,9 @@ Status PageStore::begin_epoch(bool is_last) {
   }
   ++disk_.wear().checkpoints;
   summary_.wear = disk_.wear();
-  ES_CHECK(write_superblock(disk_, epoch,
-                            {++generation_, summary_, geometry_.alignment_bytes, log_bytes},
-                            intact_superblock_));
+  const Superblock superblock{++generation_, summary_, geometry_.alignment_bytes, log_bytes,
+                              is_log_patterned_};
+  ES_CHECK(write_superblock(disk_, epoch, superblock, intact_superblock_));
   dirty_pages_.clear();
   if (is_last) return {};
   epoch_ = std::move(epoch);

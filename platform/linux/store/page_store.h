@@ -72,6 +72,9 @@ class PageStore {
   const std::string& corrupt_page_slot() const { return corrupt_page_slot_; }
   // True if recover() has dropped the last record, which may never have been complete.
   bool dropped_torn_commit() const { return dropped_torn_commit_; }
+  // Where recover() has found an erased sector after the last intact record. Later commits may have
+  // been there, or an interrupted write may have left it.
+  std::optional<size_t> erased_offset() const { return erased_offset_; }
   // True if recover() has found the log missing or too short. Any number of commits may be lost
   // then.
   bool is_log_truncated() const { return is_log_truncated_; }
@@ -98,6 +101,9 @@ class PageStore {
   std::string corrupt_page_slot_;
   bool dropped_torn_commit_ = false;
   bool is_log_truncated_ = false;
+  bool is_log_patterned_ = true;  // see Superblock
+  bool needs_refill_ = false;     // the log has an erased sector
+  std::optional<size_t> erased_offset_;
 };
 
 }  // namespace es::store

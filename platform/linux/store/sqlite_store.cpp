@@ -161,6 +161,9 @@ Status SqliteStore::commit(const Group& group) {
     if (!request.rejected) batches.push_back(&request.batch);
   }
   Status status = edge_->make_writable();  // see load()
+  for (const ports::Batch* batch : batches) {
+    if (status.ok() && options_.before_commit) status = options_.before_commit(*batch);
+  }
   if (status.ok() && !batches.empty()) status = edge_->commit(batches);
   record_result(status);
   if (!status.ok() || batches.empty()) return status;

@@ -9,9 +9,8 @@
 //   auto loaded = store.load();
 //   store.write(batch, done);
 //
-// If load() returns kCorrupt, the store is not changed and the daemon does not start. The node must
-// join again with an empty data directory. If it reports lost entries, the store is not changed
-// before the first write.
+// If load() returns kCorrupt, the store is not changed. If it reports lost entries, the store is
+// not changed before the first write.
 
 #include <condition_variable>
 #include <cstdint>
@@ -46,6 +45,9 @@ struct StoreOptions {
   size_t max_queue_batches = 4096;
   size_t max_queue_bytes = 16 << 20;  // an empty queue accepts one larger batch
   Disk* disk = nullptr;               // for tests: used instead of `dir`
+  // Called on the store's thread before each batch is written, and may use `aead`. An error counts
+  // as one of the disk.
+  std::function<Status(const ports::Batch&)> before_commit = nullptr;
 };
 
 struct StoreCounters {

@@ -37,12 +37,15 @@ struct Superblock {
   CommitSummary summary;
   uint32_t alignment_bytes = 0;  // of this epoch's records
   uint64_t log_bytes = 0;        // the log has at least this size; 0: the epoch has no records
+  // The log's unused bytes are kUnusedByte. False: an older version has filled it with zeros.
+  bool is_log_patterned = false;
 
   static constexpr auto fields() {
     return field_list(field(1, "Generation", &Superblock::generation),
                       field(2, "Summary", &Superblock::summary),
                       field(3, "AlignmentBytes", &Superblock::alignment_bytes),
-                      field(4, "LogBytes", &Superblock::log_bytes));
+                      field(4, "LogBytes", &Superblock::log_bytes),
+                      field(5, "LogPatterned", &Superblock::is_log_patterned));
   }
 };
 

@@ -154,11 +154,13 @@ def test_read_only_start(lab):
 
 
 def test_store_gone(lab):
-    """A member's store is missing: its daemon reports this and exits, and the containers keep running."""
+    """A member's store and the backup of its membership are missing: its daemon reports this and exits, and the
+    containers keep running."""
     board, shims = started_with_a_task(lab, "goes-on")
     path = os.path.join(board.data_dir, "store")
     board.kill_daemon()
     os.rename(path, path + ".away")
+    os.remove(os.path.join(board.data_dir, "membership"))
     start = board.log_size()
     try:
         board.start_daemon(wait=False)

@@ -40,16 +40,17 @@ struct Outcomes {
   }
 };
 
-// Flips one bit at a time, in bytes that are not zero: the others are mostly padding.
+// Flips one bit at a time, but seldom in bytes that look like padding.
 Outcomes flip_bits(const Sample& sample, const std::string& name, int count) {
   Outcomes outcomes;
   Prng prng(3);
   Files files = sample.files;
   std::string& bytes = files.at(name);
+  const char padding = name == kLogFile ? kUnusedByte : '\0';
   for (int i = 0; i < count; ++i) {
     size_t at = 0;
     do at = prng.below(bytes.size());
-    while (bytes[at] == 0 && !prng.chance(1, 100));
+    while (bytes[at] == padding && !prng.chance(1, 100));
     const char bit = static_cast<char>(1 << prng.below(8));
     bytes[at] ^= bit;
     outcomes.count(files, sample.content, i % 20 == 0);
@@ -315,14 +316,27 @@ TEST_CASE("corruption in a commit that has replaced entries is left to Raft") {
   CHECK(outcomes.healed == 1);
 }
 
-TEST_CASE("known limit: records at the end of the log that vanish whole leave no trace") {
-  PowerDisk disk(crashed_sample().files);
-  std::string& log = disk.files[kLogFile];
-  const size_t last = log.rfind(log.substr(0, Epoch::kIdBytes)) / 4096 * 4096;
-  log.replace(last - 4096, 8192, 8192, '\xff');
-  ports::Loaded loaded;
-  CHECK(open_on(disk, loaded).value()->notices().empty());
-  CHECK(last_index(loaded) == 68);
+TEST_CASE("erased blocks at the end of the log are reported once") {
+  for (const char erased : {'\xff', '\0'}) {
+    PowerDisk disk(crashed_sample().files);
+    std::string& log = disk.files[kLogFile];
+    const size_t last = log.rfind(log.substr(0, Epoch::kIdBytes)) / 4096 * 4096;
+    log.replace(last - 4096, 8192, 8192, erased);
+    ports::Loaded loaded;
+    CHECK(open_on(disk, loaded)
+              .value()
+              ->notices()
+              .at(0)
+              .starts_with("edge.log is erased at byte " + std::to_string(last - 4096)));
+    CHECK(last_index(loaded) == 68);
+    CHECK(open_on(disk, loaded).value()->notices().empty());
+  }
+}
+
+TEST_CASE("zeros are unused space in a log that an older version has filled") {
+  const std::string log = std::string(1024, '\0') + std::string(512, '\xff');
+  CHECK(find_erased_sector(log, 1, true) == size_t{512});
+  CHECK(find_erased_sector(log, 1, false) == size_t{1024});
 }
 
 }  // namespace es::store

@@ -38,6 +38,20 @@ TEST_CASE("a role changes only when its certificate is installed") {
   }
 }
 
+TEST_CASE("a node does not become a manager with the Raft ID whose state it has lost") {
+  NodeParts parts;
+  wire::Membership record = parts.membership.record();
+  record.lost_raft_id = 5;
+  CertificateRenewer renewer(record, parts.options.description, NodeRole::kManager);
+  wire::SessionInfo info = NodeParts::session_info();
+  info.role = NodeRole::kManager;
+  for (const uint64_t raft_id : {4U, 5U, 6U}) {
+    info.raft_id = raft_id;
+    renewer.update(parts.step, info);
+    CHECK(parts.take<MakeSigningRequest>().size() == (raft_id == 6 ? 1 : 0));
+  }
+}
+
 TEST_CASE("a stale trust bundle starts a renewal") {
   NodeParts parts;
   CertificateRenewer renewer(parts.membership.record(), parts.options.description,

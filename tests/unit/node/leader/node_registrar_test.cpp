@@ -23,6 +23,19 @@ TEST_CASE("registrar: descriptions above the rate limit wait, and the latest one
   CHECK(written_name() == registration.description.hostname);
 }
 
+TEST_CASE("registrar: a manager gets a new Raft ID only if it has lost its present one") {
+  for (const uint64_t lost : {0U, 1U, 7U}) {
+    LoneReplica alone;
+    NodeRegistrar registrar(*alone.replica);
+    wire::Register registration;
+    registration.lost_raft_id = lost;
+    registrar.register_node(kSelf, registration);
+    const state::Draft draft = alone.process(registrar);
+    CHECK(draft.node(kSelf)->manager->raft_id == (lost == 1 ? 2 : 1));
+    CHECK(draft.cluster()->next_raft_id == (lost == 1 ? 3 : 2));
+  }
+}
+
 TEST_CASE("registrar: an unknown node is told that it was removed only after a confirmed batch") {
   LoneReplica alone;
   NodeRegistrar registrar(*alone.replica);
