@@ -98,6 +98,7 @@ struct DaemonInfo {
   std::string program;  // the path of its file
   std::string data_directory;
   std::vector<std::pair<const char*, uint64_t>> store;  // its alignment and wear, by name
+  uint64_t written_bytes = 0;  // to the disk of the data directory, since the daemon started
   std::string storage_driver = "overlay2";
   std::string cgroup_version = "2";
   std::string runtime;  // "crun 1.21"; empty: none found

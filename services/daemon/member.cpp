@@ -42,9 +42,8 @@ Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
   options_.node.seed = crypto::OsRandom().next();
   describe(signer_.identity());
-  const driver::Ports driver_ports{
-      transport_,    ports_.store,   clock_, signer_,
-      ports_.images, ports_.runtime, *this,  &ports_.image_distribution};
+  const driver::Ports driver_ports{transport_, ports_.store,   clock_, signer_,
+                                   images_,    ports_.runtime, *this,  &ports_.image_distribution};
   ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
                            node().membership().gossip_keys));
@@ -106,6 +105,9 @@ void Member::before_event(const node::Event& event) {
 void Member::before_effect(const node::Effect& effect) {
   if (const auto* start = std::get_if<agent::StartContainer>(&effect)) {
     notify_container(api::ContainerAction::kCreated, start->config.task);
+    images_.before_start(start->config);
+  } else if (const auto* stop = std::get_if<agent::StopContainer>(&effect)) {
+    images_.before_stop(stop->task);
   } else if (const auto* removal = std::get_if<agent::RemoveContainer>(&effect)) {
     notify_container(api::ContainerAction::kRemoved, removal->task);
   } else if (const auto* health = std::get_if<agent::AnnounceHealth>(&effect)) {
@@ -114,11 +116,16 @@ void Member::before_effect(const node::Effect& effect) {
   }
 }
 
-void Member::notify_container(api::ContainerAction action, TaskId task, int64_t exit_code) {
+const agent::LocalTask* Member::find_task(TaskId task) const {
   const auto& tasks = node().agent().tasks();
   const auto found = tasks.find(task);
+  return found == tasks.end() ? nullptr : &found->second;
+}
+
+void Member::notify_container(api::ContainerAction action, TaskId task, int64_t exit_code) {
+  const agent::LocalTask* local = find_task(task);
   ports_.on_notification(api::ContainerNotification{
-      action, task, found == tasks.end() ? nullptr : &found->second.task, exit_code});
+      action, task, local == nullptr ? nullptr : &local->task, exit_code});
 }
 
 void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {

@@ -16,6 +16,7 @@
 #include "services/daemon/log_relay.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/peer_transport.h"
+#include "services/daemon/rootfs_cache.h"
 #include "services/distribution/image_distribution.h"
 
 namespace es::daemon {
@@ -24,7 +25,7 @@ namespace es::daemon {
 struct MemberPorts {
   loop::Loop& loop;
   ports::Store& store;
-  ports::Images& images;
+  images::LocalImages& images;
   ports::Runtime& runtime;
   distribution::ImageDistribution& image_distribution;
   const crypto::Vault& vault;
@@ -73,6 +74,7 @@ class Member final : private driver::Host {
   Status open(const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
   Status use_identity(const crypto::NodeIdentity& renewed);
   void describe(const crypto::NodeIdentity& identity);
+  const agent::LocalTask* find_task(TaskId task) const;  // null if the agent does not have it
 
   void log(LogRecord record) override { ports_.log.write(std::move(record)); }
   void changed(const state::Event& change) override { ports_.on_notification(change); }
@@ -90,6 +92,7 @@ class Member final : private driver::Host {
   MemberPorts ports_;
   MemberOptions options_;
   LoopClock clock_;
+  RootfsCache images_{ports_.loop, ports_.images, [this](TaskId task) { return find_task(task); }};
   PeerTransport transport_;
   CertificateSigner signer_;
   LogRelay logs_;

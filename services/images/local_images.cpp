@@ -151,6 +151,16 @@ void LocalImages::unmount(TaskId task) {
                        });
 }
 
+void LocalImages::reuse_if_unchanged(TaskId from, TaskId to,
+                                     std::vector<std::string> mount_points) {
+  mounter_.start(
+      [this, from, to, paths = std::move(mount_points)](const loop::Job&) {
+        return overlay_.reuse(from, to, paths) ? Status() : overlay_.unmount(from);
+      },
+      [](const Status&) {});
+  if (from != to) unmount(from);  // nothing is left, unless that job has failed
+}
+
 size_t LocalImages::count_users(const std::string& image_id) const {
   return static_cast<size_t>(std::ranges::count_if(
       used_, [&](const auto& use) { return use.second.image_id == image_id; }));

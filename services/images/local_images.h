@@ -75,6 +75,10 @@ class LocalImages final : public ports::Images {
            std::function<void(Status)> done) override;
   void remove(const std::string& reference, bool force, std::function<void(Status)> done) override;
 
+  // Like unmount(from), but if its container has not changed the root file system, the next mount()
+  // of `to` returns it. Pre: that call follows at once, for the same image; see Overlay::reuse().
+  void reuse_if_unchanged(TaskId from, TaskId to, std::vector<std::string> mount_points);
+
   // Called at the start. Unmounts and removes the root file systems of all other tasks.
   void keep_tasks(const std::set<TaskId>& tasks);
 

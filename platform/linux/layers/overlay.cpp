@@ -5,13 +5,17 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
+#include <algorithm>
+#include <climits>
+#include <cstdio>
 #include <set>
 
-#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/file_handle.h"
+#include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -47,6 +51,47 @@ std::string lower_option(const std::vector<std::string>& names) {
   return option.empty() ? kNoLayer : option;
 }
 
+// Returns the absolute path without links; empty if it is unknown.
+std::string real_path_of(const os::FileHandle& file) {
+  std::string path(PATH_MAX, '\0');
+  const std::string link = "/proc/self/fd/" + std::to_string(file.get());
+  const ssize_t length = file ? readlink(link.c_str(), path.data(), path.size()) : 0;
+  path.resize(static_cast<size_t>(std::max<ssize_t>(length, 0)));
+  return path;
+}
+
+// Resolves links as the container does. Leaves out the paths that do not exist.
+std::set<std::string> resolve_in(const std::string& rootfs, const std::vector<std::string>& paths) {
+  const os::FileHandle root(::open(rootfs.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  const std::string prefix = real_path_of(root);
+  std::set<std::string> resolved;
+  for (const std::string& path : paths) {
+    const std::string real =
+        real_path_of(os::open_inside(root.get(), "./" + path, O_PATH, os::Links::kFollowed));
+    if (real.starts_with(prefix + "/")) resolved.insert(real.substr(prefix.size()));
+  }
+  return resolved;
+}
+
+// True if `upper` has nothing below `path` except `mount_points` and their parent directories. A
+// container cannot write to a mount point itself, because the mount hides it.
+bool has_only(const std::string& upper, const std::string& path,
+              const std::set<std::string>& mount_points) {
+  os::DirectoryReader names(upper + path);
+  if (!names) return false;
+  while (const dirent* entry = names.next()) {
+    const std::string child = path + "/" + entry->d_name;
+    const bool is_mount_point = mount_points.contains(child);
+    if (entry->d_type == DT_REG && is_mount_point) continue;
+    const auto below = mount_points.lower_bound(child + "/");
+    const bool is_parent = below != mount_points.end() && below->starts_with(child + "/");
+    if (entry->d_type != DT_DIR || !(is_mount_point || is_parent) ||
+        !has_only(upper, child, mount_points))
+      return false;
+  }
+  return errno == 0;
+}
+
 }  // namespace
 
 Result<Overlay> Overlay::open(std::string dir, std::string layers_dir) {
@@ -60,8 +105,10 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   const std::string task_dir = dir_ + "/" + task.to_string();
   const std::string rootfs = task_dir + "/rootfs";
   if (is_mounted(rootfs)) return rootfs;
+  // Nothing here is synced, because nothing outlives its mount.
+  if (os::exists(task_dir)) ES_CHECK(unmount(task));
   ES_CHECK(os::make_directories(task_dir, 0711));
-  ES_CHECK(os::write_file_atomically(task_dir + "/image", image_id, 0600));
+  ES_CHECK(os::create_file(task_dir + "/image", image_id, 0600));
   // upper/dev hides whatever else the image has under that name, as Docker's init layer does. crun
   // before 1.28 relies on /dev being a directory (CVE-2026-47766).
   for (const char* name : {"/upper", "/upper/dev", "/work", "/rootfs"})
@@ -78,7 +125,9 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   const std::string options = "lowerdir=" + lower + ",upperdir=/proc/self/fd/" +
                               std::to_string(upper.get()) + ",workdir=/proc/self/fd/" +
                               std::to_string(work.get());
-  if (options.size() > kMaxOptionBytes) {
+  // Without "volatile", the unmount syncs the whole file system of the data directory.
+  const std::string volatile_options = options + ",volatile";
+  if (volatile_options.size() > kMaxOptionBytes) {
     return Error{Errc::kLimit,
                  "the image has too many layers to mount: " + std::to_string(layer_names.size())};
   }
@@ -87,10 +136,20 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
     return os::os_error("cannot give this thread its own working directory (needs root)");
   if (chdir(layers_dir_.c_str()) != 0) return os::os_error("cannot enter " + layers_dir_);
   // MS_NODEV disables device files of the image; a container has its own /dev.
-  if (::mount("overlay", rootfs.c_str(), "overlay", MS_NODEV, options.c_str()) != 0) {
-    return os::os_error("cannot mount the image's root file system (overlayfs)");
+  for (const std::string* tried : {&volatile_options, &options}) {
+    if (::mount("overlay", rootfs.c_str(), "overlay", MS_NODEV, tried->c_str()) == 0) return rootfs;
+    if (errno != EINVAL) break;  // Linux before 5.10 does not know "volatile"
   }
-  return rootfs;
+  return os::os_error("cannot mount the image's root file system (overlayfs)");
+}
+
+// The mount moves with the directory above it.
+bool Overlay::reuse(TaskId from, TaskId to, const std::vector<std::string>& mount_points) {
+  const std::string task_dir = dir_ + "/" + from.to_string();
+  const std::string rootfs = task_dir + "/rootfs";
+  return is_mounted(rootfs) &&
+         has_only(task_dir + "/upper", "", resolve_in(rootfs, mount_points)) &&
+         std::rename(task_dir.c_str(), (dir_ + "/" + to.to_string()).c_str()) == 0;
 }
 
 Status Overlay::unmount(TaskId task) {

@@ -25,6 +25,11 @@ class Overlay {
   Result<std::string> mount(TaskId task, const std::string& image_id,
                             const std::vector<std::string>& layer_names);
 
+  // Gives the root of `from`, whose container has ended, to `to`, which may be the same task.
+  // Returns false, and changes nothing, if the container has added, changed or removed a file.
+  // `mount_points`: of that container. They and their parent directories do not count as changes.
+  bool reuse(TaskId from, TaskId to, const std::vector<std::string>& mount_points);
+
   // Also removes the files that the task wrote. Succeeds if there is nothing. Errors: kIo.
   Status unmount(TaskId task);
 

@@ -113,6 +113,14 @@ bool has_recursive_read_only() {
   return syscall(SYS_mount_setattr, -1, "", 0, nullptr, size_t{0}) != 0 && errno == EINVAL;
 }
 
+std::vector<std::string> mount_points(const ports::ContainerConfig& config) {
+  Texts paths = {"/proc", "/dev", "/sys", "/etc/hostname", "/etc/hosts", "/etc/resolv.conf"};
+  if (config.init) paths.emplace_back(kInitPath);
+  for (const Mount& mount : config.mounts) paths.push_back(mount.target);
+  for (const ports::ContainerFile& file : config.files) paths.push_back(file.path);
+  return paths;
+}
+
 Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                                              const BundleInfo& info) {
   struct Entry {

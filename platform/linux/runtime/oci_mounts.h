@@ -15,4 +15,7 @@ bool has_recursive_read_only();
 Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                                              const BundleInfo& info);
 
+// Returns the paths that write_mounts() covers. The OCI runtime creates those that the image lacks.
+std::vector<std::string> mount_points(const ports::ContainerConfig& config);
+
 }  // namespace es::runtime

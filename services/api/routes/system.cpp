@@ -169,6 +169,7 @@ void put_engine(Json& out, const DaemonInfo& info, const ports::HostInfo& board)
   out["Program"] = info.program;
   out["DockerRootDir"] = info.data_directory;
   for (const auto& [name, value] : info.store) out["Store"][name] = value;  // not in Docker
+  if (!info.store.empty()) out["WrittenBytes"] = info.written_bytes;
 }
 
 void put_host(Json& out, const Backends& backends, const ports::HostInfo& board) {

@@ -47,6 +47,13 @@ std::string swarm_lines(const Json& swarm) {
   return out + (managers.empty() ? "" : pretty_line(1, "Manager addresses", managers));
 }
 
+std::string written_line(const Json& info) {
+  if (value_at(info, "/WrittenBytes").is_null()) return {};
+  return pretty_line(0, "Written",
+                     human_size(static_cast<uint64_t>(number_at(info, "/WrittenBytes"))) +
+                         " to its disk since the daemon started, by all programs");
+}
+
 std::string store_lines(const Json& store) {
   if (store.is_null()) return {};
   const auto count = [&store](const char* pointer) {
@@ -54,7 +61,7 @@ std::string store_lines(const Json& store) {
   };
   const auto written_bytes = static_cast<uint64_t>(number_at(store, "/WrittenBytes"));
   return pretty_line(0, "Store", "aligned to " + count("/Alignment") + " bytes") +
-         pretty_line(1, "Written", human_size(written_bytes)) +
+         pretty_line(1, "Bytes written", human_size(written_bytes)) +
          pretty_line(1, "Blocks of 4KiB", count("/Blocks4K")) +
          pretty_line(1, "Pages of 16KiB", count("/Pages16K")) +
          pretty_line(1, "Flushes", count("/Flushes")) +
@@ -76,7 +83,7 @@ std::string engine_lines(const Json& info) {
          pretty_line(0, "Cgroups",
                      "version " + text_at(info, "/CgroupVersion") +
                          (has_memory ? "" : ", memory controller off")) +
-         pretty_line(0, "Data directory", text_at(info, "/DockerRootDir")) +
+         pretty_line(0, "Data directory", text_at(info, "/DockerRootDir")) + written_line(info) +
          store_lines(value_at(info, "/Store"));
 }
 

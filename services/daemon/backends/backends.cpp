@@ -70,6 +70,7 @@ api::DaemonInfo LocalHost::daemon_info() const {
   info.data_directory = node_.settings.data_dir;
   info.cgroup_version = cgroup::detect().layout == cgroup::Layout::kV2 ? "2" : "1";
   info.warnings = node_.host.warnings();
+  info.written_bytes = node_.data.written_bytes();
   const store::Wear wear = node_.data.counters().wear;
   info.store = {{"Alignment", node_.settings.store_alignment_bytes},
                 {"WrittenBytes", wear.written_bytes},

@@ -1,4 +1,4 @@
-"""What a manager's store costs its card, through the real API."""
+"""What a manager's store costs its card, through the real API. See also test_crash_loop_cost.py."""
 import json
 
 import pytest

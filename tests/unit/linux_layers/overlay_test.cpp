@@ -5,6 +5,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
+#include <cstdlib>
 #include <functional>
 #include <thread>
 
@@ -117,6 +118,32 @@ TEST_CASE("images without layers, with one layer twice, and with 128") {
       REQUIRE_MESSAGE(root.ok(), root.error().message);
       CHECK(read_file(*root + "/f") == expected);
       CHECK(overlay->unmount(kTask).ok());
+    }
+  });
+}
+
+TEST_CASE("a root is reused only if it has nothing new except mount points") {
+  if (!is_root()) return;
+  constexpr TaskId kNext{{1, 3}};
+  Layers layers;
+  layers.add(TarBuilder().file("f", "x").file("run/f", "x").symlink("link", "/run"));
+  const std::pair<const char*, bool> cases[] = {
+      {"true", true},  {"touch new", false},       {"mkdir run/new", false},
+      {"rm f", false}, {"truncate -s 0 f", false}, {"touch run/secrets/other", false}};
+  on_own_thread([&] {
+    auto overlay = Overlay::open(layers.dir.path() + "/mounts", layers.path());
+    REQUIRE(overlay.ok());
+    for (const auto& [command, is_reused] : cases) {
+      const std::string root = overlay->mount(kTask, "sha256:image", layers.names).value();
+      const std::string script =
+          "cd " + root + " && mkdir data run/secrets && touch run/secrets/key && " + command;
+      CAPTURE(script);
+      REQUIRE(std::system(script.c_str()) == 0);
+      CHECK(overlay->reuse(kTask, kNext, {"/dev", "/data", "/link/secrets/key"}) == is_reused);
+      const std::string next = overlay->mount(kNext, "sha256:image", layers.names).value();
+      CHECK(std::filesystem::exists(next + "/data") == is_reused);
+      CHECK(read_file(next + "/f") == "x");
+      for (const TaskId task : {kTask, kNext}) CHECK(overlay->unmount(task).ok());
     }
   });
 }
