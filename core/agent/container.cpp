@@ -96,6 +96,17 @@ std::string default_hostname(const Task& task, const NodeDescription& node) {
              : task.id.to_string().substr(0, kShortIdLength);
 }
 
+Status configure_log(const Task& task, ports::ContainerConfig& config) {
+  const LogDriver driver = task.spec->log_driver.value_or(LogDriver{});
+  ES_TRY(const LogSize size, requested_log_size(driver));
+  config.log_bytes = size.bytes;
+  config.log_files = size.files;
+  config.log_storage = log_storage_of(driver);
+  const std::string slot = task.slot == 0 ? task.node_id.to_string() : std::to_string(task.slot);
+  config.name = task.service_name + "." + slot + "." + task.id.to_string();
+  return {};
+}
+
 }  // namespace
 
 Result<ports::Image> find_usable_image(const ports::Images& images, const std::string& reference,
@@ -155,7 +166,7 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
   // Assigned by an older leader, which allocates no addresses
   if (config.addresses.empty() && config.network == ports::NetworkMode::kOwn)
     config.network = ports::NetworkMode::kNone;
-  ES_TRY(config.log_bytes, requested_log_bytes(task.spec->log_driver.value_or(LogDriver{})));
+  ES_CHECK(configure_log(task, config));
   config.labels = spec.labels;
   config.health_check = effective_check(spec.health_check, image);
   return config;

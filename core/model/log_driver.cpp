@@ -20,14 +20,19 @@ std::string in_quotes(const std::string& text) { return "\"" + shortened(text, 6
 
 bool is_log_option_ignored(std::string_view name) { return std::ranges::count(kIgnored, name) > 0; }
 
-Result<int64_t> requested_log_bytes(const LogDriver& driver) {
-  if (driver.name == kNoLog) return 0;
-  if (!driver.name.empty() && driver.name != kJsonFile && driver.name != kMemoryLog) {
+LogStorage log_storage_of(const LogDriver& driver) {
+  if (driver.name == kLocalLog || driver.name == kJsonFile) return LogStorage::kDisk;
+  return driver.name == kJournald ? LogStorage::kJournal : LogStorage::kMemory;
+}
+
+Result<LogSize> requested_log_size(const LogDriver& driver) {
+  if (driver.name == kNoLog) return LogSize{};
+  if (!driver.name.empty() && std::ranges::count(kLogDrivers, driver.name) == 0) {
     return invalid("there is no log driver " + in_quotes(driver.name) +
-                   "; use json-file, memory or none");
+                   "; use memory, local, json-file, journald or none");
   }
   std::optional<int64_t> size_bytes;
-  int64_t files = 1;
+  std::optional<int64_t> files;
   for (const auto& [name, value] : driver.options) {
     if (name == "max-size") {
       const auto size = parse_size(value);
@@ -41,13 +46,15 @@ Result<int64_t> requested_log_bytes(const LogDriver& driver) {
       files = count->whole;
     } else if (!is_log_option_ignored(name)) {
       return invalid("unknown log opt " + in_quotes(name) + " for " +
-                     (driver.name.empty() ? std::string(kJsonFile) : driver.name) + " log driver");
+                     (driver.name.empty() ? std::string(kMemoryLog) : driver.name) + " log driver");
     }
   }
-  if (!size_bytes) return kMaxLogBytes;
-  int64_t bytes = 0;
-  return __builtin_mul_overflow(*size_bytes, files, &bytes) ? std::numeric_limits<int64_t>::max()
-                                                            : bytes;
+  if (!size_bytes && log_storage_of(driver) != LogStorage::kDisk) return LogSize{kMaxLogBytes};
+  // As in Docker, except that json-file has no limit there without max-size.
+  LogSize size{0, files.value_or(driver.name == kLocalLog || !size_bytes ? kDefaultLogFiles : 1)};
+  if (__builtin_mul_overflow(size_bytes.value_or(kDefaultLogFileBytes), size.files, &size.bytes))
+    size.bytes = std::numeric_limits<int64_t>::max();
+  return size;
 }
 
 }  // namespace es

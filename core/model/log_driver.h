@@ -12,14 +12,26 @@
 
 namespace es {
 
-constexpr std::string_view kJsonFile = "json-file";  // the default: `service logs` can read it
-constexpr std::string_view kMemoryLog = "memory";    // an alias of json-file
+constexpr std::string_view kMemoryLog = "memory";  // the default
+constexpr std::string_view kLocalLog = "local";
+constexpr std::string_view kJsonFile = "json-file";  // as `local`, also in the format of its files
+constexpr std::string_view kJournald = "journald";
 constexpr std::string_view kNoLog = "none";
-inline constexpr std::array kLogDrivers{kJsonFile, kMemoryLog, kNoLog};
+inline constexpr std::array kLogDrivers{kJournald, kJsonFile, kLocalLog, kMemoryLog, kNoLog};
 
-// How much of the newest output of each task is kept at most. It is in memory
-// (docs/formats/shim.md), and smaller boards keep less.
+// How much of the newest output of each task is kept in memory at most (docs/formats/shim.md).
+// Smaller boards keep less.
 constexpr int64_t kMaxLogBytes = 2 << 20;
+// For logs on disk, if the service does not set max-size and max-file. These are the defaults of
+// Docker's driver `local`.
+constexpr int64_t kDefaultLogFileBytes = 20 << 20;
+constexpr int64_t kDefaultLogFiles = 5;
+
+enum class LogStorage : uint8_t {
+  kMemory,
+  kDisk,
+  kJournal,  // and in memory, for `service logs`
+};
 
 struct LogDriver {
   std::string name;  // empty: the default
@@ -31,9 +43,14 @@ struct LogDriver {
   bool operator==(const LogDriver&) const = default;
 };
 
-// How many bytes of a task's output the service wants to keep; 0: none. Default: kMaxLogBytes.
-// Errors: kInvalid.
-Result<int64_t> requested_log_bytes(const LogDriver& driver);
+LogStorage log_storage_of(const LogDriver& driver);
+
+struct LogSize {
+  int64_t bytes = 0;  // of all files together; 0: no output is kept
+  int64_t files = 1;  // at least 1
+};
+// How much of a task's output the service wants to keep. Errors: kInvalid.
+Result<LogSize> requested_log_size(const LogDriver& driver);
 
 // True for options without an effect: edgeswarm does not store Docker's tags and attributes of
 // lines, and does not compress logs.

@@ -66,6 +66,9 @@ struct ContainerConfig {
   NetworkMode network = NetworkMode::kNone;
   std::vector<NetworkAddress> addresses;  // not empty for kOwn
   int64_t log_bytes = kMaxLogBytes;       // how much of its newest output to keep; 0: none
+  int64_t log_files = 1;                  // in how many files, on a disk
+  LogStorage log_storage = LogStorage::kMemory;
+  std::string name;  // "SERVICE.SLOT.TASK"; only for the journal
   Labels labels;
   std::optional<HealthCheck> health_check;  // its test begins with "CMD"
 };

@@ -41,6 +41,8 @@ struct Settings {
   std::string damaged_store_dir() const { return data_dir + "/store.damaged"; }
   std::string membership_backup_path() const { return data_dir + "/membership"; }
   // This file exists while the data of a former cluster is being removed.
+  std::string disk_logs_dir() const { return data_dir + "/logs"; }
+  std::string saved_logs_dir() const { return data_dir + "/saved-logs"; }
   std::string leave_marker_path() const { return data_dir + "/left"; }
   std::string run_dir = "/run/edgeswarm";
   std::string hostname;  // empty: the machine's

@@ -13,6 +13,7 @@ Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::
     : loop_(loop), host_(host), images_(images), member_(member) {
   options_.run_directory = settings.run_dir;
   options_.volumes_directory = settings.data_dir + "/volumes";
+  options_.disk_log_directory = settings.disk_logs_dir();
   options_.oci_runtime = settings.runtime;
   options_.shim = shim;
   options_.has_ipv6 = host.description().ipv6_networks;

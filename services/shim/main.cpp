@@ -87,7 +87,11 @@ int run(char** argv, char** envp) {
     start_failed(reason);
     return 1;
   }
-  log.open(kLogDirectory, options.segment_bytes, options.segments);
+  if (!log.open(kLogDirectory, options)) {
+    reason.add("this node does not run journald: start it, or use another log driver");
+    start_failed(reason);
+    return 1;
+  }
   bool is_stateful = false;
   if (!prepare_bind_mounts(options, is_stateful, reason)) {
     start_failed(reason);

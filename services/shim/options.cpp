@@ -29,6 +29,16 @@ bool parse_option(Bytes text, Options& out) {
   if (const Bytes value = after_prefix(text, bytes_of("--segments=")); value.data) {
     return parse_bounded(value, 0, kMaxSegments, out.segments);
   }
+  if (const Bytes value = after_prefix(text, bytes_of("--old-segment=")); value.data) {
+    const int64_t start = parse_number(value);
+    if (start < 0 || out.old_segment_count == kMaxSegments) return false;
+    out.old_segments[out.old_segment_count++] = static_cast<uint64_t>(start);
+    return true;
+  }
+  if (const Bytes value = after_prefix(text, bytes_of("--journal=")); value.data) {
+    out.journal_fields = value.data;
+    return true;
+  }
   if (const Bytes value = after_prefix(text, bytes_of("--oom-events=")); value.data) {
     out.oom_events = value.data;
     return true;

@@ -3,6 +3,7 @@
 // bundle.
 
 #include <stddef.h>
+#include <stdint.h>
 
 namespace es::shim {
 
@@ -34,6 +35,10 @@ struct Options {
   size_t segments = 2;               // 0..kMaxSegments; 0: no output is kept
   const char* oom_events = nullptr;  // cgroup file with a line "oom_kill N"
   bool has_terminal = false;         // the container's output comes from a terminal
+  // The offsets of the segments that earlier containers of the task have left, ascending.
+  uint64_t old_segments[kMaxSegments] = {};
+  size_t old_segment_count = 0;
+  const char* journal_fields = nullptr;  // not null: the output also goes to the journal
   // The container's standard input stays open, without data.
   bool has_input = false;
   const char* hidden_mount = nullptr;  // unmounted in the runtime's own mount namespace

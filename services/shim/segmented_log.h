@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "services/shim/journal.h"
 #include "services/shim/options.h"
 #include "services/shim/text.h"
 
@@ -13,8 +14,9 @@ namespace es::shim {
 
 class SegmentedLog {
  public:
-  // `directory` stays open as long as the log is used.
-  void open(int directory, size_t segment_bytes, size_t segments);
+  // `directory` stays open as long as the log is used. Returns false if the options ask for the
+  // journal, and there is none.
+  bool open(int directory, const Options& options);
 
   // Adds one chunk of a line. `stream` is 'o' or 'e'; `complete`: the line ends here.
   void append(char stream, bool complete, int64_t time_ns, Bytes text);
@@ -24,7 +26,9 @@ class SegmentedLog {
   uint64_t lost_bytes() const { return lost_bytes_; }
 
  private:
+  void continue_segment();
   void start_segment();
+  void add_frame(char stream, bool complete, int64_t time_ns, Bytes text);
 
   // All zero until open(), so that the object needs no space in the executable.
   int directory_ = 0;
@@ -34,6 +38,9 @@ class SegmentedLog {
   size_t size_ = 0;      // of the newest segment
   uint64_t offset_ = 0;  // of the next byte, since the task began
   uint64_t lost_bytes_ = 0;
+  bool has_lost_end_ = false;  // the next write begins with a line that says so
+  size_t notice_bytes_ = 0;    // the size of that line's frame
+  Journal journal_;
   uint64_t starts_[kMaxSegments] = {};  // of the segments that exist, oldest first
   size_t start_count_ = 0;
   Text<8192> pending_;  // complete frames; must hold the longest one

@@ -76,6 +76,8 @@ inline long truncate(int fd, size_t size) {
 inline long seek(int fd, size_t offset) {
   return raw_syscall(__NR_lseek, fd, static_cast<long>(offset), 0);
 }
+// Returns the size of the file.
+inline long seek_to_end(int fd) { return raw_syscall(__NR_lseek, fd, 0, 2 /* SEEK_END */); }
 inline long close_on_exec(int fd) { return raw_syscall(__NR_fcntl, fd, F_SETFD, FD_CLOEXEC); }
 inline long make_nonblocking(int fd) { return raw_syscall(__NR_fcntl, fd, F_SETFL, O_NONBLOCK); }
 inline long duplicate(int fd, int as) { return raw_syscall(__NR_dup3, fd, as, 0); }

@@ -195,8 +195,8 @@ Status validate_mode(const ServiceSpec& spec) {
 }
 
 Status validate_log_driver(const TaskSpec& task) {
-  const auto bytes = requested_log_bytes(task.log_driver.value_or(LogDriver{}));
-  return bytes.ok() ? Status() : invalid("TaskTemplate.LogDriver: " + bytes.error().message);
+  const auto size = requested_log_size(task.log_driver.value_or(LogDriver{}));
+  return size.ok() ? Status() : invalid("TaskTemplate.LogDriver: " + size.error().message);
 }
 
 Status validate_networks(const std::vector<NetworkAttachmentConfig>& networks) {

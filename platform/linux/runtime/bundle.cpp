@@ -101,7 +101,7 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
 Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& directory,
                             const ports::ContainerConfig& config, const StopRecord& stop,
                             std::string network_namespace) {
-  ES_CHECK(directory.create());
+  ES_CHECK(directory.create(config.log_storage));
   BundleInfo info = bundle_info_of(context, directory);
   info.network_namespace = std::move(network_namespace);
   ES_TRY(info.user, resolve_user_in(config.rootfs, config.user, config.groups));
@@ -133,11 +133,8 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,
                                       const ports::ContainerConfig& config, const Bundle& bundle) {
   const RuntimeOptions& options = context.options;
-  const uint32_t segments = config.log_bytes == 0 ? 0 : options.log_segments;
-  std::vector<std::string> command = {
-      "edgeswarm-shim",
-      "--segment-bytes=" + std::to_string(requested_segment_bytes(options, config.log_bytes)),
-      "--segments=" + std::to_string(segments)};
+  std::vector<std::string> command = log_arguments(options, config, directory.log_path());
+  command.insert(command.begin(), "edgeswarm-shim");
   const std::string oom_events = context.cgroups.oom_events_file(directory.name());
   if (!oom_events.empty()) command.push_back("--oom-events=" + oom_events);
   if (config.tty)

@@ -153,6 +153,8 @@ void ContainerRuntime::emit_later(TaskId task, ports::ContainerEvent event) {
 }
 
 void ContainerRuntime::start(ports::ContainerConfig config) {
+  // At once, so that a later daemon does not take the exit of an earlier container for this one's.
+  if (!containers_.contains(config.task)) TaskDirectory(options_, config.task).reset();
   if (std::ranges::any_of(config.mounts, &Mount::is_volume))
     return attach_volumes(std::move(config));
   if (waiting_.size() >= options_.max_queued_starts) {
@@ -215,6 +217,8 @@ void ContainerRuntime::launch(const ports::ContainerConfig& config) {
 }
 
 Status ContainerRuntime::try_launch(const ports::ContainerConfig& config) {
+  if (containers_.contains(config.task))
+    return Error{Errc::kConflict, "the task has been started before, and still runs"};
   const Status launched = try_launch_in_network(config);
   if (launched.ok()) return {};
   network_.remove(config.task);
@@ -230,7 +234,10 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   const StopRecord stop{*signal, config.stop_grace_period};
   const TaskDirectory directory(options_, config.task);
   ES_CHECK(kill_stale_container(directory));
-  prune_logs(logs_directory(options_), [this](TaskId task) { return containers_.contains(task); });
+  // A retry for the cgroup of an earlier container would kill this one.
+  if (!os::exists(directory.path())) busy_cgroups_.erase(directory.name());
+  prune_logs(logs_directory(options_),
+             [&](TaskId task) { return task == config.task || containers_.contains(task); });
   std::string network;
   if (config.network == ports::NetworkMode::kOwn) {
     ES_TRY(network, network_.create(config.task, config.addresses));
@@ -395,6 +402,13 @@ void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
                               {{"path", cgroups_.task_path(name)}});
   busy_cgroups_[name] = tries - 1;
   cgroup_timer_.after(kCgroupRetryInterval);
+}
+
+void ContainerRuntime::remove_unknown_logs(const std::function<bool(TaskId)>& is_known) {
+  for (const TaskId task : tasks_in(options_.disk_log_directory)) {
+    const TaskDirectory directory(options_, task);
+    if (!is_known(task) && !os::exists(directory.path())) directory.remove();
+  }
 }
 
 std::string ContainerRuntime::log_directory(TaskId task) const {

@@ -58,8 +58,12 @@ class ContainerRuntime final : public ports::Runtime {
   std::string_view oci_runtime_name() const { return name_of(oci_runtime_.kind); }
   // What this host cannot do for containers, one sentence each.
   std::vector<std::string> warnings() const;
-  // Where LogReader finds the output of a task, from the task's start to its removal.
+  // Where LogReader finds the output of a task, from the task's start to its removal. It may be
+  // another directory before the start.
   std::string log_directory(TaskId task) const;
+  // Removes the logs on disk of tasks that have no container and are not known. A power cut during
+  // a removal leaves such logs.
+  void remove_unknown_logs(const std::function<bool(TaskId)>& is_known);
 
   // --- for clients. Errors: kConflict if the container does not run, kIo.
 

@@ -4,26 +4,16 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <deque>
 
-#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/log_frame.h"
 
 namespace es::runtime {
 
 namespace {
-
-constexpr std::string_view kPrefix = "log.";
-constexpr size_t kNameDigits = 16;
-
-std::string segment_name(uint64_t start) {
-  std::string name(kPrefix);
-  for (int shift = 60; shift >= 0; shift -= 4) name += "0123456789abcdef"[start >> shift & 0xf];
-  return name;
-}
 
 // Reads bytes of one segment. Errors: kNotFound if the shim has removed it meanwhile, kIo.
 Result<std::string> read_segment(const std::string& path, uint64_t from, size_t size) {
@@ -47,72 +37,63 @@ void take_frames(std::string_view bytes, LogReader::Batch& batch) {
 
 }  // namespace
 
-std::vector<uint64_t> LogReader::segment_starts() const {
-  std::vector<uint64_t> starts;
-  os::DirectoryReader names(directory_);
-  while (const dirent* entry = names.next()) {
-    const std::string_view name = entry->d_name;
-    if (!name.starts_with(kPrefix) || name.size() != kPrefix.size() + kNameDigits) continue;
-    uint64_t start = 0;
-    const auto [end, error] =
-        std::from_chars(name.data() + kPrefix.size(), name.data() + name.size(), start, 16);
-    if (error == std::errc() && end == name.data() + name.size()) starts.push_back(start);
-  }
-  std::sort(starts.begin(), starts.end());
-  return starts;
-}
-
 Result<LogReader::Batch> LogReader::read(uint64_t offset, size_t max_bytes) const {
   ES_ASSERT(max_bytes >= kMinReadBytes);
   Batch batch;
   batch.next_offset = offset;
-  const std::vector<uint64_t> starts = segment_starts();
+  const std::vector<uint64_t> starts = segment_starts(directory_);
   if (starts.empty()) return batch;
   if (offset < starts.front()) {
     batch.gap = true;
     batch.next_offset = starts.front();
   }
   auto segment = std::upper_bound(starts.begin(), starts.end(), batch.next_offset) - 1;
-  for (size_t left = max_bytes; left >= kMinReadBytes; ++segment) {
+  for (size_t left = max_bytes; left >= kMinReadBytes;) {
+    const uint64_t begin = batch.next_offset;
     const Result<std::string> bytes =
-        read_segment(directory_ + "/" + segment_name(*segment), batch.next_offset - *segment, left);
+        read_segment(segment_path(directory_, *segment), begin - *segment, left);
     if (!bytes.ok() && bytes.error().code != Errc::kNotFound) return bytes.error();
     const size_t size = bytes.ok() ? bytes->size() : 0;
     if (bytes.ok()) take_frames(*bytes, batch);
-    if (size == left || segment + 1 == starts.end()) break;
-    // The rest of this file is not a frame, so continue with the next file. If this file is gone,
-    // so are its lines.
-    batch.gap = batch.gap || !bytes.ok();
-    batch.next_offset = *(segment + 1);
-    left -= size;
+    if (size == left && batch.lines.empty()) {  // not frames; a power cut can leave zeros
+      if (batch.next_offset == begin) batch.next_offset += size;
+      continue;
+    }
+    if (size == left || ++segment == starts.end()) break;
+    // Continue with the next file. If this one is gone or ends early, so do its lines. A gap is
+    // always before the lines of a batch.
+    if (batch.next_offset < *segment) {
+      if (!batch.lines.empty()) break;
+      batch.gap = true;
+    }
+    batch.next_offset = *segment;
+    if (!batch.lines.empty()) left -= size;
   }
   return batch;
 }
 
-Result<uint64_t> LogReader::tail(size_t lines) const {
+// A log on disk may be large, so this reads only its end, and more of it if that is not enough.
+Result<LogReader::Tail> LogReader::tail(size_t lines) const {
   ES_ASSERT(lines <= kMaxTail);
-  std::deque<uint64_t> begins;  // of the last `lines` lines
-  bool at_line_begin = true;
-  for (uint64_t offset = 0;;) {
-    ES_TRY(const Batch batch, read(offset));
-    if (batch.lines.empty()) return begins.empty() ? batch.next_offset : begins.front();
-    for (const LogLine& line : batch.lines) {
-      if (at_line_begin) begins.push_back(line.offset);
-      if (begins.size() > lines) begins.pop_front();
-      at_line_begin = line.complete;
+  ES_TRY(const uint64_t end, log_end(directory_));
+  if (lines == 0) return Tail{end, 0};
+  for (uint64_t bytes = 64 << 10;; bytes *= 4) {
+    const uint64_t from = end - std::min(end, bytes);
+    // Of the last lines. There is one more than needed, because `from` may be inside the first.
+    std::deque<uint64_t> begins;
+    bool at_line_begin = true;
+    for (uint64_t offset = from; offset < end;) {
+      ES_TRY(const Batch batch, read(offset));
+      if (batch.lines.empty()) break;
+      for (const LogLine& line : batch.lines) {
+        if (at_line_begin) begins.push_back(line.offset);
+        if (begins.size() > lines + 1) begins.pop_front();
+        at_line_begin = line.complete;
+      }
+      offset = batch.next_offset;
     }
-    offset = batch.next_offset;
-  }
-}
-
-Result<uint64_t> LogReader::since(WallTime time) const {
-  for (uint64_t offset = 0;;) {
-    ES_TRY(const Batch batch, read(offset));
-    for (const LogLine& line : batch.lines) {
-      if (line.time >= time) return line.offset;
-    }
-    if (batch.lines.empty()) return batch.next_offset;
-    offset = batch.next_offset;
+    if (begins.size() > lines) return Tail{begins[1], lines};
+    if (from == 0) return Tail{begins.size() == lines ? begins.front() : 0, begins.size()};
   }
 }
 

@@ -29,24 +29,22 @@ class LogReader {
   struct Batch {
     std::vector<LogLine> lines;
     uint64_t next_offset = 0;  // where to continue; with no lines: retry later
-    bool gap = false;          // earlier lines were deleted by rotation
+    bool gap = false;          // output before `lines` is missing, for example after rotation
   };
   // Returns the lines from `offset` on, from at most `max_bytes` of files. Pre: max_bytes >=
   // kMinReadBytes, so that a line fits. Errors: kIo.
   Result<Batch> read(uint64_t offset, size_t max_bytes = 64 << 10) const;
   static constexpr size_t kMinReadBytes = 8 << 10;  // must be at least kMaxFrameBytes
 
-  // Returns the offset at which the last `lines` lines begin. Pre: lines <= kMaxTail. Errors: kIo.
-  Result<uint64_t> tail(size_t lines) const;
+  struct Tail {
+    uint64_t offset = 0;  // where the lines begin; 0 if the log has fewer than were requested
+    size_t lines = 0;
+  };
+  // Finds the last `lines` lines. Pre: lines <= kMaxTail. Errors: kIo.
+  Result<Tail> tail(size_t lines) const;
   static constexpr size_t kMaxTail = 100'000;  // tail() keeps 8 bytes per line in memory
 
-  // Returns the offset of the first line that is not older than `time`; the end if there is none.
-  // Errors: kIo.
-  Result<uint64_t> since(WallTime time) const;
-
  private:
-  std::vector<uint64_t> segment_starts() const;
-
   std::string directory_;
 };
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "platform/linux/os/remove_tree.h"
+#include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/task_directory.h"
 
 namespace es::runtime {
@@ -17,6 +17,8 @@ namespace {
 // The logs of this many tasks take at most half of the file system (docs/formats/shim.md).
 constexpr uint64_t kLogBudgetTasks = 64;
 constexpr uint64_t kMinSegmentBytes = 16 << 10;  // the shim refuses less
+constexpr int64_t kMaxSegmentBytes = 1 << 30;    // and more
+constexpr int64_t kMaxSegments = 16;
 // With this much free space no logs are pruned, however large the file system is. Must be well
 // above kMaxLogBytes, the log of the task that is about to start.
 constexpr uint64_t kMinFreeBytes = 32 << 20;
@@ -38,9 +40,32 @@ uint32_t fitting_segment_bytes(const std::string& logs_directory, uint32_t segme
   return static_cast<uint32_t>(std::min<uint64_t>(max_bytes, std::max(share, kMinSegmentBytes)));
 }
 
-uint32_t requested_segment_bytes(const RuntimeOptions& options, int64_t log_bytes) {
-  const int64_t share = std::max<int64_t>(log_bytes / options.log_segments, kMinSegmentBytes);
-  return static_cast<uint32_t>(std::min<int64_t>(share, options.log_segment_bytes));
+std::vector<std::string> log_arguments(const RuntimeOptions& options,
+                                       const ports::ContainerConfig& config,
+                                       const std::string& directory) {
+  const bool is_on_disk = config.log_storage == LogStorage::kDisk;
+  // With one file, each rotation would leave the log empty.
+  const int64_t segments =
+      is_on_disk ? std::clamp<int64_t>(config.log_files, 2, kMaxSegments) : options.log_segments;
+  const int64_t bytes =
+      std::clamp<int64_t>(config.log_bytes / segments, kMinSegmentBytes,
+                          is_on_disk ? kMaxSegmentBytes : options.log_segment_bytes);
+  std::vector<std::string> arguments = {
+      "--segment-bytes=" + std::to_string(bytes),
+      "--segments=" + std::to_string(config.log_bytes == 0 ? 0 : segments)};
+  // A power cut may have brought back files that the shim had removed.
+  const std::vector<uint64_t> starts = segment_starts(directory);
+  const size_t kept = std::min(starts.size(), static_cast<size_t>(kMaxSegments));
+  for (size_t i = starts.size() - kept; i < starts.size(); ++i)
+    arguments.push_back("--old-segment=" + std::to_string(starts[i]));
+  if (config.log_storage == LogStorage::kJournal) {  // Docker's fields
+    const std::string id = config.task.to_string();
+    const std::string tag = id.substr(0, 12);
+    arguments.push_back("--journal=CONTAINER_ID=" + tag + "\nCONTAINER_ID_FULL=" + id +
+                        "\nCONTAINER_NAME=" + config.name + "\nCONTAINER_TAG=" + tag +
+                        "\nSYSLOG_IDENTIFIER=" + tag + "\n");
+  }
+  return arguments;
 }
 
 void prune_logs(const std::string& logs_directory, const std::function<bool(TaskId)>& is_running) {
@@ -54,7 +79,7 @@ void prune_logs(const std::string& logs_directory, const std::function<bool(Task
   }
   std::sort(ended.begin(), ended.end());
   for (const auto& [time, path] : ended) {
-    if (!os::remove_tree(path).ok() || has_free_space(logs_directory)) return;
+    if (!discard_log(path).ok() || has_free_space(logs_directory)) return;
   }
 }
 

@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "core/base/id.h"
+#include "core/ports/runtime.h"
 #include "platform/linux/runtime/runtime_options.h"
 
 namespace es::runtime {
@@ -16,11 +18,12 @@ namespace es::runtime {
 uint32_t fitting_segment_bytes(const std::string& logs_directory, uint32_t segments,
                                uint32_t max_bytes);
 
-// Returns the size of the log files of a task whose service sets `log_bytes` for the whole log: 16
-// KiB..options.log_segment_bytes.
-uint32_t requested_segment_bytes(const RuntimeOptions& options, int64_t log_bytes);
+// Returns the options of the shim for the container's log, which continues the one in `directory`.
+std::vector<std::string> log_arguments(const RuntimeOptions& options,
+                                       const ports::ContainerConfig& config,
+                                       const std::string& directory);
 
-// Removes the logs of ended tasks, the oldest first, until a quarter of the file system or 32 MiB
+// Discards the logs of ended tasks, the oldest first, until a quarter of the file system or 32 MiB
 // is free.
 void prune_logs(const std::string& logs_directory, const std::function<bool(TaskId)>& is_running);
 

@@ -17,6 +17,8 @@ struct RuntimeOptions {
   // memory, because every line of a task wears out an SD card. A task uses at most log_segments *
   // log_segment_bytes, and less on small boards (log_space.h).
   std::string log_directory;
+  // The same for tasks whose log driver writes to the disk; absolute. Empty: `log_directory`.
+  std::string disk_log_directory;
   std::string volumes_directory;  // absolute; the files of named volumes
   std::string oci_runtime;        // absolute path of crun or runc; empty: finds one
   std::string cgroup_parent = "/edgeswarm";

@@ -15,6 +15,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/secret_mounts.h"
 
 namespace es::runtime {
@@ -50,15 +51,24 @@ TaskDirectory::TaskDirectory(const RuntimeOptions& options, TaskId task)
     : name_(task.to_string()),
       path_(tasks_directory(options) + "/" + name_),
       log_path_(logs_directory(options) + "/" + name_),
+      disk_log_path_(options.disk_log_directory.empty() ? log_path_
+                                                        : options.disk_log_directory + "/" + name_),
       runtime_state_path_(runtime_state_directory(options) + "/" + name_) {}
 
-Status TaskDirectory::create() const {
+const std::string& TaskDirectory::log_path() const {
+  return os::exists(disk_log_path_) ? disk_log_path_ : log_path_;
+}
+
+Status TaskDirectory::create(LogStorage log_storage) const {
   if (mkdir(path_.c_str(), 0700) != 0) {
     if (errno == EEXIST)
-      return Error{Errc::kConflict, "the task has been started before: " + path_};
+      return Error{Errc::kConflict, "an earlier container of the task has not ended: " + path_};
     return os::os_error("cannot create the directory " + path_);
   }
-  return os::make_directories(log_path_, 0700);
+  ES_CHECK(
+      os::make_directories(log_storage == LogStorage::kDisk ? disk_log_path_ : log_path_, 0700));
+  static_cast<void>(repair_log(log_path()).ok());  // otherwise, one line is damaged
+  return {};
 }
 
 Result<os::FileHandle> TaskDirectory::lock() const {
@@ -96,10 +106,18 @@ void TaskDirectory::shrink() const {
     unlink((path_ + "/" + name).c_str());
 }
 
+void TaskDirectory::reset() const {
+  const Result<os::FileHandle> locked = lock();
+  if (!locked.ok() || !*locked) return;
+  remove_secret_mounts(path_);
+  for (const std::string& path : {runtime_state_path_, path_})
+    static_cast<void>(os::remove_tree(path).ok());
+}
+
 void TaskDirectory::remove() const {
   remove_secret_mounts(path_);
   // The next start of the daemon handles files that remain.
-  for (const std::string& path : {runtime_state_path_, log_path_, path_})
+  for (const std::string& path : {runtime_state_path_, log_path_, disk_log_path_, path_})
     static_cast<void>(os::remove_tree(path).ok());
 }
 

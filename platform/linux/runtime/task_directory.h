@@ -22,14 +22,16 @@ class TaskDirectory {
   TaskDirectory(const RuntimeOptions& options, TaskId task);
 
   const std::string& path() const { return path_; }
-  const std::string& log_path() const { return log_path_; }
+  // On the disk if the task has a log there, else in memory. May change with create().
+  const std::string& log_path() const;
   // Where the OCI runtime keeps its state while the container exists.
   const std::string& runtime_state_path() const { return runtime_state_path_; }
   // The name of the container, its cgroup and its directories.
   const std::string& name() const { return name_; }
 
-  // Errors: kConflict if it exists, kIo.
-  Status create() const;
+  // Also creates the directory of the log, or prepares an existing log for more output. Errors:
+  // kConflict if the task's directory exists, kIo.
+  Status create(LogStorage log_storage) const;
 
   // Opens and locks the directory; empty if another process has locked it. Every copy of the
   // descriptor holds the lock. Errors: kNotFound, kIo.
@@ -44,6 +46,8 @@ class TaskDirectory {
 
   // Removes files that only a running container needs. Keeps the exit record and the logs.
   void shrink() const;
+  // Removes everything except the logs. Does nothing while a shim holds the lock.
+  void reset() const;
   // Removes everything, including the logs and the OCI runtime's state.
   void remove() const;
 
@@ -51,6 +55,7 @@ class TaskDirectory {
   std::string name_;
   std::string path_;
   std::string log_path_;
+  std::string disk_log_path_;
   std::string runtime_state_path_;
 };
 

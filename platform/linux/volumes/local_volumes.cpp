@@ -68,7 +68,7 @@ Result<uint64_t> LocalVolumes::remove_each(const std::vector<std::string>& names
 
 void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
                           Done<std::vector<Mount>> done) {
-  uses_.erase(task);  // of its earlier container
+  uses_.erase(task);  // of an earlier container
   for (const Mount& mount : mounts) {
     if (mount.is_volume()) uses_[task].push_back(mount.source);
   }

@@ -52,7 +52,8 @@ std::vector<std::string> setting_warnings(const ServiceSpec* previous, const Ser
   std::vector<std::string> warnings;
   const std::optional<LogDriver>& driver = spec.task->log_driver;
   if (driver && (previous == nullptr || previous->task->log_driver != driver)) {
-    if (requested_log_bytes(*driver).value_or(0) > kMaxLogBytes) {
+    if (log_storage_of(*driver) != LogStorage::kDisk &&
+        requested_log_size(*driver).value_or(LogSize{}).bytes > kMaxLogBytes) {
       warnings.push_back(
           "only the newest 2 MiB of each task's output are kept, because logs are in memory");
     }

@@ -210,7 +210,7 @@ Json host_document(const TaskSpec& spec) {
   out["CapDrop"] = spec.container.capability_drop;
   out["NetworkMode"] = is_attached_to(spec, kHostNetwork) ? kHostNetwork : "default";
   const bool has_driver = spec.log_driver && !spec.log_driver->name.empty();
-  out["LogConfig"]["Type"] = has_driver ? spec.log_driver->name : "json-file";
+  out["LogConfig"]["Type"] = has_driver ? spec.log_driver->name : std::string(kMemoryLog);
   return out;
 }
 

@@ -148,7 +148,7 @@ void put_engine(Json& out, const DaemonInfo& info, const ports::HostInfo& board)
     out[name] = true;
   }
   out["Debug"] = false;
-  out["LoggingDriver"] = kJsonFile;
+  out["LoggingDriver"] = kMemoryLog;
   out["CgroupDriver"] = "cgroupfs";
   out["CgroupVersion"] = info.cgroup_version;
   out["DefaultRuntime"] = runtime;

@@ -101,8 +101,8 @@ constexpr std::array kContainerFlags{
              }},
     // Options belong to a driver, so a new driver starts without options.
     SpecFlag{"log-driver", "DRIVER",
-             "Log driver: json-file or memory, which both keep the newest output in RAM, "
-             "or none (default json-file)",
+             "Log driver: memory, local or json-file (both on disk), journald, or none "
+             "(default memory)",
              [](Json& spec, const std::string& text) -> Status {
                spec["TaskTemplate"]["LogDriver"] = Json{{"Name", text}};
                return {};

@@ -11,6 +11,7 @@ import pytest
 from lib.documents import flatten
 from lib.lab import ROOT
 from lib.tasks import output_of
+from lib.waiting import wait_for
 
 pytestmark = pytest.mark.docker(28)
 
@@ -64,7 +65,7 @@ ORCHESTRATION_FLAGS = (
 REFUSED_FLAGS = (
     ("--credential-spec file://a", "credential", "refused: only for Windows"),
     ("--isolation hyperv", "isolation", "refused: only for Windows"),
-    ("--log-driver syslog", "syslog", "works with `json-file`, `memory` and `none`; others are refused"),
+    ("--log-driver syslog", "syslog", "works with `memory`, `local`, `json-file`, `journald` and `none`; others are refused"),
 )
 
 # What is missing of a flag that works, a value that needs it, and a word of the refusal.
@@ -128,7 +129,9 @@ def test_other_flags(lab):
         for driver in ("json-file", "memory"):
             kept = output_of(client, "--log-driver", driver, "--log-opt", "max-size=100k", "busybox", "seq", "1000001", "1100000")
             assert kept[-1] == "1100000" and len(kept) < 50_000, len(kept)
-            assert board.files_with(kept[-2]) == []
+            # output_of() has removed the service, and a log on disk goes with its task.
+            assert driver != "memory" or board.files_with(kept[-2]) == []
+            wait_for("no log on disk", lambda kept=kept: board.files_with(kept[-2]) == [])
 
 
 def test_refused_flags(lab):

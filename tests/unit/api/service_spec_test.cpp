@@ -87,7 +87,9 @@ TEST_CASE("missing settings have Docker's defaults") {
 TEST_CASE("settings with a limited effect give one warning") {
   ServiceSpec spec;
   CHECK(setting_warnings(nullptr, spec).empty());
-  spec.task.own().log_driver = LogDriver{"json-file", {{"max-size", "10m"}, {"tag", "x"}}};
+  spec.task.own().log_driver = LogDriver{"local", {{"max-size", "10m"}}};
+  CHECK(setting_warnings(nullptr, spec).empty());
+  spec.task.own().log_driver = LogDriver{"memory", {{"max-size", "10m"}, {"tag", "x"}}};
   CHECK(setting_warnings(nullptr, spec) ==
         std::vector<std::string>{
             "only the newest 2 MiB of each task's output are kept, because logs are in memory",

@@ -441,10 +441,11 @@ ES_CONTAINER_TEST("runc works as well as crun") {
   CHECK(reason.find("level=") == std::string::npos);
 }
 
-ES_CONTAINER_TEST("a task cannot start twice, and the number of waiting starts is limited") {
+ES_CONTAINER_TEST("a task cannot run twice, and the number of waiting starts is limited") {
   Sandbox sandbox;
-  const auto config = sandbox.script("true");
-  CHECK(sandbox.run(config).empty());
+  const auto config = sandbox.script("sleep 1000");
+  sandbox.runtime().start(config);
+  REQUIRE(sandbox.wait_until([&] { return sandbox.started(config.task) != nullptr; }));
   sandbox.runtime().start(config);
   REQUIRE(sandbox.wait_until([&] { return sandbox.failed(config.task) != nullptr; }));
   CHECK(sandbox.failed(config.task)->reason.find("started before") != std::string::npos);

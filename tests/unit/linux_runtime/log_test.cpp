@@ -10,6 +10,7 @@
 #include <fstream>
 
 #include "doctest/doctest.h"
+#include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/log_frame.h"
 #include "platform/linux/runtime/log_space.h"
 #include "tests/unit/linux_runtime/sandbox.h"
@@ -105,26 +106,73 @@ TEST_CASE("reading continues across segments, and reports missing lines") {
   CHECK(texts(batch.lines) == "hal~f|");
 }
 
-TEST_CASE("tail and since") {
+TEST_CASE("tail finds the last lines") {
   const Directory directory;
   std::string bytes;
-  for (int i = 0; i < 1000; ++i) {
-    bytes += frame(i, 'o', 'P', "li") + frame(i, 'o', 'F', "ne " + std::to_string(i));
+  for (int i = -2000; i < 1000; ++i) {
+    bytes += frame(1, 'o', 'P', "li") + frame(1, 'o', 'F', "ne " + std::to_string(i));
   }
   directory.write("0000000000000000", bytes);
-  directory.write("00000000000f0000", frame(2000, 'o', 'F', "late"));
+  std::ofstream(segment_path(directory.path, bytes.size())) << frame(2000, 'o', 'F', "late");
   const LogReader reader(directory.path);
-  const auto from = [&](const Result<uint64_t>& offset) {
-    return texts(reader.read(offset.value())->lines);
+  const auto from = [&](const Result<LogReader::Tail>& tail) {
+    return texts(reader.read(tail.value().offset)->lines);
   };
   CHECK(from(reader.tail(1)) == "late|");
   CHECK(from(reader.tail(2)) == "li~ne 999|late|");
   CHECK(from(reader.tail(0)).empty());
-  CHECK(reader.tail(100'000).value() == 0);
-  CHECK(from(reader.since(WallTime{999'000'000'005})) == "li~ne 999|late|");
-  CHECK(from(reader.since(WallTime{1500'000'000'000})) == "late|");
-  CHECK(from(reader.since(WallTime{3000'000'000'000})).empty());
-  CHECK(reader.since(WallTime{0}).value() == 0);
+  CHECK(from(reader.tail(2001)).starts_with("li~ne -1000|"));
+  CHECK(reader.tail(100'000)->offset == 0);
+  CHECK(reader.tail(100'000)->lines == 3001);
+}
+
+TEST_CASE("zeros from a power cut are skipped, and reported as a gap") {
+  const Directory directory;
+  directory.write("0000000000000000", frame(1, 'o', 'F', "one") + std::string(200'000, '\0'));
+  directory.write("00000000000f0000", frame(2, 'o', 'F', "two"));
+  const LogReader reader(directory.path);
+  const auto first = reader.read(0).value();
+  CHECK(texts(first.lines) == "one|");
+  CHECK_FALSE(first.gap);
+  const auto second = reader.read(first.next_offset).value();
+  CHECK(texts(second.lines) == "two|");
+  CHECK(second.gap);
+}
+
+ES_CONTAINER_TEST("a task's next container continues its log, and is the one that is adopted") {
+  Sandbox sandbox;
+  auto config = sandbox.script("cat /secret; exit 3");
+  config.files.push_back({"/secret", "one\n", 0, 0, 0444});
+  CHECK(sandbox.run(config) == "one\n");
+  std::ofstream(segment_path(sandbox.runtime().log_directory(config.task), 0), std::ios::app)
+      << "0000000001.000000000 oF torn";
+  config.args.back() = "cat /secret; sleep 1000";
+  sandbox.runtime().start(config);
+  CHECK(sandbox.wait_until([&] {
+    return sandbox.output(config.task) ==
+           "one\n!edgeswarm: output was lost: it could not be written\none\n";
+  }));
+  const auto adopted = sandbox.restart();
+  REQUIRE(adopted.size() == 1);
+  CHECK(std::holds_alternative<ports::ContainerStarted>(adopted[0].last));
+}
+
+ES_CONTAINER_TEST("the shim goes on after a segment could not be created, and reports the loss") {
+  Sandbox sandbox;
+  const auto config =
+      sandbox.script("seq 30000; : >/waits; until [ -e /go ]; do :; done; echo second; sleep 1000");
+  const std::string directory = sandbox.runtime().log_directory(config.task);
+  std::filesystem::create_directories(directory);
+  // There is no inode for a segment until the file system is mounted again.
+  REQUIRE(mount("tmpfs", directory.c_str(), "tmpfs", 0, "nr_inodes=2") == 0);
+  std::ofstream(directory + "/other") << "";
+  sandbox.runtime().start(config);
+  CHECK(sandbox.wait_until([&] { return std::filesystem::exists(sandbox.rootfs() + "/waits"); }));
+  CHECK(mount(nullptr, directory.c_str(), nullptr, MS_REMOUNT, "nr_inodes=10") == 0);
+  std::ofstream(sandbox.rootfs() + "/go") << "";
+  CHECK(sandbox.wait_until([&] { return sandbox.output(config.task).ends_with("second\n"); }));
+  CHECK(sandbox.output(config.task).starts_with("!edgeswarm: output was lost"));
+  umount2(directory.c_str(), MNT_DETACH);
 }
 
 TEST_CASE("garbage in a log is skipped, strange files in its directory are not read") {
@@ -165,7 +213,7 @@ ES_CONTAINER_TEST("the log of a flood stays within its limit and keeps the end")
   CHECK(files == 2);
   CHECK(bytes > 1 << 20);
   const LogReader reader(directory);
-  const auto last = reader.read(reader.tail(3).value()).value();
+  const auto last = reader.read(reader.tail(3)->offset).value();
   CHECK(texts(last.lines) == "199998|199999|200000|");
   // The remaining lines have no gap.
   int expected = 0;
@@ -197,7 +245,8 @@ struct SmallRun : Directory {
     utimensat(AT_FDCWD, directory.c_str(), times, 0);
   }
   bool has_log_of(uint64_t task) const {
-    return std::filesystem::exists(path + "/" + TaskId{{0, task}}.to_string());
+    return std::filesystem::exists(path + "/" + TaskId{{0, task}}.to_string() +
+                                   "/log.0000000000000000");
   }
 };
 

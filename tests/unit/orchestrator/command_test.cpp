@@ -129,7 +129,8 @@ TEST_CASE("an invalid service specification gives one clear error") {
          s.labels = {{"k", std::string(16'384, 'x')}};
          s.task.own().container.env = {"A={{index .Service.Labels \"none\"}}"};
        }},
-      {"TaskTemplate.LogDriver: there is no log driver \"syslog\"; use json-file, memory or none",
+      {"TaskTemplate.LogDriver: there is no log driver \"syslog\"; use memory, local, json-file, "
+       "journald or none",
        [](ServiceSpec& s) { s.task.own().log_driver = LogDriver{"syslog", {}}; }},
       {"a log driver can have at most 256 options, not 257",
        [](ServiceSpec& s) {
