@@ -21,13 +21,16 @@ struct LogRequest {
   bool with_stdout = true;
   bool with_stderr = true;
   uint64_t chunk_bytes = 0;  // bytes of log files to read per batch; 0: the node decides
+  // Only what the node has saved at the task's last failure, all of it. Older nodes ignore this.
+  bool saved_only = false;
 
   static constexpr auto fields() {
     using L = LogRequest;
     return field_list(field(1, "Task", &L::task), field(2, "Follow", &L::follow),
                       field(3, "Tail", &L::tail), field(4, "Since", &L::since),
                       field(5, "Until", &L::until), field(6, "Stdout", &L::with_stdout),
-                      field(7, "Stderr", &L::with_stderr), field(8, "PieceBytes", &L::chunk_bytes));
+                      field(7, "Stderr", &L::with_stderr), field(8, "PieceBytes", &L::chunk_bytes),
+                      field(9, "SavedOnly", &L::saved_only));
   }
   bool operator==(const LogRequest&) const = default;
 };
@@ -50,12 +53,14 @@ struct LogRecord {
 struct LogBatch {
   std::vector<LogRecord> records;
   bool end = false;   // this is the last batch
-  std::string error;  // with `end`: why it ended early; else empty
+  std::string error;  // with `end`: why output is missing; else empty
+  // With `follow`, once: all earlier lines were sent. This batch is empty, and needs no credit.
+  bool is_caught_up = false;
 
   static constexpr auto fields() {
     using L = LogBatch;
     return field_list(field(1, "Records", &L::records), field(2, "End", &L::end),
-                      field(3, "Error", &L::error));
+                      field(3, "Error", &L::error), field(4, "CaughtUp", &L::is_caught_up));
   }
   bool operator==(const LogBatch&) const = default;
 };

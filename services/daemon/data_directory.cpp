@@ -172,6 +172,8 @@ Status DataDirectory::erase() {
   ES_CHECK(vault_.erase());
   ES_CHECK(os::remove_file(settings_.membership_backup_path()));
   ES_CHECK(remove_damaged_store());
+  for (const std::string& logs : {settings_.disk_logs_dir(), settings_.saved_logs_dir()})
+    static_cast<void>(os::remove_tree(logs).ok());
   ES_CHECK(os::remove_tree(settings_.store_dir()));
   // Its removal, and that of the store's directory next to it, become durable together.
   return remove_leave_marker();

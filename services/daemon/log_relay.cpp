@@ -10,8 +10,6 @@ namespace {
 
 // Must not be below the length at which the shim splits lines (docs/formats/shim.md).
 constexpr size_t kMaxRecordBytes = 4096;
-// Bytes of log files per batch. Limits how long one batch occupies the loop and the connection.
-constexpr uint64_t kMaxChunkBytes = 64 << 10;
 
 bool is_valid(const wire::LogBatch& batch) {
   return std::all_of(batch.records.begin(), batch.records.end(), [](const wire::LogRecord& record) {
@@ -36,13 +34,27 @@ LogRelay::~LogRelay() {
 
 uint64_t LogRelay::open(NodeId node, const wire::LogRequest& request, OnBatch on_batch) {
   const uint64_t stream = ++last_stream_;
+  if (!request.saved_only) on_batch = with_saved_log(request, std::move(on_batch));
   sinks_.emplace(stream, Sink{node, std::move(on_batch)});
   arm_keepalive_timer();
-  if (lost_nodes_.contains(node))
+  if (lost_nodes_.contains(node) || ports_.is_down(node))
     fail_sinks([&](const Sink& sink) { return sink.from == node; });
   else
     deliver(node, driver::Envelope{wire::LogSubscribe{stream, request}});
   return stream;
+}
+
+LogRelay::OnBatch LogRelay::with_saved_log(const wire::LogRequest& request,
+                                           OnBatch on_batch) const {
+  return [this, request, on_batch = std::move(on_batch),
+          has_records = std::make_shared<bool>(false)](wire::LogBatch batch) {
+    *has_records = *has_records || !batch.records.empty();
+    if (!*has_records && batch.end && !batch.error.empty()) {
+      if (auto saved = ports_.saved(request.task))
+        batch.records = select_records(std::move(saved->records), request);
+    }
+    on_batch(std::move(batch));
+  };
 }
 
 void LogRelay::pause(uint64_t stream, bool paused) {
@@ -83,33 +95,15 @@ void LogRelay::receive(NodeId from, const wire::LogSubscribe& ask) {
                       ask.stream, {{}, true, "the node is already sending too many logs"}}});
     return;
   }
-  Source source{ask.request, runtime::LogReader(ports_.directory(ask.request.task))};
-  const auto offset = first_offset(ask.request, source.reader);
-  if (!offset.ok()) {
-    deliver(from, driver::Envelope{wire::LogChunk{ask.stream, {{}, true, offset.error().message}}});
+  const TaskId task = ask.request.task;
+  auto source = LogSource::open(ask.request, ports_.directory(task), ports_.saved(task));
+  if (!source.ok()) {
+    deliver(from, driver::Envelope{wire::LogChunk{ask.stream, {{}, true, source.error().message}}});
     return;
   }
-  source.offset = *offset;
-  // This is an offset, not a time, because the clock may have been set back since the lines were
-  // written.
-  if (!ask.request.follow) source.end = source.reader.tail(0).value_or(UINT64_MAX);
-  sources_.insert_or_assign({from, ask.stream}, std::move(source));
+  sources_.insert_or_assign({from, ask.stream}, Source{std::move(*source)});
   arm_keepalive_timer();
   timer_.after(milliseconds(0));
-}
-
-Result<uint64_t> LogRelay::first_offset(const wire::LogRequest& request,
-                                        const runtime::LogReader& reader) const {
-  uint64_t offset = 0;
-  if (request.since.ns > 0) {
-    ES_TRY(offset, reader.since(request.since));
-  }
-  if (request.tail >= 0) {
-    ES_TRY(const uint64_t tail, reader.tail(std::min<uint64_t>(static_cast<uint64_t>(request.tail),
-                                                               runtime::LogReader::kMaxTail)));
-    offset = std::max(offset, tail);
-  }
-  return offset;
 }
 
 void LogRelay::receive(NodeId from, const wire::LogCredit& credit) {
@@ -134,7 +128,10 @@ void LogRelay::receive(NodeId from, const wire::LogChunk& chunk) {
     return;
   }
   found->second.missed_keepalives = 0;
-  if (chunk.batch.records.empty() && !chunk.batch.end) return;
+  if (chunk.batch.records.empty() && !chunk.batch.end) {
+    if (chunk.batch.is_caught_up) OnBatch(found->second.on_batch)(chunk.batch);
+    return;
+  }
   // Do not trust data from other nodes. A batch that was not requested, or that no task can have
   // written, ends this stream, but no other.
   if (!is_valid(chunk.batch) || (found->second.owes_credit && !chunk.batch.end)) {
@@ -198,22 +195,27 @@ void LogRelay::feed_all() {
     if (found == sources_.end()) continue;
     if (!feed(key, found->second)) sources_.erase(key);
   }
-  for (const auto& [key, source] : sources_) waiting = waiting || source.credit;
-  if (waiting) timer_.after(kFollowInterval);
+  bool is_searching = false;
+  for (const auto& [key, source] : sources_) {
+    waiting = waiting || source.credit;
+    is_searching = is_searching || (source.credit && source.log.is_searching());
+  }
+  if (waiting) timer_.after(is_searching ? milliseconds(1) : kFollowInterval);
 }
 
 bool LogRelay::feed(const SourceKey& key, Source& source) {
   if (!source.credit) return true;
+  const TaskId task = source.log.task();
   // Check this before reading the files, so that the next call reads what is written in between.
-  const bool ended = !source.request.follow || ports_.has_ended(source.request.task);
-  const uint64_t before = source.offset;
-  auto read = next_batch(source);
-  wire::LogBatch batch =
-      read.ok() ? std::move(*read) : wire::LogBatch{{}, true, read.error().message};
-  if (batch.records.empty() && !batch.end && !ended) return true;
-  batch.end = batch.end || (ended && batch.records.empty());
-  source.credit = false;
+  const bool has_ended = ports_.has_ended(task);
+  LogSource advanced = source.log;
+  wire::LogBatch batch = advanced.next_batch(ports_.directory(task), has_ended);
   const bool end = batch.end;
+  const bool needs_credit = end || !batch.records.empty();
+  const LogSource before = std::exchange(source.log, std::move(advanced));
+  if (!needs_credit && !batch.is_caught_up) return true;
+  source.credit = !needs_credit;
+  // The reader may close the stream during this call, which destroys `source`.
   const Status sent =
       try_deliver(key.first, driver::Envelope{wire::LogChunk{key.second, std::move(batch)}});
   if (sent.ok()) return !end;
@@ -222,35 +224,8 @@ bool LogRelay::feed(const SourceKey& key, Source& source) {
     return false;
   }
   // The queue is full: send the same batch again next time.
-  source.offset = before;
-  source.credit = true;
+  source = Source{before};
   return true;
-}
-
-// Reads until it finds requested lines, or the end of the log.
-Result<wire::LogBatch> LogRelay::next_batch(Source& source) const {
-  wire::LogBatch batch;
-  const uint64_t requested_bytes =
-      source.request.chunk_bytes == 0 ? kMaxChunkBytes : source.request.chunk_bytes;
-  const auto chunk_bytes = static_cast<size_t>(
-      std::clamp<uint64_t>(requested_bytes, runtime::LogReader::kMinReadBytes, kMaxChunkBytes));
-  while (batch.records.empty() && !batch.end) {
-    ES_TRY(runtime::LogReader::Batch read, source.reader.read(source.offset, chunk_bytes));
-    if (read.lines.empty()) break;
-    source.offset = read.next_offset;
-    for (runtime::LogLine& line : read.lines) {
-      const bool too_late = source.request.until.ns > 0 && line.time > source.request.until;
-      if (line.offset >= source.end || (too_late && source.request.follow)) {
-        batch.end = true;
-        break;
-      }
-      const bool wanted =
-          line.from_stderr ? source.request.with_stderr : source.request.with_stdout;
-      if (wanted && !too_late)
-        batch.records.push_back({line.time, line.from_stderr, line.complete, std::move(line.text)});
-    }
-  }
-  return batch;
 }
 
 }  // namespace es::daemon

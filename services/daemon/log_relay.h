@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -14,13 +15,13 @@
 #include "core/driver/envelope.h"
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/loop/timer.h"
-#include "platform/linux/runtime/log_reader.h"
+#include "services/daemon/log_source.h"
 
 namespace es::daemon {
 
 // Streams that this node sends at a time; further requests get an error. Limits the memory for
-// chunks in flight, as each stream may have one.
-constexpr size_t kMaxLogStreams = 64;
+// chunks in flight, as each stream may have one. A client that merges logs opens up to 64.
+constexpr size_t kMaxLogStreams = 256;
 // How often to check the files of a followed task for new output: the longest delay of a line, at
 // five wake-ups per second.
 constexpr Duration kFollowInterval = milliseconds(200);
@@ -39,6 +40,9 @@ class LogRelay {
     // How often a source sends an empty chunk. This shows that the node of a quiet task is alive,
     // and must stay below the time after which PeerLinks closes an idle connection.
     Duration keepalive_interval = seconds(10);
+    // Of a task of any node.
+    std::function<std::optional<SavedLog>(TaskId)> saved = [](TaskId) { return std::nullopt; };
+    std::function<bool(NodeId)> is_down = [](NodeId) { return false; };
   };
   using OnBatch = std::function<void(wire::LogBatch)>;
 
@@ -46,7 +50,8 @@ class LogRelay {
   ~LogRelay();  // ends all streams of readers with an error
 
   // Calls `on_batch` until a batch has `end` set. This can happen before open() returns, if there
-  // is an error. Returns the number of the stream.
+  // is an error. If the node delivers nothing but an error, the last batch has this node's saved
+  // log of the task. Returns the number of the stream.
   uint64_t open(NodeId node, const wire::LogRequest& request, OnBatch on_batch);
   void pause(uint64_t stream, bool paused);
   void close(uint64_t stream);
@@ -60,10 +65,7 @@ class LogRelay {
  private:
   // A stream that this node reads from disk, for another node or for itself.
   struct Source {
-    wire::LogRequest request;
-    runtime::LogReader reader;
-    uint64_t offset = 0;
-    uint64_t end = UINT64_MAX;  // offset; without `follow`, where the log ended at the request
+    LogSource log;
     bool credit = true;
   };
   using SourceKey = std::pair<NodeId, uint64_t>;
@@ -76,11 +78,9 @@ class LogRelay {
     int missed_keepalives = 0;
   };
 
-  Result<uint64_t> first_offset(const wire::LogRequest& request,
-                                const runtime::LogReader& reader) const;
+  OnBatch with_saved_log(const wire::LogRequest& request, OnBatch on_batch) const;
   // Returns false if the stream has ended.
   bool feed(const SourceKey& key, Source& source);
-  Result<wire::LogBatch> next_batch(Source& source) const;
   void feed_all();
   void arm_keepalive_timer();
   void on_keepalive_timer();

@@ -8,15 +8,17 @@
 namespace es::daemon {
 
 Result<std::unique_ptr<Member>> Member::start(
-    MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity,
-    const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers) {
+    MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
+    crypto::NodeIdentity identity, const ports::Loaded& loaded,
+    const std::vector<ports::AdoptedContainer>& containers) {
   auto member = std::unique_ptr<Member>(
-      new Member(std::move(ports), std::move(options), std::move(identity)));
+      new Member(std::move(ports), std::move(options), std::move(saved_logs), std::move(identity)));
   ES_CHECK(member->open(loaded, containers));
   return member;
 }
 
-Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity)
+Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
+               crypto::NodeIdentity identity)
     : ports_(std::move(ports)),
       options_(std::move(options)),
       clock_(ports_.loop, [this] { driver_->wake(); }),
@@ -28,15 +30,25 @@ Member::Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity id
           },
           ports_.post,
           [this](const crypto::NodeIdentity& renewed) { return use_identity(renewed); }),
-      logs_({ports_.loop, signer_.identity().self().node, ports_.log_directory,
-             [this](TaskId task) {
-               const auto& tasks = node().agent().tasks();
-               const auto found = tasks.find(task);
-               return found == tasks.end() || is_terminal(found->second.status.state);
-             },
-             [this](NodeId to, const driver::Envelope& envelope) {
-               return driver_->send_out_of_band(to, envelope);
-             }}) {}
+      saved_logs_(ports_.loop, ports_.post, std::move(saved_logs), ports_.log),
+      logs_(
+          {.loop = ports_.loop,
+           .self = signer_.identity().self().node,
+           .directory = ports_.log_directory,
+           .has_ended =
+               [this](TaskId task) {
+                 const auto& tasks = node().agent().tasks();
+                 const auto found = tasks.find(task);
+                 return found == tasks.end() || is_terminal(found->second.status.state);
+               },
+           .send =
+               [this](NodeId to, const driver::Envelope& envelope) {
+                 return driver_->send_out_of_band(to, envelope);
+               },
+           .saved = [this](TaskId task) { return saved_logs_.find(task); },
+           .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; }}),
+      log_saver_({ports_.loop, saved_logs_, logs_,
+                  [this]() -> const node::LocalNode& { return node(); }, ports_.log_directory}) {}
 
 Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
@@ -47,6 +59,7 @@ Status Member::open(const ports::Loaded& loaded,
   ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
                            node().membership().gossip_keys));
+  log_saver_.start(containers);
   driver_->begin();
   return {};
 }
@@ -98,6 +111,7 @@ void Member::before_event(const node::Event& event) {
   const auto* exited = std::get_if<ports::ContainerExited>(&change->event);
   if (started != nullptr && started->pid != 0)
     notify_container(api::ContainerAction::kStarted, change->task);
+  if (exited != nullptr) log_saver_.container_exited(change->task, *exited);
   if (exited != nullptr)
     notify_container(api::ContainerAction::kEnded, change->task, exited->exit_code);
 }
@@ -109,6 +123,7 @@ void Member::before_effect(const node::Effect& effect) {
   } else if (const auto* stop = std::get_if<agent::StopContainer>(&effect)) {
     images_.before_stop(stop->task);
   } else if (const auto* removal = std::get_if<agent::RemoveContainer>(&effect)) {
+    saved_logs_.remove(removal->task);
     notify_container(api::ContainerAction::kRemoved, removal->task);
   } else if (const auto* health = std::get_if<agent::AnnounceHealth>(&effect)) {
     using enum api::ContainerAction;

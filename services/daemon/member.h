@@ -14,6 +14,7 @@
 #include "services/api/notification.h"
 #include "services/daemon/certificate_signer.h"
 #include "services/daemon/log_relay.h"
+#include "services/daemon/log_saver.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/peer_transport.h"
 #include "services/daemon/rootfs_cache.h"
@@ -50,8 +51,9 @@ class Member final : private driver::Host {
   // `on_end` is called once. It must not destroy the member before a later turn of the loop.
   // Errors: kCorrupt, kIo (a port is taken).
   static Result<std::unique_ptr<Member>> start(
-      MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity,
-      const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
+      MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
+      crypto::NodeIdentity identity, const ports::Loaded& loaded,
+      const std::vector<ports::AdoptedContainer>& containers);
 
   // These update the fields of NodeDescription with the same names, and report changes to the
   // leader.
@@ -69,7 +71,8 @@ class Member final : private driver::Host {
   const transport::GossipSocket& gossip_socket() const { return transport_.gossip_socket(); }
 
  private:
-  Member(MemberPorts ports, MemberOptions options, crypto::NodeIdentity identity);
+  Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
+         crypto::NodeIdentity identity);
 
   Status open(const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
   Status use_identity(const crypto::NodeIdentity& renewed);
@@ -77,8 +80,14 @@ class Member final : private driver::Host {
   const agent::LocalTask* find_task(TaskId task) const;  // null if the agent does not have it
 
   void log(LogRecord record) override { ports_.log.write(std::move(record)); }
-  void changed(const state::Event& change) override { ports_.on_notification(change); }
-  void node_statuses_changed() override { ports_.on_notification(api::NodeStatusChanged{}); }
+  void changed(const state::Event& change) override {
+    log_saver_.table_changed(change);
+    ports_.on_notification(change);
+  }
+  void node_statuses_changed() override {
+    log_saver_.node_statuses_changed();
+    ports_.on_notification(api::NodeStatusChanged{});
+  }
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;
   void notify_container(api::ContainerAction action, TaskId task, int64_t exit_code = 0);
@@ -95,7 +104,9 @@ class Member final : private driver::Host {
   RootfsCache images_{ports_.loop, ports_.images, [this](TaskId task) { return find_task(task); }};
   PeerTransport transport_;
   CertificateSigner signer_;
+  SavedLogStore saved_logs_;
   LogRelay logs_;
+  LogSaver log_saver_;
   std::unique_ptr<driver::Driver> driver_;  // destroyed first: it uses all of the above
 };
 

@@ -53,8 +53,14 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
                              node_.member.notify(notification);
                            },
                            on_end_};
-  ES_TRY(auto member, Member::start(std::move(member_ports), std::move(options),
-                                    std::move(identity), loaded, containers));
+  ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
+  SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
+                                    data_key.derive("edgeswarm", "saved logs")};
+  ES_TRY(auto member,
+         Member::start(std::move(member_ports), std::move(options), std::move(saved_logs),
+                       std::move(identity), loaded, containers));
+  runtime->remove_unknown_logs(
+      [&](TaskId task) { return member->node().agent().tasks().contains(task); });
   node_.member.set(std::move(member));
   runtime->volumes().watch([&current = node_.member](std::vector<VolumeSummary> volumes) {
     if (Member* running = current.get(); running != nullptr && !running->node().has_left())

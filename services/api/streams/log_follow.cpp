@@ -1,6 +1,7 @@
 #include "services/api/streams/log_follow.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/identity/node_validation.h"
 
@@ -8,13 +9,18 @@ namespace es::api {
 
 namespace {
 
-// The size of one chunk of each source, together. These may still arrive after the client has
-// become slow, and details make each line longer, so this must stay well below
-// http::kMaxQueuedBytes.
+// The size of one chunk of each source, together. These wait in memory until it is their turn.
 constexpr uint64_t kMaxInFlightBytes = 256 << 10;
-// Without `follow`; a client that follows needs all sources at once. With 4, each gets chunks of 64
-// KiB, the most that a node sends.
-constexpr size_t kMaxConcurrentSources = 4;
+// Without `follow`; a client that follows needs all sources at once. Further tasks wait until
+// others have ended, so their lines may come later than their time says. A short log arrives in one
+// batch, and counts only for the bytes.
+constexpr size_t kMaxMergedStreams = 64;
+constexpr size_t kMaxMergedBytes = 4 << 20;
+// With `follow`: how long the lines of the others wait for a silent source. Above a connection's
+// setup on a slow link.
+constexpr Duration kMergeTimeout = seconds(2);
+// Of one write to the client. Must stay well below http::kMaxQueuedBytes.
+constexpr size_t kMaxWriteBytes = 64 << 10;
 // Between attempts to reopen an interrupted source. No lines are lost meanwhile, only delayed.
 constexpr Duration kReopenInterval = seconds(2);
 
@@ -55,10 +61,16 @@ void LogFollow::start() {
     self->subscription_.reset();
     self->waiting_.clear();
     self->sources_.clear();
+    self->merge_ = {};
+    self->merge_timer_.reset();
   });
-  call_->responder.on_drained([self] { self->pause(false); });
+  call_->responder.on_drained([self] {
+    if (std::exchange(self->is_paused_, false)) self->advance();
+  });
   for (auto& task : tasks_of(call_->cluster.tables(), subject_)) {
-    if (has_started(*task)) waiting_.push_back(std::move(task));
+    if (!has_started(*task)) continue;
+    if (request_.follow) merge_.set_awaited(task->id, true);
+    waiting_.push_back(std::move(task));
   }
   if (request_.follow && !std::holds_alternative<state::Ref<Task>>(subject_)) {
     subscription_ =
@@ -66,7 +78,8 @@ void LogFollow::start() {
           if (const auto follow = weak.lock()) follow->on_notification(notification);
         });
   }
-  open_next();
+  advance();
+  limit_waiting();
 }
 
 bool LogFollow::is_wanted(const Task& task) const {
@@ -91,19 +104,78 @@ void LogFollow::on_notification(const Notification& notification) {
     request_.tail = -1;  // show a new task's log from its first line
     waiting_.push_back(change->after);
   }
-  open_next();
+  advance();
 }
 
-void LogFollow::open_next() {
-  if (is_starting_) return;  // a source ended while it was being opened; the loop below goes on
-  is_starting_ = true;
-  while (!waiting_.empty() && (request_.follow || sources_.size() < kMaxConcurrentSources)) {
+// Opening, pausing and writing can all call back. Such a call only asks for another round.
+void LogFollow::advance() {
+  const auto self = shared_from_this();  // the end of the response releases the other owners
+  needs_round_ = true;
+  if (std::exchange(is_advancing_, true)) return;
+  while (std::exchange(needs_round_, false) && !call_->responder.gone()) {
+    open_waiting();
+    write_merged();
+    update_sources();
+  }
+  is_advancing_ = false;
+  if (call_->responder.gone()) return;  // the client was too slow, and all sources are closed
+  if (sources_.empty() && waiting_.empty() && !awaits_more()) call_->responder.finish();
+}
+
+void LogFollow::open_waiting() {
+  const auto is_open = [](const auto& source) { return !source.second.has_ended; };
+  while (!waiting_.empty()) {
+    const auto streams = static_cast<size_t>(std::ranges::count_if(sources_, is_open));
+    if (!request_.follow && (streams >= kMaxMergedStreams || merge_.bytes() >= kMaxMergedBytes))
+      return;
     const state::Ref<Task> task = std::move(waiting_.front());
     waiting_.pop_front();
     open(*task);
   }
-  is_starting_ = false;
-  if (sources_.empty() && !awaits_more()) call_->responder.finish();
+}
+
+void LogFollow::write_merged() {
+  while (!is_paused_) {
+    std::string frames;
+    while (frames.size() < kMaxWriteBytes) {
+      const auto next = merge_.pop();
+      if (!next) break;
+      frames += logs::docker_frame(next->record, sources_.at(next->task).format);
+    }
+    if (frames.empty()) return;
+    call_->responder.write(frames);
+    if (call_->responder.gone()) return;
+    is_paused_ = call_->responder.queued_bytes() > http::kQueueHighWaterBytes;
+  }
+}
+
+// A source sends its next batch when the previous one was written.
+void LogFollow::update_sources() {
+  for (auto one = sources_.begin(); one != sources_.end();) {
+    Source& source = one->second;
+    const bool has_records = merge_.has_records(one->first);
+    if (source.has_ended && !has_records) {
+      one = sources_.erase(one);
+      needs_round_ = true;
+      continue;
+    }
+    if (source.stream && !source.has_ended) source.stream->pause(has_records);
+    ++one;
+  }
+}
+
+// An older node does not say when it has sent all earlier lines.
+void LogFollow::limit_waiting() {
+  if (!request_.follow || !merge_.awaits_any()) return;
+  merge_timer_ = call_->system.after(kMergeTimeout, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    for (const auto& [task, source] : self->sources_) {
+      if (!self->merge_.has_records(task)) self->merge_.set_awaited(task, false);
+    }
+    self->advance();
+    self->limit_waiting();
+  });
 }
 
 void LogFollow::open(const Task& task) {
@@ -117,25 +189,22 @@ void LogFollow::open(const Task& task) {
   request.task = task.id;
   // Sources that are already open keep the size of their chunks. If 64 sources join one by one,
   // their chunks have 1 MB together.
-  const size_t concurrent =
-      request_.follow ? sources_.size() + waiting_.size() + 1 : kMaxConcurrentSources;
-  request.chunk_bytes = kMaxInFlightBytes / std::max(kMaxConcurrentSources, concurrent);
+  request.chunk_bytes = kMaxInFlightBytes / (sources_.size() + waiting_.size() + 1);
+  if (!request_.follow) merge_.set_awaited(task.id, true);
   Source& source = sources_[task.id];
+  source.format = std::move(format);
   source.retry.reset();
   if (source.newest.ns > 0) {
     request.tail = -1;
     request.since = source.newest + Duration{1};
   }
   const std::weak_ptr<LogFollow> weak = weak_from_this();
-  auto stream = call_->cluster.fetch_logs(
-      task.node_id, request, [weak, id = task.id, format](const wire::LogBatch& batch) {
-        if (const auto self = weak.lock()) self->on_batch(id, format, batch);
+  auto stream =
+      call_->cluster.fetch_logs(task.node_id, request, [weak, id = task.id](wire::LogBatch batch) {
+        if (const auto self = weak.lock()) self->on_batch(id, std::move(batch));
       });
-  // It may have ended while it was being opened.
-  const auto it = sources_.find(task.id);
-  if (it == sources_.end() || it->second.retry) return;
-  it->second.stream = std::move(stream);
-  if (is_paused_) it->second.stream->pause(true);
+  // It may have been interrupted while it was being opened.
+  if (!source.retry) source.stream = std::move(stream);
 }
 
 // Its node may have been unreachable only for a moment.
@@ -149,18 +218,17 @@ bool LogFollow::may_continue(TaskId id) const {
 void LogFollow::reopen(TaskId id) {
   const state::Tables* tables = call_->cluster.tables();
   const auto task = tables == nullptr ? nullptr : tables->task(id);
-  if (task) return open(*task);
-  sources_.erase(id);
-  open_next();
+  if (task)
+    waiting_.push_back(task);
+  else
+    sources_.at(id).has_ended = true;
+  advance();
 }
 
-void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format,
-                         const wire::LogBatch& batch) {
+void LogFollow::on_batch(TaskId task, wire::LogBatch batch) {
   const auto found = sources_.find(task);
   if (found == sources_.end()) return;
   Source& source = found->second;
-  std::string frames;
-  for (const wire::LogRecord& record : batch.records) frames += logs::docker_frame(record, format);
   if (!batch.records.empty()) {
     source.newest = batch.records.back().time;
     source.is_interrupted = false;
@@ -168,35 +236,22 @@ void LogFollow::on_batch(TaskId task, const logs::DockerFormat& format,
   const bool continues = batch.end && !batch.error.empty() && may_continue(task);
   if (batch.end && !batch.error.empty() && !(continues && source.is_interrupted)) {
     // The text comes from another node, and is printed between the task's own lines.
-    std::string reason = batch.error;
-    identity::sanitize_text(reason);
+    identity::sanitize_text(batch.error);
     const std::string state = continues ? "interrupted" : "incomplete";
-    const wire::LogRecord notice{call_->system.now(), true, true,
-                                 "edgeswarm: the log is " + state + ": " + reason};
-    frames += logs::docker_frame(notice, format);
+    batch.records.push_back(
+        {call_->system.now(), true, true, "edgeswarm: the log is " + state + ": " + batch.error});
   }
-  if (continues) source.is_interrupted = true;
-  call_->responder.write(frames);
-  if (call_->responder.gone()) return;  // the client was too slow, and all sources are closed
+  merge_.add(task, std::move(batch.records));
+  if (batch.end || batch.is_caught_up) merge_.set_awaited(task, false);
+  source.has_ended = batch.end && !continues;
   if (continues) {
+    source.is_interrupted = true;
     source.stream.reset();
     source.retry = call_->system.after(kReopenInterval, [weak = weak_from_this(), task] {
       if (const auto self = weak.lock()) self->reopen(task);
     });
-  } else if (batch.end) {
-    sources_.erase(found);
-    open_next();
-  } else if (call_->responder.queued_bytes() > http::kQueueHighWaterBytes) {
-    pause(true);
   }
-}
-
-void LogFollow::pause(bool paused) {
-  if (is_paused_ == paused) return;
-  is_paused_ = paused;
-  for (const auto& [task, source] : sources_) {
-    if (source.stream) source.stream->pause(paused);
-  }
+  advance();
 }
 
 }  // namespace es::api

@@ -2,7 +2,8 @@
 // LogFollow: combines the logs of a service's tasks, or of one task, into one streamed response. If
 // the client follows, tasks that start later join, and the response ends when no more can come:
 // when the service is removed, or the one task has ended. If the connection to a node breaks, its
-// tasks continue when the node is back. If the client is slow, the sources wait.
+// tasks continue when the node is back. If the client is slow, the sources wait. The lines that
+// exist at the request are merged by time; later ones are sent as they arrive.
 
 #include <deque>
 #include <map>
@@ -11,6 +12,7 @@
 
 #include "services/api/call.h"
 #include "services/logs/docker_stream.h"
+#include "services/logs/log_merge.h"
 
 namespace es::api {
 
@@ -30,17 +32,22 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
   bool awaits_more() const;
   void on_notification(const Notification& notification);
   void open(const Task& task);
-  void open_next();
+  void advance();
+  void open_waiting();
+  void write_merged();
+  void update_sources();
+  void limit_waiting();
   void reopen(TaskId id);
   bool may_continue(TaskId id) const;
-  void on_batch(TaskId task, const logs::DockerFormat& format, const wire::LogBatch& batch);
-  void pause(bool paused);
+  void on_batch(TaskId task, wire::LogBatch batch);
 
   struct Source {
     std::unique_ptr<LogStream> stream;    // null while it is being opened, or interrupted
     std::unique_ptr<Subscription> retry;  // while it is interrupted
-    WallTime newest;                      // time of the last record sent; 0: none
-    bool is_interrupted = false;          // and the client was notified
+    logs::DockerFormat format;
+    WallTime newest;              // time of the last record received; 0: none
+    bool is_interrupted = false;  // and the client was notified
+    bool has_ended = false;
   };
 
   CallPtr call_;
@@ -48,10 +55,13 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
   wire::LogRequest request_;
   logs::DockerFormat format_;
   bool with_details_;
-  bool is_starting_ = false;
-  bool is_paused_ = false;
-  std::deque<state::Ref<Task>> waiting_;        // tasks whose logs are not open yet
-  std::map<TaskId, Source> sources_;            // that have not ended
+  bool is_advancing_ = false;
+  bool needs_round_ = false;
+  bool is_paused_ = false;                // the client is slow
+  std::deque<state::Ref<Task>> waiting_;  // tasks whose logs are not open yet
+  std::map<TaskId, Source> sources_;      // until they have ended, and their records are written
+  logs::LogMerge merge_;
+  std::unique_ptr<Subscription> merge_timer_;
   std::unique_ptr<Subscription> subscription_;  // while the client follows
 };
 

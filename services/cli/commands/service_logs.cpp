@@ -1,4 +1,7 @@
 
+#include <array>
+#include <optional>
+
 #include "core/base/printable.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
@@ -71,7 +74,8 @@ Status stream_logs(const Console& console, EngineClient& engine, EngineClient& n
   TaskPrefix prefix(names, options.prefix, source.slot_width);
   StreamDecoder decoder;
   Status failure;
-  bool is_line_open = false;  // the next frame continues the line
+  // For standard output and standard error: the task whose last line has not ended
+  std::array<std::optional<std::string>, 2> open_lines;
   const auto on_frame = [&](const StreamFrame& frame) -> Status {
     if (options.raw) {
       print_frame(console, frame, std::string(frame.text));
@@ -79,11 +83,14 @@ Status stream_logs(const Console& console, EngineClient& engine, EngineClient& n
     }
     ES_TRY(const LogLine line, parse_log_line(frame.text, options.timestamps));
     std::string text(line.text);
-    if (!is_line_open) {
+    std::optional<std::string>& open_line = open_lines[frame.from_stderr ? 1 : 0];
+    const std::string task = line.detail("com.docker.swarm.task.id");
+    if (open_line != task) {
+      if (open_line) print_frame(console, frame, "\n");
       text = (line.time.empty() ? "" : std::string(line.time) + " ") + prefix.of(line) +
              (options.details ? shown_details(line) : "") + text;
     }
-    is_line_open = !text.ends_with('\n');
+    open_line = text.ends_with('\n') ? std::nullopt : std::optional(task);
     print_frame(console, frame, text);
     return {};
   };

@@ -102,6 +102,19 @@ TEST_CASE("the log of a service is that of its tasks") {
   CHECK_FALSE(it.cluster.log_requests[2].with_stderr);
 }
 
+TEST_CASE("the logs of tasks are merged by time, and a long line stays together") {
+  ApiFixture it;
+  it.cluster.log = {{WallTime{1}, false, true, "a"},
+                    {WallTime{2}, false, false, "b"},
+                    {WallTime{3}, false, true, "c"},
+                    {WallTime{4}, false, true, "d"}};
+  it.create("web", R"("Mode":{"Replicated":{"Replicas":2}})");
+  const auto line = [](const std::string& text) { return frame_head(1, 2) + text + "\n"; };
+  const std::string long_line = frame_head(1, 1) + "b" + line("c");
+  CHECK(it.call("GET", "/services/web/logs?stdout=1")->body ==
+        line("a") + line("a") + long_line + long_line + line("d") + line("d"));
+}
+
 TEST_CASE("refused requests for logs") {
   ApiFixture it;
   it.create("web");
