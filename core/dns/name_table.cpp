@@ -82,6 +82,14 @@ std::vector<wire::Endpoint> NameTable::update(const std::vector<wire::NetworkSta
   return std::exchange(replaced_, {});
 }
 
+std::vector<wire::NetworkState> NameTable::state() const {
+  std::vector<wire::NetworkState> all;
+  for (const auto& [id, range] : ranges_) all.emplace_back(range);
+  for (const auto& [id, entry] : services_) all.emplace_back(entry);
+  for (const auto& endpoint : endpoints_) all.emplace_back(*endpoint);
+  return all;
+}
+
 void NameTable::add(wire::ServiceEntry entry) {
   remove(wire::NetworkStateId{entry.id.bits});
   for (const wire::ServiceVip& vip : entry.vips) {

@@ -43,6 +43,9 @@ class NameTable {
   std::set<ServiceId> mark_node(NodeId node, bool is_lost);
 
   const std::map<NetworkId, wire::NetworkRange>& networks() const { return ranges_; }
+  const std::set<NodeId>& lost_nodes() const { return lost_nodes_; }
+  // Returns a copy of all networks, services and tasks.
+  std::vector<wire::NetworkState> state() const;
   bool has_task_at(uint32_t address) const;
   size_t task_count() const { return endpoints_.size(); }
   // 0 if the network has no IPv6, or is not known.

@@ -49,7 +49,7 @@ class Lifecycle {
 
  private:
   struct Stopped {};
-  // The disk is encrypted; containers keep running unsupervised.
+  // The disk is encrypted; containers keep running with their networks, but none is started.
   struct Locked {};
   // Continues with the data on disk, after a start or an unlock.
   struct Opening {

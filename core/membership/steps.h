@@ -23,7 +23,7 @@ enum class Step : uint8_t {
   // Opens and loads the store, and retries while the disk has I/O errors; kFailed
   kAwaitStore,
   kAdoptContainers,  // opens the runtime, and finds the containers; kNoMembership, kFailed
-  kCloseDisk,        // closes the store and the runtime
+  kCloseDisk,        // closes the store; the runtime only serves the containers that run
   kStartMember,      // starts the node from the content of the store; kFailed
 
   kCreateCluster,     // checks the request's options, and creates a cluster in memory; kRefused

@@ -25,6 +25,7 @@ void Containers::close() {
   runtime_.reset();
   orphans_.clear();
   on_orphans_gone_ = nullptr;
+  is_locked_ = false;
 }
 
 Result<std::vector<ports::AdoptedContainer>> Containers::adopt() {
@@ -46,8 +47,33 @@ Result<std::vector<ports::AdoptedContainer>> Containers::adopt() {
   return containers;
 }
 
+// The daemon must go on without a runtime, or nobody could unlock it and see the error.
+void Containers::serve_while_locked() {
+  if (is_locked_) return;
+  const auto containers = adopt();
+  if (!containers.ok()) {
+    options_.log.error("cannot serve the tasks of this locked manager",
+                       {{"error", containers.error()}});
+    return close();
+  }
+  is_locked_ = true;
+  runtime_->network().replay_journal();
+  for (const ports::AdoptedContainer& one : *containers) withdraw_if_ended(one.task, one.last);
+}
+
+// No leader tells a locked manager to take a task out of its names and balancers.
+void Containers::withdraw_if_ended(TaskId task, const ports::ContainerEvent& event) {
+  if (std::holds_alternative<ports::ContainerStarted>(event) ||
+      runtime_->network().name_server().names().task(task) == nullptr)
+    return;
+  runtime_->update_network({}, {wire::NetworkStateId{task.bits}},
+                           wire::NetworkStateScope::kChanges);
+}
+
 void Containers::on_event(TaskId task, ports::ContainerEvent event) {
-  if (orphans_.contains(task)) {
+  if (is_locked_) {
+    withdraw_if_ended(task, event);
+  } else if (orphans_.contains(task)) {
     if (std::holds_alternative<ports::ContainerStarted>(event)) return;
     remove(task);
     report_if_done();
@@ -61,6 +87,7 @@ void Containers::on_event(TaskId task, ports::ContainerEvent event) {
 // Most of them have already got their stop signal, but the member that sent it no longer exists.
 void Containers::stop_orphans(const std::vector<ports::AdoptedContainer>& containers,
                               std::function<void()> done) {
+  runtime_->network().keep_journal(false);
   runtime_->update_network({}, {}, wire::NetworkStateScope::kComplete);
   for (const ports::AdoptedContainer& one : containers) {
     if (!std::holds_alternative<ports::ContainerStarted>(one.last)) {

@@ -25,10 +25,11 @@ class Containers {
   // Replaces the runtime, because only a new one looks for existing containers, and returns these.
   // Errors: those of ContainerRuntime::open() and adopt().
   Result<std::vector<ports::AdoptedContainer>> adopt();
-  // The containers keep running.
-  void close();
-  // Null if it is not open. Do not keep the pointer.
-  runtime::ContainerRuntime* runtime() const { return runtime_.get(); }
+  // For a locked manager, until the next adopt(): serves names to the containers that run, and
+  // maintains their networks as the last daemon knew them. Starts and stops none. Logs errors.
+  void serve_while_locked();
+  // Null if it is not open, or the manager is locked. Do not keep the pointer.
+  runtime::ContainerRuntime* runtime() const { return is_locked_ ? nullptr : runtime_.get(); }
 
   // Removes all networks, and stops and removes these containers. Calls `done`, possibly at once,
   // when the last one is gone. Pre: adopt() has succeeded.
@@ -38,7 +39,9 @@ class Containers {
   void kill_orphans(std::function<void()> done);
 
  private:
+  void close();
   void on_event(TaskId task, ports::ContainerEvent event);
+  void withdraw_if_ended(TaskId task, const ports::ContainerEvent& event);
   void remove(TaskId task);
   void report_if_done();
 
@@ -49,6 +52,7 @@ class Containers {
   runtime::RuntimeOptions options_;
   std::set<TaskId> orphans_;  // that still run
   std::function<void()> on_orphans_gone_;
+  bool is_locked_ = false;
   std::unique_ptr<runtime::ContainerRuntime> runtime_;
 };
 

@@ -65,6 +65,7 @@ Status Daemon::open_services() {
   steps_.emplace(*resources_,
                  [this](const membership::Input& input) { membership_->handle(input); });
   ES_CHECK(membership_->start(data_.has_leave_marker(), data_.vault().is_locked()));
+  if (membership_->status().state == api::SwarmState::kLocked) containers_->serve_while_locked();
   host_->query_runtime_version(settings_.runtime);
   api_.emplace(*resources_, *membership_);
   ES_CHECK(api_->open());

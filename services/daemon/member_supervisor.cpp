@@ -49,7 +49,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
                            node_.post,
                            node_.log,
                            [this](const api::Notification& notification) {
-                             autolock_.reconcile();
+                             reconcile_lock();
                              node_.member.notify(notification);
                            },
                            on_end_};
@@ -69,7 +69,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   node_.log.info("this node is in a cluster",
                  {{"node", membership->node}, {"cluster", membership->cluster}});
   poll_timer_.after(kHostPollInterval);
-  autolock_.reconcile();
+  reconcile_lock();
   return {};
 }
 
@@ -86,6 +86,16 @@ std::string MemberSupervisor::use_tunnel_key(crypto::Secret key) {
   return std::move(public_key).value();
 }
 
+// The journal must exist before the disk gets its lock, and as long as it has one.
+void MemberSupervisor::reconcile_lock() {
+  const state::Tables* const tables = node_.member.tables();
+  const auto cluster = tables == nullptr ? nullptr : tables->cluster();
+  const bool may_be_locked =
+      (cluster && !cluster->unlock_key.empty()) || !node_.data.vault().has_lock("");
+  node_.containers.runtime()->network().keep_journal(may_be_locked);
+  autolock_.reconcile();
+}
+
 // A node may get its address after its start, or a new one later. Checking the interfaces every few
 // seconds costs less than notifications.
 void MemberSupervisor::poll_host() {
@@ -99,7 +109,7 @@ void MemberSupervisor::poll_host() {
                          own_addresses(), data_ip_of(membership.data_path).value_or(""));
   node_.host.read_board();
   member->report_board(node_.host.description().board);
-  autolock_.reconcile();
+  reconcile_lock();
   os::release_free_memory();  // here, because a timer of its own would wake the board again
   poll_timer_.after(kHostPollInterval);
 }

@@ -25,6 +25,7 @@ class MemberSupervisor {
 
  private:
   std::string use_tunnel_key(crypto::Secret key);
+  void reconcile_lock();
   void poll_host();
 
   const Resources& node_;

@@ -56,7 +56,7 @@ void MembershipSteps::run(membership::Step step, const RequestOptions& options) 
     case kAdoptContainers:
       return adopt_containers();
     case kCloseDisk:
-      node_.containers.close();
+      node_.containers.serve_while_locked();
       return node_.data.close_store();
     case kStartMember:
       return end(step, start_member());

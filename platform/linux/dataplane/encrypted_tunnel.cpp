@@ -85,7 +85,8 @@ Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
   if (if_nametoindex(kEncryptedDevice) == 0)
     ES_CHECK(change_routes(create_wireguard(kEncryptedDevice), kFailed));
   ES_TRY(WireGuard device, WireGuard::open(kEncryptedDevice));
-  ES_CHECK(device.set_key(key_.view(), kEncryptedPort));
+  // A locked manager does not know its key. The device keeps the one that it has.
+  if (!key_.view().empty()) ES_CHECK(device.set_key(key_.view(), kEncryptedPort));
   ES_TRY(WireGuardKeys keys, device.keys());
   stale_keys_ = std::move(keys.peers);
   for (auto& [node, peer] : peers_) peer.installed_key.clear();

@@ -245,6 +245,13 @@ void Overlay::record_error(const Status& done) {
   if (!done.ok() && status_.ok()) status_ = done;
 }
 
+std::vector<wire::PeerRecord> Overlay::nodes() const {
+  std::vector<wire::PeerRecord> all;
+  if (here_.is_self) all.push_back(here_);
+  for (const auto& [id, peer] : peers_) all.push_back(peer);
+  return all;
+}
+
 FirewallSpec Overlay::rules() const {
   FirewallSpec rules;
   rules.tunnel = vtep_of(here_);

@@ -45,6 +45,8 @@ class Overlay {
   bool uses(int device) const { return device == device_ || device == encrypted_.device(); }
 
   bool is_open() const { return !ranges_.empty(); }
+  // Returns a copy of the records of all nodes, including this one.
+  std::vector<wire::PeerRecord> nodes() const;
   // What the firewall must allow.
   FirewallSpec rules() const;
   // The MTU of the overlay, in bytes: the largest packet that reaches other nodes unfragmented.

@@ -358,6 +358,7 @@ void TaskNetwork::mark_node(NodeId node, bool is_lost) {
   const std::set<ServiceId> services = names_.mark_node(node, is_lost);
   balancer_.mark_changed(services);
   if (!has_state_) return;  // the rules of an earlier daemon stay as they are
+  if (!services.empty()) write_journal({}, {});
   reconcile_or_log();
   if (!is_lost || services.empty()) return;
   // A client that is still connecting repeats its first packet, which then goes to another task.
@@ -393,6 +394,7 @@ Status TaskNetwork::update(const std::vector<wire::NetworkState>& state,
   }
   if (scope == wire::NetworkStateScope::kDnsOnly) return {};
   has_state_ = true;
+  write_journal(state, removed);
   return reconcile();
 }
 

@@ -19,6 +19,7 @@
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/overlay.h"
+#include "platform/linux/dataplane/state_journal.h"
 #include "platform/linux/dns/name_server.h"
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/loop/timer.h"
@@ -67,7 +68,17 @@ class TaskNetwork {
                 const std::vector<wire::NetworkStateId>& removed,
                 wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges);
 
+  // With true, keeps a copy of the network state beside `directory`, from now on or as soon as the
+  // state is known. With false, removes it. Costs nothing if the value stays the same.
+  void keep_journal(bool is_wanted);
+  // Applies the copy of an earlier daemon, if there is one, instead of update(). After an error,
+  // retries by itself.
+  void replay_journal();
+
  private:
+  JournalRecord snapshot() const;
+  void write_journal(const std::vector<wire::NetworkState>& state,
+                     const std::vector<wire::NetworkStateId>& removed);
   void record_state(const std::vector<wire::NetworkState>& state,
                     const std::vector<wire::NetworkStateId>& removed,
                     wire::NetworkStateScope scope);
@@ -97,6 +108,7 @@ class TaskNetwork {
   NetlinkSocket netfilter_{NETLINK_NETFILTER};
   Overlay overlay_;
   Balancer balancer_;
+  StateJournal journal_{directory_ + ".journal", [this] { return snapshot(); }};
   loop::Timer retry_;
   std::set<std::string> logged_ports_;
   KernelWatch table_watch_;

@@ -52,6 +52,7 @@ class ContainerRuntime final : public ports::Runtime {
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
   const dataplane::TaskNetwork& network() const { return network_; }
+  dataplane::TaskNetwork& network() { return network_; }
   volumes::LocalVolumes& volumes() { return volumes_; }
 
   // The program that creates the containers: "crun" or "runc".
