@@ -202,6 +202,9 @@ class MembershipBackend {
   virtual void leave(bool force, Done<void> done) = 0;
   // Errors: kConflict if this node is not locked, kInvalid for a wrong key, kIo, kCorrupt.
   virtual void unlock(std::string key, Done<void> done) = 0;
+  // Begins the shutdown of this node, or cancels it; repeating a call has no effect. Returns true
+  // if there is nothing to wait for, as on a node that is locked or in no cluster.
+  virtual bool request_shutdown(bool is_requested) = 0;
 };
 
 // The images and volumes of this node.

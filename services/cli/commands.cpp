@@ -18,6 +18,8 @@ constexpr std::array kCommands{
     Command{"join-token", "swarm join-token", "[OPTIONS] worker|manager",
             "Show or rotate a join token", join_token},
     Command{"leave", "swarm leave", "[OPTIONS]", "Remove this node from its cluster", leave},
+    Command{"shutdown", "", "[OPTIONS]", "Stop this node's tasks before a reboot or power-off",
+            shutdown_node},
     Command{"info", "system info", "[OPTIONS]", "Show this node's status and resources", info},
     Command{"version", "", "[OPTIONS]", "Show client and daemon versions", version},
     Command{"doctor", "", "[OPTIONS]", "Check this board, and suggest fixes", doctor},

@@ -92,6 +92,11 @@ void Member::report_board(const BoardDescription& board) {
   driver_->describe(reported);
 }
 
+void Member::request_shutdown(bool is_requested) {
+  if (std::exchange(is_shutting_down_, is_requested) == is_requested) return;
+  driver_->handle(node::ShutdownChanged{is_requested});
+}
+
 // The key for encrypted networks is derived from that of the certificate. So it is renewed with it,
 // and is still known after a reboot without a manager. SHA-256 does not reveal the other key.
 void Member::describe(const crypto::NodeIdentity& identity) {

@@ -62,6 +62,10 @@ class Member final : private driver::Host {
                       std::vector<std::string> own_addresses, std::string data_ip);
   void report_board(const BoardDescription& board);
 
+  // Tells the node that the board shuts down, or stays on after all, if that is a change.
+  void request_shutdown(bool is_requested);
+  bool is_shutting_down() const { return is_shutting_down_; }
+
   driver::Driver& driver() { return *driver_; }
   const driver::Driver& driver() const { return *driver_; }
   const node::LocalNode& node() const { return driver_->node(); }
@@ -107,6 +111,7 @@ class Member final : private driver::Host {
   SavedLogStore saved_logs_;
   LogRelay logs_;
   LogSaver log_saver_;
+  bool is_shutting_down_ = false;
   std::unique_ptr<driver::Driver> driver_;  // destroyed first: it uses all of the above
 };
 

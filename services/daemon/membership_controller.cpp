@@ -46,6 +46,13 @@ void MembershipController::unlock(std::string key, Done<void> done) {
   handle(membership::UnlockRequested{add(std::move(key), std::move(done))});
 }
 
+bool MembershipController::request_shutdown(bool is_requested) {
+  Member* const member = member_.get();
+  if (member == nullptr || member->node().has_left()) return true;
+  member->request_shutdown(is_requested);
+  return !is_requested || member->node().is_shut_down();
+}
+
 membership::RequestId MembershipController::add(RequestOptions options, Done<void> done) {
   requests_.emplace(++last_request_, Request{std::move(options), std::move(done)});
   return last_request_;
@@ -85,6 +92,8 @@ api::LocalStatus MembershipController::status() const {
   // A single manager becomes the leader shortly after its start.
   const bool lacks_leader = member->node().tables() != nullptr && !member->node().leader();
   if (lacks_leader && member->node().managers().size() > 1) status.error = node::kNoLeader;
+  if (member->is_shutting_down())
+    status.error = "this node is shutting down; if it stays on, run `edgeswarm shutdown --cancel`";
   if (const auto error = member->node().service_error()) status.error = error->message;
   if (const auto& why = member->node().fence_reason()) status.error = *why;
   status.node = member->node().membership().node;

@@ -67,6 +67,9 @@ int run(char** argv, char** envp) {
   if (!parse_options(argv, options)) return 2;
   if (options.probe_timeout_ms != 0) return run_probe(options, envp);
   if (options.is_exec) return run_exec(options, envp);
+  // At a shutdown, init sends SIGTERM and SIGHUP to all processes. Without the shim, the program
+  // would get SIGPIPE for its next line of output.
+  set_signal_mask(~uint64_t{0});
   if (close_on_exec(kTaskDirectory) != 0 || close_on_exec(kLogDirectory) != 0 ||
       close_on_exec(kStartingPipe) != 0 ||
       (options.has_terminal && close_on_exec(kConsoleSocket) != 0)) {

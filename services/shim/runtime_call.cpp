@@ -44,7 +44,7 @@ void describe_failure(const Options& options, int wait_status, int errors, Reaso
 }  // namespace
 
 void exec_runtime(const Options& options, char** envp, int output_end, int error_end) {
-  unblock_child_signals();
+  set_signal_mask(0);
   duplicate(output_end, 1);
   duplicate(error_end, 2);
   if (options.hidden_mount != nullptr && !hide_mount(options.hidden_mount))

@@ -139,9 +139,6 @@ inline long open_child_signals() {
   return raw_syscall(__NR_signalfd4, -1, address(&kChildSignal), sizeof kChildSignal,
                      O_CLOEXEC | O_NONBLOCK);
 }
-inline void unblock_child_signals() {
-  raw_syscall(__NR_rt_sigprocmask, SIG_UNBLOCK, address(&kChildSignal), 0, sizeof kChildSignal);
-}
 // Reads the pending SIGCHLD. The kernel reports it once, even if several children have ended.
 inline void read_signal(int fd) {
   char record[128];  // struct signalfd_siginfo

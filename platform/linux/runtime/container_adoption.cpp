@@ -75,7 +75,7 @@ Result<ports::ContainerEvent> ContainerRuntime::adopt_one(TaskId task) {
 ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& directory, TaskId task,
                                                       int shim_pid, os::FileHandle shim_process) {
   network_.adopt(task, os::copy_descriptor(shim_process, kShimDnsSocket));
-  const StopRecord stop = parse_stop(os::read_small_file(directory.path() + "/stop").value_or(""));
+  const StopRecord stop = read_stop(directory.path());
   RunningContainer& container = watch(directory, task, stop, shim_pid, std::move(shim_process));
   // It is still starting: a later event reports the process id.
   if (!container.resume()) container.expect_start({}, options_.start_timeout);

@@ -21,7 +21,6 @@ constexpr Duration kRecordPollInterval = milliseconds(5);
 // Time for the shim to exit after SIGKILL. After it, the start is reported as failed anyway.
 constexpr Duration kKillTimeout = seconds(5);
 constexpr const char* kStartTimedOut = "the container did not start in time";
-constexpr Duration kMaxGracePeriod = hours(24 * 365);  // keeps the deadline from overflowing
 
 }  // namespace
 

@@ -14,6 +14,8 @@
 
 namespace es::runtime {
 
+constexpr Duration kMaxGracePeriod = hours(24 * 365);  // keeps deadlines from overflowing
+
 class RunningContainer {
  public:
   // StartFailed or Exited is the last event. The owner may destroy the container in this call.

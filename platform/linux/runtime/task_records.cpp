@@ -81,6 +81,10 @@ std::string write_stop(const StopRecord& stop) {
          std::to_string(stop.grace_period.ns) + "\n";
 }
 
+StopRecord read_stop(const std::string& task_directory) {
+  return parse_stop(os::read_small_file(task_directory + "/stop").value_or(""));
+}
+
 StopRecord parse_stop(std::string_view text) {
   const RecordLines lines = parse_record(text);
   StopRecord stop;

@@ -38,6 +38,8 @@ struct StopRecord {
 };
 std::string write_stop(const StopRecord& stop);
 StopRecord parse_stop(std::string_view text);
+// Returns the defaults if the task has no such record.
+StopRecord read_stop(const std::string& task_directory);
 
 // The record `health`: the retries and durations of the health check, without its test.
 // read_health() returns nothing if the task has none.

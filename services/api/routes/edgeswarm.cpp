@@ -73,6 +73,16 @@ void rebalance_all_services(const CallPtr& call) {
   submit_for_warnings(call, orchestrator::RebalanceService{});
 }
 
+// The client repeats its request until it no longer gets 202 Accepted.
+void begin_shutdown(const CallPtr& call) {
+  call->reply_empty(call->membership.request_shutdown(true) ? 200 : 202);
+}
+
+void cancel_shutdown(const CallPtr& call) {
+  call->membership.request_shutdown(false);
+  call->reply_empty();
+}
+
 void show_metrics(const CallPtr& call) {
   call->responder.send(
       {200, {{"Content-Type", "text/plain; version=0.0.4"}}, metrics_text(call->host.metrics())});
@@ -83,6 +93,8 @@ constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/volumes/{}/release", Access::kManager, release_volume},
     Route{"POST", "/edgeswarm/v1/services/{}/rebalance", Access::kLinearizable, rebalance_service},
     Route{"POST", "/edgeswarm/v1/services/rebalance", Access::kManager, rebalance_all_services},
+    Route{"POST", "/edgeswarm/v1/shutdown", Access::kAnyNode, begin_shutdown},
+    Route{"DELETE", "/edgeswarm/v1/shutdown", Access::kAnyNode, cancel_shutdown},
     Route{"GET", "/metrics", Access::kAnyNode, show_metrics},
 };
 

@@ -79,6 +79,7 @@ struct FakeMembership final : MembershipBackend {
   std::vector<InitOptions> inits;
   std::vector<JoinOptions> joins;
   std::vector<bool> leaves;
+  std::vector<bool> shutdowns;  // a shutdown ends with the third request
 
   LocalStatus status() const override { return local; }
   void init(InitOptions options, Done<NodeId> done) override;
@@ -86,6 +87,10 @@ struct FakeMembership final : MembershipBackend {
   void leave(bool force, Done<void> done) override;
   void unlock(std::string, Done<void> done) override {
     done(Error{Errc::kConflict, "swarm is not locked"});
+  }
+  bool request_shutdown(bool is_requested) override {
+    shutdowns.push_back(is_requested);
+    return shutdowns.size() >= 3;
   }
 };
 

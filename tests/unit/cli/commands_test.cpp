@@ -218,6 +218,14 @@ TEST_CASE("join-token, leave, info, version and init") {
         "cluster and join another one.\n");
 }
 
+TEST_CASE("shutdown repeats its request until the daemon has finished") {
+  const api::FakeMembership* membership = nullptr;
+  const Cluster cluster([&](api::FakeCluster& fake) { membership = &fake.membership; });
+  CHECK(cluster.run({"shutdown"}).out == "The tasks of this node have stopped.\n");
+  CHECK(cluster.run({"shutdown", "--cancel"}).out == "This node is not shutting down.\n");
+  CHECK(membership->shutdowns == std::vector{true, true, true, false});
+}
+
 TEST_CASE("a network has the properties that were asked for") {
   const Cluster cluster(
       [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
