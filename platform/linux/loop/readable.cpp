@@ -2,19 +2,20 @@
 
 namespace es::loop {
 
-Readable::Readable(Loop& loop, os::FileHandle file, std::function<void()> ready)
+Readable::Readable(Loop& loop, os::FileHandle file, std::function<void()> ready,
+                   uv_poll_event event)
     : file_(std::move(file)),
       ready_(std::move(ready)),
+      event_(event),
       handle_(loop.native(), this,
               [&](uv_loop_t* on, uv_poll_t* poll) { return uv_poll_init(on, poll, file_.get()); }) {
   start();
 }
 
 void Readable::start() {
-  ES_ASSERT(
-      uv_poll_start(handle_.get(), UV_READABLE, [](uv_poll_t* poll, int status, int) noexcept {
-        call_owner(poll, &Readable::on_ready, status);
-      }) == 0);
+  ES_ASSERT(uv_poll_start(handle_.get(), event_, [](uv_poll_t* poll, int status, int) noexcept {
+              call_owner(poll, &Readable::on_ready, status);
+            }) == 0);
 }
 
 void Readable::on_ready(int status) {

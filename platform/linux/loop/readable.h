@@ -12,7 +12,9 @@ namespace es::loop {
 
 class Readable {
  public:
-  Readable(Loop& loop, os::FileHandle file, std::function<void()> ready);
+  // `event`: UV_PRIORITIZED for files of /proc, which are always readable.
+  Readable(Loop& loop, os::FileHandle file, std::function<void()> ready,
+           uv_poll_event event = UV_READABLE);
   Readable(const Readable&) = delete;
   Readable& operator=(const Readable&) = delete;
 
@@ -24,6 +26,7 @@ class Readable {
 
   os::FileHandle file_;
   std::function<void()> ready_;
+  const uv_poll_event event_;
   Handle<uv_poll_t> handle_;  // last, so that it closes before the file
 };
 

@@ -14,6 +14,7 @@
 #include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/oci_mounts.h"
+#include "platform/linux/runtime/resolv_conf_updater.h"
 #include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/user_database.h"
 
@@ -115,8 +116,7 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
   if (config.init) ES_CHECK(directory.write("docker-init", context.options.shim, 0555));
   ES_CHECK(directory.write("hostname", config.hostname + "\n", 0644));
   ES_CHECK(directory.write("hosts", hosts_file(config, host_file("/etc/hosts")), 0644));
-  ES_CHECK(
-      directory.write("resolv.conf", resolv_conf(config, host_file("/etc/resolv.conf")), 0644));
+  ES_CHECK(write_resolv_conf(directory, config));
   if (!config.dns.servers.empty())
     ES_CHECK(directory.write(kNameServersFile, name_server_lines(config.dns), 0644));
   ES_CHECK(write_secret_mounts(directory.path(), config.files));

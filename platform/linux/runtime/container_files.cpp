@@ -18,6 +18,12 @@ std::string line_of(std::string_view keyword, const std::vector<std::string>& wo
   return line + "\n";
 }
 
+std::string_view take_resolv_conf_line(std::string_view& text) {
+  const std::string_view line = text.substr(0, text.find('\n'));
+  text.remove_prefix(std::min(text.size(), line.size() + 1));
+  return line;
+}
+
 }  // namespace
 
 std::string hosts_file(const ports::ContainerConfig& config, std::string_view host_hosts) {
@@ -41,28 +47,38 @@ std::string hosts_file(const ports::ContainerConfig& config, std::string_view ho
   return text;
 }
 
+std::string merge_resolv_conf(std::string_view own, std::string_view host) {
+  std::string servers;
+  std::string settings;
+  bool has_search = false;
+  bool has_options = false;
+  while (!own.empty()) {
+    const std::string_view line = take_resolv_conf_line(own);
+    (line.starts_with(kNameServer) ? servers : settings).append(line) += '\n';
+    has_search = has_search || line.starts_with("search");
+    has_options = has_options || line.starts_with("options");
+  }
+  const auto is_replaced = [&](std::string_view line) {
+    return (line.starts_with(kNameServer) && !servers.empty()) ||
+           ((line.starts_with("search") || line.starts_with("domain")) && has_search) ||
+           (line.starts_with("options") && has_options) || line.starts_with('#');
+  };
+  std::string kept;
+  while (!host.empty()) {
+    const std::string_view line = take_resolv_conf_line(host);
+    if (!is_replaced(line)) kept.append(line) += '\n';
+  }
+  return servers + kept + settings;
+}
+
 std::string resolv_conf(const ports::ContainerConfig& config, std::string_view host_resolv_conf) {
   const DnsConfig& requested = config.dns;
   const bool has_server = config.network == ports::NetworkMode::kOwn;
-  std::string text;
-  if (has_server) {
-    text = std::string(kNameServer) + " " + dns::kServerAddress + "\n";
-  } else {
-    text = name_server_lines(requested);
-  }
-  const auto is_replaced = [&](std::string_view line) {
-    return (line.starts_with(kNameServer) && !text.empty()) ||
-           ((line.starts_with("search") || line.starts_with("domain")) &&
-            !requested.search.empty()) ||
-           (line.starts_with("options") && !requested.options.empty()) || line.starts_with('#');
-  };
-  std::string kept;
-  while (!host_resolv_conf.empty()) {
-    const std::string_view line = host_resolv_conf.substr(0, host_resolv_conf.find('\n'));
-    host_resolv_conf.remove_prefix(std::min(host_resolv_conf.size(), line.size() + 1));
-    if (!is_replaced(line)) kept.append(line) += '\n';
-  }
-  text += kept + line_of("search", requested.search) + line_of("options", requested.options);
+  const std::string servers =
+      has_server ? line_of(kNameServer, {dns::kServerAddress}) : name_server_lines(requested);
+  const std::string text = merge_resolv_conf(
+      servers + line_of("search", requested.search) + line_of("options", requested.options),
+      host_resolv_conf);
   // The names of services have no dots, and must not be looked up in the domains of the node first.
   const bool has_dots = std::ranges::any_of(
       requested.options, [](const std::string& option) { return option.starts_with("ndots:"); });

@@ -16,6 +16,10 @@ std::string hosts_file(const ports::ContainerConfig& config, std::string_view ho
 // network of its own gets our name server, and the node's search domains and options.
 std::string resolv_conf(const ports::ContainerConfig& config, std::string_view host_resolv_conf);
 
+// Returns `host` without comments, and with the name servers, search domains and options of `own`
+// instead of its own. Both have the format of resolv.conf(5).
+std::string merge_resolv_conf(std::string_view own, std::string_view host);
+
 // Returns a "nameserver" line for each server in `dns`; empty if the node's servers are to be used.
 std::string name_server_lines(const DnsConfig& dns);
 

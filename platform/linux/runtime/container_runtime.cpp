@@ -130,12 +130,13 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
             return os::read_small_file(own).value_or("");
           },
           options_.log.with_component("network"), options_.has_ipv6),
+      resolv_confs_(loop, options_.log),
       volumes_(loop, options_.volumes_directory, options_.log),
       queue_timer_(loop, [this] { process_queue(); }),
-      cgroup_timer_(loop, [this] {
-        for (const auto& [name, tries] : std::exchange(busy_cgroups_, {}))
-          remove_cgroup(name, tries);
-      }) {}
+      busy_cgroups_{{}, loop::Timer(loop, [this] {
+                      for (const auto& [name, tries] : std::exchange(busy_cgroups_.tries, {}))
+                        remove_cgroup(name, tries);
+                    })} {}
 
 ContainerRuntime::~ContainerRuntime() = default;
 
@@ -298,6 +299,7 @@ RunningContainer& ContainerRuntime::watch(const TaskDirectory& directory, TaskId
       loop_, directory, stop, shim_pid, std::move(shim_process),
       [this, task](ports::ContainerEvent event) { on_container(task, std::move(event)); },
       [this, name = directory.name()] { cgroups_.kill(name); });
+  resolv_confs_.add(directory);
   return *(containers_[task] = std::move(container));
 }
 
@@ -312,6 +314,7 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
   cgroups_.update_memory_min();
   if (last) {
     containers_.erase(task);
+    resolv_confs_.remove(TaskDirectory(options_, task));
     draining_.erase(task);
   }
   const bool removal = last && removed_early_.erase(task) > 0;
@@ -400,8 +403,8 @@ void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
   if (tries == 0)
     return options_.log.error("cannot kill a process in a cgroup",
                               {{"path", cgroups_.task_path(name)}});
-  busy_cgroups_[name] = tries - 1;
-  cgroup_timer_.after(kCgroupRetryInterval);
+  busy_cgroups_.tries[name] = tries - 1;
+  busy_cgroups_.timer.after(kCgroupRetryInterval);
 }
 
 void ContainerRuntime::remove_unknown_logs(const std::function<bool(TaskId)>& is_known) {

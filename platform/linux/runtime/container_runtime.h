@@ -20,6 +20,7 @@
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/exec_process.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "platform/linux/runtime/resolv_conf_updater.h"
 #include "platform/linux/runtime/running_probe.h"
 #include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/runtime/shim_program.h"
@@ -115,6 +116,7 @@ class ContainerRuntime final : public ports::Runtime {
   ShimProgram shim_;
   BundleContext context_;
   dataplane::TaskNetwork network_;
+  ResolvConfUpdater resolv_confs_;
   volumes::LocalVolumes volumes_;
   // Containers that wait for their volumes; true: stop() was called meanwhile.
   std::map<TaskId, bool> attaching_;
@@ -130,11 +132,14 @@ class ContainerRuntime final : public ports::Runtime {
   std::map<TaskId, Start> starting_;
   std::vector<std::pair<TaskId, ports::ContainerEvent>> undelivered_;
   std::map<TaskId, std::unique_ptr<RunningContainer>> containers_;  // those with a shim
-  std::map<std::string, int> busy_cgroups_;                         // name -> remaining tries
   std::list<RunningProbe> probes_;  // the agent requests one at a time for each task
   std::set<TaskId> removed_early_;  // to be removed when they have ended
   loop::Timer queue_timer_;
-  loop::Timer cgroup_timer_;
+  struct BusyCgroups {
+    std::map<std::string, int> tries;  // that remain, by name
+    loop::Timer timer;
+  };
+  BusyCgroups busy_cgroups_;
 };
 
 }  // namespace es::runtime

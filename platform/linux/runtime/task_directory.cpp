@@ -100,9 +100,9 @@ Status TaskDirectory::write(const char* name, std::string_view bytes, unsigned m
 void TaskDirectory::shrink() const {
   remove_secret_mounts(path_);
   static_cast<void>(os::remove_tree(runtime_state_path_).ok());
-  for (const char* name :
-       {"config.json", "hostname", "hosts", "resolv.conf", "docker-init", "console", "stop", "shim",
-        "pid", "exit.tmp", "health", "probe.json", kNameServersFile})
+  for (const char* name : {"config.json", "hostname", "hosts", "resolv.conf", "docker-init",
+                           "console", "stop", "shim", "pid", "exit.tmp", "health", "probe.json",
+                           kNameServersFile, kOwnResolvConfFile, kWrittenResolvConfFile})
     unlink((path_ + "/" + name).c_str());
 }
 

@@ -16,6 +16,10 @@ namespace es::runtime {
 // In the directory of a task that uses other name servers than its node. Its format is that of
 // resolv.conf(5).
 constexpr const char* kNameServersFile = "name-servers";
+// In the directory of a task in the node's network: the lines of resolv.conf that its service sets,
+// and the whole file as the daemon last wrote it.
+constexpr const char* kOwnResolvConfFile = "resolv.conf.own";
+constexpr const char* kWrittenResolvConfFile = "resolv.conf.written";
 
 class TaskDirectory {
  public:
