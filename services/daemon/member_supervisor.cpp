@@ -21,7 +21,8 @@ MemberSupervisor::MemberSupervisor(const Resources& resources,
     : node_(resources),
       on_end_(std::move(on_end)),
       autolock_(resources),
-      poll_timer_(resources.loop, [this] { poll_host(); }) {}
+      poll_timer_(resources.loop, [this] { poll_host(); }),
+      interface_watch_(resources.loop, dataplane::interface_changes(), [this] { check_link(); }) {}
 
 Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                                const std::vector<ports::AdoptedContainer>& containers) {
@@ -68,6 +69,10 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   });
   node_.log.info("this node is in a cluster",
                  {{"node", membership->node}, {"cluster", membership->cluster}});
+  if (const Status watched = interface_watch_.restart(); !watched.ok())
+    node_.log.warn("a lost link will be noticed late", {{"error", watched.error()}});
+  has_link_ = true;
+  check_link();
   poll_timer_.after(kHostPollInterval);
   reconcile_lock();
   return {};
@@ -96,8 +101,23 @@ void MemberSupervisor::reconcile_lock() {
   autolock_.reconcile();
 }
 
-// A node may get its address after its start, or a new one later. Checking the interfaces every few
-// seconds costs less than notifications.
+void MemberSupervisor::check_link() {
+  Member* const member = node_.member.get();
+  if (member == nullptr) return;
+  const wire::Membership& membership = member->node().membership();
+  std::vector<SocketAddress> peers;
+  for (const wire::ManagerAddress& manager : membership.managers) {
+    if (manager.node != membership.node) peers.push_back(manager.address);
+  }
+  for (const auto& [id, peer] : member->node().gossip().members())
+    peers.push_back(peer.record.address);
+  const bool is_up = has_link(membership.address.ip, peers);
+  if (std::exchange(has_link_, is_up) == is_up) return;
+  node_.log.info("the link of this node changed", {{"link", is_up ? "up" : "down"}});
+  member->driver().handle(node::LinkChanged{is_up});
+}
+
+// A node may get its address after its start, or a new one later.
 void MemberSupervisor::poll_host() {
   Member* const member = node_.member.get();
   if (member == nullptr) return;
@@ -105,6 +125,7 @@ void MemberSupervisor::poll_host() {
   const SocketAddress current = current_address(membership.address, membership.advertise,
                                                 listen_address(node_.settings, membership.listen));
   if (current != membership.address) member->driver().handle(node::AddressChanged{current});
+  check_link();  // it also depends on routes, peers and the node's address
   member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),
                          own_addresses(), data_ip_of(membership.data_path).value_or(""));
   node_.host.read_board();

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "platform/linux/dataplane/kernel_watch.h"
 #include "services/daemon/autolock.h"
 
 namespace es::daemon {
@@ -27,11 +28,14 @@ class MemberSupervisor {
   std::string use_tunnel_key(crypto::Secret key);
   void reconcile_lock();
   void poll_host();
+  void check_link();
 
   const Resources& node_;
   std::function<void(std::string)> on_end_;
   Autolock autolock_;
   loop::Timer poll_timer_;
+  dataplane::KernelWatch interface_watch_;
+  bool has_link_ = true;  // as the member knows it
 };
 
 }  // namespace es::daemon

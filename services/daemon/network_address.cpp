@@ -32,6 +32,7 @@ struct LocalAddress {
   std::string range;  // around it; empty: only itself
   bool loopback = false;
   bool v6 = false;
+  bool has_carrier = false;
 };
 
 // The network behind an interface, with the address `ip`. Nearly all IPv6 networks have /64 ranges.
@@ -56,7 +57,8 @@ std::vector<LocalAddress> local_addresses() {
     // A link-local address needs a zone, which differs on each node
     if (ip.empty() || ip.starts_with("fe80:")) continue;
     found.push_back({one->ifa_name, ip, range_around(ip, one->ifa_netmask),
-                     (one->ifa_flags & IFF_LOOPBACK) != 0, one->ifa_addr->sa_family == AF_INET6});
+                     (one->ifa_flags & IFF_LOOPBACK) != 0, one->ifa_addr->sa_family == AF_INET6,
+                     (one->ifa_flags & IFF_RUNNING) != 0});
   }
   return found;
 }
@@ -158,6 +160,21 @@ SocketAddress current_address(const SocketAddress& known, const std::string& req
       (requested.empty() && (current->ip.starts_with("127.") || current->ip == "::1")))
     return known;
   return *current;
+}
+
+bool has_link(const std::string& own_ip, const std::vector<SocketAddress>& peers) {
+  if (own_ip.starts_with("127.")) return true;  // interfaces list only 127.0.0.1
+  std::set<std::string> usable;
+  bool is_here = false;
+  for (const LocalAddress& address : local_addresses()) {
+    if (address.ip == own_ip && address.has_carrier) return true;
+    is_here = is_here || address.ip == own_ip;
+    if (address.has_carrier && !address.loopback) usable.insert(address.ip);
+  }
+  if (!is_here) return !usable.empty();
+  return std::ranges::any_of(peers, [&](const SocketAddress& peer) {
+    return usable.contains(transport::source_ip_for(peer));
+  });
 }
 
 std::vector<std::string> connected_ranges() {

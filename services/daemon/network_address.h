@@ -32,6 +32,11 @@ Result<SocketAddress> advertised_address(const std::string& requested, const Soc
 SocketAddress current_address(const SocketAddress& known, const std::string& requested,
                               const SocketAddress& listen);
 
+// True if the interface with the node's address `own_ip` has a carrier, or the route to one of
+// `peers` uses another one that has. If no interface has `own_ip`, as behind NAT or after the end
+// of a lease, any interface with a carrier and an address counts. Loopback always has a link.
+bool has_link(const std::string& own_ip, const std::vector<SocketAddress>& peers);
+
 // Returns the networks that this machine has routes to, such as "192.168.1.0/24" and
 // "2001:db8::/64"; at most kMaxConnectedRanges.
 std::vector<std::string> connected_ranges();

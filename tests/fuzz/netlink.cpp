@@ -18,6 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(dataplane::wireguard_keys(messages));
   static_cast<void>(dataplane::route_destinations(messages, 1, dataplane::RouteTables::kAll));
   static_cast<void>(dataplane::failed_devices(messages));
+  static_cast<void>(dataplane::is_about_host_interface(messages));
   for (const std::string& entry : dataplane::find_conntrack_entries({{0x0a010002}, {53}}, messages))
     ES_ASSERT(entry.size() <= messages.size());
   return 0;

@@ -34,6 +34,12 @@ KernelWatch::Source forwarding_changes() {
           }};
 }
 
+KernelWatch::Source interface_changes() {
+  return {NETLINK_ROUTE,
+          {RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR},
+          is_about_host_interface};
+}
+
 KernelWatch::Source device_failures(std::function<bool(int device)> is_ours) {
   return {NETLINK_ROUTE,
           {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE},

@@ -45,6 +45,7 @@ class KernelWatch {
 
 KernelWatch::Source table_changes();       // of our nftables tables
 KernelWatch::Source forwarding_changes();  // of any device
+KernelWatch::Source interface_changes();   // carrier and addresses of the host's interfaces
 // One of these devices is removed, goes down, or loses a route.
 KernelWatch::Source device_failures(std::function<bool(int device)> is_ours);
 

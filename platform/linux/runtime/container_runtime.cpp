@@ -236,7 +236,7 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   const TaskDirectory directory(options_, config.task);
   ES_CHECK(kill_stale_container(directory));
   // A retry for the cgroup of an earlier container would kill this one.
-  if (!os::exists(directory.path())) busy_cgroups_.erase(directory.name());
+  if (!os::exists(directory.path())) busy_cgroups_.tries.erase(directory.name());
   prune_logs(logs_directory(options_),
              [&](TaskId task) { return task == config.task || containers_.contains(task); });
   std::string network;

@@ -98,6 +98,18 @@ Status try_to_bind(const SocketAddress& address, int type) {
   return os::os_error("cannot listen on " + address.to_string());
 }
 
+std::string source_ip_for(const SocketAddress& peer) {
+  const auto native = to_native(peer);
+  if (!native.ok()) return {};
+  const os::FileHandle udp(socket(native->ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  sockaddr_storage source{};
+  socklen_t size = sizeof source;
+  if (connect(udp.get(), reinterpret_cast<const sockaddr*>(&*native), sizeof source) != 0 ||
+      getsockname(udp.get(), reinterpret_cast<sockaddr*>(&source), &size) != 0)
+    return {};
+  return from_native(reinterpret_cast<const sockaddr*>(&source)).ip;
+}
+
 std::vector<Status> try_to_connect(const std::vector<SocketAddress>& addresses, Duration timeout) {
   std::vector<Result<os::FileHandle>> sockets;
   for (const SocketAddress& address : addresses) sockets.push_back(start_connect(address));

@@ -1,5 +1,5 @@
 #pragma once
-// Network checks, mostly for `edgeswarm doctor`. All but try_to_bind() block.
+// Network checks, mostly for `edgeswarm doctor`. All but the first two block.
 
 #include <string>
 #include <vector>
@@ -13,6 +13,10 @@ namespace es::transport {
 // Checks that a socket can be bound to the address. `type`: SOCK_STREAM or SOCK_DGRAM. Errors:
 // kInvalid; kIo if the port is in use, or the address is not one of this machine.
 Status try_to_bind(const SocketAddress& address, int type);
+
+// Returns the address of this machine from which packets to `peer` would be sent; empty without a
+// route. Sends nothing.
+std::string source_ip_for(const SocketAddress& peer);
 
 // Opens TCP connections to all addresses at once, and closes them. Returns one status for each
 // address: kInvalid, kIo, kTimeout.

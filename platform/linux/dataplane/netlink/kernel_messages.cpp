@@ -119,6 +119,16 @@ std::set<int> failed_devices(std::string_view messages) {
   return devices;
 }
 
+bool is_about_host_interface(std::string_view messages) {
+  for (std::string_view rest = messages; const auto address = take_next<ifaddrmsg>(rest);) {
+    if (address->type == RTM_NEWADDR || address->type == RTM_DELADDR) return true;
+  }
+  while (const auto link = take_next<ifinfomsg>(messages)) {
+    if (!is_for_tasks(text_attribute(link->attributes, IFLA_IFNAME))) return true;
+  }
+  return false;
+}
+
 uint64_t counted_packets(std::string_view messages) {
   const auto counter = take_next(messages);
   if (!counter) return 0;
@@ -184,7 +194,8 @@ std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale,
     const std::string_view reply = attribute(entry->attributes, CTA_TUPLE_REPLY);
     const bool has_reply =
         (ntohl(native<uint32_t>(attribute(entry->attributes, CTA_STATUS))) & IPS_SEEN_REPLY) != 0;
-    if ((!has_reply && stale.unreplied.contains(source_of(reply))) ||
+    if (stale.tasks.contains(source_of(reply)) ||
+        (!has_reply && stale.unreplied.contains(source_of(reply))) ||
         (is_udp(reply) && (stale.backends.contains(source_of(reply)) ||
                            stale.ports.contains(source_port_of(reply)))))
       found.emplace_back(attribute(entry->attributes, CTA_TUPLE_ORIG));

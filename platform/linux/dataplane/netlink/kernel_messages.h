@@ -37,6 +37,9 @@ std::vector<IpRange> route_destinations(std::string_view messages, int device, R
 // The devices that were removed, are down, or have lost a route.
 std::set<int> failed_devices(std::string_view messages);
 
+// True if a notification is about an address, or about a device that is not for tasks.
+bool is_about_host_interface(std::string_view messages);
+
 // The packets of an nftables counter; 0 without one.
 uint64_t counted_packets(std::string_view messages);
 
@@ -50,13 +53,14 @@ struct WireGuardKeys {
 };
 WireGuardKeys wireguard_keys(std::string_view messages);
 
-// Selects the conntrack entries to delete (platform/linux/dataplane/conntrack.h). Addresses are
+// Selects the conntrack entries to change (platform/linux/dataplane/conntrack.h). Addresses are
 // given by their last 32 bits.
 struct ConntrackFilter {
   std::set<uint32_t> backends;  // UDP flows to these removed backends
   std::set<uint16_t> ports;     // UDP flows to these newly published ports
   // Unreplied flows of any protocol to these tasks, whose node is lost.
   std::set<uint32_t> unreplied = {};
+  std::set<uint32_t> tasks = {};  // all flows to these tasks
 };
 
 // Returns the original tuple (CTA_TUPLE_ORIG) of each matching entry in a conntrack dump.
