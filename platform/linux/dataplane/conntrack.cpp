@@ -22,10 +22,12 @@ Message request(Family family, uint16_t type, uint16_t flags) {
                  nfgenmsg{static_cast<uint8_t>(family), NFNETLINK_V0, 0});
 }
 
-}  // namespace
-
-void delete_conntrack_entries(NetlinkSocket& socket, const ConntrackFilter& stale) {
-  if (stale.backends.empty() && stale.ports.empty() && stale.unreplied.empty()) return;
+// Sends a request of this type for each matching entry. `fill` adds its further attributes.
+template <class Fill>
+void change_entries(NetlinkSocket& socket, const ConntrackFilter& stale, uint16_t type, Fill fill) {
+  if (stale.backends.empty() && stale.ports.empty() && stale.unreplied.empty() &&
+      stale.tasks.empty())
+    return;
   for (const Family family : kFamilies) {
     std::vector<std::string> entries;  // a whole dump may have many megabytes
     const auto find = [&](std::string_view replies) {
@@ -33,12 +35,27 @@ void delete_conntrack_entries(NetlinkSocket& socket, const ConntrackFilter& stal
     };
     static_cast<void>(socket.list(request(family, IPCTNL_MSG_CT_GET, NLM_F_DUMP), find).ok());
     for (const std::string& entry : entries) {
-      Message message = request(family, IPCTNL_MSG_CT_DELETE, 0);
+      Message message = request(family, type, 0);
       message.add(CTA_TUPLE_ORIG | NLA_F_NESTED, entry);
+      fill(message);
       // It may have ended meanwhile.
       static_cast<void>(socket.request(std::move(message), "").ok());
     }
   }
+}
+
+}  // namespace
+
+void delete_conntrack_entries(NetlinkSocket& socket, const ConntrackFilter& stale) {
+  change_entries(socket, stale, IPCTNL_MSG_CT_DELETE, [](Message&) {});
+}
+
+void mark_conntrack_entries(NetlinkSocket& socket, const ConntrackFilter& stale, uint32_t bits) {
+  // Without NLM_F_CREATE, this only updates.
+  change_entries(socket, stale, IPCTNL_MSG_CT_NEW, [bits](Message& message) {
+    message.add_number(CTA_MARK, htonl(bits));
+    message.add_number(CTA_MARK_MASK, htonl(bits));
+  });
 }
 
 }  // namespace es::dataplane

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "platform/linux/dataplane/balancer.h"
+#include "platform/linux/dataplane/conntrack.h"
 #include "platform/linux/dataplane/nftables/nft_contents.h"
 #include "platform/linux/dataplane/nftables/nft_set.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
@@ -78,6 +79,8 @@ void add_forward(const Table& table) {
     chain.add(chain.rule().iifname(plain_tunnel).saddr(range).drop());
     chain.add(chain.rule().oifname(plain_tunnel).daddr(range).drop());
   }
+  chain.add(
+      chain.rule().ct_mark_any(kResetMark).oifname(kOverlayDevice).l4proto(IPPROTO_TCP).reject());
   // Most packets end here, before the rules of each network.
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice})
     chain.add(chain.rule().oifname(device).ct_state_established().accept());
@@ -122,6 +125,16 @@ void add_input(const Table& table) {
   // Tasks on internal networks cannot reach host services.
   chain.add(chain.rule().iifname(kConfinedDevicePrefix).ct_state_established().accept());
   chain.add_reject(chain.rule().iifname(kConfinedDevicePrefix));
+}
+
+// Resets the stale connections of this node's programs to published ports. The output device is
+// still the one from before DNAT, and the reset itself passes here with the same mark.
+void add_output(const Table& table) {
+  const Chain chain = table.add_chain("output", {"filter", nft::Hook::kOutput, kFilterPriority});
+  for (const IpRange& range : table.of_family(table.rules.ingress)) {
+    nft::Rule stale = chain.rule().ct_mark_any(kResetMark).ct_direction_original();
+    chain.add(stale.daddr(range).l4proto(IPPROTO_TCP).reject());
+  }
 }
 
 // Each packet of the node passes here, so rules begin with the condition that costs least.
@@ -252,6 +265,7 @@ std::vector<Message> tables_for(const FirewallSpec& rules, bool has_udp_flows = 
     add_sets(table);
     add_forward(table);
     add_input(table);
+    add_output(table);
     add_anti_spoofing(table);
     add_dnat(table);
     add_snat(table);

@@ -134,6 +134,7 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
                        TaskId task) { return upstream_of(task, own_servers(task)); }),
       overlay_(directory_ + ".tunnel", names_.names(), has_ipv6),
       balancer_(names_.names(), static_cast<uint32_t>(crypto::OsRandom().next())),
+      reaper_(loop, names_.names(), netfilter_),
       retry_(loop,
              [this] {
                balancer_.retry();
@@ -357,6 +358,7 @@ void TaskNetwork::use_tunnel_key(crypto::Secret key) {
 void TaskNetwork::mark_node(NodeId node, bool is_lost) {
   const std::set<ServiceId> services = names_.mark_node(node, is_lost);
   balancer_.mark_changed(services);
+  reaper_.mark_node(node, is_lost);
   if (!has_state_) return;  // the rules of an earlier daemon stay as they are
   if (!services.empty()) write_journal({}, {});
   reconcile_or_log();
@@ -402,7 +404,9 @@ void TaskNetwork::record_state(const std::vector<wire::NetworkState>& state,
                                const std::vector<wire::NetworkStateId>& removed,
                                wire::NetworkStateScope scope) {
   balancer_.mark_changed(state, removed);
-  overlay_.update(state, removed, names_.update(state, removed, scope));
+  const std::vector<wire::Endpoint> earlier = names_.update(state, removed, scope);
+  overlay_.update(state, removed, earlier);
+  reaper_.update(earlier);
 }
 
 }  // namespace es::dataplane

@@ -16,6 +16,7 @@
 #include "core/model/network.h"
 #include "core/wire/network.h"
 #include "platform/linux/dataplane/balancer.h"
+#include "platform/linux/dataplane/connection_reaper.h"
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/overlay.h"
@@ -53,7 +54,7 @@ class TaskNetwork {
   Duration drain_time(TaskId task) const { return balancer_.drain_time(task); }
 
   // Connections no longer go to tasks on a node that this one has lost, as long as there are
-  // others.
+  // others. Those that exist end as dns::StaleConnections decides.
   void mark_node(NodeId node, bool is_lost);
   const dns::NameServer& name_server() const { return names_; }
   // Published ports that another program of this node uses, such as "8080/tcp"; at most
@@ -108,6 +109,7 @@ class TaskNetwork {
   NetlinkSocket netfilter_{NETLINK_NETFILTER};
   Overlay overlay_;
   Balancer balancer_;
+  ConnectionReaper reaper_;
   StateJournal journal_{directory_ + ".journal", [this] { return snapshot(); }};
   loop::Timer retry_;
   std::set<std::string> logged_ports_;

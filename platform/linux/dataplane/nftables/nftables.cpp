@@ -248,6 +248,11 @@ Rule& Rule::ct_state_new() { return load_ct(NFT_CT_STATE).has_any(kNewState); }
 Rule& Rule::ct_status_dnat() { return load_ct(NFT_CT_STATUS).has_any(IPS_DST_NAT); }
 Rule& Rule::ct_mark_any(uint32_t bits) { return load_ct(NFT_CT_MARK).has_any(bits); }
 
+Rule& Rule::ct_direction_original() {
+  constexpr uint8_t kOriginal = 0;  // IP_CT_DIR_ORIGINAL
+  return load_ct(NFT_CT_DIRECTION).cmp(NFT_CMP_EQ, bytes_of(kOriginal));
+}
+
 Rule& Rule::ct_mark_set_bits(uint32_t bit) {
   return load_ct(NFT_CT_MARK).bitwise(~bit, bit).store_ct_mark();
 }

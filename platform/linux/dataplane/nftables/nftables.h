@@ -68,6 +68,8 @@ class Rule {
   Rule& dport_set(uint16_t port) { return set_port(kDestinationPort, port); }
   // notrack: conntrack ignores the packet.
   Rule& notrack();
+  // ct direction original: the packet is from the client.
+  Rule& ct_direction_original();
   // ct status dnat
   Rule& ct_status_dnat();
   // ct state established,related

@@ -1,0 +1,63 @@
+#include "core/dns/stale_connections.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace es::dns {
+
+void StaleConnections::mark_node(Instant now, NodeId node, bool is_lost) {
+  if (!is_lost) {
+    // It may have the replacement of a task on another lost node.
+    if (lost_.erase(node) > 0 && !lost_.empty()) check_soon(now);
+  } else if (lost_.try_emplace(node, LostNode{now + kLostNodeConnectionTimeout}).second) {
+    check_soon(now);
+  }
+}
+
+void StaleConnections::update(Instant now, const std::vector<wire::Endpoint>& earlier) {
+  for (const wire::Endpoint& task : earlier) {
+    for (const NetworkAddress& one : task.addresses) {
+      if (!names_.has_task_at(one.address)) removed_.insert(one.address);
+    }
+  }
+  if (!removed_.empty() || !lost_.empty()) check_soon(now);
+}
+
+void StaleConnections::check_soon(Instant now) {
+  check_at_ = std::min(check_at_, now + kStaleConnectionsDelay);
+}
+
+Instant StaleConnections::deadline() const {
+  Instant first = check_at_;
+  for (const auto& [id, node] : lost_) first = std::min(first, node.timeout_at);
+  return first;
+}
+
+StaleConnections::Addresses StaleConnections::take_due(Instant now) {
+  check_at_ = kNever;
+  Addresses due{{}, std::exchange(removed_, {})};
+  // A new task may have got one meanwhile.
+  std::erase_if(due.removed, [this](uint32_t address) { return names_.has_task_at(address); });
+  std::erase_if(lost_, [this](const auto& node) { return names_.tasks_on(node.first).empty(); });
+  for (auto& [id, node] : lost_) {
+    const bool has_timed_out = now >= node.timeout_at;
+    if (has_timed_out) node.timeout_at = kNever;
+    std::erase_if(node.replaced, [this](TaskId task) { return names_.task(task) == nullptr; });
+    for (const wire::Endpoint* task : names_.tasks_on(id)) {
+      const bool is_newly_replaced = !node.replaced.contains(task->id) && is_replaced(*task);
+      if (is_newly_replaced) node.replaced.insert(task->id);
+      if (!is_newly_replaced && !has_timed_out) continue;
+      for (const NetworkAddress& one : task->addresses) due.lost.insert(one.address);
+    }
+  }
+  return due;
+}
+
+bool StaleConnections::is_replaced(const wire::Endpoint& task) const {
+  if (task.slot == 0) return false;  // of a global service
+  return std::ranges::any_of(names_.running_tasks(task.service), [&](const wire::Endpoint* other) {
+    return other->slot == task.slot && !lost_.contains(other->node);
+  });
+}
+
+}  // namespace es::dns

@@ -1,0 +1,32 @@
+#pragma once
+// ConnectionReaper: ends the connections that dns::StaleConnections selects. Their clients get a
+// TCP reset when they send. See decision 0013.
+
+#include <vector>
+
+#include "core/dns/stale_connections.h"
+#include "platform/linux/dataplane/netlink/netlink.h"
+#include "platform/linux/loop/loop.h"
+#include "platform/linux/loop/timer.h"
+
+namespace es::dataplane {
+
+class ConnectionReaper {
+ public:
+  // `netfilter`: NETLINK_NETFILTER. All arguments must outlive this object.
+  ConnectionReaper(loop::Loop& loop, const dns::NameTable& names, NetlinkSocket& netfilter);
+
+  // See the functions of dns::StaleConnections with these names.
+  void mark_node(NodeId node, bool is_lost);
+  void update(const std::vector<wire::Endpoint>& earlier);
+
+ private:
+  void reap();
+
+  loop::Loop& loop_;
+  NetlinkSocket& netfilter_;
+  dns::StaleConnections stale_;
+  loop::Timer timer_;
+};
+
+}  // namespace es::dataplane
