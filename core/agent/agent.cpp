@@ -42,7 +42,10 @@ void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
   for (const ports::AdoptedContainer& found : containers) {
     const auto known = tasks_.find(found.task);
     if (known == tasks_.end()) {  // its record was never written, or was being removed
-      container_event(wall, found.task, found.last);
+      if (const auto* started = std::get_if<ports::ContainerStarted>(&found.last))
+        terminating_[found.task].unclaimed = *started;
+      else
+        container_event(wall, found.task, found.last);
       continue;
     }
     // An end was already reported. A container that still runs must be stopped.
@@ -119,8 +122,12 @@ void Agent::accept(WallTime wall, const Task& task) {
   if (task.may_resume()) local.task.desired_state = TaskState::kReady;
   local.volumes = named_volumes(task, node_);
   local.status = task.status;
-  // Forgotten, and assigned again before its container has ended: its end will be reported
-  if (terminating_.erase(task.id) > 0) {
+  const auto found = terminating_.extract(task.id);
+  if (found && found.mapped().unclaimed) {
+    local.is_adopted = true;
+    on_started(wall, local, *found.mapped().unclaimed);
+    save(local);
+  } else if (found) {  // forgotten, and assigned again before its container has ended
     local.container = ContainerPhase::kStopping;
   } else if (is_terminal(task.status.state)) {
     local.container = ContainerPhase::kGone;
@@ -291,6 +298,13 @@ void Agent::forget(TaskId id) {
   specs_.release(service);
 }
 
+void Agent::stop_unclaimed(const std::set<TaskId>& except) {
+  for (auto& [id, container] : terminating_) {
+    if (!except.contains(id) && std::exchange(container.unclaimed, std::nullopt))
+      effects_.push_back(StopContainer{id});
+  }
+}
+
 void Agent::unmount_image(TaskId id) { effects_.emplace_back(UnmountImage{id}); }
 
 void Agent::stop_all(WallTime wall) {
@@ -301,6 +315,7 @@ void Agent::stop_all(WallTime wall) {
     ids.push_back(id);
   }
   for (const TaskId id : ids) forget(id);
+  stop_unclaimed({});
   files_.forget_all(effects_);
   update_network(network_.forget_all());
   network_.save_all(effects_);

@@ -144,6 +144,9 @@ class Agent {
   struct Terminating {
     Resources reservations = {};
     std::optional<std::vector<std::string>> volumes = {};
+    // Set while such a container is left running, because the node may have lost its store and
+    // still be assigned the task.
+    std::optional<ports::ContainerStarted> unclaimed = {};
   };
   // A complete set that is still arriving.
   struct PartialSet {
@@ -168,6 +171,7 @@ class Agent {
   bool collect_set(WallTime wall, const wire::Assignments& part);
   void accept_partial_set(WallTime wall);
   void forget_unassigned();
+  void stop_unclaimed(const std::set<TaskId>& except);
   void drop_partial_set();
   void accept(WallTime wall, const Task& task);
   static void adopt_terminal_status(LocalTask& local, const TaskStatus& logged);

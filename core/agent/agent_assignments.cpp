@@ -63,6 +63,7 @@ void Agent::forget_unassigned() {
     if (!partial_set_.ids.contains(id)) unassigned.push_back(id);
   }
   for (const TaskId id : unassigned) forget(id);
+  stop_unclaimed(partial_set_.ids);
 }
 
 void Agent::drop_partial_set() {

@@ -11,11 +11,13 @@ namespace es::agent {
 void Agent::container_event(WallTime wall, TaskId id, const ports::ContainerEvent& event) {
   const auto known = tasks_.find(id);
   if (known == tasks_.end()) {
-    if (std::holds_alternative<ports::ContainerStarted>(event)) {
+    if (const auto* started = std::get_if<ports::ContainerStarted>(&event)) {
       // No record says what it reserves. The leader may still assign its task before the container
       // has ended.
-      terminating_.try_emplace(id);
-      effects_.push_back(StopContainer{id});
+      if (auto& unclaimed = terminating_[id].unclaimed)
+        unclaimed = *started;
+      else
+        effects_.push_back(StopContainer{id});
     } else {
       if (terminating_.erase(id) > 0) effects_.push_back(SaveTask{id, std::nullopt});
       effects_.push_back(RemoveContainer{id});

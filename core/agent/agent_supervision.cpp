@@ -84,6 +84,7 @@ Instant Agent::advance_shutdown(Instant now) {
   if (is_drained) shutdown_.stop_at = earlier(shutdown_.stop_at, now + kDrainDelay);
   if (now < shutdown_.stop_at) return shutdown_.stop_at;
   shutdown_.is_stopping = true;
+  stop_unclaimed({});
   for (auto& [id, local] : tasks_) {
     if (!owns_process(local.container) || local.container == ContainerPhase::kStopping) continue;
     local.is_stopped_by_shutdown = true;

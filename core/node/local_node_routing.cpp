@@ -47,7 +47,7 @@ void LocalNode::route(Step& step, const EventBody& body) {
             agent_.container_event(step.wall, event.task, event.event);
           },
           [&](const VolumesChanged& event) { agent_.set_volumes(event.volumes); },
-          [&](const LinkChanged& event) { manager_.link_changed(step, event.has_link); },
+          [&](const LinkChanged& event) { manager_.link_changed(step.now, event.has_link); },
           [&](const ShutdownChanged& event) {
             if (event.is_requested == agent_.is_shutting_down()) return;
             agent_.set_shutting_down(step.now, event.is_requested);

@@ -52,7 +52,7 @@ class Tables {
   Ref<Network> network_by_name(std::string_view name) const;    // ignores case
   std::vector<Ref<Task>> tasks_of_service(ServiceId id) const;  // by slot, then id
   bool has_tasks(ServiceId id) const;
-  std::vector<Ref<Task>> tasks_of_node(NodeId id) const;  // by id
+  std::vector<Ref<Task>> tasks_of_node(NodeId id) const;                       // by id
   std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;  // by id
   std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                     // by id
   const WaitingTasks& waiting_tasks() const { return waiting_tasks_; }

@@ -17,7 +17,10 @@ using Tasks = std::vector<Ref<Task>>;
 
 bool is_wanted(const Task& task) { return task.desired_state <= TaskState::kComplete; }
 
-bool runs(const Task& task) { return task.status.state == TaskState::kRunning && is_wanted(task); }
+bool runs(const Task& task) {
+  return task.status.state == TaskState::kRunning && !is_interrupted(task.status) &&
+         is_wanted(task);
+}
 
 uint64_t count(const Tasks& tasks, const std::function<bool(const Task&)>& matches) {
   return static_cast<uint64_t>(std::count_if(
@@ -124,6 +127,7 @@ Status ClusterScenario::expect(Line& line) {
       Handler{"task", &ClusterScenario::expect_task},
       Handler{"node", &ClusterScenario::expect_node},
       Handler{"network", &ClusterScenario::expect_network},
+      Handler{"volume", &ClusterScenario::expect_volume},
       Handler{"history", &ClusterScenario::expect_history},
       Handler{"moved", &ClusterScenario::expect_moved},
       Handler{"answers", &ClusterScenario::expect_answers},
@@ -245,6 +249,7 @@ Status ClusterScenario::expect_task(Line& line) {
     ES_CHECK(expect_enum(line, "desired", task.desired_state));
     ES_CHECK(expect_name(line, "node", world_.node_name(task.node_id)));
     ES_CHECK(expect_sentence(line, "error", task.status.err));
+    ES_CHECK(expect_number(line, "restarts", task.attempt + task.status.restarts.local_count));
     return line.finish();
   };
   return with_listing(check(), world_, tasks);
@@ -279,6 +284,18 @@ Status ClusterScenario::expect_network(Line& line) {
   const auto used = addresses.find(network->id);
   ES_CHECK(expect_name(line, "subnet", network->subnet.to_string()));
   ES_CHECK(expect_number(line, "used", used == addresses.end() ? 0 : used->second.size()));
+  return line.finish();
+}
+
+Status ClusterScenario::expect_volume(Line& line) {
+  ES_TRY(const std::string name, line.word("a volume"));
+  ES_TRY(const state::Tables* tables, world_.tables());
+  std::vector<std::string> nodes;
+  for (const Ref<VolumeCopy>& copy : tables->copies_named(name)) {
+    if (copy->state == CopyState::kBound) nodes.push_back(copy->hostname);
+  }
+  std::ranges::sort(nodes);
+  ES_CHECK(expect_name(line, "bound", list_text(nodes)));
   return line.finish();
 }
 
@@ -337,6 +354,18 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_name(line, "manages", yes(node != nullptr && node->tables() != nullptr)));
   ES_CHECK(expect_number(line, "containers", board->runtime().running().size()));
   ES_CHECK(expect_sentence(line, "trouble", condition));
+  std::vector<std::string> volumes;  // without the random end of a name
+  for (const auto& [volume, settings] : board->runtime().volumes()) {
+    const size_t mark = volume.find(".released-");
+    volumes.push_back(mark == std::string::npos ? volume : volume.substr(0, mark) + ".released");
+  }
+  ES_CHECK(expect_name(line, "volumes", list_text(volumes)));
+  const auto backends =
+      std::ranges::count_if(board->runtime().network_state(), [](const auto& one) {
+        const auto* endpoint = std::get_if<wire::Endpoint>(&one.second);
+        return endpoint != nullptr && endpoint->is_running;
+      });
+  ES_CHECK(expect_number(line, "backends", static_cast<uint64_t>(backends)));
   ES_CHECK(expect_number(line, "signed", board->signer().signed_count()));
   ES_CHECK(expect_number(line, "alive", node == nullptr ? 0 : node->gossip().live_members()));
   ES_CHECK(expect_name(line, "keys", list_text(world_.gossip_keys(*board))));

@@ -42,6 +42,24 @@ Status ClusterScenario::reboot(Line& line) {
   return {};
 }
 
+Status ClusterScenario::shutdown(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_CHECK(line.finish());
+  if (!board->is_up()) return invalid("no daemon runs on '" + name + "'");
+  board->shut_down();
+  return {};
+}
+
+Status ClusterScenario::unplug(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_CHECK(line.finish());
+  world_.cut(*board);
+  board->set_link(false);
+  return {};
+}
+
 // Cuts one board from all others, or groups of boards from each other, as in raft scenarios:
 // manager/1,n1|manager/2.
 Status ClusterScenario::cut(Line& line) {

@@ -39,6 +39,11 @@ Status ClusterScenario::run(Line& line) {
       Handler{"join", &ClusterScenario::join},
       Handler{"message", &ClusterScenario::message},
       Handler{"runtime", &ClusterScenario::runtime},
+      Handler{"volume", &ClusterScenario::volume},
+      Handler{"release", &ClusterScenario::release},
+      Handler{"rebalance", &ClusterScenario::rebalance},
+      Handler{"shutdown", &ClusterScenario::shutdown},
+      Handler{"unplug", &ClusterScenario::unplug},
       Handler{"down", &ClusterScenario::down},
       Handler{"up", &ClusterScenario::up},
       Handler{"reboot", &ClusterScenario::reboot},
@@ -227,14 +232,49 @@ Status ClusterScenario::remove_node(Line& line) {
 
 Status ClusterScenario::cluster(Line& line) {
   ES_TRY(const auto history, line.option("history"));
-  if (!history) return invalid("'cluster' needs history=");
-  ES_TRY(const uint64_t kept, parse_number(*history));
+  const auto labels = line.options_below("label.");
+  if (!history && labels.empty()) return invalid("'cluster' needs history= or label.KEY=");
+  ES_TRY(const uint64_t kept, parse_number(history.value_or("0")));
   return submit_command(line, [&, kept]() -> Result<Command> {
     ES_TRY(const state::Tables* known, world_.tables());
     ClusterSpec spec = known->cluster()->spec;
-    spec.task_history = static_cast<int64_t>(kept);
+    if (history) spec.task_history = static_cast<int64_t>(kept);
+    for (const auto& [key, value] : labels) spec.labels[key] = value;
     return Command(
         orchestrator::UpdateCluster{known->cluster()->meta.version, std::move(spec), {}});
+  });
+}
+
+Status ClusterScenario::volume(Line& line) {
+  ES_TRY(const std::string verb, line.word("create or rm"));
+  ES_TRY(const std::string name, line.word("a volume"));
+  ES_TRY(const auto node, line.option("node"));
+  if (!node) return invalid("'volume' needs node=");
+  ES_TRY(sim::Board * board, world_.board(*node));
+  ES_CHECK(line.finish());
+  if (verb == "create")
+    board->runtime().create_volume({name, {}, {}});
+  else if (verb == "rm")
+    board->runtime().remove_volume(name);
+  else
+    return invalid("'" + verb + "' is neither create nor rm");
+  return {};
+}
+
+Status ClusterScenario::release(Line& line) {
+  ES_TRY(const std::string name, line.word("a volume"));
+  ES_TRY(const auto node, line.option("node"));
+  return submit_command(line, [&]() -> Result<Command> {
+    return Command(orchestrator::ReleaseVolume{name, node.value_or("")});
+  });
+}
+
+Status ClusterScenario::rebalance(Line& line) {
+  const auto name = line.optional_word();
+  return submit_command(line, [&]() -> Result<Command> {
+    if (!name) return Command(orchestrator::RebalanceService{});
+    ES_TRY(const state::Ref<Service> current, world_.service(*name));
+    return Command(orchestrator::RebalanceService{current->id});
   });
 }
 

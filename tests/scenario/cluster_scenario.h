@@ -32,7 +32,12 @@ class ClusterScenario {
   Status join_token(Line& line);
   Status join(Line& line);
   Status message(Line& line);
+  Status volume(Line& line);
+  Status release(Line& line);
+  Status rebalance(Line& line);
   Status runtime(Line& line);
+  Status shutdown(Line& line);
+  Status unplug(Line& line);
   Status down(Line& line);
   Status up(Line& line);
   Status reboot(Line& line);
@@ -63,6 +68,7 @@ class ClusterScenario {
   Status expect_task(Line& line);
   Status expect_node(Line& line);
   Status expect_network(Line& line);
+  Status expect_volume(Line& line);
   Status expect_history(Line& line);
   Status expect_moved(Line& line);
   Status expect_answers(Line& line);

@@ -132,6 +132,32 @@ Status take_networks(Line& line, ServiceSpec& spec) {
   return {};
 }
 
+// "volume=data" or "volume=data:ro", also with "disposable" or "nfs" instead of "ro"; "bind=/srv".
+Status take_mounts(Line& line, std::vector<Mount>& mounts) {
+  std::vector<Mount> given;
+  bool is_given = false;
+  for (const MountType type : {MountType::kVolume, MountType::kBind}) {
+    for (const std::string& text : line.options(to_string(type))) {
+      is_given = true;
+      if (text.empty()) continue;
+      const std::vector<std::string> words = split(text, ':');
+      Mount mount{type, words[0], "/mnt/" + std::to_string(given.size())};
+      const std::string flag = words.size() > 1 ? words[1] : "";
+      if (flag == "ro")
+        mount.read_only = true;
+      else if (flag == "disposable")
+        mount.volume.labels[kDisposableLabel] = "true";
+      else if (flag == "nfs")
+        mount.volume.driver.options = {{"type", "nfs"}, {"o", "addr=nas"}, {"device", ":/export"}};
+      else if (!flag.empty())
+        return invalid("'" + flag + "' is none of ro, disposable and nfs");
+      given.push_back(std::move(mount));
+    }
+  }
+  if (is_given) mounts = std::move(given);
+  return {};
+}
+
 Status take_health(Line& line, std::optional<HealthCheck>& out) {
   HealthCheck check = out.value_or(HealthCheck{});
   ES_TRY(const auto command, line.option("health"));
@@ -186,6 +212,7 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
   ES_CHECK(take_health(line, task.container.health_check));
   ES_CHECK(take(line, "image", task.container.image, as_text));
   ES_CHECK(take(line, "stop_grace", task.container.stop_grace_period, parse_duration));
+  ES_CHECK(take_mounts(line, task.container.mounts));
   ES_CHECK(take_mode(line, spec.mode));
   ES_CHECK(take_resources(line, "reserve.", task.resources.reservations));
   ES_CHECK(take_resources(line, "limit.", task.resources.limits));

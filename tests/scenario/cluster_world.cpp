@@ -258,6 +258,7 @@ void ClusterWorld::check_slots(const state::Tables& known) {
       const auto owners =
           std::count_if(slot.tasks.begin(), slot.tasks.end(), [&](const state::Ref<Task>& task) {
             return task->status.state == TaskState::kRunning &&
+                   !sim::is_taking_over(known, *task) &&
                    task->desired_state <= TaskState::kComplete &&
                    node_state(task->node_id) == NodeState::kReady;
           });

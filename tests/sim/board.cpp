@@ -11,6 +11,7 @@ namespace es::sim {
 namespace {
 
 constexpr Duration kJoinRetryInterval = seconds(2);
+constexpr Duration kShutdownPollInterval = milliseconds(100);
 // Must exceed the daemon's own timeout for a request (15 s), so that it only fires if the daemon
 // died.
 constexpr Duration kCommandTimeout = seconds(20);
@@ -215,6 +216,11 @@ bool Board::start_member() {
   });
   world_.network.listen(index_);
   driver_->begin();
+  if (!has_link_) handle(node::LinkChanged{false});
+  if (driver_) {
+    runtime_.watch_volumes(
+        [this](std::vector<VolumeSummary> all) { handle(node::VolumesChanged{std::move(all)}); });
+  }
   return true;
 }
 
@@ -432,7 +438,31 @@ void Board::move(const std::string& ip) {
   if (driver_) world_.network.listen(index_);
 }
 
+void Board::set_link(bool has_link) {
+  if (std::exchange(has_link_, has_link) == has_link) return;
+  link_changed_at_ = world_.schedule.now();
+  handle(node::LinkChanged{has_link});
+}
+
+void Board::shut_down() {
+  changed_at_ = world_.schedule.now();
+  handle(node::ShutdownChanged{true});
+  await_shutdown();
+}
+
+void Board::await_shutdown() {
+  world_.schedule.after(kShutdownPollInterval, while_alive([this] {
+                          if (!node()->agent().is_shutting_down()) return;
+                          changed_at_ = world_.schedule.now();
+                          if (node()->is_shut_down() && disk_.waiting() == 0)
+                            power_off();
+                          else
+                            await_shutdown();
+                        }));
+}
+
 void Board::wipe() {
+  for (const auto& [name, volume] : std::map(runtime_.volumes())) runtime_.remove_volume(name);
   ES_ASSERT(!driver_);
   disk_.wipe();
   signer_.erase();

@@ -108,6 +108,10 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   // Gives the board a new address, as a new DHCP lease does: its connections end, and the old
   // address leads nowhere.
   void move(const std::string& ip);
+  // Tells the daemon, also after its next start, whether the cable is in. Cuts no connection.
+  void set_link(bool has_link);
+  // Begins an orderly shutdown, and powers the board off when its daemon is done. Pre: is_up().
+  void shut_down();
   // The board's clock differs from the true time of day by `error`.
   void set_wall_error(Duration error) { wall_error_ = error; }
   // Installs another version of edgeswarm. It runs from the next start on.
@@ -123,6 +127,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   uint64_t generation() const { return generation_; }
   // When the daemon last started or stopped, or the board last moved.
   Instant changed_at() const { return changed_at_; }
+  Instant link_changed_at() const { return link_changed_at_; }  // far in the past: never
   // Changes in this manager's tables since the last call.
   std::vector<state::Event> take_events() { return std::exchange(events_, {}); }
   bool has_power() const { return powered_; }
@@ -161,6 +166,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   bool start_member();
   void stop_member();
 
+  void await_shutdown();
   void touch();
   bool can_decrypt(const std::string& key) const;
   void send_join_request();
@@ -190,6 +196,8 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   uint64_t generation_ = 0;               // starts and deaths of the daemon
   Instant wake_at_ = kNever;
   bool powered_ = true;
+  bool has_link_ = true;
+  Instant link_changed_at_ = Instant{0} - hours(1);
   bool membership_lost_ = false;  // the leave marker
   bool touched_ = false;
   Duration wall_error_;

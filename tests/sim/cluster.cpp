@@ -167,6 +167,9 @@ void Cluster::start(Board& board) { board.start(); }
 
 void Cluster::cut(Board& board) { world_->network.cut_off(board.index(), boards_.size()); }
 
-void Cluster::heal() { world_->network.heal(); }
+void Cluster::heal() {
+  world_->network.heal();
+  for (const auto& board : boards_) board->set_link(true);
+}
 
 }  // namespace es::sim

@@ -144,7 +144,8 @@ std::string divergence_of(const Board& board, const Board& leader) {
 bool has_given_up(const orchestrator::Slot& slot) {
   const Task& newest = *slot.tasks.back();
   const uint64_t max_attempts = newest.spec->restart.max_attempts;
-  return max_attempts > 0 && newest.attempt >= max_attempts && is_terminal(newest.status.state);
+  return max_attempts > 0 && newest.attempt + newest.status.restarts.local_count >= max_attempts &&
+         is_terminal(newest.status.state);
 }
 
 bool is_served(Cluster& cluster, const Service& service, const orchestrator::Slot& slot) {
@@ -183,10 +184,15 @@ std::string text_of(Cluster& cluster, const Task& task) {
 std::string divergence_of(Cluster& cluster, const state::Tables& tables, const Service& service) {
   size_t served = 0;
   size_t given_up = 0;
+  bool is_ambiguous = false;  // a slot has more than one task, or one that waits for a decision
   const auto tasks = tables.tasks_of_service(service.id);
   for (const orchestrator::Slot& slot :
        orchestrator::slots_of(service, {tasks.begin(), tasks.end()})) {
-    if (is_served(cluster, service, slot))
+    const auto unfinished = std::ranges::count_if(
+        slot.tasks, [](const auto& task) { return !is_terminal(task->status.state); });
+    if (unfinished > 1 || std::ranges::any_of(slot.tasks, &Task::may_resume))
+      is_ambiguous = true;
+    else if (is_served(cluster, service, slot))
       ++served;
     else if (has_given_up(slot))
       ++given_up;
@@ -195,7 +201,7 @@ std::string divergence_of(Cluster& cluster, const state::Tables& tables, const S
   // A board that was removed and joined again is a new node: jobs that ran before do not include
   // it.
   const bool may_be_fewer = service.spec.mode.global_job.has_value();
-  if (served <= wants && (served + given_up >= wants || may_be_fewer)) return {};
+  if (!is_ambiguous && served <= wants && (served + given_up >= wants || may_be_fewer)) return {};
   std::string text = "service " + service.spec.name + " runs, or has completed, " +
                      std::to_string(served) + " of " + std::to_string(wants) + ", and " +
                      std::to_string(given_up) + " may not be restarted";

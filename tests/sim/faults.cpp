@@ -9,14 +9,14 @@ namespace es::sim {
 namespace {
 
 constexpr std::array<std::string_view, kFaultKinds> kNames = {
-    "kill",        "power off",   "die at write", "restart loop", "cut off",
-    "cut one way", "cut pair",    "split",        "clog",         "slow",
-    "black hole",  "disk stalls", "disk refuses", "clock jumps",  "1970",
-    "starts hang", "exits lost",  "move",         "corruption",   "wiped"};
+    "kill",         "power off",   "die at write", "restart loop", "cut off",       "cut one way",
+    "cut pair",     "split",       "clog",         "slow",         "black hole",    "disk stalls",
+    "disk refuses", "clock jumps", "1970",         "starts hang",  "exits lost",    "move",
+    "corruption",   "wiped",       "shutdown",     "unplugged",    "site power off"};
 
 // The first kinds are the most common on real boards.
-constexpr std::array<uint64_t, kFaultKinds> kWeights = {6, 6, 6, 2, 4, 3, 3, 3, 2, 2,
-                                                        3, 3, 3, 1, 1, 2, 2, 2, 2, 1};
+constexpr std::array<uint64_t, kFaultKinds> kWeights = {6, 6, 6, 2, 4, 3, 3, 3, 2, 2, 3, 3,
+                                                        3, 1, 1, 2, 2, 2, 2, 1, 3, 3, 1};
 
 std::string seconds_text(Duration time) {
   return std::to_string(time.ms() / 1'000) + "." + std::to_string(time.ms() % 1'000 / 100) + " s";
@@ -111,6 +111,7 @@ void FaultInjector::end() {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     Board& board = cluster_.board(i);
     board.set_wall_error({});
+    board.handle(node::ShutdownChanged{false});
     board.runtime().set_faults({});
     board.disk().die_at(0, false, nullptr);  // cancelled
     board.disk().set_refusing(false);
@@ -212,6 +213,18 @@ void FaultInjector::inject_board(const Fault& fault) {
       board.set_wall_error(WallTime{0} - cluster_.world().wall());
       return cluster_.world().schedule.after(milliseconds(300),
                                              [this, &board] { cluster_.start(board); });
+    case FaultKind::kShutdown:
+      if (board.is_up()) board.shut_down();
+      return;
+    case FaultKind::kUnplugged:
+      cluster_.cut(board);
+      return board.set_link(false);
+    case FaultKind::kSitePowerOff:
+      for (size_t i = 0; i < cluster_.size(); ++i) {
+        cluster_.board(i).disk().crash(fault.amount);
+        cluster_.power_off(cluster_.board(i));
+      }
+      return;
     case FaultKind::kStartsHang:
       return board.runtime().set_faults({.starts_hang = true});
     default:
@@ -234,7 +247,21 @@ void FaultInjector::repair(const Fault& fault) {
     case FaultKind::kClog:
     case FaultKind::kSlow:
     case FaultKind::kBlackHole:
-      return network.heal();
+      return cluster_.heal();
+    case FaultKind::kUnplugged:
+      return cluster_.heal();
+    case FaultKind::kShutdown:
+      board.handle(node::ShutdownChanged{false});
+      return cluster_.start(board);
+    case FaultKind::kSitePowerOff:
+      for (size_t i = 0; i < cluster_.size(); ++i) {
+        Board& next = cluster_.board((fault.board + i) % cluster_.size());
+        cluster_.world().schedule.after(milliseconds(static_cast<int64_t>(300 * i * fault.amount)),
+                                        [this, &next] {
+                                          if (!ended_) cluster_.start(next);
+                                        });
+      }
+      return;
     case FaultKind::kDiskRefuses:
       board.disk().set_refusing(false);
       if (fault.amount % 2 == 1) cluster_.kill_daemon(board);

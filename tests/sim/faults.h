@@ -22,7 +22,7 @@ enum class FaultKind : uint8_t {
   kSplit,        // separates boards with a set bit in `amount` from the rest
   kClog,         // `amount` bytes a second from the board to each other board
   kSlow,         // `amount` milliseconds more each way
-  kBlackHole,  // drops the board's packets above `amount` bytes; odd amount: only those it sends
+  kBlackHole,    // drops the board's packets above `amount` bytes; odd amount: only those it sends
   kDiskStalls,
   kDiskRefuses,  // no space or EIO; odd amount: the operator restarts the daemon afterwards
   kWallJumps,    // by `amount` seconds minus 400 days
@@ -34,8 +34,11 @@ enum class FaultKind : uint8_t {
   // After a power cut the card is empty, as when its votes are unreadable and the operator starts
   // over
   kWiped,
+  kShutdown,      // orderly; it is cancelled if it has not finished when the fault ends
+  kUnplugged,     // cut off, and the board knows it
+  kSitePowerOff,  // all boards; they come back in the order of their indexes from `board` on
 };
-constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kWiped) + 1;
+constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kSitePowerOff) + 1;
 
 struct Fault {
   Duration at;  // since begin()

@@ -39,6 +39,11 @@ std::string text_of(const Resources& resources) {
 
 }  // namespace
 
+bool is_taking_over(const state::Tables& tables, const Task& task) {
+  const auto old = tables.task(task.replaces);
+  return old && old->desired_state <= TaskState::kRunning;
+}
+
 void Invariants::report_violation(std::string what) {
   if (violation_.empty()) violation_ = std::move(what);
 }
@@ -50,6 +55,8 @@ void Invariants::check(Board& board) {
     report_violation(board.name() + ": " + board.disk().violation());
   check_reservations(board);
   check_queues(board);
+  if (std::string what = volumes_.check(board, events); !what.empty())
+    report_violation(std::move(what));
   if (!board.is_up() || board.node()->replica() == nullptr) {
     copies_.erase(board.index());
     return;
@@ -282,7 +289,7 @@ void Invariants::check_slot(const Board& board, const Task& task) {
   size_t owners = 0;
   for (const auto& other : tables.tasks_of_service(task.service_id)) {
     owners += orchestrator::slot_of(*service, *other) == slot &&
-              other->status.state == TaskState::kRunning &&
+              other->status.state == TaskState::kRunning && !is_taking_over(tables, *other) &&
               other->desired_state <= TaskState::kComplete &&
               board.node()->liveness(other->node_id) == NodeState::kReady;
   }
@@ -364,6 +371,12 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     const NodeState reported = leader->node()->liveness(board->id());
     const NodeState actual = board->is_up() ? NodeState::kReady : NodeState::kDown;
     if (reported == actual) continue;
+    // The leader waits for boards after the site has started, and after its own link was gone.
+    const Duration grace = FailoverPolicy().startup_grace + seconds(1);
+    if (!board->is_up() &&
+        (reported == NodeState::kUnknown ? now - leader_since_ < grace
+                                         : now - leader->link_changed_at() < grace))
+      continue;
     report_violation(leader->name() + " sees " + board->name() + " as " +
                      std::string(to_string(reported)) + " and it is " +
                      std::string(to_string(actual)) + " since " +

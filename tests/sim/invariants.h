@@ -14,6 +14,7 @@
 #include "core/state/tables.h"
 #include "tests/sim/board.h"
 #include "tests/sim/tables_hash.h"
+#include "tests/sim/volume_invariants.h"
 
 namespace es::sim {
 
@@ -21,6 +22,9 @@ namespace es::sim {
 // Must exceed the time that the leader takes to notice a dead node
 // (core/node/leader/node_liveness.h).
 constexpr Duration kMaxLivenessLag = seconds(15);
+
+// Returns true if the task moves its slot to another node, and the old task still has to run.
+bool is_taking_over(const state::Tables& tables, const Task& task);
 
 class Invariants {
  public:
@@ -83,6 +87,7 @@ class Invariants {
   raft::Term leader_term_ = 0;
   Instant leader_since_;
   std::map<const Board*, Instant> without_leader_at_;  // when the board last had no leader
+  VolumeInvariants volumes_;
   std::string violation_;
 };
 

@@ -56,10 +56,62 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
   state.health_check = config.health_check;
   state.run = next_run_++;
   state.reserved = config.resources.reservations;
+  if (state.behaviour.exits_with != 0) state.slot = config.name.substr(0, config.name.rfind('.'));
+  for (const Mount& one : config.mounts) mount(state, one);
   hold(state, true);
   if (!state.behaviour.starts_after) return;
   schedule_.after(*state.behaviour.starts_after,
                   [this, task = config.task, run = state.run] { started(task, run); });
+}
+
+// The source of each bind mount is a directory.
+void ScriptedRuntime::mount(ContainerState& state, const Mount& mount) {
+  if (mount.type == MountType::kBind && !mount.read_only) state.storage = Storage::kStateful;
+  if (!mount.is_volume()) return;
+  create_volume({mount.source, mount.volume.labels, mount.volume.driver.options});
+  const Volume& volume = volumes_.at(mount.source);
+  if (holds_state(volume) && !mount.read_only) state.storage = Storage::kStateful;
+  if (!is_bindable(volume)) return;
+  VolumeOpening opening{state.slot, volume};
+  for (const auto& [task, other] : containers_) {
+    if (!other.holds || !other.volumes.contains(volume.name)) continue;
+    opening.has_stopping_user = opening.has_stopping_user || other.is_stopping;
+    opening.has_user_in_slot =
+        opening.has_user_in_slot || (!state.slot.empty() && other.slot == state.slot);
+  }
+  openings_.push_back(std::move(opening));
+  state.volumes.insert(volume.name);
+}
+
+void ScriptedRuntime::create_volume(Volume volume) {
+  if (volumes_.contains(volume.name)) return;
+  volume.created_at = WallTime{++script_.volume_count};
+  volumes_.emplace(volume.name, volume);
+  report_volumes();
+}
+
+void ScriptedRuntime::remove_volume(const std::string& name) {
+  if (volumes_.erase(name) > 0) report_volumes();
+}
+
+void ScriptedRuntime::set_volume_aside(const std::string& name, const std::string& new_name) {
+  if (!volumes_.contains(name) || volumes_.contains(new_name)) return;
+  Volume volume = std::move(volumes_.extract(name).mapped());
+  volume.name = new_name;
+  volumes_.emplace(new_name, std::move(volume));
+  report_volumes();
+}
+
+void ScriptedRuntime::watch_volumes(std::function<void(std::vector<VolumeSummary>)> on_change) {
+  on_volumes_ = std::move(on_change);
+  report_volumes();
+}
+
+void ScriptedRuntime::report_volumes() {
+  std::vector<VolumeSummary> all;
+  for (const auto& [name, volume] : volumes_)
+    all.push_back({name, volume.created_at, is_bindable(volume)});
+  if (const auto on_change = on_volumes_) on_change(std::move(all));
 }
 
 void ScriptedRuntime::started(TaskId task, uint64_t run) {
@@ -69,8 +121,8 @@ void ScriptedRuntime::started(TaskId task, uint64_t run) {
     found->second.held_back = true;
     return;
   }
-  found->second.last =
-      ports::ContainerStarted{static_cast<int64_t>(run), found->second.health_check};
+  found->second.last = ports::ContainerStarted{static_cast<int64_t>(run),
+                                               found->second.health_check, found->second.storage};
   found->second.started_at = schedule_.now();
   ++started_total_;
   script_.started.push_back(task);
@@ -113,6 +165,7 @@ void ScriptedRuntime::exited(TaskId task, uint64_t run, int64_t code) {
 void ScriptedRuntime::stop(TaskId task) {
   const auto found = containers_.find(task);
   if (found == containers_.end()) return;
+  found->second.is_stopping = true;
   schedule_.after(found->second.behaviour.stops_after,
                   [this, task, run = found->second.run] { exited(task, run, 143); });
 }
@@ -172,7 +225,7 @@ void ScriptedRuntime::power_off() {
   for (auto& [task, state] : containers_) hold(state, false);
   containers_.clear();
   prepared_.clear();
-  listener_ = nullptr;
+  set_listener(nullptr);
 }
 
 std::set<TaskId> ScriptedRuntime::running() const {

@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "core/model/volume.h"
+#include "core/model/volume_copy.h"
 #include "core/ports/images.h"
 #include "core/ports/runtime.h"
 #include "tests/sim/schedule.h"
@@ -37,6 +39,16 @@ struct Script {
   // how many tasks of an image were prepared, for `every`
   std::map<std::string, uint64_t> prepared;
   std::vector<TaskId> started;  // every container that ever started, in order
+  int64_t volume_count = 0;     // ever created; gives each one another time of creation
+};
+
+// A container has opened a bindable volume.
+struct VolumeOpening {
+  std::string slot;  // "web.1"; empty for a job
+  Volume volume;
+  // Another container has it open that is being stopped, or that belongs to the same slot
+  bool has_stopping_user = false;
+  bool has_user_in_slot = false;
 };
 
 class ScriptedRuntime final : public ports::Runtime {
@@ -44,7 +56,10 @@ class ScriptedRuntime final : public ports::Runtime {
   ScriptedRuntime(Schedule& schedule, Script& script) : schedule_(schedule), script_(script) {}
 
   // No listener gets events while the daemon is down; adopt() reports the result later.
-  void set_listener(Listener listener) override { listener_ = std::move(listener); }
+  void set_listener(Listener listener) override {
+    listener_ = std::move(listener);
+    on_volumes_ = nullptr;
+  }
   Result<std::vector<ports::AdoptedContainer>> adopt() override;
   void start(ports::ContainerConfig config) override;
   void stop(TaskId task) override;
@@ -54,6 +69,16 @@ class ScriptedRuntime final : public ports::Runtime {
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
   void mark_node(NodeId, bool) override {}
+  void set_volume_aside(const std::string& name, const std::string& new_name) override;
+
+  // Volumes outlast a power loss. `on_change` is called at once, and after each change until the
+  // next set_listener().
+  void watch_volumes(std::function<void(std::vector<VolumeSummary>)> on_change);
+  // No effect if it exists.
+  void create_volume(Volume volume);
+  void remove_volume(const std::string& name);
+  const std::map<std::string, Volume>& volumes() const { return volumes_; }
+  std::vector<VolumeOpening> take_openings() { return std::exchange(openings_, {}); }
 
   // Prepares the image for the task, and decides what its container will do.
   void prepare(TaskId task, const std::string& image,
@@ -94,11 +119,17 @@ class ScriptedRuntime final : public ports::Runtime {
     Instant started_at;
     uint64_t run = 0;  // distinguishes it from an earlier container of the same task
     Resources reserved;
+    std::string slot;
+    std::set<std::string> volumes;
+    Storage storage = Storage::kStateless;
+    bool is_stopping = false;
     bool holds = false;      // its reservation counts in reserved()
     bool held_back = false;  // its start or its exit event is delayed by a fault
   };
 
   void hold(ContainerState& state, bool holds);
+  void mount(ContainerState& state, const Mount& mount);
+  void report_volumes();
   void started(TaskId task, uint64_t run);
   void exited(TaskId task, uint64_t run, int64_t code);
 
@@ -111,6 +142,9 @@ class ScriptedRuntime final : public ports::Runtime {
   uint64_t started_total_ = 0;
   Faults faults_;
   std::map<wire::NetworkStateId, wire::NetworkState> network_state_;
+  std::map<std::string, Volume> volumes_;
+  std::function<void(std::vector<VolumeSummary>)> on_volumes_;
+  std::vector<VolumeOpening> openings_;
   Resources reserved_;
   uint64_t changes_ = 0;
 };

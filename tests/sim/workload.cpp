@@ -164,6 +164,21 @@ bool Workload::clean_up() {
   for (const auto& [id, node] : tables.rows<es::Node>()) {
     if (restore_node(*node, *manager)) clean = false;
   }
+  // The operator gives up the data that a pending task waits for in vain.
+  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+    const auto waits_in_vain = [&](const auto& row) {
+      const std::string& reason = row.second->status.err;
+      return state::needs_node(*row.second) && reason.starts_with("volume " + copy->name + " ") &&
+             (!tables.node(copy->node_id) || reason.find("no copy is in use") != std::string::npos);
+    };
+    if (copy->state == CopyState::kReleased ||
+        !std::ranges::any_of(tables.rows<Task>(), waits_in_vain))
+      continue;
+    ++pending_cleanups_;
+    manager->command(orchestrator::ReleaseVolume{copy->name, copy->node_id.to_string()},
+                     [this](const auto&) { --pending_cleanups_; });
+    return false;
+  }
   for (const auto& [id, service] : tables.rows<Service>()) {
     const Resources& wanted = service->spec.task->resources.reservations;
     if (wanted.memory_bytes <= kMaxKeptReservationBytes && wanted.generic.empty()) continue;

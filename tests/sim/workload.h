@@ -96,6 +96,7 @@ class Workload {
   void send_node(size_t client, Board& manager, NodeId id, const Seen& seen, NodeSpec spec,
                  Done done);
   void change_cluster(size_t client, Board& manager, Done done);
+  void repair(Board& manager);
   void join_network(Board& manager, ServiceSpec& spec);
   void use_secrets(Board& manager, ServiceSpec& spec);
   ServiceSpec draw_spec(const std::string& name, size_t big_bytes);

@@ -102,6 +102,7 @@ std::string Workload::assign_write_number(Labels& labels) {
 void Workload::write(size_t client, Board& manager, Done done) {
   const uint64_t what = prng_.below(100);
   const size_t big = prng_.chance(1, 8) ? prng_.below(options_.max_big_bytes) : 0;
+  if (prng_.chance(1, 16)) repair(manager);
   if (what < 30) return create_service(client, manager, big, std::move(done));
   if (what < 75) return change_service(client, manager, std::move(done));
   if (what < 90) return change_node(client, manager, std::move(done));
@@ -128,8 +129,25 @@ ServiceSpec Workload::draw_spec(const std::string& name, size_t big_bytes) {
   } else {
     spec.mode.replicated = ReplicatedMode{prng_.below(6)};
   }
+  // Its own volume, one for each slot, one that services share, or a directory of the node
+  const std::array<std::string, 4> sources{name + "-data", name + "-{{.Task.Slot}}", "shared",
+                                           "/srv"};
+  if (const uint64_t kind = prng_.below(2 * sources.size()); kind < sources.size()) {
+    spec.task.own().container.mounts = {
+        {kind == 3 ? MountType::kBind : MountType::kVolume, sources[kind], "/data"}};
+  }
   if (big_bytes > 0) spec.task.own().container.env.push_back("BIG=" + std::string(big_bytes, 'b'));
   return spec;
+}
+
+// What an operator does after an outage. The checker models neither command.
+void Workload::repair(Board& manager) {
+  const auto& copies = manager.node()->tables()->rows<VolumeCopy>();
+  if (copies.empty() || prng_.chance(1, 2))
+    return manager.command(orchestrator::RebalanceService{}, [](const auto&) {});
+  const VolumeCopy& copy = *draw_from(prng_, copies)->second;
+  manager.command(orchestrator::ReleaseVolume{copy.name, prng_.chance(1, 2) ? "" : copy.hostname},
+                  [](const auto&) {});
 }
 
 // The checker does not model networks, so these commands are not in the history.

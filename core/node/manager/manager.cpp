@@ -191,11 +191,9 @@ void Manager::member_changed(Step& step, const gossip::MemberRecord& member) {
   if (leader_) leader_->set_gossip_state(step, member.node, gossip_state_of(member));
 }
 
-void Manager::link_changed(Step& step, bool has_link) {
+void Manager::link_changed(Instant now, bool has_link) {
   if (link_.is_up == has_link) return;
-  link_ = {has_link, step.now};
-  step.log("manager").info(has_link ? Literal("the link of this node is back")
-                                    : Literal("this node has no link"));
+  link_ = {has_link, now};
   if (leader_) leader_->set_link(link_);
 }
 

@@ -80,7 +80,7 @@ class Manager {
   NotLeader leader_hint() const;
   void member_changed(Step& step, const gossip::MemberRecord& member);
   void add_address(const wire::ManagerAddress& manager);
-  void link_changed(Step& step, bool has_link);
+  void link_changed(Instant now, bool has_link);
 
   // While the board shuts down, this node passes leadership on whenever it has it.
   void set_shutting_down(Instant now, bool is_shutting_down);

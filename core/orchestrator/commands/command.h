@@ -163,10 +163,11 @@ struct RebalanceService {
 
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
-using LaterCommands =
-    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume, RebalanceService, CreateSample>;
+using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
+                                   ReleaseVolume, RebalanceService, CreateSample>;
 #else
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume, RebalanceService>;
+using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
+                                   ReleaseVolume, RebalanceService>;
 #endif
 
 using Command =

@@ -300,4 +300,13 @@ void Balancer::remove_frontend(const Frontend& frontend, Family family,
   messages.push_back(nft::delete_chain(family, frontend.chain));
 }
 
+std::vector<std::string> Balancer::take_newly_refused_ports() {
+  std::erase_if(taken_refused_, [&](const std::string& port) { return !refused_.contains(port); });
+  std::vector<std::string> ports;
+  for (const auto& [port, service] : refused_) {
+    if (taken_refused_.insert(port).second) ports.push_back(port);
+  }
+  return ports;
+}
+
 }  // namespace es::dataplane

@@ -64,6 +64,8 @@ class Balancer {
   // Ports that this node cannot publish, because another program uses them. retry() lets changes()
   // try again.
   const std::map<std::string, ServiceId>& refused_ports() const { return refused_; }
+  // Returns those of refused_ports() that were not refused at the last call.
+  std::vector<std::string> take_newly_refused_ports();
   void retry();
 
  private:
@@ -126,6 +128,7 @@ class Balancer {
   ConntrackFilter stale_;
   std::map<ServiceId, ServiceRules> installed_;
   std::map<std::string, ServiceId> refused_;  // "80/tcp"
+  std::set<std::string> taken_refused_;       // by take_newly_refused_ports()
   uint32_t last_map_id_ = 0;
   uint32_t first_backend_;
 };

@@ -254,12 +254,8 @@ Status TaskNetwork::install_routes() {
 }
 
 void TaskNetwork::log_refused_ports() {
-  const auto& refused = balancer_.refused_ports();
-  std::erase_if(logged_ports_, [&](const std::string& port) { return !refused.contains(port); });
-  for (const auto& [port, service] : refused) {
-    if (logged_ports_.insert(port).second)
-      log_.warn("cannot publish a port that another program uses", {{"port", port}});
-  }
+  for (const std::string& port : balancer_.take_newly_refused_ports())
+    log_.warn("cannot publish a port that another program uses", {{"port", port}});
 }
 
 // After a restart, the rules of the earlier daemon stay until it is known what the cluster needs.

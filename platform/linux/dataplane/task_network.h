@@ -112,7 +112,6 @@ class TaskNetwork {
   ConnectionReaper reaper_;
   StateJournal journal_{directory_ + ".journal", [this] { return snapshot(); }};
   loop::Timer retry_;
-  std::set<std::string> logged_ports_;
   KernelWatch table_watch_;
   KernelWatch forwarding_watch_;
   KernelWatch tunnel_watch_;
