@@ -12,4 +12,7 @@ if [[ $# == 0 ]]; then
   mapfile -d '' files < <(find core platform services tests \( -name '*.h' -o -name '*.cpp' \) -print0)
   set -- "${files[@]}"
 fi
+for file; do # clang-format would take any text for C++, and ruin it
+  [[ $file == *.h || $file == *.cpp || $file == *.c ]] || die "$file is not C or C++; nothing was formatted"
+done
 printf '%s\0' "$@" | xargs -0 -n 20 -P "$ES_JOBS" clang-format-19 "${arguments[@]}"
