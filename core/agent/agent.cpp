@@ -132,7 +132,7 @@ void Agent::accept(WallTime wall, const Task& task) {
   } else if (is_terminal(task.status.state)) {
     local.container = ContainerPhase::kGone;
   } else if (rejection) {
-    update_status(wall, local, TaskState::kRejected, "rejected", *rejection);
+    update_status(wall, local, TaskState::kRejected, kRejectedByAdmission, *rejection);
     log_decision("task rejected by this node", task, *rejection);
   } else {
     if (has_ended_in_reboot(local, task.status))

@@ -37,9 +37,13 @@ inline bool condition_allows_restart(const RestartPolicy& policy, TaskState stat
   return state != TaskState::kComplete || (policy.condition == RestartCondition::kAny && !is_job);
 }
 
+// The message of a task for which its node had no room. That is not the task's fault.
+constexpr const char* kRejectedByAdmission = "rejected";
+
 // The Restarts::failure_streak of whatever follows a container that ended with `status`. An exit
 // code of 0 is no failure: some services do their work once per restart delay.
 inline uint64_t next_failure_streak(const TaskStatus& status) {
+  if (status.message == kRejectedByAdmission) return status.restarts.failure_streak;
   const bool has_failed =
       status.state == TaskState::kFailed || status.state == TaskState::kRejected;
   return has_failed ? status.restarts.failure_streak + 1 : 0;

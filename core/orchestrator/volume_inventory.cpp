@@ -58,7 +58,13 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
     record_volume(draft, *node, volume, known ? known.mapped() : nullptr, prng);
   }
   for (const auto& [name, copy] : missing) {
-    if (state::tasks_using(draft, *copy).empty()) draft.remove<VolumeCopy>(copy->id);
+    // Tasks that came after a release wait for the end of this row.
+    const auto may_create_it = [is_released =
+                                    copy->state == CopyState::kReleased](const auto& task) {
+      return !is_released || task->connectivity == Connectivity::kFenced;
+    };
+    if (std::ranges::none_of(state::tasks_using(draft, *copy), may_create_it))
+      draft.remove<VolumeCopy>(copy->id);
   }
 }
 

@@ -9,7 +9,7 @@ namespace {
 // The kernel's headers leave these to the C library. They are the same on ARM and x86.
 constexpr unsigned short kUnixFamily = 1;  // AF_UNIX
 constexpr long kDatagram = 2;              // SOCK_DGRAM
-constexpr long kSocketLevel = 1;           // SOL_SOCKET
+constexpr long kSolSocket = 1;             // SOL_SOCKET
 constexpr long kSendTimeout = 21;          // SO_SNDTIMEO_OLD
 constexpr long kDoNotWait = 0x40;          // MSG_DONTWAIT
 
@@ -36,7 +36,7 @@ bool Journal::open(const char* fields) {
   fd_ = static_cast<int>(raw_syscall(__NR_socket, kUnixFamily, kDatagram | O_CLOEXEC));
   if (fd_ < 0) return false;
   const long timeout[2] = {2, 0};  // seconds; the task's writes may block for this long
-  raw_syscall(__NR_setsockopt, fd_, kSocketLevel, kSendTimeout, address(timeout), sizeof timeout);
+  raw_syscall(__NR_setsockopt, fd_, kSolSocket, kSendTimeout, address(timeout), sizeof timeout);
   fields_ = bytes_of(fields);
   return true;
 }
