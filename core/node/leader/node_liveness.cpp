@@ -202,9 +202,10 @@ NodeState NodeLiveness::postpone_down(Instant now, NodeId node, const LivenessIn
       return NodeState::kDisconnected;
   }
   const bool may_be_booting = startup_ && info.admitted_at <= startup_->term_start &&
-                              info.gossip == GossipState::kNotSeen && !info.last_contact;
-  return may_be_booting && waits_until(startup_->began_at + startup_grace_) ? NodeState::kUnknown
-                                                                            : NodeState::kDown;
+                              !info.last_contact && !gossip_reports_dead(info);
+  if (!may_be_booting || !waits_until(startup_->began_at + startup_grace_)) return NodeState::kDown;
+  // A board that has just booted may gossip before it registers.
+  return is_alive(info) ? NodeState::kDisconnected : NodeState::kUnknown;
 }
 
 // Moves everything that was due while this leader stalled to a little after the stall.

@@ -157,6 +157,26 @@ TEST_CASE("a leader that stalled does not declare nodes dead whose messages wait
   CHECK(now == at(60.1) + kSessionTimeout);  // and counts as down in time if it sends nothing else
 }
 
+TEST_CASE("after the site has started, a board that gossips before it registers is not down") {
+  NodeLiveness liveness(node_id(1));
+  liveness.set_startup(at(0), at(0));
+  liveness.set_startup_grace(seconds(30));
+  for (const uint64_t number : {2u, 3u}) liveness.admit(at(0), node_id(number));
+  const auto run_until = [&](double second) {
+    while (liveness.next_deadline() < at(second)) liveness.refresh(liveness.next_deadline());
+    liveness.refresh(at(second));
+  };
+  liveness.refresh(at(0));
+  run_until(20);
+  liveness.set_gossip_state(node_id(2), GossipState::kAlive, at(20));
+  run_until(20);
+  CHECK(liveness.states().of(node_id(2)) == NodeState::kDisconnected);
+  CHECK(liveness.states().of(node_id(3)) == NodeState::kUnknown);
+  run_until(30);
+  CHECK(liveness.states().of(node_id(2)) == NodeState::kDown);
+  CHECK(liveness.states().of(node_id(3)) == NodeState::kDown);
+}
+
 }  // namespace es::node
 
 namespace es::sim {
