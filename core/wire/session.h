@@ -90,6 +90,9 @@ struct SessionInfo {
   // Identifies the current trust bundle. A node that has another one renews its certificate; 0: the
   // CA has never changed.
   uint64_t trust_bundle_hash = 0;
+  // Nodes of which the leader has heard nothing, neither by gossip nor on a session. Their tasks
+  // may still count as running, because they have time to boot, but should get no traffic.
+  std::vector<NodeId> absent_nodes = {};
 
   static constexpr auto fields() {
     using S = SessionInfo;
@@ -98,7 +101,8 @@ struct SessionInfo {
         field(3, "GossipKeys", &S::gossip_keys), field(4, "Role", &S::role),
         field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
         field(7, "RemovedNodes", &S::removed_nodes), field(21, "Beliefs", &S::node_statuses),
-        field(22, "Incarnation", &S::incarnation), field(23, "TrustMark", &S::trust_bundle_hash));
+        field(22, "Incarnation", &S::incarnation), field(23, "TrustMark", &S::trust_bundle_hash),
+        field(24, "AbsentNodes", &S::absent_nodes));
   }
   bool operator==(const SessionInfo&) const = default;
 };

@@ -360,12 +360,7 @@ Status ClusterScenario::expect_board(Line& line) {
     volumes.push_back(mark == std::string::npos ? volume : volume.substr(0, mark) + ".released");
   }
   ES_CHECK(expect_name(line, "volumes", list_text(volumes)));
-  const auto backends =
-      std::ranges::count_if(board->runtime().network_state(), [](const auto& one) {
-        const auto* endpoint = std::get_if<wire::Endpoint>(&one.second);
-        return endpoint != nullptr && endpoint->is_running;
-      });
-  ES_CHECK(expect_number(line, "backends", static_cast<uint64_t>(backends)));
+  ES_CHECK(expect_number(line, "backends", board->runtime().count_backends()));
   ES_CHECK(expect_number(line, "signed", board->signer().signed_count()));
   ES_CHECK(expect_number(line, "alive", node == nullptr ? 0 : node->gossip().live_members()));
   ES_CHECK(expect_name(line, "keys", list_text(world_.gossip_keys(*board))));

@@ -178,6 +178,7 @@ bool ScriptedRuntime::kill(TaskId task, int64_t exit_code) {
 }
 
 Result<std::vector<ports::AdoptedContainer>> ScriptedRuntime::adopt() {
+  is_lost_.clear();
   network_state_.clear();  // the first update of the new daemon removes them
   std::vector<ports::AdoptedContainer> found;
   for (const auto& [task, state] : containers_) {
@@ -234,6 +235,17 @@ std::set<TaskId> ScriptedRuntime::running() const {
     if (is_running(state.last)) tasks.insert(task);
   }
   return tasks;
+}
+
+size_t ScriptedRuntime::count_backends() const {
+  size_t count = 0;
+  for (const auto& [id, state] : network_state_) {
+    const auto* endpoint = std::get_if<wire::Endpoint>(&state);
+    if (endpoint == nullptr || !endpoint->is_running) continue;
+    const auto lost = is_lost_.find(endpoint->node);
+    count += lost == is_lost_.end() || !lost->second;
+  }
+  return count;
 }
 
 bool ScriptedRuntime::runs(TaskId task) const {

@@ -68,7 +68,9 @@ class ScriptedRuntime final : public ports::Runtime {
   void update_network(const std::vector<wire::NetworkState>& put,
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
-  void mark_node(NodeId, bool) override {}
+  void mark_node(NodeId node, bool is_lost) override { is_lost_[node] = is_lost; }
+  // Counts the tasks that get connections: running, and not on a lost node.
+  size_t count_backends() const;
   void set_volume_aside(const std::string& name, const std::string& new_name) override;
 
   // Volumes outlast a power loss. `on_change` is called at once, and after each change until the
@@ -142,6 +144,7 @@ class ScriptedRuntime final : public ports::Runtime {
   uint64_t started_total_ = 0;
   Faults faults_;
   std::map<wire::NetworkStateId, wire::NetworkState> network_state_;
+  std::map<NodeId, bool> is_lost_;
   std::map<std::string, Volume> volumes_;
   std::function<void(std::vector<VolumeSummary>)> on_volumes_;
   std::vector<VolumeOpening> openings_;

@@ -86,6 +86,7 @@ void Leader::update_liveness(Step& step) {
     reconciler_.mark_dirty();
     announcer_.reset_hello_backoff(step.now);
   }
+  if (liveness_.take_absent_changed()) sessions_.absent_nodes_changed();
   if (liveness_.take_statuses_changed()) {
     sessions_.node_statuses_changed();
     step.out.node_statuses_changed = true;

@@ -232,12 +232,15 @@ bool NodeLiveness::refresh(Instant now) {
     node_statuses_.push_back({node, state, reason});
   };
   const std::vector<wire::NodeStatus> before = std::exchange(node_statuses_, {});
+  std::vector<NodeId> absent;
   take(self_, is_self_shutting_down_ ? NodeState::kDown : NodeState::kReady,
        wire::NodeStatusReason::kNone);
   for (const NodeId node : admitted_) {
     const LivenessInfo& info = nodes_[node];
     const wire::NodeStatusReason reason = compute_reason(info, now);
     NodeState state = compute_state(info, now);
+    if (state == NodeState::kDown && info.gossip == GossipState::kNotSeen && !info.last_contact)
+      absent.push_back(node);
     if (state == NodeState::kDown) state = postpone_down(now, node, info);
     take(node, state, reason);
     next_deadline_ = earlier(next_deadline_, next_transition(info, now));
@@ -249,6 +252,7 @@ bool NodeLiveness::refresh(Instant now) {
   // Usually, a session check has moved the deadline by then.
   next_refresh_ =
       now + kTimerSlack < next_deadline_ ? next_deadline_ - kTimerSlack : next_deadline_;
+  absent_changed_ = std::exchange(absent_, absent) != absent || absent_changed_;
   statuses_changed_ = statuses_changed_ || node_statuses_ != before;
   return changed;
 }

@@ -151,6 +151,10 @@ class NodeLiveness {
   const std::vector<wire::NodeStatus>& node_statuses() const { return node_statuses_; }
   // Returns true once after each change of node_statuses().
   bool take_statuses_changed() { return std::exchange(statuses_changed_, false); }
+  // See SessionInfo::absent_nodes; by id.
+  const std::vector<NodeId>& absent_nodes() const { return absent_; }
+  // Returns true once after each change of absent_nodes().
+  bool take_absent_changed() { return std::exchange(absent_changed_, false); }
   // Returns nodes whose session gossip has not confirmed for a while. Each node is returned once
   // until gossip confirms it.
   std::vector<NodeId> take_unconfirmed();
@@ -176,6 +180,8 @@ class NodeLiveness {
   std::vector<wire::NodeStatus> node_statuses_;
   std::set<NodeId> unconfirmed_;  // already reported
   std::vector<NodeId> to_report_;
+  std::vector<NodeId> absent_;
+  bool absent_changed_ = false;
   bool statuses_changed_ = false;
   bool dirty_ = true;
   Instant next_deadline_ = kNever;

@@ -204,6 +204,7 @@ wire::SessionInfo SessionServer::session_info(NodeId node, uint64_t session) con
   info.gossip_keys = cluster->gossip_keys;
   info.time_floor = cluster->time_floor;
   info.removed_nodes = cluster->removed_nodes;
+  info.absent_nodes = liveness_.absent_nodes();
   if (cluster->is_rotating_ca || cluster->spec.force_rotate != 0)
     info.trust_bundle_hash = trust_bundle_hash(cluster->ca_certificates());
   if (const auto known = replica_.tables().node(node); known && known->manager) {

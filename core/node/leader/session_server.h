@@ -57,6 +57,8 @@ class SessionServer {
   void on_event(Step& step, const state::Event& event);
   // Call this when NodeLiveness::node_statuses() has changed.
   void node_statuses_changed() { statuses_dirty_ = true; }
+  // Call this when NodeLiveness::absent_nodes() has changed.
+  void absent_nodes_changed() { infos_dirty_ = true; }
   // Sends the assignments and session infos that have changed.
   void flush(Step& step);
 

@@ -40,7 +40,20 @@ wire::ManagerAddress PeerDiscovery::locate(wire::ManagerAddress manager) const {
   return manager;
 }
 
+// Once gossip knows a node, it decides.
+void PeerDiscovery::set_absent(Step& step, std::set<NodeId> absent) {
+  std::vector<NodeId> changed;
+  std::ranges::set_symmetric_difference(absent, absent_, std::back_inserter(changed));
+  absent_ = std::move(absent);
+  for (const NodeId node : changed) {
+    const bool is_unconfirmed = std::ranges::count(unconfirmed_, node, &UnconfirmedPeer::node) > 0;
+    if (node != step.self && !is_unconfirmed && !gossip_.members().contains(node))
+      step.out.add(agent::MarkNode{node, absent_.contains(node)});
+  }
+}
+
 void PeerDiscovery::update(Step& step, const wire::SessionInfo& info) {
+  set_absent(step, {info.absent_nodes.begin(), info.absent_nodes.end()});
   std::vector<wire::ManagerAddress> managers;
   for (const wire::ManagerAddress& manager : info.managers) managers.push_back(locate(manager));
   const wire::Membership before = membership_.update(step, info, std::move(managers));
@@ -160,7 +173,7 @@ void PeerDiscovery::contact_unconfirmed_peers(Step& step) {
 void PeerDiscovery::session_checked(Step& step) {
   if (step.now >= unconfirmed_until_) {
     for (const UnconfirmedPeer& one : std::exchange(unconfirmed_, {}))
-      step.out.add(agent::MarkNode{one.node, false});
+      step.out.add(agent::MarkNode{one.node, absent_.contains(one.node)});
   }
   // Gossip asks the managers only while it knows nobody else.
   const wire::ManagerAddress& leader = *session_.link().leader();

@@ -12,6 +12,7 @@
 // Therefore, a node that restores its network state from disk counts the other nodes as lost until
 // gossip reports them, and contacts these unconfirmed peers directly.
 
+#include <set>
 #include <vector>
 
 #include "core/node/manager/manager.h"
@@ -71,6 +72,7 @@ class PeerDiscovery {
   std::vector<SocketAddress> gossip_seeds() const;
   void member_changed(Step& step, const gossip::MemberRecord& member);
   void contact_unconfirmed_peers(Step& step);
+  void set_absent(Step& step, std::set<NodeId> absent);
 
   const uint16_t gossip_port_;
   LocalMembership& membership_;
@@ -81,6 +83,7 @@ class PeerDiscovery {
   Backoff backoff_{kMinDiscoveryBackoff, kMaxDiscoveryBackoff};
   std::vector<UnconfirmedPeer> unconfirmed_;
   Instant unconfirmed_until_ = kNever;
+  std::set<NodeId> absent_;  // according to the leader
 };
 
 }  // namespace es::node

@@ -58,7 +58,7 @@ def test_replace(lab):
     text = "services: {NAME: {image: busybox, command: 'true', restart: on-failure, ports: [81:80/TCP]}}\n---\n"
     for name in "ab":
         board.es(*args, input=text.replace("NAME", name))
-    board.expect_refusal("journald", *args, input="services: {c: {image: busybox, logging: {driver: journald}}}")
+    board.expect_refusal("fluentd", *args, input="services: {c: {image: busybox, logging: {driver: fluentd}}}")
     assert [one["Name"] for one in board.json_lines("stack", "services", "once")] == ["once_b"]
     board.es("stack", "rm", "once")
 

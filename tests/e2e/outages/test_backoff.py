@@ -60,8 +60,8 @@ def test_with_a_manager(lab, out):
     expect_backoff(out)
 
     def shows_backoff():
-        lines = manager.es("service", "ps", "--no-trunc", "--format", "{{.CurrentState}} {{.Error}}", "crasher").splitlines()
-        assert any(re.search(r"\b5\b", line) and "next" in line.lower() for line in lines), lines
+        lines = manager.es("service", "ps", "crasher").splitlines()
+        assert any(re.search(r"\b5, next in \d+s", line) for line in lines), lines
         return True
     wait_for("five failures and the next attempt", shows_backoff, 5)
     manager.es("service", "update", "-d", "--env-add", "VERSION=2", "crasher")

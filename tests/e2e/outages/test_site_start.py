@@ -42,11 +42,11 @@ def wait_for_own_task(lab, responders):
 
 def test_restart_policy_ignored(lab):
     """Power cuts and orderly shutdowns are no failures: neither the delay nor the attempts of the restart policy apply."""
-    responders = start_web(lab, 3, "--restart-condition", "on-failure", "--restart-delay", "1h", "--restart-max-attempts", "1")
+    responders = start_web(lab, 3, "--restart-condition", "on-failure", "--restart-delay", "1h", "--restart-max-attempts", "1",
+                           "--replicas-max-per-node", "1")  # or the other boards would take the tasks of one that shuts down
     for is_orderly in (False, True, False):
         if is_orderly:
-            lab["m1"].shut_down()  # first, or it would replace the tasks of the others
-            for name in WORKERS:
+            for name in ("w1", "m1", "w2"):  # with and without a manager
                 lab[name].shut_down()
         else:
             power_off_site(lab)

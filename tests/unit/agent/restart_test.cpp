@@ -47,8 +47,7 @@ TEST_CASE("each new desired state is saved for a boot without a leader") {
 }
 
 TEST_CASE(
-    "the first leader after a reboot learns that running tasks have failed, and the restart policy "
-    "decides") {
+    "the first leader after a reboot learns that tasks which must not run twice have failed") {
   struct Case {
     std::optional<TaskState> recorded;  // on this node's disk; nothing: the record was lost
     TaskState logged;
@@ -63,6 +62,7 @@ TEST_CASE(
     CAPTURE(static_cast<int>(one.logged));
     Agent agent(node_with(offer(1 << 30)));
     TaskRecord record{task(1), {}};
+    record.task.spec.own().restart.condition = RestartCondition::kNone;
     record.status.state = one.recorded.value_or(TaskState::kNew);
     agent.restore(Instant{0}, kWall, one.recorded ? std::vector{record} : std::vector<TaskRecord>(),
                   {});
@@ -72,7 +72,7 @@ TEST_CASE(
     all.session = kSession;
     all.sequence = 1;
     all.complete = true;
-    all.put = {task(1)};
+    all.put = {record.task};
     all.put[0].status.state = one.logged;
     REQUIRE(agent.assign(kWall, all));
     CHECK(taken<MountImage>(agent).size() == (one.fails ? 0 : 1));
@@ -87,12 +87,26 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("other tasks start again after a reboot, and do not serve until then") {
+  Bench bench;
+  Task logged = task(1);
+  logged.status.state = TaskState::kRunning;
+  REQUIRE(bench.assign({logged}));
+  CHECK(taken<MountImage>(bench.agent).size() == 1);
+  const TaskStatus& status = bench.agent.tasks().at(id_of(1)).status;
+  CHECK(is_interrupted(status));
+  bench.prepare(1);
+  CHECK_FALSE(is_serving(status));
+  bench.agent.container_event(kWall, id_of(1), ports::ContainerStarted{42});
+  CHECK(is_serving(status));
+  CHECK(status.restarts == Restarts());
+}
+
 TEST_CASE(
     "a container without a record keeps its task's reservation until it has ended, if the leader "
     "assigns the task") {
   Agent agent(node_with(offer(100 << 20)));
   agent.restore(Instant{0}, kWall, {}, {{id_of(1), ports::ContainerStarted{9}}});
-  CHECK(taken<StopContainer>(agent).size() == 1);
   agent.session_opened(kSession);
   Task lost = task(1);
   lost.status.state = TaskState::kRunning;
@@ -105,6 +119,8 @@ TEST_CASE(
   all.complete = true;
   all.put = {lost};
   REQUIRE(agent.assign(kWall, all));
+  CHECK(taken<StopContainer>(agent).empty());
+  CHECK(is_serving(agent.tasks().at(id_of(1)).status));
   all.sequence = 2;
   all.complete = false;
   all.put = {next};
@@ -124,12 +140,15 @@ TEST_CASE(
 TEST_CASE("a job whose node lost its record and stopped it has failed, and is not complete") {
   Agent agent(node_with(offer(1 << 30)));
   agent.restore(Instant{0}, kWall, {}, {{id_of(1), ports::ContainerStarted{42}}});
-  REQUIRE(taken<StopContainer>(agent).size() == 1);
   agent.session_opened(kSession);
   wire::Assignments set;
   set.session = kSession;
   set.sequence = 1;
   set.complete = true;
+  REQUIRE(agent.assign(kWall, set));
+  REQUIRE(taken<StopContainer>(agent).size() == 1);
+  set.sequence = 2;
+  set.complete = false;
   set.put = {task(1, TaskState::kComplete)};
   REQUIRE(agent.assign(kWall, set));
   agent.container_event(kWall, id_of(1), ports::ContainerExited{});  // SIGTERM, and exit code 0
@@ -238,6 +257,10 @@ TEST_CASE("a new daemon adopts running containers, and removes those without a r
   CHECK(agent.tasks().at(id_of(1)).status.timestamp == WallTime{5});
   CHECK(agent.tasks().at(id_of(2)).status.state == TaskState::kFailed);
   CHECK(agent.tasks().at(id_of(2)).status.err == "task: non-zero exit (3)");
+  // The node may have lost its store, so only a leader can tell.
+  CHECK(taken<StopContainer>(agent).empty());
+  agent.session_opened(kSession);
+  REQUIRE(agent.assign(kWall, {kSession, 1, true, false, {task(1), task(2)}, {}}));
   const auto stops = taken<StopContainer>(agent);
   REQUIRE(stops.size() == 1);
   CHECK(stops[0].task == id_of(3));
@@ -319,8 +342,9 @@ TEST_CASE("a state from before this boot is not reported as an observation") {
   REQUIRE(agent.assign(kWall, all));
   const auto adopted = agent.take_report(Instant{0}, nothing_unsaved);
   REQUIRE(adopted);
-  REQUIRE(adopted->observations.size() == 1);
-  CHECK(adopted->observations[0].task == id_of(2));
+  REQUIRE(adopted->observations.size() == 2);
+  CHECK(is_interrupted(adopted->observations[0].status));
+  CHECK(is_serving(adopted->observations[1].status));
   agent.prepared(kWall, id_of(1), Prepared{"/rootfs", {}});
   CHECK_FALSE(agent.take_report(Instant{1}, nothing_unsaved));
   agent.container_event(kWall, id_of(1), ports::ContainerStarted{42});

@@ -59,9 +59,14 @@ TEST_CASE("each member repeats a rumour lambda log n times, and it reaches all")
   VirtualNetwork network(3);
   network.form(25);
   std::map<size_t, size_t> transmits;
+  const SocketAddress old_address = network.at(0).self().address;
+  std::map<size_t, size_t> notices;  // to the old address, in case the new one is a lie
   network.on_datagram = [&](size_t from, const Datagram& datagram) {
     const auto packet = decode_datagram(datagram.bytes);
     REQUIRE(packet.ok());
+    const bool is_notice = datagram.to == old_address && packet->rumours.size() == 1 &&
+                           std::holds_alternative<Spread>(packet->body) && notices[from]++ == 0;
+    if (is_notice) return;
     for (const Rumour& rumour : packet->rumours)
       transmits[from] += rumour.record == network.at(0).self() ? 1 : 0;
   };

@@ -132,6 +132,7 @@ TEST_CASE("the leader moves while workers are off: they are down within the boun
     CAPTURE(udp);
     Cluster cluster({.seed = 59, .network = network(udp), .sync_time = milliseconds(1)});
     form_and_settle(cluster, 3, 2);
+    cluster.run(FailoverPolicy().startup_grace);
     Board& leader = *cluster.leader();
     cluster.power_off(leader);
     cluster.power_off(*cluster.find("w4"));

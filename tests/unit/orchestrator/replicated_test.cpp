@@ -1,3 +1,4 @@
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/reaper.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/slot.h"
@@ -103,7 +104,7 @@ TEST_CASE("a task that is rejected while it waits for its delay does not shorten
   CHECK(cluster.tasks("web").size() == 2);
   cluster.run(seconds(5));
   CHECK(cluster.tasks("web").size() == 3);
-  cluster.run(seconds(21));
+  cluster.run(seconds(41));  // the second failure in a row
   CHECK(cluster.running("web").size() == 1);
 }
 
@@ -181,22 +182,22 @@ TEST_CASE("max attempts within a window") {
   cluster.add_node("n1");
   ServiceSpec spec = spec_of("web");
   spec.task.own().restart.max_attempts = 2;
-  spec.task.own().restart.window = seconds(10);
+  spec.task.own().restart.window = minutes(10);
   spec.task.own().restart.delay = seconds(0);
   cluster.create(spec);
   // Slow failures never use up the attempts …
   for (int i = 0; i < 6; ++i) {
-    cluster.run(seconds(8));
+    cluster.run(minutes(8));
     cluster.end_task("web", 1);
   }
-  cluster.run(seconds(12));
+  cluster.run(minutes(12));
   CHECK(cluster.running("web").size() == 1);
   // … but fast ones do, and waiting does not restore them.
   for (int i = 0; i < 3; ++i) {
     cluster.end_task("web", 1);
-    cluster.run(seconds(1));
+    cluster.run(kMaxRestartBackoff + seconds(1));
   }
-  cluster.run(seconds(60));
+  cluster.run(hours(1));
   CHECK(cluster.running("web").empty());
 }
 
@@ -303,10 +304,10 @@ TEST_CASE("history: five tasks a slot in all; max attempts keep more; negative k
     spec.task.own().restart.max_attempts = one.max_attempts;
     cluster.create(spec);
     for (int i = 0; i < 11; ++i) {
-      cluster.run(seconds(1));
+      cluster.run(kMaxRestartBackoff + seconds(1));
       cluster.end_task("web", 1);
     }
-    cluster.run(seconds(1));
+    cluster.run(kMaxRestartBackoff + seconds(1));
     CHECK(cluster.tasks("web").size() == one.expected);
     CHECK(cluster.running("web").size() == 1);
   }

@@ -75,9 +75,11 @@ TEST_CASE("decision log: a node goes down, its tasks move, and it comes back") {
   CHECK(logged.count({"orchestrator: "}) == 2);
 
   logged.cluster.start(logged.cluster.board(1));
-  logged.cluster.run(seconds(30));
-  CHECK(logged.count({"node is back", "hostname=w2"}) == 1);
-  CHECK(logged.count({"orchestrator: "}) == 2);
+  logged.cluster.run(minutes(1));
+  CHECK(logged.count({"leader: node is back", "hostname=w2"}) == 1);
+  CHECK(logged.count({"task resumed service=agent", "hostname=w2"}) == 1);
+  CHECK(logged.count({"task moved service=web", "its node is back", "new_hostname=w2"}) == 1);
+  CHECK(logged.count({"orchestrator: "}) == 4);
 }
 
 TEST_CASE("decision log: a crash, its restart, and the end of the attempts") {
