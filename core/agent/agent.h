@@ -187,6 +187,7 @@ class Agent {
   bool interrupt_for_shutdown(WallTime wall, LocalTask& local);
   void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
   void supervise_offline(Instant now, WallTime wall, LocalTask& local, bool is_start_due);
+  bool has_only_stopped_predecessors(const LocalTask& local) const;
   Instant advance_shutdown(Instant now);
   bool gets_traffic(TaskId id, bool according_to_leader) const;
   void update_network(std::optional<UpdateNetwork> update);

@@ -49,7 +49,7 @@ void Agent::supervise_offline(Instant now, WallTime wall, LocalTask& local, bool
     if (has_ended_in_reboot(local, task.status)) interrupt(wall, local, "restarting");
     return reconcile(wall, local);
   }
-  if (!is_start_due) return;
+  if (!is_start_due && !has_only_stopped_predecessors(local)) return;
   if (is_terminal(local.status.state)) {
     if (admission_error(task)) return;
     log_decision("restarting a task without a leader", task,
@@ -59,8 +59,28 @@ void Agent::supervise_offline(Instant now, WallTime wall, LocalTask& local, bool
     count_local_restart(now, wall, local);
   }
   task.desired_state = is_of_job(task) ? TaskState::kComplete : TaskState::kRunning;
+  if (local.container == ContainerPhase::kPrepared) save(local);  // otherwise, reconcile() does
   apply_saved_network();
   reconcile(wall, local);
+}
+
+// The leader was lost in an update, after it had told this node to stop the slot's old task.
+bool Agent::has_only_stopped_predecessors(const LocalTask& local) const {
+  const Task& task = local.task;
+  if (local.container != ContainerPhase::kPrepared || task.desired_state != TaskState::kReady ||
+      task.start_delay.ns > 0)
+    return false;
+  bool has_one = false;
+  for (const auto& [id, other] : tasks_) {
+    if (id == task.id || other.task.service_id != task.service_id || other.task.slot != task.slot)
+      continue;
+    if (!is_terminal(other.status.state) || owns_process(other.container)) return false;
+    // One whose end the leader knew is history, and says nothing about the slot's last task.
+    has_one = has_one || (!other.reported && other.task.desired_state == TaskState::kShutdown &&
+                          !is_terminal(other.task.status.state) &&
+                          !other.status.container.container_id.empty());
+  }
+  return has_one;
 }
 
 void Agent::set_shutting_down(Instant now, bool is_requested) {

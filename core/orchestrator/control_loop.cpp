@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "core/model/task_volumes.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/orphans.h"
 #include "core/orchestrator/reaper.h"
@@ -26,6 +27,7 @@ struct ControlLoop::Impl {
   WorkQueue<NodeId> nodes;
   std::set<ServiceId> global_services;             // they depend on every node
   std::vector<RestartDecision> restart_decisions;  // of the last run
+  std::set<std::string> names_of_removed;  // a new service with such a name may wait for its tasks
   bool started = false;
   bool needs_resync = true;
   bool above_high_water = false;
@@ -43,6 +45,9 @@ struct ControlLoop::Impl {
   void track(const state::Altered<Service>& service) { services.add(service.object().id); }
   void track(const state::Altered<Task>& task) {
     services.add(task.object().service_id);
+    if (task.before && task.before->desired_state == TaskState::kRemove &&
+        is_stateful(*task.before))
+      names_of_removed.insert(task.before->service_name);
     // It may be orphaned now, or its node may have changed while it was disconnected.
     if (task.before && task.after && task.before->may_resume() && !task.after->may_resume())
       nodes.add(task.after->node_id);
@@ -64,8 +69,11 @@ struct ControlLoop::Impl {
     orphans.orphan(round, id);
     enforce_on_node(round, restarts, id);
     nodes.set_deadline(id, round.wake);
-    for (const state::Ref<Task>& task : round.draft.tasks_of_node(id))
+    for (const state::Ref<Task>& task : round.draft.tasks_of_node(id)) {
       services.add(task->service_id);
+      if (task->desired_state != TaskState::kRemove) continue;
+      if (const auto next = round.draft.service_by_name(task->service_name)) services.add(next->id);
+    }
   }
 
   void reconcile_service(Round& round, ServiceId id) {
@@ -135,6 +143,9 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
     impl.needs_resync = true;
   if (std::exchange(impl.needs_resync, false)) impl.add_everything(draft);
 
+  for (const std::string& name : std::exchange(impl.names_of_removed, {})) {
+    if (const auto service = draft.service_by_name(name)) impl.services.add(service->id);
+  }
   // Nodes first, so that the services see their orphaned and evicted tasks.
   const std::set<NodeId> nodes = impl.nodes.take(now);
   for (const NodeId id : nodes) impl.reconcile_node(round, id);

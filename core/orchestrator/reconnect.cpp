@@ -36,10 +36,16 @@ bool is_eligible(const Round& round, const Service& service, const Task& task, c
 }
 
 // An original that does not serve, as after a reboot, still has its node's data and images. It
-// stays unless a replacement has started.
+// stays unless a replacement has started. So does one that has ended meanwhile: its restart policy
+// then decides.
 bool should_resume(const Round& round, const Service& service, const Slot& slot, const Task& task,
                    const Node& node) {
-  if (is_unhealthy(task.status) || is_dirty(service, task, &node)) return false;
+  const auto serves = [](const Task& other) { return is_serving(other.status); };
+  // A paused update leaves the old tasks running, because the new ones may not work.
+  const bool is_only_one_that_works =
+      is_update_paused(service) && serves(task) && !has_replacement(round, slot, serves);
+  if (is_dirty(service, task, &node) && !is_only_one_that_works) return false;
+  if (is_unhealthy(task.status) && !is_terminal(task.status.state)) return false;
   if (!is_eligible(round, service, task, node)) return false;
   const auto has_completed = [&](const Ref<Task>& other) {
     return other->status.state == TaskState::kComplete &&
@@ -62,18 +68,21 @@ void resume(Round& round, const Service& service, const Slot& slot, Task task) {
     else if (other->id != task.id)
       round.set_desired(*other, TaskState::kShutdown);
   }
-  const bool has_started = container_runs(task.status) || is_interrupted(task.status);
+  const bool has_started = task.status.state >= TaskState::kRunning || container_runs(task.status);
   task.desired_state = has_started ? working_state(service) : TaskState::kReady;
   set_connectivity(round, std::move(task), Connectivity::kConnected);
 }
 
 void reconcile_original(Round& round, const Service& service, const Slot& slot, const Task& task) {
   const Ref<Node> node = round.draft.node(task.node_id);
-  if (!node || is_terminal(task.status.state))
+  const bool has_ended_by_itself =
+      task.status.state == TaskState::kComplete || task.status.state == TaskState::kFailed;
+  const bool is_decided_now = task.connectivity == Connectivity::kReconnected && node &&
+                              round.liveness.of(node->id) == NodeState::kReady;
+  if (!node || (is_terminal(task.status.state) && !(has_ended_by_itself && is_decided_now)))
     return set_connectivity(round, task, Connectivity::kConnected);
 
-  const NodeState state = round.liveness.of(node->id);
-  if (state == NodeState::kDown) {
+  if (round.liveness.of(node->id) == NodeState::kDown) {
     const Instant deadline = round.down_since(node->id) + round.policy.keep_original;
     const bool is_expired = round.now >= deadline;
     if (!is_expired) round.wake_at(deadline);
@@ -82,7 +91,7 @@ void reconcile_original(Round& round, const Service& service, const Slot& slot, 
     return set_connectivity(round, task,
                             gives_up ? Connectivity::kConnected : Connectivity::kDisconnected);
   }
-  if (state != NodeState::kReady || task.connectivity != Connectivity::kReconnected) return;
+  if (!is_decided_now) return;
   if (should_resume(round, service, slot, task, *node))
     resume(round, service, slot, task);
   else

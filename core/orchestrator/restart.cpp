@@ -54,7 +54,28 @@ Instant blocks_until(const Round& round, const Task& old, Instant since) {
   if (state == NodeState::kDown)
     return has_data ? round.down_since(old.node_id) + round.policy.stateful_delay : since;
   if (state != NodeState::kReady && old.may_resume()) return has_data ? kNever : since;
-  return since + kOldTaskTimeout;
+  const Duration grace = old.spec->container.stop_grace_period.value_or(Duration{});
+  return since + kOldTaskTimeout + (has_data ? grace : Duration{});
+}
+
+// After `stack rm; stack deploy`, the tasks of the earlier service with this name may still write to
+// a file server or to a directory of their node.
+std::vector<state::Ref<Task>> writers_of_removed_service(const Round& round,
+                                                         const Service& service) {
+  const bool starts_first =
+      service.spec.update && service.spec.update->order == UpdateOrder::kStartFirst;
+  if (starts_first || !may_be_stateful(*service.spec.task)) return {};
+  std::vector<state::Ref<Task>> tasks = round.draft.tasks();
+  std::erase_if(tasks, [&](const state::Ref<Task>& task) {
+    return task->service_id == service.id || task->service_name != service.spec.name ||
+           !is_stateful(*task) || !state::holds_reservation(*task);
+  });
+  for (state::Ref<Task>& task : tasks) {  // the reaper may come later in this run
+    Task removed = *task;
+    removed.desired_state = TaskState::kRemove;
+    task = std::make_shared<const Task>(std::move(removed));
+  }
+  return tasks;
 }
 
 // Returns true if the task ended by itself, and restart() has handled that.
@@ -162,6 +183,7 @@ std::vector<state::Ref<Task>> RestartSupervisor::updatable_tasks(const Round& ro
     return {};
   // A stopped task of a global service has not ended by itself: its node was drained.
   if (is_global(service) && last->status.state == TaskState::kShutdown) return {};
+  if (last->connectivity == Connectivity::kFenced) return {};  // to start without its data
   if (last->desired_state == TaskState::kRemove || should_restart(round, service, *last)) return {};
   return {last};
 }
@@ -175,12 +197,17 @@ bool RestartSupervisor::in_delay(Round& round, const Task& task) {
   return true;
 }
 
-bool RestartSupervisor::may_start(Round& round, const Slot& slot, const Task& task) {
+bool RestartSupervisor::may_start(Round& round, const Slot& slot, const Task& task,
+                                  const std::vector<state::Ref<Task>>& of_removed_service) {
   if (in_delay(round, task)) return false;
   const Instant since = histories_[task.service_id].ready_since.at(task.id);
   Instant due = since;
   for (const state::Ref<Task>& other : slot.tasks)
     due = std::max(due, blocks_until(round, *other, since));
+  for (const state::Ref<Task>& other : of_removed_service) {
+    if (other->slot == task.slot && (task.slot != 0 || other->node_id == task.node_id))
+      due = std::max(due, blocks_until(round, *other, since));
+  }
   if (round.now >= due) return true;
   round.wake_at(due);
   return false;
@@ -188,10 +215,13 @@ bool RestartSupervisor::may_start(Round& round, const Slot& slot, const Task& ta
 
 void RestartSupervisor::start_ready(Round& round, const Service& service,
                                     const std::vector<Slot>& slots) {
+  std::optional<std::vector<state::Ref<Task>>> of_removed;
   for (const Slot& slot : slots) {
     for (const state::Ref<Task>& task : slot.tasks) {
       if (task->desired_state != TaskState::kReady || is_terminal(task->status.state)) continue;
-      if (may_start(round, slot, *task)) round.set_desired(*task, working_state(service));
+      if (!of_removed) of_removed = writers_of_removed_service(round, service);
+      if (may_start(round, slot, *task, *of_removed))
+        round.set_desired(*task, working_state(service));
     }
   }
 }

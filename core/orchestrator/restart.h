@@ -61,7 +61,8 @@ class RestartSupervisor {
 
   void record(const Service& service, const Task& successor, Instant at);
   bool in_delay(Round& round, const Task& task);
-  bool may_start(Round& round, const Slot& slot, const Task& task);
+  bool may_start(Round& round, const Slot& slot, const Task& task,
+                 const std::vector<state::Ref<Task>>& of_removed_service);
 
   std::map<ServiceId, ServiceHistory> histories_;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/model/task_volumes.h"
 #include "core/orchestrator/dirty.h"
 #include "core/state/reservations.h"
 
@@ -53,6 +54,14 @@ void shut_down_others(Round& round, const Slot& slot, TaskId keep) {
   for (const Ref<Task>& task : slot.tasks) {
     if (task->id != keep) round.set_desired(*task, TaskState::kShutdown);
   }
+}
+
+// The slot's replacement then waits for the node, also if the update is start-first.
+bool awaits_stateful_original(const Round& round, const Service& service, const SlotKey& slot) {
+  return may_be_stateful(*service.spec.task) &&
+         std::ranges::any_of(round.draft.tasks_of_service(service.id), [&](const Ref<Task>& task) {
+           return task->may_resume() && is_stateful(*task) && slot_of(service, *task) == slot;
+         });
 }
 
 bool was_stopped(const Service& service, const Task& task) {
@@ -306,7 +315,8 @@ bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot*
 
 void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress& progress,
                                   const Slot& slot) {
-  const bool start_first = config_of(service).order == UpdateOrder::kStartFirst;
+  const bool start_first = config_of(service).order == UpdateOrder::kStartFirst &&
+                           !awaits_stateful_original(round, service, slot.key);
   Worker& worker = progress.active[slot.key];
   // Use a task that is already up to date, if there is one (from an earlier leader or a restart).
   // Prefer one that runs to one that waits.

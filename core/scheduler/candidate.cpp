@@ -16,6 +16,7 @@ Candidates::Candidates(const state::Draft& draft, const state::Liveness& livenes
                         state::allocatable(*node),
                         &draft.base().usage_of(node->id),
                         {}};
+    candidate.has_inventory = liveness.has_inventory(node->id);
     state::subtract(candidate.free, candidate.committed->reserved);
     all_.push_back(std::move(candidate));
   }

@@ -22,6 +22,8 @@ struct Candidate {
   const state::NodeUsage* committed = nullptr;  // use in the tables; valid until they change
   state::NodeUsage drafted;                     // changes by the draft; may be negative
 
+  bool has_inventory = false;  // see Liveness::has_inventory()
+
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }
   int64_t disconnected_count() const {

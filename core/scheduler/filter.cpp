@@ -102,10 +102,13 @@ bool below_max_replicas(const Request& request, const Candidate& candidate) {
 std::string explain_max_replicas(size_t) { return "max replicas per node limit exceed"; }
 
 bool has_volumes(const Request& request, const Candidate& candidate) {
-  return request.volumes.allows(candidate.node->id);
+  const bool may_have_unknown_copy =
+      !candidate.has_inventory && candidate.node->feature_level >= kFailoverLevel;
+  return request.volumes.allows(candidate.node->id) &&
+         !(request.volumes.needs_inventory && may_have_unknown_copy);
 }
 std::string explain_volumes(size_t count) {
-  return on_nodes("a released volume is not set aside yet", count);
+  return on_nodes("volumes not yet reported or set aside", count);
 }
 
 bool below_max_tasks(const Request&, const Candidate& candidate) {

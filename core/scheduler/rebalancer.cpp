@@ -65,8 +65,9 @@ class MovePlanner {
     return is_even;
   }
 
-  // Begins to move a task of the service that has a less loaded node, from the most loaded one.
-  bool move_any(const Service& service) {
+  // Begins to move a task of the service that has a less loaded node, from the most loaded one. If
+  // `only_to` is set, the task moves there, and only if that spreads the service more evenly.
+  bool move_any(const Service& service, NodeId only_to = {}) {
     std::map<size_t, Ref<Task>> by_node;  // the tasks of a node are alike
     for (const Ref<Task>& task : draft_.tasks_of_service(service.id)) {
       const auto from = candidates_.index_of(task->node_id);
@@ -76,7 +77,7 @@ class MovePlanner {
     std::ranges::stable_sort(tasks, std::greater(),
                              [&](const auto& one) { return load(*one.second, one.first); });
     for (const auto& [from, task] : tasks) {
-      const std::optional<size_t> to = better_node(*task, from);
+      const std::optional<size_t> to = better_node(*task, from, only_to);
       if (!to) continue;
       begin_move(service, *task, node(*to).node->id);
       return true;
@@ -94,12 +95,14 @@ class MovePlanner {
   }
 
   // Each move lowers a load, so rebalancing ends.
-  std::optional<size_t> better_node(const Task& task, size_t from) {
+  std::optional<size_t> better_node(const Task& task, size_t from, NodeId only_to) {
     const Request request = request_for(draft_, task);
     std::optional<size_t> best;
     candidates_.remove(task);
-    std::vector<int64_t> lowest = load(task, from);
+    std::vector<int64_t> lowest =
+        only_to.empty() ? load(task, from) : spread_load(task, candidates_.all(), from);
     for (size_t i = 0; i < candidates_.all().size(); ++i) {
+      if (!only_to.empty() && node(i).node->id != only_to) continue;
       if (!FilterPipeline().passes(request, node(i))) continue;
       std::vector<int64_t> levels = load(task, i);
       if (levels >= lowest) continue;
@@ -117,6 +120,7 @@ class MovePlanner {
     task.desired_state = TaskState::kRunning;
     task.attempt = old.spec_version == task.spec_version ? old.attempt : 0;
     task.replaces = old.id;
+    if (old.home_node != old.node_id && old.home_node != to) task.home_node = old.home_node;
     draft_.put(std::move(task));
   }
 
@@ -139,6 +143,13 @@ void forget_home(Draft& draft, const std::set<TaskId>& tasks) {
 
 void Rebalancer::on_event(const state::Event& event) {
   std::visit([this](const auto& altered) { this->track(altered); }, event);
+}
+
+void Rebalancer::forget_failed_move(const state::Altered<Task>& task) {
+  const Task& last = task.object();
+  if (!last.replaces.empty() && task.before && task.before->desired_state <= TaskState::kRunning &&
+      (task.removed() || last.desired_state == TaskState::kRemove))
+    refilling_.erase({last.service_id, last.node_id});
 }
 
 void Rebalancer::track(const state::Altered<Task>& task) {
@@ -188,7 +199,10 @@ Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant n
       track(state::Altered<Service>{{}, one});
   }
   observe(liveness, now);
-  if (displaced_.empty() && requested_.empty()) return kNever;
+  draft.each_change([this]<class T>(const state::Altered<T>& altered) {
+    if constexpr (std::is_same_v<T, Task>) this->forget_failed_move(altered);
+  });
+  if (displaced_.empty() && requested_.empty() && refilling_.empty()) return kNever;
 
   // Ending a drain or a pause moves nothing.
   for (const auto& [id, tasks] : displaced_) {
@@ -234,8 +248,18 @@ Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant n
       const Ref<Task> task = draft.task(id);
       if (!is_displaced(task) || !can_move(*task)) continue;
       const auto move = [&](const Service& service) { return planner->move_home(service, *task); };
-      if (try_move(task->service_id, move)) return move_deadline_;
+      if (!try_move(task->service_id, move)) continue;
+      refilling_.emplace(task->service_id, home);
+      return move_deadline_;
     }
+  }
+  for (const auto& [id, home] : std::set(refilling_)) {
+    const auto refill = [&, to = home](const Service& service) {
+      return planner->move_any(service, to);
+    };
+    // It ends with the first attempt that moves nothing.
+    if (now >= stable_at(home, policy) && try_move(id, refill)) return move_deadline_;
+    refilling_.erase({id, home});
   }
   return next;
 }

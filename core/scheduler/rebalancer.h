@@ -49,11 +49,15 @@ class Rebalancer {
   void track(const state::Altered<Node>& node);
   template <class T>
   void track(const state::Altered<T>&) {}
+  void forget_failed_move(const state::Altered<Task>& task);
   void observe(const state::Liveness& liveness, Instant now);
   Instant stable_at(NodeId node, const FailoverPolicy& policy) const;
 
   std::map<NodeId, std::set<TaskId>> displaced_;  // by home node; tasks that should run
   std::set<ServiceId> requested_;
+  // A node that has got tasks of a service back also gets its share of those that were added, or
+  // that it had taken over from another node.
+  std::set<std::pair<ServiceId, NodeId>> refilling_;
   std::map<NodeId, Stability> nodes_;
   uint64_t seen_liveness_changes_ = 0;
   bool is_started_ = false;

@@ -62,8 +62,17 @@ Copies copies_for(const Draft& draft, const Service& service, const Task& task, 
   const auto is_of_sibling = [&](const Ref<VolumeCopy>& copy) {
     return std::ranges::count(copy->claims, claim.service, &VolumeClaim::service) > 0;
   };
-  if (std::ranges::any_of(bound, is_of_sibling) && may_add_copy(draft, service, all.front()->name))
-    return {};
+  if (std::ranges::any_of(bound, is_of_sibling) &&
+      may_add_copy(draft, service, all.front()->name)) {
+    // The slots had a gap when the service was deployed before. The copy of the last one is left.
+    const uint64_t replicas = *service.spec.mode.replicated->replicas;
+    return filtered(bound, [&](const VolumeCopy& copy) {
+      return !copy.claims.empty() && state::tasks_using(draft, copy).empty() &&
+             std::ranges::all_of(copy.claims, [&](const VolumeClaim& one) {
+               return one.service == claim.service && one.slot > replicas;
+             });
+    });
+  }
 
   copies = bound.empty() ? in_state(all, CopyState::kUnbound) : bound;
   if (copies.size() <= 1) return copies;
@@ -142,8 +151,10 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
   for (const std::string& name : names) {
     if (std::ranges::count(other_names, name) == 0) continue;
     const Copies all = draft.copies_named(name);
-    for (const Ref<VolumeCopy>& copy : in_state(all, CopyState::kReleased))
+    for (const Ref<VolumeCopy>& copy : in_state(all, CopyState::kReleased)) {
       constraint.excluded.insert(copy->node_id);
+      if (!draft.node(copy->node_id)) constraint.needs_inventory = true;
+    }
     restrict_to(draft, copies_for(draft, *service, task, all, constraint.conflict), constraint);
   }
   return constraint;

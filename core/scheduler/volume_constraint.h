@@ -16,6 +16,9 @@ struct VolumeConstraint {
   std::set<NodeId> excluded;  // these nodes have yet to set a released copy aside
   std::string conflict;       // why no node is possible, with the remedy; empty: no conflict
 
+  // A removed node had a copy. Any node that has not reported its volumes may be the same board.
+  bool needs_inventory = false;
+
   bool allows(NodeId node) const;
 };
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "core/base/id.h"
@@ -18,6 +19,11 @@ class Liveness {
     const auto it = entries_.find(node);
     return it == entries_.end() ? NodeState::kUnknown : it->second.state;
   }
+  // Returns true if the node has reported its volumes to this leader.
+  bool has_inventory(NodeId node) const { return inventoried_.contains(node); }
+  // Counts as a change of no node's state.
+  void set_has_inventory(NodeId node) { changes_ += inventoried_.insert(node).second; }
+
   void set(NodeId node, NodeState state) {
     if (of(node) == state) return;
     Entry& entry = entries_[node];
@@ -26,11 +32,12 @@ class Liveness {
     by_change_[changes_] = node;
   }
   void forget(NodeId node) {
+    inventoried_.erase(node);
     const auto entry = entries_.extract(node);
     if (!entry.empty()) by_change_.erase(entry.mapped().change);
   }
 
-  // How often set() has changed something.
+  // How often something has changed.
   uint64_t changes() const { return changes_; }
   // The nodes whose state has changed since changes() returned `changes`. Each node appears once;
   // forgotten nodes do not appear.
@@ -49,6 +56,7 @@ class Liveness {
 
   std::map<NodeId, Entry> entries_;
   std::map<uint64_t, NodeId> by_change_;
+  std::set<NodeId> inventoried_;
   uint64_t changes_ = 0;
 };
 

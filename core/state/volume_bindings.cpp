@@ -39,7 +39,12 @@ std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, 
                                           const NodeDescription& description) {
   std::vector<std::string> names;
   for (Volume& volume : volumes_on(draft, task, node, description)) {
-    if (is_bindable(volume)) names.push_back(std::move(volume.name));
+    // The options of a mount do not change a volume that exists.
+    const auto is_bound = [](const Ref<VolumeCopy>& copy) {
+      return copy->state == CopyState::kBound;
+    };
+    if (is_bindable(volume) || std::ranges::any_of(draft.copies_named(volume.name), is_bound))
+      names.push_back(std::move(volume.name));
   }
   return names;
 }

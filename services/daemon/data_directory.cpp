@@ -82,8 +82,9 @@ Result<ports::Loaded> DataDirectory::open_store() {
 Status DataDirectory::reconcile_backup(const ports::Loaded& loaded) const {
   ES_TRY(const auto stored, node::LocalNode::membership_on(loaded));
   const auto copy = backup().load();
+  // A store that has just replaced a damaged one has given up the backup's Raft ID on purpose.
   if (stored && copy.ok() && stored->node == copy->node && stored->role == NodeRole::kWorker &&
-      copy->role == NodeRole::kManager)
+      copy->role == NodeRole::kManager && stored->lost_raft_id < copy->raft_id)
     return corrupt("it lacks the promotion of this node, which may have voted since");
   // The backup may be damaged, or missing after an upgrade. A read-only disk must not stop a start.
   std::optional<std::string> record;

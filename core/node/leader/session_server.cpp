@@ -106,8 +106,10 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       observed.status = seen;
       draft.put(std::move(observed));
     }
-    if (report.inventory)
+    if (report.inventory) {
       orchestrator::record_inventory(draft, from, report.inventory->volumes, step.prng);
+      liveness_.record_inventory(from);
+    }
     auto done = [this, to = from, kept = std::move(report)](Step& later,
                                                             const Status& written) mutable {
       if (written.ok())

@@ -20,6 +20,22 @@ Copies only(Copies copies, Keep keep) {
 
 bool is_bound(const VolumeCopy& copy) { return copy.state == CopyState::kBound; }
 
+// Returns true if no task has used the copy since it was reported, or since its slots were scaled
+// away.
+bool is_stale(const state::Draft& draft, const VolumeCopy& copy) {
+  const auto is_scaled_away = [&](const VolumeClaim& claim) {
+    const auto service = draft.service_by_name(claim.service);
+    return service &&
+           std::ranges::none_of(draft.tasks_of_service(service->id), [&](const auto& task) {
+             return task->slot == claim.slot && task->desired_state != TaskState::kRemove;
+           });
+  };
+  const bool is_unused =
+      is_bound(copy) ? !copy.claims.empty() && std::ranges::all_of(copy.claims, is_scaled_away)
+                     : copy.state == CopyState::kUnbound;
+  return is_unused && state::tasks_using(draft, copy).empty();
+}
+
 // Returns the copies that the command means, of those that are bound or unbound.
 Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draft& draft,
                                  const state::Liveness& liveness) {
@@ -48,12 +64,7 @@ Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draf
                                           shortened(command.node) + "; use the ID of one"};
   }
   if (all.size() == 1) return all;
-  // Otherwise, the next task would start on one of the stale copies.
-  if (bound.size() == 1) {
-    return only(all, [&](const VolumeCopy& copy) {
-      return is_bound(copy) || state::tasks_using(draft, copy).empty();
-    });
-  }
+  if (bound.size() == 1) return bound;
   chosen = only(bound, [&](const VolumeCopy& copy) {
     const auto node = draft.node(copy.node_id);
     return !node || node->spec.availability == NodeAvailability::kDrain ||
@@ -68,7 +79,15 @@ Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draf
 
 Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft& draft,
                                      const state::Liveness& liveness) {
-  ES_TRY(const Copies copies, copies_to_release(command, draft, liveness));
+  ES_TRY(Copies copies, copies_to_release(command, draft, liveness));
+  // The next task must not start on one of the stale copies instead.
+  if (std::ranges::any_of(
+          copies, [&](const auto& one) { return is_bound(*one) && !is_stale(draft, *one); })) {
+    for (const state::Ref<VolumeCopy>& other : draft.copies_named(command.name)) {
+      if (is_stale(draft, *other) && std::ranges::count(copies, other) == 0)
+        copies.push_back(other);
+    }
+  }
   CommandResult result;
   for (const state::Ref<VolumeCopy>& copy : copies) {
     for (const state::Ref<Task>& user : state::tasks_using(draft, *copy)) {
