@@ -63,10 +63,12 @@ bool should_resume(const Round& round, const Service& service, const Slot& slot,
 // The replacements are deleted, so that the newest task of a slot still shows its state.
 void resume(Round& round, const Service& service, const Slot& slot, Task task) {
   for (const Ref<Task>& other : slot.tasks) {
-    if (is_older(task, *other))
-      round.set_desired(*other, TaskState::kRemove);
-    else if (other->id != task.id)
-      round.set_desired(*other, TaskState::kShutdown);
+    if (other->id == task.id) continue;
+    round.set_desired(*other, is_older(task, *other) ? TaskState::kRemove : TaskState::kShutdown);
+    if (!is_older(task, *other) || !is_terminal(task.status.state)) continue;
+    Task needless = *round.draft.task(other->id);
+    needless.replaces = task.id;  // its removal does not free the slot
+    round.draft.put(std::move(needless));
   }
   const bool has_started = task.status.state >= TaskState::kRunning || container_runs(task.status);
   task.desired_state = has_started ? working_state(service) : TaskState::kReady;

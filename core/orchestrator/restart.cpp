@@ -176,7 +176,15 @@ std::vector<state::Ref<Task>> RestartSupervisor::updatable_tasks(const Round& ro
     if (task->desired_state <= working_state(service)) working.push_back(task);
   }
   if (!working.empty()) return working;
-  const state::Ref<Task>& last = slot.tasks.back();
+  // A replacement that was withdrawn says nothing about the slot, while the task before it exists.
+  const auto is_withdrawn = [&](const state::Ref<Task>& task) {
+    const state::Ref<Task> original = round.draft.task(task->replaces);
+    return task->desired_state == TaskState::kRemove && original &&
+           original->desired_state == TaskState::kShutdown && is_terminal(original->status.state) &&
+           !container_runs(task->status);
+  };
+  const auto newest = std::find_if_not(slot.tasks.rbegin(), slot.tasks.rend() - 1, is_withdrawn);
+  const state::Ref<Task>& last = *newest;
   // A rollback always restores the earlier state, even of tasks that had ended.
   if (is_in_state(service, UpdateState::kRollbackStarted) &&
       last->spec_version != service.spec_version)

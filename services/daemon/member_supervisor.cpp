@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "services/daemon/network_address.h"
 #include "services/daemon/new_membership.h"
@@ -60,8 +61,10 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   ES_TRY(auto member,
          Member::start(std::move(member_ports), std::move(options), std::move(saved_logs),
                        std::move(identity), loaded, containers));
-  runtime->remove_unknown_logs(
-      [&](TaskId task) { return member->node().agent().tasks().contains(task); });
+  // A node that has lost its store knows no task yet, and will be assigned its old ones again.
+  const auto& tasks = member->node().agent().tasks();
+  if (!tasks.empty() || !os::exists(node_.settings.damaged_store_dir()))
+    runtime->remove_unknown_logs([&](TaskId task) { return tasks.contains(task); });
   node_.member.set(std::move(member));
   runtime->volumes().watch([&current = node_.member](std::vector<VolumeSummary> volumes) {
     if (Member* running = current.get(); running != nullptr && !running->node().has_left())

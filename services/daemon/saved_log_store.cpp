@@ -88,6 +88,7 @@ void SavedLogStore::write_waiting() {
 void SavedLogStore::write(TaskId task) {
   Entry& entry = entries_.at(task);
   entry.has_file = true;
+  written_at_ = loop_.now();
   for (auto& [id, other] : entries_) {
     if (other.service == entry.service) other.is_waiting = false;
   }
@@ -159,6 +160,15 @@ void SavedLogStore::remove(TaskId task) {
         return Status();
       },
       [](const Status&) {});
+
+  const auto next = next_waiting();
+  if (!next || loop_.now() < written_at_ + kMinSavedLogInterval) return;
+  const auto has_file_of_service = [&, service = entries_.at(*next).service](const auto& one) {
+    return one.second.has_file && one.second.service == service;
+  };
+  if (std::ranges::any_of(entries_, has_file_of_service)) return;
+  limiter_.allow(loop_.now(), 0);
+  write(*next);
 }
 
 }  // namespace es::daemon

@@ -21,6 +21,9 @@ namespace es::daemon {
 // Below the file system, a file and its removal cost up to 144 kB, most of it for ext4's journal.
 // This interval keeps that below 15 MB a day.
 constexpr Duration kSavedLogInterval = minutes(14);
+// A log is deleted with its task, which in a crash loop is after 8 minutes. If that leaves a service
+// without a file, its next one is written early, but at most this often: 35 MB a day.
+constexpr Duration kMinSavedLogInterval = minutes(6);
 // Covers the restarts of two crash loops until their backoff is at its limit.
 constexpr int kSavedLogBurst = 16;
 // Beyond these, the oldest log is dropped. A log usually has at most 20 kB, and never 100 kB.
@@ -73,6 +76,7 @@ class SavedLogStore {
     uint64_t last = 0;  // the sequence of the newest log that was written
   };
   std::map<ServiceId, Writes> services_;
+  Instant written_at_;        // of the last file
   RateLimiter<int> limiter_;  // one key
   loop::Timer timer_;         // only while a log waits
   loop::Jobs disk_;

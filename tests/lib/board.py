@@ -208,6 +208,7 @@ class Board:
 
     def call(self, *args, timeout=60, **options):
         """Runs the binary against this board. Returns its CompletedProcess, whatever its status."""
+        assert "doctor" not in args[:1] or "--help" in args, "doctor opens connections of its own: use on_board()"
         environment = {**os.environ, "COLUMNS": "80", "DOCKER_CONFIG": self.directory}
         environment.pop("EDGESWARM_HOST", None)
         options.setdefault("stdin", subprocess.DEVNULL)

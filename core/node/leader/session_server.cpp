@@ -24,7 +24,10 @@ TaskStatus recorded(const Task& task, const TaskStatus& reported, WallTime wall)
   if (seen.container.storage == Storage::kUnknown)
     seen.container.storage = task.status.container.storage;
   const WallTime before = task.status.timestamp;
-  if (seen.state == task.status.state)
+  const bool is_new_container =
+      seen.state == TaskState::kRunning && (is_interrupted(seen) != is_interrupted(task.status) ||
+                                            seen.container.pid != task.status.container.pid);
+  if (seen.state == task.status.state && !is_new_container)
     seen.timestamp = before;
   else if (seen.timestamp < before)
     seen.timestamp = std::max(wall, before);

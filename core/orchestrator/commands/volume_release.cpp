@@ -102,6 +102,13 @@ Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft&
     draft.put(std::move(released));
 
     const std::string& hostname = state::hostname_of(draft, *copy);
+    if (!draft.node(copy->node_id)) {
+      result.warnings.push_back(hostname +
+                                " was removed and keeps its copy; if it joins again, "
+                                "the copy becomes volume " +
+                                set_aside_name(*copy));
+      continue;
+    }
     result.warnings.push_back("the copy on " + hostname + " is kept there as volume " +
                               set_aside_name(*copy));
     if (liveness.of(copy->node_id) == NodeState::kReady) continue;

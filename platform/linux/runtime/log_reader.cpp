@@ -77,6 +77,8 @@ Result<LogReader::Tail> LogReader::tail(size_t lines) const {
   ES_ASSERT(lines <= kMaxTail);
   ES_TRY(const uint64_t end, log_end(directory_));
   if (lines == 0) return Tail{end, 0};
+  const std::vector<uint64_t> starts = segment_starts(directory_);
+  const uint64_t first = starts.empty() ? end : starts.front();
   for (uint64_t bytes = 64 << 10;; bytes *= 4) {
     const uint64_t from = end - std::min(end, bytes);
     // Of the last lines. There is one more than needed, because `from` may be inside the first.
@@ -93,7 +95,9 @@ Result<LogReader::Tail> LogReader::tail(size_t lines) const {
       offset = batch.next_offset;
     }
     if (begins.size() > lines) return Tail{begins[1], lines};
-    if (from == 0) return Tail{begins.size() == lines ? begins.front() : 0, begins.size()};
+    if (from > first && bytes >= kMaxTailBytes)
+      return Tail{begins.size() > 1 ? begins[1] : from, lines};
+    if (from <= first) return Tail{begins.size() == lines ? begins.front() : 0, begins.size()};
   }
 }
 

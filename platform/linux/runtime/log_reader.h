@@ -42,6 +42,9 @@ class LogReader {
   };
   // Finds the last `lines` lines. Pre: lines <= kMaxTail. Errors: kIo.
   Result<Tail> tail(size_t lines) const;
+  // tail() looks no further back than this, because it blocks. Above a log in memory, and at most a
+  // quarter of a second on a slow card.
+  static constexpr uint64_t kMaxTailBytes = 4 << 20;
   static constexpr size_t kMaxTail = 100'000;  // tail() keeps 8 bytes per line in memory
 
  private:

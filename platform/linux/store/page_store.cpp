@@ -114,7 +114,9 @@ Status PageStore::make_writable() {
     ES_CHECK(disk_.sync(kPagesFile));
   }
   ES_CHECK(begin_epoch(false));
-  if (std::exchange(needs_refill_, false)) ES_CHECK(log_.refill());  // report the damage only once
+  // So damage is reported only once, and an older version's log gets the pattern.
+  if (std::exchange(needs_refill_, false) || !is_log_patterned_) ES_CHECK(log_.refill());
+  is_log_patterned_ = true;
   return disk_.sync_directory();
 }
 

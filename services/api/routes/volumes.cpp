@@ -94,8 +94,9 @@ Error with_volume_location(const Backends& backends, const std::string& name, Er
     nodes += (nodes.empty() ? "" : ", ") + node;
   if (nodes.empty()) return error;
   error.message += " on this node; it is bound to " + nodes +
-                   ": run this command there, or end the binding with `edgeswarm volume release " +
-                   name + "`";
+                   ": run this command there. If that node is gone for good, `edgeswarm volume "
+                   "release " +
+                   name + "` lets its tasks start without the data";
   return error;
 }
 

@@ -33,13 +33,14 @@ static_assert(kFailoverFlags.size() == kFailoverSettings.size());
 void declare_failover_settings(Syntax& syntax, Json& changes) {
   for (size_t i = 0; i < kFailoverFlags.size(); ++i) {
     const std::string label(kFailoverSettings[i].label);
-    syntax.value(kFailoverFlags[i].name, "DURATION", kFailoverFlags[i].help,
-                 [&changes, label](const std::string& text) -> Status {
-                   if (!check_failover_labels(Labels{{label, text}}).ok())
-                     return invalid("must be a duration from 0s to 24h");
-                   changes["Labels"][label] = text;
-                   return {};
-                 });
+    syntax.value(
+        kFailoverFlags[i].name, "DURATION", kFailoverFlags[i].help,
+        [&changes, label](const std::string& text) -> Status {
+          if (!check_failover_labels(Labels{{label, text}}).ok())
+            return invalid("must be a duration from 0s to 24h, with its unit, such as 90s");
+          changes["Labels"][label] = text;
+          return {};
+        });
   }
 }
 

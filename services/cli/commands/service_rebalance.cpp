@@ -49,10 +49,10 @@ Result<int> service_rebalance(Call& call) {
     ES_TRY(const std::string moving, rebalancing_services(engine, id));
     if (moving.empty()) break;
     if (moving != shown && !options.quiet)
-      call.console.out("Moving tasks of " + one_line(moving) + "...\n");
+      call.console.out("Rebalancing " + one_line(moving) + "...\n");
     shown = moving;
   }
-  if (!options.quiet) call.console.out("No task has a better node.\n");
+  if (!options.quiet) call.console.out("Done: no further move would spread the tasks better.\n");
   return kExitSuccess;
 }
 

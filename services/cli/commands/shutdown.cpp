@@ -69,7 +69,7 @@ Result<int> shutdown_node(Call& call) {
   EngineClient engine(call.socket_path);
   if (cancels) {
     ES_CHECK(request_shutdown(engine, "DELETE"));
-    call.console.out("This node is not shutting down.\n");
+    call.console.out("This node stays on, and runs its tasks.\n");
     return kExitSuccess;
   }
 

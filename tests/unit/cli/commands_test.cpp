@@ -222,7 +222,7 @@ TEST_CASE("shutdown repeats its request until the daemon has finished") {
   const api::FakeMembership* membership = nullptr;
   const Cluster cluster([&](api::FakeCluster& fake) { membership = &fake.membership; });
   CHECK(cluster.run({"shutdown"}).out == "The tasks of this node have stopped.\n");
-  CHECK(cluster.run({"shutdown", "--cancel"}).out == "This node is not shutting down.\n");
+  CHECK(cluster.run({"shutdown", "--cancel"}).out == "This node stays on, and runs its tasks.\n");
   CHECK(membership->shutdowns == std::vector{true, true, true, false});
 }
 

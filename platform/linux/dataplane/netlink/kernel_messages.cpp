@@ -4,6 +4,7 @@
 #include <linux/genetlink.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
@@ -194,6 +195,11 @@ std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale,
     const std::string_view reply = attribute(entry->attributes, CTA_TUPLE_REPLY);
     const bool has_reply =
         (ntohl(native<uint32_t>(attribute(entry->attributes, CTA_STATUS))) & IPS_SEEN_REPLY) != 0;
+    // A busy task leaves thousands of closed connections, and each match costs a request.
+    const auto tcp_state = native<uint8_t>(
+        attribute(attribute(attribute(entry->attributes, CTA_PROTOINFO), CTA_PROTOINFO_TCP),
+                  CTA_PROTOINFO_TCP_STATE));
+    if (tcp_state == TCP_CONNTRACK_TIME_WAIT || tcp_state == TCP_CONNTRACK_CLOSE) continue;
     if (stale.tasks.contains(source_of(reply)) ||
         (!has_reply && stale.unreplied.contains(source_of(reply))) ||
         (is_udp(reply) && (stale.backends.contains(source_of(reply)) ||
