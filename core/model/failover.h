@@ -1,6 +1,6 @@
+#pragma once
 // FailoverPolicy: how long the cluster waits for a node (docs/decisions/0027). Docker's API has no
 // fields for these settings, and its clients drop unknown ones, so they are labels of the cluster.
-#pragma once
 
 #include <array>
 #include <string_view>

@@ -1,5 +1,5 @@
-// The rules of the restart policy. The leader applies them, and so does a node without a leader.
 #pragma once
+// The rules of the restart policy. The leader applies them, and so does a node without a leader.
 
 #include <algorithm>
 #include <cstdint>

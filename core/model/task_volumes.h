@@ -1,5 +1,5 @@
-// The volumes of a task, as far as its specification shows them.
 #pragma once
+// The volumes of a task, as far as its specification shows them.
 
 #include <vector>
 

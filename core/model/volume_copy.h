@@ -1,7 +1,7 @@
+#pragma once
 // VolumeCopy: the cluster's record that a node holds a named local volume. Nodes report their
 // volumes, and the leader binds a copy when it places a task that mounts it
 // (docs/decisions/0026).
-#pragma once
 
 #include <algorithm>
 #include <array>

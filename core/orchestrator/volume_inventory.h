@@ -1,5 +1,5 @@
-// Keeps the cluster's records of volumes in step with the nodes and their tasks.
 #pragma once
+// Keeps the cluster's records of volumes in step with the nodes and their tasks.
 
 #include <vector>
 

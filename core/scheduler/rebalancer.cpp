@@ -172,6 +172,11 @@ void Rebalancer::track(const state::Altered<Node>& node) {
   if (node.removed()) nodes_.erase(node.before->id);
 }
 
+void Rebalancer::restore(const state::Tables& tables) {
+  for (const auto& [id, task] : tables.rows<Task>()) track(state::Altered<Task>{{}, task});
+  for (const auto& [id, one] : tables.rows<Service>()) track(state::Altered<Service>{{}, one});
+}
+
 void Rebalancer::observe(const state::Liveness& liveness, Instant now) {
   for (const NodeId id :
        liveness.changed_since(std::exchange(seen_liveness_changes_, liveness.changes()))) {
@@ -193,11 +198,7 @@ Instant Rebalancer::stable_at(NodeId id, const FailoverPolicy& policy) const {
 
 Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
                         Prng& prng) {
-  if (!std::exchange(is_started_, true)) {
-    for (const auto& [id, task] : draft.base().rows<Task>()) track(state::Altered<Task>{{}, task});
-    for (const auto& [id, one] : draft.base().rows<Service>())
-      track(state::Altered<Service>{{}, one});
-  }
+  if (!std::exchange(is_started_, true)) restore(draft.base());
   observe(liveness, now);
   draft.each_change([this]<class T>(const state::Altered<T>& altered) {
     if constexpr (std::is_same_v<T, Task>) this->forget_failed_move(altered);

@@ -1,10 +1,10 @@
+#pragma once
 // Rebalancer: moves stateless tasks back to a node that has returned, and spreads a service again
 // on request (docs/decisions/0027). It only begins a move, by adding a task on the new node to the
 // slot. The control loop stops the old task when the new one serves.
 //
 // Each leader has its own. What is left to do is in the tables: Task::home_node and
 // Service::is_rebalancing.
-#pragma once
 
 #include <map>
 #include <set>
@@ -50,6 +50,7 @@ class Rebalancer {
   template <class T>
   void track(const state::Altered<T>&) {}
   void forget_failed_move(const state::Altered<Task>& task);
+  void restore(const state::Tables& tables);
   void observe(const state::Liveness& liveness, Instant now);
   Instant stable_at(NodeId node, const FailoverPolicy& policy) const;
 

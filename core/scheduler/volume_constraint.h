@@ -1,5 +1,5 @@
-// VolumeConstraint: the nodes on which a task finds its data (docs/decisions/0026).
 #pragma once
+// VolumeConstraint: the nodes on which a task finds its data (docs/decisions/0026).
 
 #include <set>
 #include <string>

@@ -1,5 +1,5 @@
-// Creates a task from its service.
 #pragma once
+// Creates a task from its service.
 
 #include "core/model/service.h"
 #include "core/model/task.h"

@@ -1,5 +1,5 @@
-// Volume bindings: which tasks use which copies of named volumes (docs/decisions/0026).
 #pragma once
+// Volume bindings: which tasks use which copies of named volumes (docs/decisions/0026).
 
 #include <string>
 #include <vector>

@@ -26,7 +26,6 @@ KEPT = {
     "core/node/local_node.h: refused_messages": "to see that a message was refused",
     "core/raft/raft.cpp: set_election_timeout": "for the command `timeout` of scenarios",
     "core/raft/raft.h: ignored_messages": "to see that a message was ignored",
-    "platform/linux/transport/peer_links.cpp: connected": "to see which links are open",
     "platform/linux/transport/peer_links.cpp: queued_bytes": "to see that a queue is bounded",
 }
 

@@ -104,7 +104,9 @@ void Leader::begin_batch(Step& step) {
   state::Draft draft(replica_.tables());
   Completions completions;
   // Reports come first, because tasks that ended free what commands of the same batch may need.
+  const uint64_t liveness_changes = liveness_.states().changes();
   sessions_.process(step, draft, completions);
+  if (liveness_.states().changes() != liveness_changes) reconciler_.mark_dirty();  // an inventory
   registrar_.process(step, draft, completions);
   certificates_.process(step, draft, completions);
   commands_.process(step, draft, completions);

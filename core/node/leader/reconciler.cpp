@@ -23,9 +23,7 @@ void Reconciler::resync() {
 
 std::vector<orchestrator::RestartDecision> Reconciler::run(Step& step, state::Draft& draft,
                                                            const state::Liveness& liveness) {
-  const bool has_news =
-      std::exchange(seen_liveness_changes_, liveness.changes()) != liveness.changes();
-  if (!has_work(step.now) && draft.empty() && !has_news) return {};
+  if (!has_work(step.now) && draft.empty()) return {};
   loop_deadline_ = loop_.run(draft, liveness, step.now, step.wall);
   loop_deadline_ =
       earlier(loop_deadline_, rebalancer_.run(draft, liveness, step.now, step.wall, step.prng));

@@ -41,7 +41,6 @@ class Reconciler {
   scheduler::Scheduler scheduler_;
   allocator::Allocator allocator_;
   bool dirty_ = true;  // the tables or the node statuses changed since the loop ran
-  uint64_t seen_liveness_changes_ = 0;
   Instant loop_deadline_ = kNever;
   bool at_task_limit_ = false;  // tasks were held back
 };

@@ -1,5 +1,5 @@
-// What commands do to volume bindings (docs/decisions/0026).
 #pragma once
+// What commands do to volume bindings (docs/decisions/0026).
 
 #include <string>
 #include <vector>

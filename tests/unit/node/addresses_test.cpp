@@ -140,8 +140,9 @@ TEST_CASE("the leader moves while workers are off: they are down within the boun
     cluster.power_off(*cluster.find("w5"));
     cluster.readdress(leader, next_ip());
     cluster.start(leader);
-    CHECK(cluster.run_until(node::kSessionTimeout + seconds(6),
-                            [&] { return has_converged(cluster); }));
+    // Without gossip, a manager that has just started and leads cannot tell this from a site's start.
+    const Duration bound = udp ? node::kSessionTimeout : FailoverPolicy().startup_grace;
+    CHECK(cluster.run_until(bound + seconds(6), [&] { return has_converged(cluster); }));
   }
 }
 
