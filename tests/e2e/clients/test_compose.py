@@ -36,7 +36,8 @@ def test_same_specs_as_docker(lab):
         assert result.returncode == 0 and "depends_on: stacks ignore this key" in result.stderr, result.stderr
         seen = specifications(board)
         assert seen == wanted, (f"{sorted(wanted - seen)} from {path}", sorted(seen - wanted))
-    assert board.running("s_small") == tasks
+    # Not the version: a manager shows the status of its own tasks before it is committed.
+    assert [(task["ID"], task["Status"]) for task in board.running("s_small")] == [(task["ID"], task["Status"]) for task in tasks]
     for args in (("ls",), ("services", "-q", "s"), ("ps", "-q", "s")):
         assert sorted(board.es("stack", *args).split()) == sorted(board.docker("stack", *args).split())
 
