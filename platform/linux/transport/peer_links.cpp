@@ -227,6 +227,7 @@ bool PeerLinks::on_stall(const Connection& connection, const Closed& closed) {
   if (channel == Channel::kBulk &&
       small_segments_until_.insert_or_assign(node, loop_.now() + kSmallSegmentsTtl).second) {
     log_.info("using small TCP segments", {{"node", node}, {"reason", closed.reason}});
+    close_link(node, Channel::kBulk);  // a spare connection would take over, and stall in turn
   }
   if (closed.stall != Stall::kInHandshake || connection.segment_size != SegmentSize::kSmall ||
       connected(node, channel))

@@ -68,6 +68,19 @@ PeerLinks::Limits short_timeouts() {
   return limits;
 }
 
+// Resets this process's connection to the port: that is what connect(2) does for AF_UNSPEC.
+bool reset_connection_to(uint16_t port) {
+  for (int fd = 0; fd < 1024; ++fd) {
+    sockaddr_in peer{};
+    socklen_t size = sizeof peer;
+    if (getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &size) != 0) continue;
+    if (peer.sin_family != AF_INET || ntohs(peer.sin_port) != port) continue;
+    const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
+    return connect(fd, &nowhere, sizeof nowhere) == 0;
+  }
+  return false;
+}
+
 }  // namespace
 
 TEST_CASE("a link is dialled once and used both ways, separately for each channel") {
@@ -169,6 +182,22 @@ TEST_CASE(
     const auto& lower = a.id < b.id ? a : b;
     CHECK(lower.links.counters().opened == 2);
   }
+}
+
+TEST_CASE("after a stall of a bulk connection, the spare one with large segments is not used") {
+  loop::Loop loop;
+  const Cluster cluster;
+  PeerLinks::Limits limits;
+  limits.spare_timeout = minutes(1);
+  Member a(loop, cluster.member(), limits), b(loop, cluster.member(), limits);
+  REQUIRE(a.links.send(b.id, b.address, "from a", Channel::kBulk).ok());
+  REQUIRE(b.links.send(a.id, a.address, "from b", Channel::kBulk).ok());
+  REQUIRE(soon(loop, [&] { return a.messages.size() == 1 && b.messages.size() == 1; }));
+  REQUIRE(a.links.connection_count() == 2);
+  REQUIRE(reset_connection_to(b.address.port));
+  REQUIRE(soon(loop, [&] { return a.down.size() == 1 && b.down.size() == 1; }));
+  REQUIRE(a.links.send(b.id, {}, "again", Channel::kBulk).ok());
+  CHECK(soon(loop, [&] { return b.messages.size() == 2; }));
 }
 
 TEST_CASE("an unreachable node: fast failures, backoff, and a new connection when it returns") {
