@@ -87,7 +87,7 @@ struct ContainerStatus {
 
 struct Restarts {
   // Failures in a row in the task's slot, each soon after a start, before the present container.
-  // The restart delay grows with it (core/model/restart_backoff.h). 0 again after a long run.
+  // The restart delay grows with it (core/model/restart_policy.h). 0 again after a long run.
   uint64_t failure_streak = 0;
   // How often the task's node has applied the restart policy itself, because it had no leader.
   uint64_t local_count = 0;
