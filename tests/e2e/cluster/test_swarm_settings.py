@@ -3,6 +3,7 @@ import re
 
 import pytest
 
+from lib.autolock import key_file, restart
 from lib.programs import HOSTNAME_SERVER
 from lib.tasks import address_of, fetch_from, start_everywhere
 from lib.waiting import wait_for
@@ -31,18 +32,6 @@ def lab(lab):
     first.es("network", "create", "net")
     lab.tasks = start_everywhere(lab, "web", "--network", "net", *HOSTNAME_SERVER)
     return lab
-
-
-def restart(board):
-    """Returns its state."""
-    board.kill_daemon()
-    board.start_daemon()
-    return board.get("/info")["Swarm"]["LocalNodeState"]
-
-
-def key_file(board):
-    with open(f"{board.data_dir}/data.key", "rb") as file:
-        return file.read()
 
 
 def change_lock(board, change):

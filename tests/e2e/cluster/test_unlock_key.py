@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+from lib.autolock import key_file, restart
 from lib.waiting import wait_for
 
 KEY = re.compile(r"SWMKEY-1-\S+")
@@ -12,18 +13,6 @@ KEY = re.compile(r"SWMKEY-1-\S+")
 def start(board, *args, stdout=subprocess.PIPE):
     return subprocess.Popen([board.lab.binary, "--run-dir", board.run_dir, *args], text=True,
                             stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.DEVNULL)
-
-
-def restart(board):
-    """Returns its state."""
-    board.kill_daemon()
-    board.start_daemon()
-    return board.get("/info")["Swarm"]["LocalNodeState"]
-
-
-def key_file(board):
-    with open(f"{board.data_dir}/data.key", "rb") as file:
-        return file.read()
 
 
 def test_output_fails(lab):
