@@ -30,6 +30,6 @@ class Outside:
                                 timeout=timeout, check=False)
         return result.stdout.strip() if result.returncode == 0 else ""
 
-    def fetch(self, address, port):
+    def fetch(self, address, port, timeout_s=2):
         """Connects by TCP, and returns what the server sends; "" without a connection."""
-        return self.run("busybox", "nc", "-w", "2", address, str(port))
+        return self.run("busybox", "nc", "-w", str(timeout_s), address, str(port), timeout=timeout_s + 8)

@@ -51,8 +51,8 @@ def test_offline(lab):
             lab.outside.fetch(lab[name].ip, 8081).split()) == tasks)
 
 
-def responses(lab):
-    return {lab.outside.fetch(lab["w1"].ip, 8080) for _ in range(4)}
+def responses(lab, **options):
+    return {lab.outside.fetch(lab["w1"].ip, 8080, **options) for _ in range(4)}
 
 
 def wait_for_tasks(lab, count):
@@ -101,8 +101,13 @@ def test_manager_returns(lab):
 def test_manager_avoids_board_that_is_off(lab):
     """A manager that returns does not lead connections to a board that is still away."""
     boot_only_w1(lab)
+    w1 = lab["w1"]
+    # A timeout does not tell a lost connection from a task that is slow on a busy machine.
+    w1.machine.run("nft", "add table ip count; add chain ip count out { type filter hook postrouting priority 0; };"
+                          'add rule ip count out oifname "edgeswarm" tcp dport 80 counter')
     lab["m1"].power_on()
     seen = set()
-    wait_for("the manager to miss w2", lambda: seen.update(responses(lab)) or
+    wait_for("the manager to miss w2", lambda: seen.update(responses(lab, timeout_s=20)) or
              lab["m1"].nodes()["w2"]["Status"] == "Down", STARTUP_GRACE_S + 20)
+    assert "counter packets 0 " in w1.machine.run("nft", "list table ip count").stdout
     assert "" not in seen
