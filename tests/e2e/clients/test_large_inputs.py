@@ -1,5 +1,6 @@
 """Inputs with hundreds of thousands of small parts: the daemon still responds to others, and its memory
 stays small."""
+import json
 import threading
 import time
 
@@ -38,9 +39,9 @@ class PingMonitor:
         self._thread.join()
 
     def _clock_s(self):
-        """Stands still while the daemon waits for a processor that other programs use."""
-        with open(f"/proc/{self._board.pid}/schedstat") as file:
-            return time.monotonic() - int(file.read().split()[1]) / 1e9
+        """Stands still while the daemon or this thread waits for a processor that other programs use."""
+        with open(f"/proc/{self._board.pid}/schedstat") as daemon, open("/proc/thread-self/schedstat") as own:
+            return time.monotonic() - sum(int(file.read().split()[1]) for file in (daemon, own)) / 1e9
 
     def _run(self):
         while not self._stopping.is_set():
@@ -65,8 +66,9 @@ def expect_large_spec_refused(lab, count, fill):
     spec = {"Name": f"many{count}", "TaskTemplate": {"ContainerSpec": {"Image": "busybox"}},
             "Mode": {"Replicated": {"Replicas": 0}}}
     fill(spec, count)
+    body = json.dumps(spec).encode()  # holds the interpreter's lock, and would delay a ping
     with PingMonitor(board) as pings:
-        status, response = board.request("POST", "/services/create", spec, timeout=60)
+        status, response = board.request("POST", "/services/create", body, timeout=60)
     expect_within_limits(pings, f"{count} of them ({status})")
     assert status in (400, 413) and "message" in response, f"{status} {str(response)[:200]}"
 
