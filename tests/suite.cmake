@@ -34,7 +34,9 @@ function(es_test name)
   if(NOT arg_USES)
     set(arg_USES cpus)
   endif()
-  if(NOT arg_TIMEOUT)
+  if(arg_COMMAND MATCHES "^nice;") # it gets hardly any processor time while builds and clusters run
+    set(arg_TIMEOUT 7200)
+  elseif(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 900)
   endif()
   set_tests_properties(${name} PROPERTIES
@@ -87,13 +89,12 @@ es_build(smoke smoke fuzz_targets)
 
 # --- checks
 
-# In the background, they get hardly any processor time until a first build has ended.
 es_test(check.rules QUICK COMMAND ${python} tests/check/rules.py)
-es_test(check.format QUICK TIMEOUT 3600 COMMAND ${background} ${dev} format --check)
-es_test(check.headers QUICK TIMEOUT 3600 COMMAND ${background} ${python} tests/check/headers.py build/${native})
-es_test(check.unreached QUICK TIMEOUT 3600 NEEDS build.daemon COMMAND ${background} ${python} tests/check/unreached.py build/${native})
-es_test(check.scripts QUICK TIMEOUT 3600 COMMAND ${background} ${pytest} tests/check)
-es_test(tidy.all USES builds TIMEOUT 3600 COMMAND ${background} ${dev} build clang)
+es_test(check.format QUICK COMMAND ${background} ${dev} format --check)
+es_test(check.headers QUICK COMMAND ${background} ${python} tests/check/headers.py build/${native})
+es_test(check.unreached QUICK NEEDS build.daemon COMMAND ${background} ${python} tests/check/unreached.py build/${native})
+es_test(check.scripts QUICK COMMAND ${background} ${pytest} tests/check)
+es_test(tidy.all USES builds COMMAND ${background} ${dev} build clang)
 
 # --- unit tests, scenarios and the simulator
 
@@ -111,7 +112,7 @@ set(slow_scenarios
     restart_attempts_above_the_count rollback_past_replica_limit small_beside_a_failing_service split_batch
     update_completes_beside_small_boards update_twice_beside_a_dead_board)
 list(TRANSFORM slow_scenarios REPLACE ".+" "tests/scenario/cluster/\\0.txt")
-set(scenario NEEDS build.simulator TIMEOUT 1800 COMMAND ${background} ${programs}/scenario)
+set(scenario NEEDS build.simulator COMMAND ${background} ${programs}/scenario)
 foreach(grammar raft cluster)
   file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} scenario/${grammar}/*.txt)
   list(REMOVE_ITEM files ${slow_scenarios})
@@ -119,7 +120,7 @@ foreach(grammar raft cluster)
 endforeach()
 es_test(scenario.cluster.slow FIRST ${scenario} cluster ${slow_scenarios})
 
-set(simulate NEEDS build.simulator TIMEOUT 3600 COMMAND ${background})
+set(simulate NEEDS build.simulator COMMAND ${background})
 foreach(first 1 26 51 76)
   es_test(sim.seeds.${first} QUICK FIRST ${simulate} ${programs}/simulate --from ${first} --seeds 25)
 endforeach()
@@ -130,7 +131,7 @@ es_test(sim.nodes ${simulate} ${programs}/simulate --nodes 300)
 
 es_test(mutants.apply COMMAND ${dev} mutants --apply-only)
 # One for each kind of test, and for each of the parts whose bugs lose data. `./dev mutants` runs all.
-es_test(mutants.five FIRST TIMEOUT 3600 NEEDS build.units COMMAND ${background} ${dev} mutants
+es_test(mutants.five FIRST NEEDS build.units COMMAND ${background} ${dev} mutants
         commit_by_counting_old_terms vote_before_sync snapshot_misses_tasks scheduler_overcommits_a_byte write_reply_before_apply)
 es_test(fuzz.smoke TIMEOUT 1800 NEEDS build.smoke COMMAND ${dev} fuzz --smoke)
 
@@ -192,7 +193,7 @@ es_test(products.aarch64 QUICK NEEDS build.aarch64 COMMAND ${pytest} tests/toolc
 foreach(preset x86_64 armv7)
   es_test(products.${preset} NEEDS build.${preset} COMMAND ${pytest} tests/toolchain/test_products.py -k ${preset})
 endforeach()
-es_test(products.portability TIMEOUT 3600 NEEDS build.aarch64 build.armv7 build.simulator
+es_test(products.portability NEEDS build.aarch64 build.armv7 build.simulator
         COMMAND ${background} ${pytest} tests/toolchain/test_portability.py)
 
 es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
@@ -200,7 +201,7 @@ es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
 es_test(toolchain.version COMMAND ${pytest} tests/toolchain/test_version.py)
 es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_clangd.py)
 es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
-es_test(toolchain.release USES builds TIMEOUT 3600 NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
+es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
         COMMAND ${background} ${pytest} tests/toolchain/test_release.py)
 
 # Each runs `./dev test` itself, and so has the machine for itself.
