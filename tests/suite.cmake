@@ -193,8 +193,9 @@ es_test(products.aarch64 QUICK NEEDS build.aarch64 COMMAND ${pytest} tests/toolc
 foreach(preset x86_64 armv7)
   es_test(products.${preset} NEEDS build.${preset} COMMAND ${pytest} tests/toolchain/test_products.py -k ${preset})
 endforeach()
+# It builds, with the priority of a build: the virtual boards wait for its lock on the build directory.
 es_test(products.portability NEEDS build.aarch64 build.armv7 build.simulator
-        COMMAND ${background} ${pytest} tests/toolchain/test_portability.py)
+        COMMAND nice -n 10 ${pytest} tests/toolchain/test_portability.py)
 
 es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
 es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
