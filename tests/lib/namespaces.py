@@ -5,7 +5,7 @@ import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from .waiting import wait_for
+from .waiting import TIMEOUT_SCALE, wait_for
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 PR_SET_PDEATHSIG = 1
@@ -64,7 +64,7 @@ class Machine:
                 *(["--pid"] if new_process_tree else []), "--", *command]
 
     def run(self, *command, **options):
-        options.setdefault("timeout", 120)
+        options.setdefault("timeout", 120 * TIMEOUT_SCALE)
         options.setdefault("check", True)
         return subprocess.run(self.inside(*command), capture_output=True, text=True, **options)
 

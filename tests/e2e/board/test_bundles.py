@@ -62,9 +62,11 @@ def expect_applied(board, path, text="Applied bundle"):
 
 
 def state_of(board):
-    """Changes with each write to the data directory."""
-    return {path: path.stat().st_mtime_ns for pattern in ("*", "*/*", "images/*/*")
-            for path in pathlib.Path(board.data_dir).glob(pattern)}
+    """Changes with each commit, and each write to the data directory outside the store. There, a node also saves its
+    network state, up to a minute after a change."""
+    files = {path: path.stat().st_mtime_ns for pattern in ("*", "*/*", "images/*/*")
+             for path in pathlib.Path(board.data_dir).glob(pattern) if path.parent.name != "store"}
+    return files, board.lab["m1"].metric("edgeswarm_raft_commit_index")
 
 
 def wait_until_no_writes(board):
