@@ -112,6 +112,7 @@ def test_older_sequence_refused(lab):
     expect_applied(lab["w1"], path, "To deploy its stacks, apply it on a manager")
     expect_applied(lab["m1"], path)
     wait_for_version(lab, "2")
+    wait_for("the last commit of the update", lambda: lab["m1"].get("/services/shop_web")["UpdateStatus"]["State"] == "completed")
     expect_refused(lab["m1"], release(lab, "1"), "this node already has sequence 2")
     expect_refused(lab["m2"], release(lab, "1"), "the cluster already has sequence 2")
     expect_refused(lab["w1"], create(lab, "twin", "--sequence", "2", "-i", lab.image()), "already has sequence 2")
