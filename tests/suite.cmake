@@ -34,7 +34,7 @@ function(es_test name)
   if(NOT arg_USES)
     set(arg_USES cpus)
   endif()
-  if(arg_COMMAND MATCHES "^nice;") # it gets hardly any processor time while builds and clusters run
+  if(NOT arg_TIMEOUT AND arg_COMMAND MATCHES "^nice;") # it gets hardly any processor time while builds and clusters run
     set(arg_TIMEOUT 7200)
   elseif(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 900)
