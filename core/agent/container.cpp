@@ -45,6 +45,18 @@ std::vector<std::string> merge_env(const std::vector<std::string>& image,
   return env;
 }
 
+// The lines for /etc/hosts, with an address for kHostGateway.
+std::vector<std::string> host_lines(const TaskSpec& spec) {
+  std::vector<std::string> lines = spec.container.hosts;
+  for (std::string& line : lines) {
+    if (!line.starts_with(kHostGateway)) continue;
+    // The node has the gateway's address only while a task has a network of its own.
+    line.replace(0, kHostGateway.size(),
+                 is_attached_to(spec, kHostNetwork) ? "127.0.0.1" : ipv4_text(kTaskGateway));
+  }
+  return lines;
+}
+
 // Adds variables such as "DOCKER_RESOURCE_GPU=2" for the task's reservations, as Docker does.
 void add_generic_resources(const Resources& reservations, std::vector<std::string>& env) {
   for (const auto& [kind, count] : reservations.generic) {
@@ -142,7 +154,7 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
   config.dir = spec.dir.empty() ? image.dir : spec.dir;
   config.user = spec.user.empty() ? image.user : spec.user;
   config.groups = spec.groups;
-  config.hosts = spec.hosts;
+  config.hosts = host_lines(*task.spec);
   config.dns = spec.dns.value_or(DnsConfig{});
   if (image.volumes.size() > kMaxImageVolumes)
     return invalid("image " + spec.image + " declares more than " +

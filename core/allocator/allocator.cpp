@@ -77,14 +77,23 @@ bool wants_vips(const Service& service) {
   return !service.spec.endpoint || service.spec.endpoint->mode != kDnsRoundRobinMode;
 }
 
+// The networks in which a service with this endpoint has a VIP, if they have a free address.
+std::vector<Ref<Network>> vip_networks(const Draft& draft, const Service& service,
+                                       const ServiceEndpoint& endpoint) {
+  if (!wants_vips(service)) return {};
+  std::vector<Ref<Network>> networks = existing_networks(draft, *service.spec.task);
+  if (endpoint.has_ingress_port()) networks.push_back(draft.network_by_name(kIngressName));
+  return networks;
+}
+
 // A service that got no VIP in a full network gets it before its next task gets an address.
 void add_services_without_vip(const Draft& draft, const std::vector<Ref<Task>>& tasks,
                               std::vector<Ref<Service>>& services) {
   for (const Ref<Task>& task : tasks) {
     const Ref<Service> service = draft.service(task->service_id);
     const bool lacks_one =
-        service && wants_vips(*service) &&
-        service->endpoint.vips.size() < existing_networks(draft, *service->spec.task).size();
+        service &&
+        service->endpoint.vips.size() < vip_networks(draft, *service, service->endpoint).size();
     if (lacks_one &&
         std::ranges::none_of(services, [&](const auto& one) { return one->id == service->id; }))
       services.push_back(service);
@@ -118,9 +127,9 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
     nodes = draft.nodes();
     services = draft.services();
   }
+  const Ref<Network> ingress = ensure_ingress(draft, prng);
   add_services_without_vip(draft, tasks, services);
   std::erase_if(nodes, [](const Ref<Node>& node) { return node->network_address.address != 0; });
-  const Ref<Network> ingress = ensure_ingress(draft, prng);
   if (nodes.empty() && services.empty() && tasks.empty()) return;
 
   AddressPool pool(draft);
@@ -158,14 +167,15 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
 ServiceEndpoint Allocator::allocate_endpoint(const Draft& draft, AddressPool& pool,
                                              const Service& service) {
   ServiceEndpoint endpoint{{}, choose_ports(draft, service)};
-  if (!wants_vips(service)) return endpoint;
-  for (const Ref<Network>& network : existing_networks(draft, *service.spec.task)) {
+  for (const Ref<Network>& network : vip_networks(draft, service, endpoint)) {
     const auto& before = service.endpoint.vips;
     const auto kept = std::ranges::find(before, network->id, &NetworkAddress::network);
     if (kept != before.end()) {
       endpoint.vips.push_back(*kept);
     } else if (const auto address = allocate_address(draft, pool, *network)) {
-      endpoint.vips.push_back(address_in(*network, *address));
+      NetworkAddress& vip = endpoint.vips.emplace_back(address_in(*network, *address));
+      vip.prefix_bits = static_cast<uint16_t>(network->subnet.prefix_bits);
+      if (network->spec.ingress) vip.ipv6_prefix = 0;
     }
   }
   return endpoint;
@@ -180,7 +190,11 @@ Ref<Network> Allocator::allocate_addresses(const Draft& draft, AddressPool& pool
   for (const Ref<Network>& network : networks) {
     const auto address = allocate_address(draft, pool, *network);
     if (!address) return network;
-    task.addresses.push_back(address_in(*network, *address));
+    NetworkAddress one = address_in(*network, *address);
+    // With any IPv6 address, programs would prefer this family, also for localhost.
+    if (network == ingress && std::ranges::none_of(task.addresses, &NetworkAddress::ipv6_prefix))
+      one.ipv6_prefix = 0;
+    task.addresses.push_back(one);
   }
   return nullptr;
 }

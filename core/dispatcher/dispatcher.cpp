@@ -154,6 +154,9 @@ void Dispatcher::track(const state::Altered<Network>& network) {
 }
 
 void Dispatcher::track(const state::Altered<Service>& service) {
+  if (service.before && service.after && service.before->spec.labels != service.after->spec.labels &&
+      reads_service_labels(service.after->spec.task->container))
+    changed_services_.insert(service.after->id);
   const auto before = entry_of(service.before);
   const auto after = entry_of(service.after);
   if (before == after) return;
@@ -165,7 +168,7 @@ void Dispatcher::track(const state::Altered<Service>& service) {
     for (const wire::ServiceVip& vip : (*entry)->vips) change.networks.insert(vip.network);
   }
   const auto is_publishing = [](const auto& entry) { return entry && !entry->ports.empty(); };
-  if (is_publishing(before) != is_publishing(after)) publishing_changed_.insert(id);
+  if (is_publishing(before) != is_publishing(after)) changed_services_.insert(id);
 }
 
 void Dispatcher::track(const state::Altered<VolumeCopy>& copy) {
@@ -179,9 +182,10 @@ void Dispatcher::track(const state::Altered<Node>& node) {
                     node.before->description.own_addresses == node.after->description.own_addresses;
   if (!same) changed_peers_.insert(wire::NetworkStateId{node.object().id.bits});
   if (node.before && node.after &&
-      (node.before->description.ipv6_networks != node.after->description.ipv6_networks ||
+      (node.before->description.hostname != node.after->description.hostname ||
+       node.before->description.ipv6_networks != node.after->description.ipv6_networks ||
        node.before->description.overlay_networks != node.after->description.overlay_networks))
-    changed_kernels_.insert(node.object().id);
+    changed_hosts_.insert(node.object().id);
 }
 
 void Dispatcher::track(const state::Altered<Task>& task) {
@@ -215,11 +219,11 @@ void Dispatcher::track(const state::Altered<Task>& task) {
 
 // Marks the changed network state in each session that may need it.
 void Dispatcher::fan_out_changes(const state::Tables& tables) {
-  for (const ServiceId service : publishing_changed_) {
+  for (const ServiceId service : changed_services_) {
     for (const auto& task : tables.tasks_of_service(service))
       network_changes_[wire::NetworkStateId{task->id.bits}].service = service;
   }
-  for (const NodeId node : std::exchange(changed_kernels_, {})) {
+  for (const NodeId node : std::exchange(changed_hosts_, {})) {
     // Its session may have begun before the log had its new description.
     if (const auto own = sessions_.find(node); own != sessions_.end()) {
       for (const NetworkId network : own->second.networks)
@@ -233,7 +237,7 @@ void Dispatcher::fan_out_changes(const state::Tables& tables) {
     }
   }
   for (const auto& [id, change] : std::exchange(network_changes_, {})) fan_out(tables, id, change);
-  publishing_changed_.clear();
+  changed_services_.clear();
   if (changed_peers_.empty()) return;
   for (auto& [node, session] : sessions_) {
     if (session.networks.empty()) continue;
@@ -245,11 +249,11 @@ void Dispatcher::fan_out_changes(const state::Tables& tables) {
 
 void Dispatcher::fan_out(const state::Tables& tables, wire::NetworkStateId id,
                          const Change& change) {
-  if (publishing_changed_.contains(change.service) ||
+  if (changed_services_.contains(change.service) ||
       publishes_ingress_port(tables, change.service)) {
     // The first published port brings a network to all nodes, and the last one takes it away.
     std::set<NodeId>& dirty =
-        publishing_changed_.contains(change.service) ? dirty_ : network_dirty_;
+        changed_services_.contains(change.service) ? dirty_ : network_dirty_;
     for (auto& [node, session] : sessions_) {
       session.changed_network_state.insert(id);
       dirty.insert(node);

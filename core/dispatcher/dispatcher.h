@@ -81,9 +81,11 @@ class Dispatcher {
   std::map<NetworkId, std::set<NodeId>> subscribers_;
   // Changes of the network state since the last flush
   std::map<wire::NetworkStateId, Change> network_changes_;
-  std::set<NodeId> changed_kernels_;  // they have gained or lost IPv6 or VXLAN
-  // Services that have started or stopped publishing ports since the last flush
-  std::set<ServiceId> publishing_changed_;
+  // Since the last flush, the endpoints of all their tasks may have changed. A node has another
+  // host name, or has gained or lost IPv6 or VXLAN. A service has started or stopped publishing
+  // ports, or has other labels for its placeholders.
+  std::set<NodeId> changed_hosts_;
+  std::set<ServiceId> changed_services_;
   std::set<wire::NetworkStateId> changed_peers_;  // sent to all nodes that have a network
   std::set<NodeId> dirty_;          // may need new assignments, or can now get those that wait
   std::set<NodeId> network_dirty_;  // may need new network state only

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
+#include "core/model/placeholders.h"
 #include "core/state/addresses.h"
 
 namespace es::dispatcher {
@@ -11,7 +13,7 @@ namespace {
 bool is_ingress(const PublishedPort& port) { return port.mode == PublishMode::kIngress; }
 
 bool publishes(const state::Ref<Service>& service) {
-  return service && std::ranges::any_of(service->endpoint.ports, is_ingress);
+  return service && service->endpoint.has_ingress_port();
 }
 
 // A node learns nothing about networks in which it has no task.
@@ -39,9 +41,25 @@ bool lacks_tunnel(const state::Ref<Node>& node) {
   return node && !node->description.overlay_networks;
 }
 
+// The host name that the agent gives the container. Empty if the service sets none, or one with
+// which the container cannot start.
+std::string dns_name_of(const state::Tables& tables, const Task& task,
+                        const state::Ref<Node>& host) {
+  if (task.spec->container.hostname.empty() || !host) return {};
+  ContainerSpec container;
+  container.hostname = task.spec->container.hostname;
+  PlaceholderValues values = placeholder_values(task, host->id, host->description);
+  const auto service = tables.service(task.service_id);
+  if (service && reads_service_labels(container)) values.service_labels = service->spec.labels;
+  const bool is_valid = replace_placeholders(container, values).ok() &&
+                        container.hostname.size() <= kMaxContainerHostnameBytes;
+  return is_valid ? lowered(container.hostname) : std::string();
+}
+
 std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, NodeId node,
                                                const std::set<NetworkId>& networks,
-                                               std::optional<wire::Endpoint> endpoint) {
+                                               const state::Ref<Task>& task) {
+  std::optional<wire::Endpoint> endpoint = endpoint_of(task);
   if (!endpoint) return std::nullopt;
   keep_within(networks, endpoint->addresses);
   const auto host = tables.node(endpoint->node);
@@ -54,6 +72,8 @@ std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, Node
   if (endpoint->host_ports.empty() && !publishes(tables.service(endpoint->service)))
     std::erase_if(endpoint->addresses, [](const auto& one) { return !is_shared(one); });
   if (endpoint->addresses.empty()) return std::nullopt;
+  if (std::ranges::any_of(endpoint->addresses, is_shared))
+    endpoint->hostname = dns_name_of(tables, *task, host);
   return wire::NetworkState(std::move(*endpoint));
 }
 
@@ -144,7 +164,7 @@ std::optional<wire::NetworkState> state_for_node(const state::Tables& tables, No
     return network_range_of(state::find_row<Network>(tables.rows<Network>(), NetworkId{id.bits}));
   if (const auto service = tables.service(ServiceId{id.bits}))
     return service_entry_for(networks, entry_of(service));
-  return endpoint_for(tables, node, networks, endpoint_of(tables.task(TaskId{id.bits})));
+  return endpoint_for(tables, node, networks, tables.task(TaskId{id.bits}));
 }
 
 }  // namespace es::dispatcher

@@ -30,7 +30,8 @@ std::optional<wire::NetworkState> state_for_node(const state::Tables& tables, No
 // Returns the service's state for all networks; nothing if it has neither networks nor ingress
 // ports, or is null.
 std::optional<wire::ServiceEntry> entry_of(const state::Ref<Service>& service);
-// Returns the task's state for all networks; nothing if it has no address, or is null.
+// Returns the task's state for all networks, without its host name; nothing if it has no address,
+// or is null.
 std::optional<wire::Endpoint> endpoint_of(const state::Ref<Task>& task);
 
 }  // namespace es::dispatcher

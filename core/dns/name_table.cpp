@@ -1,7 +1,6 @@
 #include "core/dns/name_table.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "core/base/ascii.h"
 
@@ -113,6 +112,7 @@ void NameTable::add(const wire::Endpoint& endpoint) {
     else
       owners_.insert(position, {one.address, added});
   }
+  if (!added->hostname.empty()) hostnames_.emplace(added->hostname, added->id);
   auto& tasks = tasks_[added->service];
   tasks.reserve(tasks.size() + 1);  // no more: there may be many services
   tasks.insert(std::ranges::lower_bound(tasks, added->id, {}, &wire::Endpoint::id), added);
@@ -129,6 +129,7 @@ void NameTable::remove(wire::NetworkStateId state_id) {
       const auto owner = owner_of(one.address);
       if (owner != owners_.end() && *owner == Owner(one.address, endpoint)) owners_.erase(owner);
     }
+    hostnames_.erase({endpoint->hostname, endpoint->id});
     replaced_.push_back(*endpoint);
     endpoints_.erase(lower_bound_of(endpoint->id));
   }
@@ -164,13 +165,23 @@ const wire::Endpoint* NameTable::task(TaskId id) const {
   return found == endpoints_.end() || (*found)->id != id ? nullptr : found->get();
 }
 
-std::vector<const wire::Endpoint*> NameTable::running_tasks(ServiceId id) const {
-  std::vector<const wire::Endpoint*> running;
+std::span<const wire::Endpoint* const> NameTable::tasks_of(ServiceId id) const {
   const auto tasks = tasks_.find(id);
-  if (tasks == tasks_.end()) return running;
-  std::ranges::copy_if(tasks->second, std::back_inserter(running), &wire::Endpoint::is_running);
+  if (tasks == tasks_.end()) return {};
+  return tasks->second;
+}
+
+// See running_tasks().
+void NameTable::keep_serving(std::vector<const wire::Endpoint*>& tasks) const {
+  std::erase_if(tasks, [](const auto* task) { return !task->is_running; });
   const auto is_lost = [&](const auto* task) { return lost_nodes_.contains(task->node); };
-  if (!std::ranges::all_of(running, is_lost)) std::erase_if(running, is_lost);
+  if (!std::ranges::all_of(tasks, is_lost)) std::erase_if(tasks, is_lost);
+}
+
+std::vector<const wire::Endpoint*> NameTable::running_tasks(ServiceId id) const {
+  const auto all = tasks_of(id);
+  std::vector<const wire::Endpoint*> running(all.begin(), all.end());
+  keep_serving(running);
   return running;
 }
 
@@ -239,18 +250,26 @@ std::optional<Answer> NameTable::resolve(TaskId client, const Query& query) {
 
 std::optional<Answer> NameTable::find(const std::vector<NetworkAddress>& attachments,
                                       std::string_view name) {
+  if (auto found = find_in_networks(attachments, name, &NameTable::find_service)) return found;
+  if (auto found = find_task(attachments, name)) return found;
+  if (auto found = find_ptr(attachments, name)) return found;
+  return find_in_networks(attachments, name, &NameTable::find_hostname);
+}
+
+// Looks for "name" in each network, and then for "name.network".
+std::optional<Answer> NameTable::find_in_networks(const std::vector<NetworkAddress>& attachments,
+                                                  std::string_view name, Finder finder) {
   for (const NetworkAddress& attachment : attachments) {
-    if (auto found = find_service(attachment.network, name)) return found;
+    if (auto found = (this->*finder)(attachment.network, name)) return found;
   }
   const size_t dot = std::min(name.rfind('.'), name.size());
   for (const NetworkAddress& attachment : attachments) {
     const auto range = ranges_.find(attachment.network);
     if (dot == name.size() || range == ranges_.end()) continue;
     if (lowered(range->second.name) != name.substr(dot + 1)) continue;
-    if (auto found = find_service(attachment.network, name.substr(0, dot))) return found;
+    if (auto found = (this->*finder)(attachment.network, name.substr(0, dot))) return found;
   }
-  if (auto found = find_task(attachments, name)) return found;
-  return find_ptr(attachments, name);
+  return std::nullopt;
 }
 
 std::optional<Answer> NameTable::find_service(NetworkId network, std::string_view name) {
@@ -272,13 +291,35 @@ std::optional<Answer> NameTable::find_service(NetworkId network, std::string_vie
       if (address != nullptr) answer.addresses.push_back(address->address);
     }
   }
-  if (!answer.addresses.empty()) {
-    const size_t first = rotation_++ % answer.addresses.size();
-    std::rotate(answer.addresses.begin(),
-                answer.addresses.begin() + static_cast<std::ptrdiff_t>(first),
-                answer.addresses.end());
-  }
+  rotate(answer);
   return answer;
+}
+
+std::optional<Answer> NameTable::find_hostname(NetworkId network, std::string_view name) {
+  std::vector<const wire::Endpoint*> tasks;
+  for (auto one = hostnames_.lower_bound({name, TaskId()});
+       one != hostnames_.end() && one->first == name; ++one) {
+    const wire::Endpoint* const endpoint = task(one->second);
+    const NetworkAddress* const address = address_in(endpoint->addresses, network);
+    if (address != nullptr && is_shared(*address)) tasks.push_back(endpoint);
+  }
+  keep_serving(tasks);
+  if (tasks.empty()) return std::nullopt;
+  Answer answer;
+  answer.ipv6_prefix = ipv6_prefix(network);
+  for (const wire::Endpoint* endpoint : tasks) {
+    for (const NetworkAddress& one : endpoint->addresses) {
+      if (one.network == network) answer.addresses.push_back(one.address);
+    }
+  }
+  rotate(answer);
+  return answer;
+}
+
+void NameTable::rotate(Answer& answer) {
+  if (answer.addresses.empty()) return;
+  const auto first = static_cast<std::ptrdiff_t>(rotation_++ % answer.addresses.size());
+  std::rotate(answer.addresses.begin(), answer.addresses.begin() + first, answer.addresses.end());
 }
 
 std::optional<Answer> NameTable::find_task(const std::vector<NetworkAddress>& attachments,

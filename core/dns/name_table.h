@@ -6,6 +6,7 @@
 //   tasks.web                   each of its tasks
 //   web.backend                 the service in this one of several networks
 //   web.1.<task ID>             one task; also <task ID>, or its first 12 characters
+//   broker, broker.backend      each task with this host name, unless it is one of the names above
 //
 // A task finds only what is in one of its own networks.
 
@@ -15,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,6 +59,8 @@ class NameTable {
   // because this node may be the one that is isolated.
   std::vector<const wire::Endpoint*> running_tasks(ServiceId id) const;
   std::vector<const wire::Endpoint*> tasks_on(NodeId node) const;
+  // Also those that start or stop. Valid until the next update().
+  std::span<const wire::Endpoint* const> tasks_of(ServiceId id) const;
   // The service with this ID, or that of the task with this ID; empty: none.
   ServiceId service_of(wire::NetworkStateId state_id) const;
 
@@ -87,7 +91,13 @@ class NameTable {
 
   std::optional<Answer> resolve(TaskId client, const Query& query);
   std::optional<Answer> find(const std::vector<NetworkAddress>& attachments, std::string_view name);
+  using Finder = std::optional<Answer> (NameTable::*)(NetworkId network, std::string_view name);
+  std::optional<Answer> find_in_networks(const std::vector<NetworkAddress>& attachments,
+                                         std::string_view name, Finder finder);
   std::optional<Answer> find_service(NetworkId network, std::string_view name);
+  std::optional<Answer> find_hostname(NetworkId network, std::string_view name);
+  void keep_serving(std::vector<const wire::Endpoint*>& tasks) const;
+  void rotate(Answer& answer);
   std::optional<Answer> find_task(const std::vector<NetworkAddress>& attachments,
                                   std::string_view name);
   std::optional<Answer> find_ptr(const std::vector<NetworkAddress>& attachments,
@@ -98,6 +108,7 @@ class NameTable {
   std::map<ServiceId, wire::ServiceEntry> services_;
   Endpoints endpoints_;
   std::set<Name> names_;
+  std::set<std::pair<std::string_view, TaskId>> hostnames_;  // the texts are in endpoints_
   std::map<ServiceId, std::vector<const wire::Endpoint*>> tasks_;  // by ID; no list is empty
   std::vector<Owner> owners_;                                      // by address
   std::vector<wire::Endpoint> replaced_;                           // by the present update

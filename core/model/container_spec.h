@@ -46,6 +46,8 @@ struct DnsConfig {
   bool operator==(const DnsConfig&) const = default;
 };
 
+constexpr size_t kMaxContainerHostnameBytes = 64;  // see sethostname(2)
+
 struct ContainerSpec {
   std::string image;
   Labels labels;

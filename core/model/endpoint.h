@@ -2,6 +2,7 @@
 // How clients reach a service: by its name, by a virtual IP (VIP) in each of its networks, and by
 // published ports of the nodes.
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <string>
@@ -74,8 +75,13 @@ struct EndpointSpec {
 
 // What the cluster has chosen for a service.
 struct ServiceEndpoint {
-  std::vector<NetworkAddress> vips;  // at most one in each network
+  // At most one in each network. The one in the ingress network is only shown; nothing leads there.
+  std::vector<NetworkAddress> vips;
   std::vector<PublishedPort> ports;  // none is 0
+
+  bool has_ingress_port() const {
+    return std::ranges::count(ports, PublishMode::kIngress, &PublishedPort::mode) > 0;
+  }
 
   static constexpr auto fields() {
     using S = ServiceEndpoint;

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "core/base/fields.h"
 #include "core/base/id.h"
@@ -20,6 +22,12 @@ constexpr uint16_t kEncryptedPort = 4790;    // WireGuard
 // The network of all nodes, and of all tasks that have a network interface of their own. Nodes pass
 // connections to published ports on to tasks there. Tasks cannot reach one another in it.
 constexpr const char* kIngressName = "ingress";
+
+// The default gateway of all tasks, at which each reaches its own node: 169.254.0.1. No host on the
+// LAN chooses an address of this /24 (RFC 3927 §2.1).
+constexpr uint32_t kTaskGateway = 0xa9fe0001;
+// Stands for the task's node in ContainerSpec::hosts, instead of an address.
+constexpr std::string_view kHostGateway = "host-gateway";
 
 struct NetworkSpec {
   std::string name;
@@ -87,5 +95,17 @@ struct NetworkAddress {
 
 // Other tasks can be reached from this address.
 inline bool is_shared(const NetworkAddress& address) { return address.prefix_bits < 32; }
+
+// Returns those addresses of a task that the API shows. Tools connect to each of them. So, as in
+// Docker, the ingress network appears only with IPv4, and only if the service `publishes` a port in
+// ingress mode.
+inline std::vector<NetworkAddress> listed_addresses(std::vector<NetworkAddress> addresses,
+                                                    bool publishes) {
+  if (!publishes) std::erase_if(addresses, [](const auto& one) { return !is_shared(one); });
+  for (NetworkAddress& one : addresses) {
+    if (!is_shared(one)) one.ipv6_prefix = 0;
+  }
+  return addresses;
+}
 
 }  // namespace es

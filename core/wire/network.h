@@ -100,13 +100,14 @@ struct Endpoint {
   bool is_running = false;  // and is not about to stop
   std::vector<NetworkAddress> addresses;
   std::vector<PublishedPort> host_ports;  // only of tasks of the receiver
+  std::string hostname = {};              // in lower case; empty: the service sets none
 
   static constexpr auto fields() {
     using E = Endpoint;
     return field_list(field(1, "ID", &E::id), field(2, "Node", &E::node),
                       field(3, "Service", &E::service), field(4, "Slot", &E::slot),
                       field(5, "Addresses", &E::addresses), field(6, "IsRunning", &E::is_running),
-                      field(7, "HostPorts", &E::host_ports));
+                      field(7, "HostPorts", &E::host_ports), field(8, "Hostname", &E::hostname));
   }
   bool operator==(const Endpoint&) const = default;
 };

@@ -46,7 +46,9 @@ TaskStatus latest_status(const Backends& backends, NodeId self, const Task& task
 // The networks of a task, with its addresses there.
 Json attachments_document(const state::Tables& tables, const Task& task) {
   Json list = Json::array();
-  for (const NetworkAddress& one : task.addresses) {
+  const auto service = tables.service(task.service_id);
+  const bool publishes = service && service->endpoint.has_ingress_port();
+  for (const NetworkAddress& one : listed_addresses(task.addresses, publishes)) {
     const auto network = state::find_row<Network>(tables.rows<Network>(), one.network);
     if (!network) continue;
     Json described = json::write(network->meta);

@@ -12,6 +12,7 @@
 #include "core/model/address.h"
 #include "core/model/capability.h"
 #include "core/model/image_reference.h"
+#include "core/model/network.h"
 #include "core/model/signal_name.h"
 #include "core/model/volume.h"
 #include "core/orchestrator/commands/validate.h"
@@ -20,7 +21,6 @@ namespace es::orchestrator {
 
 namespace {
 
-constexpr size_t kMaxHostnameBytes = 64;   // see sethostname(2)
 constexpr int64_t kMaxOomScoreAdj = 1000;  // see proc(5)
 
 // `path` is absolute.
@@ -84,7 +84,9 @@ Status validate_host(const std::string& line) {
   const size_t end = line.find_first_of(" \t");
   const bool has_name =
       end != std::string::npos && line.find_first_not_of(" \t", end) != std::string::npos;
-  if (has_name && line.find('\n') == std::string::npos && is_numeric_ip(line.substr(0, end)))
+  const std::string address = line.substr(0, end);
+  if (has_name && line.find('\n') == std::string::npos &&
+      (is_numeric_ip(address) || address == kHostGateway))
     return {};
   return invalid("ContainerSpec: host \"" + shortened(line) +
                  "\" must be an IP address and a name, separated by a space");
@@ -130,9 +132,9 @@ Status validate_strings(const ContainerSpec& container) {
     if (std::ranges::any_of(*strings, has_nul))
       return invalid("ContainerSpec: a command, argument or variable contains a zero byte");
   }
-  if (container.hostname.size() > kMaxHostnameBytes)
+  if (container.hostname.size() > kMaxContainerHostnameBytes)
     return invalid("ContainerSpec: a host name can have at most " +
-                   std::to_string(kMaxHostnameBytes) + " characters");
+                   std::to_string(kMaxContainerHostnameBytes) + " characters");
   for (const std::string& variable : container.env) {
     if (variable.empty() || variable.front() == '=')
       return invalid("ContainerSpec: invalid environment variable: \"" + shortened(variable) +

@@ -26,6 +26,11 @@ std::string hairpin_key(const std::pair<uint32_t, uint32_t>& hairpin) {
   return IpAddress(hairpin.first).bytes() + IpAddress(hairpin.second).bytes();
 }
 
+std::string target_key(const IpAddress& address, const PortKey& port) {
+  return address.bytes() + nft::protocol_bytes(port.first) +
+         nft::port_bytes(static_cast<uint16_t>(port.second));
+}
+
 }  // namespace
 
 void Balancer::Frontend::add(const NetworkAddress& task, uint16_t target_port) {
@@ -66,6 +71,9 @@ void Balancer::mark_changed(const std::vector<wire::NetworkState>& state,
   for (const wire::NetworkState& item : state) {
     if (const auto* service = std::get_if<wire::ServiceEntry>(&item)) changed_.insert(service->id);
     if (const auto* task = std::get_if<wire::Endpoint>(&item)) changed_.insert(task->service);
+    const auto* node = std::get_if<wire::PeerRecord>(&item);
+    if (node == nullptr || !node->is_self || std::exchange(self_, node->id) == node->id) continue;
+    for (const wire::Endpoint* own : names_.tasks_on(self_)) changed_.insert(own->service);
   }
   changed_.erase(ServiceId());
 }
@@ -88,6 +96,7 @@ void Balancer::forget_rules() {
   for (auto& [id, rules] : installed_) {
     rules.frontends.clear();
     rules.hairpins.clear();
+    rules.targets.clear();
   }
 }
 
@@ -104,7 +113,8 @@ std::vector<Message> Balancer::changes() {
   for (const ServiceId id : changed) {
     ServiceRules after = rules_for(id);
     ServiceRules before = std::exchange(installed_[id], after);
-    if (after.frontends.empty() && after.ports.empty()) installed_.erase(id);
+    if (after.frontends.empty() && after.ports.empty() && after.targets.empty())
+      installed_.erase(id);
     steps.emplace_back(std::move(before), std::move(after));
   }
   std::vector<Message> messages;
@@ -133,6 +143,7 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
   if (const wire::ServiceEntry* const service = names_.service(id)) {
     for (const wire::ServiceVip& service_vip : service->vips) add_vip(service_vip, tasks, rules);
     for (const PublishedPort& port : service->ports) add_port(port, id, tasks, rules);
+    rules.targets = targets_of(*service);
   }
   for (const wire::Endpoint* task : tasks) {
     for (const PublishedPort& port : task->host_ports) add_port(port, id, {task}, rules);
@@ -142,6 +153,21 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
                        rules.hairpins.end());
   rules.hairpins.shrink_to_fit();
   return rules;
+}
+
+// Includes tasks that start or stop, because other nodes learn of this earlier or later than this
+// one. Also includes ports that this node cannot publish itself.
+std::vector<Balancer::Target> Balancer::targets_of(const wire::ServiceEntry& service) const {
+  std::set<Target> targets;
+  for (const wire::Endpoint* task : names_.tasks_of(service.id)) {
+    const auto ingress = std::ranges::find_if_not(task->addresses, is_shared);
+    if (task->node != self_ || ingress == task->addresses.end()) continue;
+    for (const IpAddress& address : addresses_of(*ingress)) {
+      for (const PublishedPort& port : service.ports)
+        targets.emplace(address, PortKey(port.protocol, port.target));
+    }
+  }
+  return {targets.begin(), targets.end()};
 }
 
 void Balancer::add_vip(const wire::ServiceVip& service_vip,
@@ -202,6 +228,11 @@ void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after,
       if (frontend.has(family) && !stays) remove_frontend(frontend, family, messages);
     }
   }
+  for (const Target& target : before.targets) {
+    if (std::ranges::binary_search(after.targets, target)) continue;
+    nft::Elements elements = nft::Elements::remove_from(target.first.family, kTargetPortSet);
+    messages.push_back(std::move(elements.put(target_key(target.first, target.second))).take());
+  }
   for (const Family family : kFamilies) {
     for (const Hairpin& hairpin : before.hairpins) {
       if (!before.has(family, hairpin) || after.has(family, hairpin)) continue;
@@ -226,6 +257,11 @@ void Balancer::add_new(const ServiceRules& before, const ServiceRules& after,
     }
     if (is_new && frontend.vip == 0 && frontend.accepts_udp())
       stale_.ports.insert(static_cast<uint16_t>(frontend.port.second));
+  }
+  for (const Target& target : after.targets) {
+    if (std::ranges::binary_search(before.targets, target)) continue;
+    nft::Elements elements = nft::Elements::add_to(target.first.family, kTargetPortSet);
+    messages.push_back(std::move(elements.put(target_key(target.first, target.second))).take());
   }
   for (const Family family : kFamilies) {
     for (const Hairpin& hairpin : after.hairpins) {

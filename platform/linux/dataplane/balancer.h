@@ -31,6 +31,9 @@ constexpr const char* kPublishedPortMap = "published_ports";  // nft::kPortToCha
 constexpr const char* kLocalhostPortMap = "ports_at_localhost";
 // Hairpin connections, whose backend is the client itself: pairs of source and backend address.
 constexpr const char* kHairpinSet = "echoes";  // nft::kAddressPairs
+// Where other nodes may pass connections to published ports on to: the target ports, at the ingress
+// addresses of this node's tasks.
+constexpr const char* kTargetPortSet = "target_ports";  // nft::kAddressesAndPorts
 // Counts UDP flows that were sent to a backend.
 constexpr const char* kUdpCounter = "datagrams";
 
@@ -97,10 +100,12 @@ class Balancer {
     bool accepts_udp() const;
   };
   using Hairpin = std::pair<uint32_t, uint32_t>;  // the last 32 bits of the source and destination
+  using Target = std::pair<IpAddress, PortKey>;   // an element of kTargetPortSet
   struct ServiceRules {
     std::vector<Frontend> frontends;
     std::vector<Hairpin> hairpins;  // in order, each once
     std::vector<PortKey> ports;
+    std::vector<Target> targets;  // in order, each once
 
     bool has(Family family, const Hairpin& hairpin) const;
   };
@@ -110,6 +115,7 @@ class Balancer {
                       const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
   void add_port(const PublishedPort& port, ServiceId service,
                 const std::vector<const wire::Endpoint*>& tasks, ServiceRules& rules);
+  std::vector<Target> targets_of(const wire::ServiceEntry& service) const;
   void release_ports(ServiceId id);
   void remove_old(const ServiceRules& before, const ServiceRules& after,
                   std::vector<Message>& messages);
@@ -123,6 +129,7 @@ class Balancer {
                               std::vector<Message>& messages);
 
   const dns::NameTable& names_;
+  NodeId self_;
   ReservedPorts reserved_;
   std::set<ServiceId> changed_;
   ConntrackFilter stale_;

@@ -98,9 +98,13 @@ void add_forward(const Table& table) {
   }
   chain.add(chain.rule().ct_state_established().accept());
   chain.add_reject(chain.rule().iifname(kConfinedDevicePrefix).ct_mark_any(kPublishedMark));
-  chain.add(chain.rule().ct_mark_any(kPublishedMark | kReturnMark).accept());
-  for (const IpRange& range : table.of_family(table.rules.ingress))
-    chain.add(chain.rule().iifname(kOverlayDevice).saddr(range).daddr(range).accept());
+  chain.add(chain.rule().ct_mark_any(kPublishedMark).accept());
+  // Any user of another node can send these packets, so they reach only what is published anyway.
+  chain.add(chain.rule().ct_mark_any(kReturnMark).daddr_dport_in(kTargetPortSet).accept());
+  for (const IpRange& range : table.of_family(table.rules.ingress)) {
+    chain.add(
+        chain.rule().iifname(kOverlayDevice).saddr(range).daddr_dport_in(kTargetPortSet).accept());
+  }
   // Only from these devices: a host on the LAN could spoof an address of the network.
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice}) {
     for (const IpRange& range : networks)
@@ -247,6 +251,7 @@ void add_sets(const Table& table) {
   add_set(kPublishedPortMap, nft::kPortToChain);
   add_set(kLocalhostPortMap, nft::kPortToChain);
   add_set(kHairpinSet, nft::kAddressPairs);
+  add_set(kTargetPortSet, nft::kAddressesAndPorts);
   add_set(kOwnAddresses, nft::kAddresses);
   for (const std::string& bytes : table.rules.own_addresses)
     add_address(table, kOwnAddresses, bytes);

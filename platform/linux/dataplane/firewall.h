@@ -40,6 +40,7 @@ struct FirewallSpec {
 // - Tasks can open connections to the outside world, masqueraded, unless they are only in internal
 //   networks.
 // - Other hosts can open connections to published ports, but not directly to a task.
+// - In the ingress network, other nodes reach only the target ports of published ports.
 Result<bool> install_firewall(NetlinkSocket& socket, const FirewallSpec& rules,
                               std::vector<Message> frontends, bool has_udp_flows);
 void remove_firewall(NetlinkSocket& socket);

@@ -27,8 +27,7 @@ constexpr const char* kLoopback = "lo";
 constexpr const char* kInner = "eth0";
 // Every task has the same gateway, because only the two ends of a veth pair can see it. The gateway
 // has no address of its own network: it must not take one of the task's networks.
-constexpr IpAddress kGateways[] = {0xa9fe0101,
-                                   {uint64_t{0xfe80} << 48, 1}};  // 169.254.1.1, fe80::1
+constexpr IpAddress kGateways[] = {kTaskGateway, {uint64_t{0xfe80} << 48, 1}};  // fe80::1
 constexpr Mac kGatewayMac{0x02, 0x65, 0x73, 0x00, 0x00, 0x01};
 
 // Names of devices have at most 15 characters. The start of an ID is random.
@@ -80,11 +79,15 @@ Status TaskNetwork::set_up_outside(const std::string& name,
   std::vector<Message> messages;
   messages.push_back(bring_up(device));
   if (has_ipv6_) messages.push_back(add_ipv6_loopback(device));
+  messages.push_back(add_local_route(device, kTaskGateway));
   const Mac mac = mac_of(addresses.front().address);
   for (const NetworkAddress& one : addresses) {
     for (const IpAddress& address : addresses_of(one)) {
       messages.push_back(add_neighbour(device, address, mac));
-      messages.push_back(add_route(device, address));
+      // A UDP server of the node must reply from the address that the task has used.
+      messages.push_back(address.family == Family::kIpv4
+                             ? add_route(device, address, IpAddress(kTaskGateway))
+                             : add_route(device, address));
     }
   }
   return socket.request(std::move(messages), "cannot set up the route to the task");
@@ -94,6 +97,10 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
   NetlinkSocket socket(NETLINK_ROUTE);
   ES_TRY(const int loopback, index_of(kLoopback));
   ES_TRY(const int device, index_of(kInner));
+  // Even a link-local address would make getaddrinfo(3) return IPv6 addresses (AI_ADDRCONFIG).
+  const std::string disable_ipv6 = std::string("/proc/sys/net/ipv6/conf/") + kInner + "/disable_ipv6";
+  if (std::ranges::none_of(addresses, &NetworkAddress::ipv6_prefix) && os::exists(disable_ipv6))
+    ES_CHECK(os::write_small_file(disable_ipv6, "1"));
   std::vector<Message> messages;
   messages.push_back(bring_up(loopback));
   messages.push_back(bring_up(device));
@@ -120,6 +127,9 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
       }
     }
     messages.push_back(add_default_route(device, gateway, default_source));
+    // The gateway has published ports, too.
+    if (gateway.family == Family::kIpv4)
+      messages.push_back(add_route(device, gateway, default_source));
   }
   ES_CHECK(socket.request(std::move(messages), "cannot set up the network of the task"));
   return redirect_dns_port();

@@ -64,11 +64,13 @@ Json network_settings(const Backends& backends, const Task& task) {
                {"IPPrefixLen", one.prefix_bits}};
     if (one.ipv6_prefix == 0) continue;
     network["GlobalIPv6Address"] = ipv6_text(ipv6_bytes(one.ipv6_prefix, one.address));
-    network["GlobalIPv6PrefixLen"] = is_shared(one) ? 64 : 128;
+    network["GlobalIPv6PrefixLen"] = 64;
   }
   for (const NetworkAttachmentConfig& one : task.spec->networks) {
     if (!NetworkId::parse(one.target)) networks[one.target] = Json::object();
   }
+  // Without an address, because no other task reaches it there.
+  if (networks.empty() && task.spec->networks.empty()) networks[kBridgeNetwork] = Json::object();
   return {{"Ports", std::move(ports)}, {"Networks", std::move(networks)}};
 }
 

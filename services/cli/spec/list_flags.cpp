@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "core/model/address.h"
+#include "core/model/network.h"
 #include "services/cli/args/file_text.h"
 #include "services/cli/args/mount_text.h"
 #include "services/cli/args/port_text.h"
@@ -190,9 +191,10 @@ Result<std::string> host_entry(const std::string& text) {
   const size_t colon = text.find(':');
   if (colon == std::string::npos || colon == 0 || colon + 1 == text.size())
     return invalid("must be NAME:IP");
-  if (!is_numeric_ip(text.substr(colon + 1)))
-    return invalid("\"" + text.substr(colon + 1) + "\" is not an IP address; use NAME:IP");
-  return text.substr(colon + 1) + " " + text.substr(0, colon);
+  const std::string address = text.substr(colon + 1);
+  if (!is_numeric_ip(address) && address != kHostGateway)
+    return invalid("\"" + address + "\" is not an IP address; use NAME:IP or NAME:host-gateway");
+  return address + " " + text.substr(0, colon);
 }
 
 Status add_host(Json& spec, const std::string& text) {

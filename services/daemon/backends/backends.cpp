@@ -116,10 +116,18 @@ std::vector<Network> LocalTasks::local_networks() const {
 
 std::vector<Task> LocalTasks::local_tasks() const {
   std::vector<Task> tasks;
+  const runtime::ContainerRuntime* const runtime = node_.containers.runtime();
+  const auto publishes = [&](ServiceId id) {
+    if (runtime == nullptr) return false;
+    const wire::ServiceEntry* const service = runtime->network().name_server().names().service(id);
+    return service != nullptr && !service->ports.empty();
+  };
   if (const Member* member = node_.member.get()) {
     for (const auto& [id, local] : member->node().agent().tasks()) {
       tasks.push_back(local.task);
       tasks.back().status = local.status;
+      tasks.back().addresses =
+          listed_addresses(local.task.addresses, publishes(local.task.service_id));
     }
   }
   return tasks;

@@ -100,10 +100,12 @@ Message add_neighbour(int device, const IpAddress& address, const Mac& mac) {
   return message;
 }
 
-Message add_route(int device, const IpAddress& destination) {
+Message add_route(int device, const IpAddress& destination,
+                  const std::optional<IpAddress>& source) {
   rtmsg header = route_header(destination.family, RT_SCOPE_LINK);
   header.rtm_dst_len = destination.bits();
   Message message(RTM_NEWROUTE, kReplace, header);
+  if (source) message.add(RTA_PREFSRC, source->bytes());
   message.add(RTA_DST, destination.bytes());
   message.add_number(RTA_OIF, device);
   return message;
@@ -201,14 +203,15 @@ Message add_default_route(int device, const IpAddress& gateway,
   return message;
 }
 
-Message add_ipv6_loopback(int device) {
-  const IpAddress loopback(0, 1);
-  rtmsg header = route_header(Family::kIpv6, RT_SCOPE_HOST);
+Message add_ipv6_loopback(int device) { return add_local_route(device, IpAddress(0, 1)); }
+
+Message add_local_route(int device, const IpAddress& address) {
+  rtmsg header = route_header(address.family, RT_SCOPE_HOST);
   header.rtm_table = RT_TABLE_LOCAL;
   header.rtm_type = RTN_LOCAL;
-  header.rtm_dst_len = loopback.bits();
+  header.rtm_dst_len = address.bits();
   Message message(RTM_NEWROUTE, kReplace, header);
-  message.add(RTA_DST, loopback.bytes());
+  message.add(RTA_DST, address.bytes());
   message.add_number(RTA_OIF, device);
   // The route of the loopback device comes first. Two with the same priority would replace each
   // other.

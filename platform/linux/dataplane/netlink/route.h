@@ -33,8 +33,9 @@ Message set_mtu(int device, uint32_t mtu);
 Message add_address(int device, const IpAddress& address);
 // A permanent neighbour entry, so that the device needs no ARP or NDP.
 Message add_neighbour(int device, const IpAddress& address, const Mac& mac);
-// A host route through the device.
-Message add_route(int device, const IpAddress& destination);
+// A host route through the device. `source`: the preferred source address, which must be local.
+Message add_route(int device, const IpAddress& destination,
+                  const std::optional<IpAddress>& source = {});
 // A route to `range` through the gateway. Packets get this source address, and are not larger than
 // `mtu`.
 Message add_route(int device, const IpRange& range, const IpAddress& gateway,
@@ -61,6 +62,9 @@ Message add_tunnel_route(int device, const IpAddress& destination, const IpAddre
 Message add_default_route(int device, const IpAddress& gateway,
                           const std::optional<IpAddress>& source = {});
 
+// Makes the address local for as long as the device exists. Unlike with add_address(), no program
+// finds it among the addresses of interfaces.
+Message add_local_route(int device, const IpAddress& address);
 // Lets packets from the device go to ::1, as route_localnet does for 127.0.0.0/8: programs of the
 // node use published ports from there. The kernel still drops packets that were sent to or from
 // ::1.

@@ -40,13 +40,16 @@ uint32_t size_of(Family family, Part part) {
 }
 
 // A type of several parts has six bits for each.
-uint32_t type_of(Family family, const Part (&parts)[2]) {
-  const uint32_t first = type_of(family, parts[0]);
-  return parts[1] == Part::kNone ? first : first << 6 | type_of(family, parts[1]);
+uint32_t type_of(Family family, const Part (&parts)[3]) {
+  uint32_t type = 0;
+  for (const Part part : parts) {
+    if (part != Part::kNone) type = type << 6 | type_of(family, part);
+  }
+  return type;
 }
 
-uint32_t size_of(Family family, const Part (&parts)[2]) {
-  return size_of(family, parts[0]) + size_of(family, parts[1]);
+uint32_t size_of(Family family, const Part (&parts)[3]) {
+  return size_of(family, parts[0]) + size_of(family, parts[1]) + size_of(family, parts[2]);
 }
 
 template <class Number>

@@ -13,14 +13,15 @@ namespace es::dataplane::nft {
 
 enum class Part : uint8_t { kNone, kNumber, kAddress, kLastBits, kProtocol, kPort, kChain };
 
-// The types of key and value, each a concatenation of up to two parts. Their size depends on the
+// The types of key and value, each a concatenation of up to three parts. Their size depends on the
 // family.
 struct SetType {
-  Part key[2];
-  Part value[2];  // kNone: the elements have no values
+  Part key[3];
+  Part value[3];  // kNone: the elements have no values
 };
 constexpr SetType kAddresses{{Part::kAddress}, {}};
 constexpr SetType kAddressPairs{{Part::kLastBits, Part::kLastBits}, {}};  // 32 of each
+constexpr SetType kAddressesAndPorts{{Part::kAddress, Part::kProtocol, Part::kPort}, {}};
 constexpr SetType kAddressToChain{{Part::kAddress}, {Part::kChain}};
 constexpr SetType kPortToChain{{Part::kProtocol, Part::kPort}, {Part::kChain}};
 constexpr SetType kNumberToAddressAndPort{{Part::kNumber}, {Part::kAddress, Part::kPort}};

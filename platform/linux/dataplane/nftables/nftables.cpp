@@ -340,6 +340,15 @@ Rule& Rule::saddr_daddr_in(const std::string& pairs) {
   return lookup(pairs, 0, std::nullopt);
 }
 
+Rule& Rule::daddr_dport_in(const std::string& set) {
+  load_address(kDestination, kRegister).add("meta", [&] {
+    add_u32(message_, NFTA_META_DREG, after_address());
+    add_u32(message_, NFTA_META_KEY, NFT_META_L4PROTO);
+  });
+  return load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kDestinationPort, 2, after_address() + 1)
+      .lookup(set, 0, std::nullopt);
+}
+
 Rule& Rule::dnat_round_robin(const AnonymousMap& backends) {
   add("numgen", [&] {
     add_u32(message_, NFTA_NG_DREG, kRegister);

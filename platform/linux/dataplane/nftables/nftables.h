@@ -86,6 +86,8 @@ class Rule {
   Rule& counter_name(const std::string& counter);  // counter name COUNTER; see new_counter()
   // ip saddr . ip daddr @SET (kAddressPairs); compares the last 32 bits of each.
   Rule& saddr_daddr_in(const std::string& pairs);
+  // ip daddr . meta l4proto . th dport @SET (kAddressesAndPorts)
+  Rule& daddr_dport_in(const std::string& set);
   // ip daddr vmap @MAP (kAddressToChain)
   Rule& vmap_daddr(const std::string& map);
   // fib daddr type local meta l4proto . th dport vmap @MAP (kPortToChain)
