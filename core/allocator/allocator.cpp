@@ -91,9 +91,8 @@ void add_services_without_vip(const Draft& draft, const std::vector<Ref<Task>>& 
                               std::vector<Ref<Service>>& services) {
   for (const Ref<Task>& task : tasks) {
     const Ref<Service> service = draft.service(task->service_id);
-    const bool lacks_one =
-        service &&
-        service->endpoint.vips.size() < vip_networks(draft, *service, service->endpoint).size();
+    const bool lacks_one = service && service->endpoint.vips.size() <
+                                          vip_networks(draft, *service, service->endpoint).size();
     if (lacks_one &&
         std::ranges::none_of(services, [&](const auto& one) { return one->id == service->id; }))
       services.push_back(service);

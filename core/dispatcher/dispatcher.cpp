@@ -154,7 +154,8 @@ void Dispatcher::track(const state::Altered<Network>& network) {
 }
 
 void Dispatcher::track(const state::Altered<Service>& service) {
-  if (service.before && service.after && service.before->spec.labels != service.after->spec.labels &&
+  if (service.before && service.after &&
+      service.before->spec.labels != service.after->spec.labels &&
       reads_service_labels(service.after->spec.task->container))
     changed_services_.insert(service.after->id);
   const auto before = entry_of(service.before);
@@ -252,8 +253,7 @@ void Dispatcher::fan_out(const state::Tables& tables, wire::NetworkStateId id,
   if (changed_services_.contains(change.service) ||
       publishes_ingress_port(tables, change.service)) {
     // The first published port brings a network to all nodes, and the last one takes it away.
-    std::set<NodeId>& dirty =
-        changed_services_.contains(change.service) ? dirty_ : network_dirty_;
+    std::set<NodeId>& dirty = changed_services_.contains(change.service) ? dirty_ : network_dirty_;
     for (auto& [node, session] : sessions_) {
       session.changed_network_state.insert(id);
       dirty.insert(node);

@@ -108,7 +108,7 @@ class NameTable {
   std::map<ServiceId, wire::ServiceEntry> services_;
   Endpoints endpoints_;
   std::set<Name> names_;
-  std::set<std::pair<std::string_view, TaskId>> hostnames_;  // the texts are in endpoints_
+  std::set<std::pair<std::string_view, TaskId>> hostnames_;        // the texts are in endpoints_
   std::map<ServiceId, std::vector<const wire::Endpoint*>> tasks_;  // by ID; no list is empty
   std::vector<Owner> owners_;                                      // by address
   std::vector<wire::Endpoint> replaced_;                           // by the present update

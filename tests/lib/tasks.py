@@ -23,9 +23,16 @@ def address_of(task):
     return addresses_of(task)[0]
 
 
+def ingress_address_of(board, task):
+    """From the task's device, because the API lists it only for a service that publishes a port."""
+    return run_in_netns(board, task, "ip", "route", "show", "default").split(" src ")[1].split()[0]
+
+
 def vips_of(manager, service):
-    return [one["Addr"].split("/")[0]
-            for one in manager.get(f"/services/{service}")["Endpoint"]["VirtualIPs"]]
+    """Without the one in the ingress network, to which nothing leads."""
+    ingress = manager.get("/networks/ingress")["Id"]
+    return [one["Addr"].split("/")[0] for one in manager.get(f"/services/{service}")["Endpoint"]["VirtualIPs"]
+            if one["NetworkID"] != ingress]
 
 
 def vtep_of(board):

@@ -98,7 +98,8 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
   ES_TRY(const int loopback, index_of(kLoopback));
   ES_TRY(const int device, index_of(kInner));
   // Even a link-local address would make getaddrinfo(3) return IPv6 addresses (AI_ADDRCONFIG).
-  const std::string disable_ipv6 = std::string("/proc/sys/net/ipv6/conf/") + kInner + "/disable_ipv6";
+  const std::string disable_ipv6 =
+      std::string("/proc/sys/net/ipv6/conf/") + kInner + "/disable_ipv6";
   if (std::ranges::none_of(addresses, &NetworkAddress::ipv6_prefix) && os::exists(disable_ipv6))
     ES_CHECK(os::write_small_file(disable_ipv6, "1"));
   std::vector<Message> messages;

@@ -79,19 +79,26 @@ def test_overlay(lab):
 
 
 def test_published(lab):
-    """Every node responds at published ports, also for services without such a network."""
-    for network in ("both", "old"):
-        tasks = start_everywhere(lab, f"in-{network}", "--network", network, "--publish", "8080:80", *HOSTNAME_SERVER)
-        ids = {task["ID"][:12] for task in tasks.values()}
-        for name in NODES:
-            address = lan_address(lab, name)
-            wait_for(f"each task through {name}",
-                     lambda address=address: {lab.outside.fetch(address, 8080) for _ in NODES} == ids)
-            for own in (address, "::1"):
-                responses = {lab[name].machine.run("busybox", "nc", "-w", "2", own, "8080",
-                                                   check=False).stdout.strip() for _ in NODES}
-                assert responses == ids, f"expected each task at {own}"
-        lab["m1"].es("service", "rm", f"in-{network}")
+    """Every node responds at the published ports of a service in such a network."""
+    tasks = start_everywhere(lab, "web", "--network", "both", "--publish", "8080:80", *HOSTNAME_SERVER)
+    ids = {task["ID"][:12] for task in tasks.values()}
+    for name in NODES:
+        address = lan_address(lab, name)
+        wait_for(f"each task through {name}",
+                 lambda address=address: {lab.outside.fetch(address, 8080) for _ in NODES} == ids)
+        for own in (address, "::1"):
+            responses = {lab[name].machine.run("busybox", "nc", "-w", "2", own, "8080",
+                                               check=False).stdout.strip() for _ in NODES}
+            assert responses == ids, f"expected each task at {own}"
+
+
+def test_published_without_ipv6(lab):
+    """Other services refuse IPv6, so that clients fall back to IPv4 at once."""
+    start_everywhere(lab, "web", "--network", "old", "--publish", "8080:80", *HOSTNAME_SERVER)
+    board = lab["w1"]
+    wait_for("a response", lambda: lab.outside.fetch(board.ip, 8080))
+    for machine, address in ((lab.lan.machine, lan_address(lab, "w1")), (board.machine, "::1")):
+        assert "refused" in machine.run("busybox", "nc", "-w", "2", address, "8080", check=False).stderr
 
 
 def test_lan_range(lab):
@@ -106,7 +113,7 @@ def test_lan_range(lab):
 def test_keep_source(lab):
     """With source=keep, and in host mode, tasks see the IPv6 address of a client."""
     tasks = start_everywhere(lab, "web", "--publish", "published=8080,target=80,source=keep", "--publish",
-                             "published=8081,target=80,mode=host", *NETSTAT_SERVER)
+                             "published=8081,target=80,mode=host", "--network", "both", *NETSTAT_SERVER)
     for name in NODES:
         address = lan_address(lab, name)
         for port in (8080, 8081):

@@ -83,7 +83,9 @@ def datagrams_between(who, sources, destinations):
 
 
 def send_as_outsiders(lab, datagrams):
-    return sum(send(lab[name].machine, enter_netns(lab[name], task), datagrams)
+    def possible_for(task):  # only those with a network have IPv6
+        return datagrams if addresses_of(task) else [one for one in datagrams if ":" not in one[1]]
+    return sum(send(lab[name].machine, enter_netns(lab[name], task), possible_for(task))
                for tasks in lab.outsiders for name, task in tasks.items())
 
 

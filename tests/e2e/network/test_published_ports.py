@@ -334,8 +334,7 @@ def test_udp(lab):
         for size in (1472, 30_000):
             wait_for(f"{size:,} bytes through {name}", lambda name=name, size=size: echoes(
                 lab.lan.machine, lab[name].ip, 5353, size=size), 8)
-    for one in lab["m1"].get("/services/dns")["Endpoint"]["VirtualIPs"]:
-        address = one["Addr"].split("/")[0]
+    for address in vips_of(lab["m1"], "dns"):
         assert echoes(board.machine, address, 53, netns), "expected a response to itself"
     stop(server)
     lab["m1"].es("service", "rm", "dns")

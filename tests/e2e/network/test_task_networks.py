@@ -8,7 +8,7 @@ import pytest
 from lib.lan import SWITCH_ADDRESS
 from lib.outside import PORT, Outside
 from lib.programs import UDP_ECHO, shell
-from lib.tasks import address_of, fetch_from, vtep_of
+from lib.tasks import address_of, fetch_from, ingress_address_of, vtep_of
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -46,9 +46,9 @@ def test_outbound(lab):
 def test_nothing_inbound(lab):
     """Its tasks have different addresses, and nobody outside reaches them."""
     tasks = run_everywhere(lab, "quiet", "nc -ll -p 80 -e echo open & true")
-    addresses = {task["NodeID"]: address_of(task) for task in tasks}
-    assert len(set(addresses.values())) == len(NODES)
     names = lab["m1"].node_names()
+    addresses = {task["NodeID"]: ingress_address_of(lab[names[task["NodeID"]]], task) for task in tasks}
+    assert len(set(addresses.values())) == len(NODES)
     for node, address in addresses.items():
         board = lab[names[node]]
         wait_for(f"the task on {board.name} to listen",

@@ -6,7 +6,7 @@ import pytest
 
 from lib.outside import Outside
 from lib.programs import shell
-from lib.tasks import addresses_of, fetch_from, run_in_netns, start_everywhere
+from lib.tasks import addresses_of, fetch_from, run_in_netns, start_everywhere, vips_of
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
@@ -49,8 +49,7 @@ def start(lab, network, *options):
 
 def is_plaintext_on_lan(lab, tasks):
     """Both tasks connect to each other, also through the VIPs. Returns whether the LAN saw plaintext."""
-    vips = [one["Addr"].split("/")[0]
-            for one in lab["m1"].get("/services/web")["Endpoint"]["VirtualIPs"]]
+    vips = vips_of(lab["m1"], "web")
     assert len(vips) == 2
     with tempfile.TemporaryFile("w+") as log:
         sniffer = lab["w1"].machine.start("python3", "-c", SNIFFER, output=log)

@@ -278,6 +278,41 @@ TEST_CASE("an address that moves from a task to a service in one change has one 
   CHECK(address_of(bench.place(next)) == "none");
 }
 
+TEST_CASE("a task has IPv6 in the ingress network only if it has it in another one") {
+  for (const uint64_t prefix : {uint64_t{0}, uint64_t{0xfd} << 56}) {
+    Bench bench;
+    Network network;
+    network.id = NetworkId::draw(bench.prng);
+    network.spec.name = "front";
+    network.subnet = *parse_subnet("10.1.0.0/24");
+    network.ipv6_prefix = prefix;
+    state::Draft draft(bench.tables);
+    draft.put(network);
+    bench.run(draft);
+    Task task = bench.assigned();
+    task.spec.own().networks = {{network.id.to_string(), {}}};
+    CHECK((bench.place(task)->addresses.at(1).ipv6_prefix != 0) == (prefix != 0));
+    CHECK(bench.place(bench.assigned())->addresses.at(0).ipv6_prefix == 0);
+  }
+}
+
+TEST_CASE("a service has a VIP in the ingress network while it publishes a port there") {
+  Bench bench;
+  const auto vips_with = [&](PublishMode mode) {
+    Service service = *bench.tables.service(bench.service.id);
+    service.spec.endpoint = EndpointSpec{{}, {{{}, PortProtocol::kTcp, 80, 8080, mode}}};
+    state::Draft draft(bench.tables);
+    draft.put(service);
+    bench.run(draft);
+    return bench.tables.service(service.id)->endpoint.vips;
+  };
+  const NetworkAddress vip{bench.tables.network_by_name(kIngressName)->id,
+                           *parse_ipv4("10.255.0.2"), 16};
+  CHECK(vips_with(PublishMode::kIngress) == std::vector{vip});
+  CHECK(vips_with(PublishMode::kHost).empty());
+  CHECK(bench.tables.addresses().empty());
+}
+
 TEST_CASE("nothing is allocated before all managers know networks") {
   Bench bench(kFirstFeatureLevel);
   CHECK(address_of(bench.place(bench.assigned())) == "none");

@@ -103,6 +103,8 @@ TEST_CASE("each flag of create sets one field") {
        R"({"TaskTemplate":{"ContainerSpec":{"Ulimits":[{"Name":"nofile","Soft":1024,"Hard":4096},{"Name":"nproc","Soft":5,"Hard":5}]}}})"},
       {{"--sysctl", "net.ipv4.ip_forward=1"},
        R"({"TaskTemplate":{"ContainerSpec":{"Sysctls":{"net.ipv4.ip_forward":"1"}}}})"},
+      {{"--host", "board:host-gateway"},
+       R"({"TaskTemplate":{"ContainerSpec":{"Hosts":["host-gateway board"]}}})"},
       {{"--host", "db:10.0.0.5", "--group", "audio", "--container-label", "x=y"},
        R"({"TaskTemplate":{"ContainerSpec":{"Labels":{"x":"y"},"Hosts":["10.0.0.5 db"],"Groups":["audio"]}}})"},
       {{"--generic-resource", "gpu=1", "--generic-resource", "sdr=1", "--generic-resource=gpu=2"},

@@ -80,6 +80,42 @@ TEST_CASE("a node gets the changes of a network that it left and joined again du
   CHECK_FALSE(known.contains(wire::NetworkStateId{other.id.bits}));
 }
 
+TEST_CASE("an endpoint has the task's host name, and follows what its placeholders read") {
+  NetworkFixture f;
+  Node node;
+  node.id = f.board;
+  node.description.hostname = "Pi";
+  Service service;
+  service.id = ServiceId::draw(f.prng);
+  service.spec.name = "db";
+  service.spec.labels = {{"rack", "a"}};
+  service.spec.task.own().container.hostname =
+      "{{.Node.Hostname}}-{{.Task.Slot}}{{.Service.Labels.rack}}";
+  Task task = f.member(f.board, 2);
+  task.service_id = service.id;
+  task.spec = service.spec.task;
+  const auto received_name = [&] {
+    std::string name = "nothing";
+    for (const wire::Assignments& one : f.sent()) {
+      for (const wire::NetworkState& item : one.network_state) {
+        if (const auto* endpoint = std::get_if<wire::Endpoint>(&item)) name = endpoint->hostname;
+      }
+    }
+    return name;
+  };
+  f.apply({node, service, task});
+  f.open();
+  CHECK(received_name() == "pi-1a");
+  node = *f.tables.node(node.id);
+  node.description.hostname = "zero";
+  f.apply({node});
+  CHECK(received_name() == "zero-1a");
+  service = *f.tables.service(service.id);
+  service.spec.labels["rack"] = std::string(kMaxContainerHostnameBytes, 'b');
+  f.apply({service});
+  CHECK(received_name().empty());
+}
+
 TEST_CASE("all nodes get the tasks of a service that publishes a port") {
   NetworkFixture f;
   Network ingress = f.network;

@@ -90,6 +90,32 @@ TEST_CASE("a task finds the others of its networks by name") {
         "10.2.0.4");
 }
 
+TEST_CASE("a host name leads to the running tasks that have it, in a common network") {
+  NameTable names = example();
+  const auto named = [](wire::Endpoint endpoint, const char* hostname) {
+    endpoint.hostname = hostname;
+    endpoint.addresses.push_back({NetworkId{{1, 3}}, endpoint.addresses[0].address + 256, 32});
+    return endpoint;
+  };
+  wire::Endpoint first = named(task(kFirst, kWeb, 1, {at(kFront, "10.1.0.2")}), "mq.site");
+  wire::Endpoint second = named(task(kSecond, kWeb, 2, {at(kFront, "10.1.0.3")}), "mq.site");
+  names.update({first, second, named(task(kHidden, kDatabase, 0, {at(kBack, "10.2.0.4")}), "pg")},
+               {});
+  CHECK(lookup(names, kFirst, "MQ.site") == "10.1.0.2 10.1.0.3");
+  CHECK(lookup(names, kFirst, "mq.site.front") == "10.1.0.2 10.1.0.3");
+  CHECK(lookup(names, kHidden, "pg") == "10.2.0.4");
+  CHECK(lookup(names, kFirst, "pg") == "relayed");  // they share only the ingress network
+  second.is_running = false;
+  names.update({second}, {});
+  CHECK(lookup(names, kFirst, "mq.site") == "10.1.0.2");
+  second.is_running = true;
+  second.hostname = "www";  // an alias of the service
+  names.update({second}, {});
+  CHECK(lookup(names, kFirst, "www") == "10.1.0.2 10.1.0.3");
+  names.update({}, {wire::NetworkStateId{kFirst.bits}});
+  CHECK(lookup(names, kSecond, "mq.site") == "relayed");
+}
+
 TEST_CASE("tasks on a lost node are not found, unless all others are lost, too") {
   const NodeId other{{2, 2}};
   NameTable names = example();

@@ -15,6 +15,43 @@ TEST_CASE("a task connects to the outside world with the address of its node") {
   bed.inside(task, [] { CHECK(is_refused("192.0.2.9", "10.0.0.99")); });
 }
 
+TEST_CASE("a task reaches its node at its gateway, also after another task has ended") {
+  if (!can_make_networks()) return;
+  Testbed bed;
+  bed.create(task_number(1), kFirst);
+  const std::string task = bed.create(task_number(2), kSecond);
+  const os::FileHandle listener = listen_everywhere();
+  bed.inside(task, [] { CHECK(can_connect("169.254.0.1")); });
+  bed.tasks().remove(task_number(1));
+  bed.inside(task, [] { CHECK(can_connect("169.254.0.1")); });
+  CHECK(accepted_from(listener) == "10.0.0.3");
+}
+
+TEST_CASE("the tunnel may reach the target ports of this node's tasks, also of those that stop") {
+  if (!can_make_networks()) return;
+  Testbed bed;
+  const NetworkId ingress{{1, 1}};
+  const NodeId self{{2, 2}};
+  const ServiceId web{{3, 3}};
+  const auto is_open = [](const std::string& target) {
+    return std::system(
+               ("nft get element ip edgeswarm target_ports '{ " + target + " }' >/dev/null 2>&1")
+                   .c_str()) == 0;
+  };
+  const std::vector<wire::NetworkState> state = {
+      wire::NetworkRange{ingress, *parse_subnet("10.0.0.0/24"), true},
+      wire::ServiceEntry{web, "web", {}, {{"", PortProtocol::kTcp, 80, 8080}}},
+      wire::Endpoint{task_number(1), self, web, 1, false, {{ingress, kFirst, 32}}, {}},
+      wire::Endpoint{task_number(2), {{2, 3}}, web, 2, true, {{ingress, kSecond, 32}}, {}}};
+  REQUIRE(bed.tasks().update(state, {}).ok());
+  REQUIRE(bed.tasks().update({wire::PeerRecord{self, "192.0.2.1", kSecond + 1, true}}, {}).ok());
+  CHECK(is_open("10.0.0.2 . tcp . 80"));
+  for (const char* other : {"10.0.0.2 . udp . 80", "10.0.0.2 . tcp . 8080", "10.0.0.3 . tcp . 80"})
+    CHECK_FALSE(is_open(other));
+  REQUIRE(bed.tasks().update({}, {wire::NetworkStateId{web.bits}}).ok());
+  CHECK_FALSE(is_open("10.0.0.2 . tcp . 80"));
+}
+
 TEST_CASE("nobody but its own node connects to a task without a network") {
   if (!can_make_networks()) return;
   Testbed bed;
@@ -75,6 +112,7 @@ TEST_CASE("a task that is only in internal networks reaches others there, and no
     CHECK(is_refused("192.0.2.9"));
     CHECK(is_refused("192.0.2.9", "10.0.0.2"));
     CHECK(is_refused("192.0.2.1"));
+    CHECK(is_refused("169.254.0.1"));
   });
   // The route is gone, but not the connection.
   bed.tasks().remove(task_number(2));
