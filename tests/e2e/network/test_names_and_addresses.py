@@ -56,7 +56,7 @@ def test_hostname(lab):
 def test_no_ipv6(lab):
     """Without a network with IPv6, a task has only ::1, and glibc offers programs only IPv4."""
     devices = json.loads(run_in_netns(lab["w1"], lab.web, "ip", "-6", "-j", "addr"))
-    assert [one["local"] for device in devices for one in device["addr_info"]] == ["::1"]
+    assert [one["local"] for device in devices for one in device.get("addr_info", [])] == ["::1"]
     assert "eth0" not in run_in_netns(lab["w1"], lab.web, "ip", "-6", "route")
     assert run_in_netns(lab["w1"], lab.web, "python3", "-c", LOCALHOST) == "AF_INET"
 
