@@ -20,7 +20,8 @@ def process_identity(pid):
 
 def cgroups_of(tasks):
     trees = [CGROUPS, *(entry.path for entry in os.scandir(CGROUPS) if entry.is_dir())]
-    paths = [os.path.join(tree, "edgeswarm", task) for tree in trees for task in tasks]
+    paths = [os.path.join(tree, parent, task) for tree in trees for task in tasks
+             for parent in ("edgeswarm", "edgeswarm/unreserved")]
     return [path for path in paths if os.path.isdir(path)]
 
 

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from guests.virt import VirtGuest, image_for
+from guests.virt import VirtGuest, busybox_of, image_for
 from lib.waiting import wait_for
 
 MIB = 1 << 20
@@ -18,7 +18,10 @@ SERVICE = ("--name", "kept", "--restart-delay", "0s", "--stop-grace-period", "0s
 
 @pytest.fixture(scope="module")
 def board(lab, preset):
-    board = VirtGuest(lab, preset, preset, {"busybox.tar": image_for(lab, preset)})
+    files = {"busybox.tar": image_for(lab, preset)}
+    if "ES_SYSTEM_armv7" in os.environ:
+        files["armv7.tar"] = lab.image("armv7:latest", f"arm/v7={busybox_of('armv7')}")
+    board = VirtGuest(lab, preset, preset, files)
     yield board.power_on()
     board.power_off()
 
@@ -45,6 +48,41 @@ def test_limits(board):
         return True
     wait_for("the settings", has_settings, interval=0.5)
     assert "Seccomp:\t2" in board.sh(f"cat /proc/{pid}/status")
+
+
+def test_cpu_shares(board):
+    """Under cgroup v2, a reservation holds against several tasks without one, and they get the rest.
+
+    The board has one processor, of which `kept` has reserved a tenth, and `busy` half.
+    """
+    spinners = {"busy": "md5sum /dev/zero", "plain": "sha1sum /dev/zero"}
+    for name, flags in (("busy", ("--reserve-cpu", "0.5")), ("plain", ("--replicas", "2"))):
+        board.es("service", "create", "-d", "--name", name, "--stop-grace-period", "0s", *flags,
+                 "busybox", *spinners[name].split())
+    (busy,) = board.wait_processes(spinners["busy"], 1)
+    plain, _ = board.wait_processes(spinners["plain"], 2)
+    assert board.sh(f"cat {board.cgroup_of(plain)}/cpu.weight") == "100"
+    usage = f"grep -h ^usage_usec {board.cgroup_of(busy)}/cpu.stat {board.cgroup_of(plain)}/../cpu.stat"
+
+    def fair_share():
+        used = [int(word) for word in board.sh(f"{usage}; sleep 3; {usage}").split()[1::2]]
+        reserved, others = used[2] - used[0], used[3] - used[1]
+        assert 0.5 <= reserved / (reserved + others) <= 0.62, (reserved, others)
+        return reserved / (reserved + others)
+    print(f"the reserved task got {wait_for('the shares', fair_share, 30):.0%}")
+    board.es("service", "rm", *spinners)
+    wait_for("the end of both", lambda: not any(map(board.processes, spinners.values())), interval=0.5)
+
+
+def test_32_bit_image(board):
+    """An image that is only for ARMv7 also runs on a 64-bit board."""
+    if "ES_SYSTEM_armv7" not in os.environ:
+        pytest.skip("needs the system of the armv7 boards")
+    board.es("image", "load", "-i", "/files/armv7.tar")
+    board.es("service", "create", "-d", "--name", "old", "--stop-grace-period", "0s", "armv7", "sleep", "32000")
+    (pid,) = board.wait_processes("sleep 32000", 1)
+    assert board.sh(f"od -An -tu1 -j4 -N1 /proc/{pid}/exe").strip() == "1"  # ELFCLASS32
+    board.es("service", "rm", "old")
 
 
 def test_out_of_memory(board):

@@ -18,6 +18,8 @@ namespace es::cgroup {
 namespace {
 
 constexpr const char* kTaskControllers[] = {"cpu", "memory", "pids"};
+// The parent of the tasks without a CPU reservation. Idle ones leave its weight to the busy ones.
+constexpr const char* kUnreserved = "unreserved";
 constexpr int kMaxDepth = 8;  // bounds the recursion into cgroups that a task has created
 
 // The number at the start of `text`; "max" and garbage are 0.
@@ -73,8 +75,14 @@ void kill_listed(const std::string& procs_file) {
 
 Tree::Tree(Host host, std::string parent) : host_(std::move(host)), parent_(std::move(parent)) {}
 
+std::string Tree::name_for(const std::string& task, int64_t reserved_cpu_nano) {
+  return reserved_cpu_nano > 0 ? task : kUnreserved + ("/" + task);
+}
+
 std::string Tree::directory(const std::string& hierarchy, const std::string& name) const {
-  return hierarchy + parent_ + (name.empty() ? "" : "/" + name);
+  if (name.empty()) return hierarchy + parent_;
+  const std::string unreserved = hierarchy + task_path(name_for(name, 0));
+  return os::exists(unreserved) ? unreserved : hierarchy + task_path(name);
 }
 
 std::string Tree::control_file(std::string_view controller, const std::string& name,
@@ -84,24 +92,25 @@ std::string Tree::control_file(std::string_view controller, const std::string& n
 }
 
 Status Tree::prepare(int64_t cpu_count) {
-  switch (host_.layout) {
-    case Layout::kNone:
-      return {};
-    case Layout::kV2:
-      return prepare_v2(cpu_count);
-    default:
-      return prepare_v1(cpu_count);
-  }
+  cpu_count_ = cpu_count;
+  if (host_.layout == Layout::kNone) return {};
+  ES_CHECK(unified() ? prepare_v2() : prepare_v1());
+  return host_.has("cpu") ? set_cpu_weight("", cpu_count * kNanoPerCpu) : Status();
 }
 
-Status Tree::prepare_v1(int64_t cpu_count) const {
+Status Tree::set_cpu_weight(const std::string& name, int64_t cpu_nano) const {
+  return os::write_small_file(
+      control_file("cpu", name, unified() ? "cpu.weight" : "cpu.shares"),
+      std::to_string(unified() ? cpu_weight(cpu_nano) : cpu_shares(cpu_nano)));
+}
+
+Status Tree::prepare_v1() const {
   for (const char* name : kTaskControllers) {
     if (!host_.has(name)) continue;
-    ES_CHECK(os::make_directories(directory(host_.controllers.find(name)->second, ""), 0755));
+    const std::string& hierarchy = host_.controllers.find(name)->second;
+    ES_CHECK(os::make_directories(directory(hierarchy, kUnreserved), 0755));
   }
-  if (!host_.has("cpu")) return {};
-  return os::write_small_file(control_file("cpu", "", "cpu.shares"),
-                              std::to_string(cpu_shares(cpu_count * kNanoPerCpu)));
+  return {};
 }
 
 Status Tree::enable_controllers(const std::string& path) const {
@@ -112,8 +121,8 @@ Status Tree::enable_controllers(const std::string& path) const {
   return {};
 }
 
-Status Tree::prepare_v2(int64_t cpu_count) const {
-  ES_CHECK(os::make_directories(directory(host_.unified, ""), 0755));
+Status Tree::prepare_v2() const {
+  ES_CHECK(os::make_directories(directory(host_.unified, kUnreserved), 0755));
   // A cgroup can use a controller only if every cgroup above it enables it in
   // cgroup.subtree_control.
   std::string path = host_.unified;
@@ -123,9 +132,7 @@ Status Tree::prepare_v2(int64_t cpu_count) const {
     slash = parent_.find('/', slash + 1);
     path = host_.unified + parent_.substr(0, slash);
   }
-  if (!host_.has("cpu")) return {};
-  return os::write_small_file(control_file("cpu", "", "cpu.weight"),
-                              std::to_string(cpu_weight(cpu_count * kNanoPerCpu)));
+  return enable_controllers(directory(host_.unified, kUnreserved));
 }
 
 bool Tree::swap_accounting() const {
@@ -138,15 +145,34 @@ std::string Tree::oom_events_file(const std::string& name) const {
   return control_file("memory", name, unified() ? "memory.events" : "memory.oom_control");
 }
 
-void Tree::update_memory_min() const {
+void Tree::update_parents() const {
+  if (host_.has("cpu")) update_unreserved_weight();
   if (!unified() || !host_.has("memory")) return;
-  int64_t sum = 0;
-  for (const std::string& name : directories_in(directory(host_.unified, ""))) {
-    sum += read_number(control_file("memory", name, "memory.min"));
+  update_memory_min(kUnreserved);
+  update_memory_min("");
+}
+
+// The cgroups are the only record of the reservations that is also right after an adoption.
+void Tree::update_unreserved_weight() const {
+  const char* const file = unified() ? "/cpu.weight" : "/cpu.shares";
+  const int64_t per_cpu = unified() ? cpu_weight(kNanoPerCpu) : cpu_shares(kNanoPerCpu);
+  const std::string parent = control_file("cpu", "", "");
+  int64_t reserved_nano = 0;
+  for (const std::string& name : directories_in(parent)) {
+    if (name != kUnreserved && read_number(parent + name + "/cgroup.procs") != 0)
+      reserved_nano += read_number(parent + name + file) * kNanoPerCpu / per_cpu;
   }
-  // If this fails, the tasks still run, but without the guarantee.
   static_cast<void>(
-      os::write_small_file(control_file("memory", "", "memory.min"), std::to_string(sum)).ok());
+      set_cpu_weight(kUnreserved, unreserved_cpu_nano(cpu_count_, reserved_nano)).ok());
+}
+
+// The kernel ignores memory.min of a cgroup unless that of its parent covers it.
+void Tree::update_memory_min(const std::string& name) const {
+  const std::string parent = control_file("memory", name, "");
+  int64_t sum = 0;
+  for (const std::string& child : directories_in(parent))
+    sum += read_number(parent + child + "/memory.min");
+  static_cast<void>(os::write_small_file(parent + "memory.min", std::to_string(sum)).ok());
 }
 
 void Tree::kill(const std::string& name) const {

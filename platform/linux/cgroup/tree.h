@@ -1,6 +1,7 @@
 #pragma once
-// Tree: the cgroups of this node's tasks, /edgeswarm/<task id>. The runtime creates the cgroup of
-// each task. The tree creates their parent, and kills and removes the cgroups of tasks.
+// Tree: the cgroups of this node's tasks: /edgeswarm/<task id> with a CPU reservation, and
+// /edgeswarm/unreserved/<task id> without one. The runtime creates the cgroup of each task. The
+// tree creates their parents, and kills and removes the cgroups of tasks.
 
 #include <cstdint>
 #include <string>
@@ -26,13 +27,17 @@ class Tree {
   // `parent`: an absolute path inside the hierarchy, as the runtime expects it.
   explicit Tree(Host host, std::string parent = "/edgeswarm");
 
-  // Creates the parent cgroup, enables the controllers for it (v2), and gives it the CPU weight of
-  // the whole machine, so that tasks can compete with the machine's other processes. A missing
-  // controller is not an error. Errors: kIo.
+  // Creates the parent cgroups, and enables the controllers for them (v2). The upper one gets the
+  // CPU weight of the whole machine, so that tasks can compete with the machine's other processes.
+  // A missing controller is not an error. Errors: kIo.
   Status prepare(int64_t cpu_count);
 
   const Host& host() const { return host_; }
   bool swap_accounting() const;  // after prepare()
+
+  // The name under which a task's cgroup is created: `task`, or "unreserved/<task>". Once the
+  // cgroup exists, all functions but task_path() also find it by `task`.
+  static std::string name_for(const std::string& task, int64_t reserved_cpu_nano);
 
   // For the OCI bundle: "/edgeswarm/<name>".
   std::string task_path(const std::string& name) const { return parent_ + "/" + name; }
@@ -40,9 +45,9 @@ class Tree {
   // The file with the line "oom_kill N"; empty without a memory controller.
   std::string oom_events_file(const std::string& name) const;
 
-  // v2: sets memory.min of the parent to the sum of its children. Otherwise the kernel ignores
-  // memory.min of the children.
-  void update_memory_min() const;
+  // Adapts the parents to the reservations of the tasks. Call this after a cgroup was created or
+  // removed. If it fails, the tasks still run, but without their guarantees.
+  void update_parents() const;
 
   Usage usage(const std::string& name) const;
   std::vector<int> processes(const std::string& name) const;
@@ -55,8 +60,11 @@ class Tree {
   Status remove(const std::string& name) const;
 
  private:
-  Status prepare_v1(int64_t cpu_count) const;
-  Status prepare_v2(int64_t cpu_count) const;
+  Status prepare_v1() const;
+  Status prepare_v2() const;
+  Status set_cpu_weight(const std::string& name, int64_t cpu_nano) const;
+  void update_unreserved_weight() const;
+  void update_memory_min(const std::string& name) const;
   Status enable_controllers(const std::string& path) const;
   std::string directory(const std::string& hierarchy, const std::string& name) const;
   std::string control_file(std::string_view controller, const std::string& name,
@@ -65,6 +73,7 @@ class Tree {
 
   Host host_;
   std::string parent_;
+  int64_t cpu_count_ = 1;
 };
 
 }  // namespace es::cgroup

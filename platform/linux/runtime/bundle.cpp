@@ -35,12 +35,15 @@ Status check_sources(const ports::ContainerConfig& config) {
   return {};
 }
 
+std::string cgroup_name_of(const ports::ContainerConfig& config) {
+  return cgroup::Tree::name_for(config.task.to_string(), config.resources.reservations.cpu_nano);
+}
+
 BundleInfo bundle_info_of(const BundleContext& context, const TaskDirectory& directory) {
   const cgroup::Host& host = context.cgroups.host();
   BundleInfo info;
   info.directory = directory.path();
   info.machine = context.machine;
-  info.cgroup_path = context.cgroups.task_path(directory.name());
   info.cgroup_v2 = host.layout == cgroup::Layout::kV2;
   info.memory_controller = host.has("memory");
   info.swap_accounting = context.cgroups.swap_accounting();
@@ -104,6 +107,7 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
                             std::string network_namespace) {
   ES_CHECK(directory.create(config.log_storage));
   BundleInfo info = bundle_info_of(context, directory);
+  info.cgroup_path = context.cgroups.task_path(cgroup_name_of(config));
   info.network_namespace = std::move(network_namespace);
   ES_TRY(info.user, resolve_user_in(config.rootfs, config.user, config.groups));
   ES_TRY(info.capabilities, resolve_capabilities(config.capability_add, config.capability_drop,
@@ -135,7 +139,7 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
   const RuntimeOptions& options = context.options;
   std::vector<std::string> command = log_arguments(options, config, directory.log_path());
   command.insert(command.begin(), "edgeswarm-shim");
-  const std::string oom_events = context.cgroups.oom_events_file(directory.name());
+  const std::string oom_events = context.cgroups.oom_events_file(cgroup_name_of(config));
   if (!oom_events.empty()) command.push_back("--oom-events=" + oom_events);
   if (config.tty)
     command.push_back("--terminal");

@@ -48,7 +48,7 @@ Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
     ES_TRY(ports::ContainerEvent last, adopt_one(task));
     adopted.push_back({task, std::move(last)});
   }
-  cgroups_.update_memory_min();
+  cgroups_.update_parents();
   return adopted;
 }
 

@@ -288,8 +288,8 @@ Status ContainerRuntime::kill_stale_container(const TaskDirectory& directory) {
     cgroups_.kill(name);
     poll(nullptr, 0, kStaleKillIntervalMs);
   }
-  return unavailable("cannot kill a process of an earlier container of this task (cgroup " +
-                     cgroups_.task_path(name) + ")");
+  return unavailable("cannot kill a process of an earlier container of this task (cgroup " + name +
+                     ")");
 }
 
 RunningContainer& ContainerRuntime::watch(const TaskDirectory& directory, TaskId task,
@@ -311,7 +311,7 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
                                     TaskDirectory(options_, task).runtime_state_path());
     queue_timer_.after({});
   }
-  cgroups_.update_memory_min();
+  cgroups_.update_parents();
   if (last) {
     containers_.erase(task);
     resolv_confs_.remove(TaskDirectory(options_, task));
@@ -398,11 +398,10 @@ void ContainerRuntime::update_network(const std::vector<wire::NetworkState>& sta
 
 // The kernel needs a moment to release the last process.
 void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
-  if (cgroups_.remove(name).ok()) return cgroups_.update_memory_min();
+  if (cgroups_.remove(name).ok()) return cgroups_.update_parents();
   cgroups_.kill(name);
   if (tries == 0)
-    return options_.log.error("cannot kill a process in a cgroup",
-                              {{"path", cgroups_.task_path(name)}});
+    return options_.log.error("cannot kill a process in a cgroup", {{"task", name}});
   busy_cgroups_.tries[name] = tries - 1;
   busy_cgroups_.timer.after(kCgroupRetryInterval);
 }

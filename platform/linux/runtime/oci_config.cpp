@@ -115,10 +115,12 @@ void write_memory(JsonWriter& out, const ResourceRequirements& resources, const 
   out.end_object();
 }
 
+// A task without a reservation keeps the kernel's default weight. OpenJDK 8 derives its number of
+// processors from any other one.
 void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
   out.key("cpu");
   out.begin_object();
-  if (!info.cgroup_v2) out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
+  if (!info.cgroup_v2 && resources.reservations.cpu_nano > 0) out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
   if (resources.limits.cpu_nano > 0) {
     out.member("period", cgroup::kCpuPeriodUs);
     out.member("quota", cgroup::cpu_quota_us(resources.limits.cpu_nano));
@@ -131,7 +133,7 @@ void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const Bun
 void write_unified(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
   out.key("unified");
   out.begin_object();
-  if (info.cpu_controller) {
+  if (info.cpu_controller && resources.reservations.cpu_nano > 0) {
     out.member("cpu.weight", std::to_string(cgroup::cpu_weight(resources.reservations.cpu_nano)));
   }
   if (info.memory_controller && resources.reservations.memory_bytes > 0) {

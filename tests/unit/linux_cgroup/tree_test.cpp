@@ -46,11 +46,6 @@ TEST_CASE("reservations and limits in the kernel's units") {
   CHECK(max_default_pids(1'000'000) == 4096);
 }
 
-TEST_CASE(
-    "fifty tasks without a reservation together take at most a tenth of a CPU from the others") {
-  CHECK(50 * cpu_shares(0) <= 1024 / 10);
-  CHECK(50 * cpu_weight(0) <= 100);
-}
 
 Host unified(const Directory& root) {
   Host host;
@@ -63,12 +58,12 @@ Host unified(const Directory& root) {
 TEST_CASE(
     "v2: controllers are enabled at every level, and the parent weighs as much as the machine") {
   const Directory root;
-  for (const char* directory : {"", "a/", "a/b/"})
+  for (const char* directory : {"", "a/", "a/b/", "a/b/unreserved/"})
     root.write(std::string(directory) + "cgroup.subtree_control", "");
   root.write("a/b/cpu.weight", "");
   Tree tree(unified(root), "/a/b");
   REQUIRE(tree.prepare(4).ok());
-  for (const char* directory : {"", "a/", "a/b/"}) {
+  for (const char* directory : {"", "a/", "a/b/", "a/b/unreserved/"}) {
     CHECK(root.read(std::string(directory) + "cgroup.subtree_control").find("+pids") !=
           std::string::npos);
   }
@@ -78,6 +73,34 @@ TEST_CASE(
   CHECK(tree.swap_accounting());
   CHECK(tree.task_path("t") == "/a/b/t");
   CHECK(tree.oom_events_file("t") == root.path + "/a/b/t/memory.events");
+  CHECK(Tree::name_for("t", 1) == "t");
+  const std::string unreserved = root.path + "/a/b/unreserved/t/memory.events";
+  CHECK(tree.oom_events_file(Tree::name_for("t", 0)) == unreserved);
+  root.write("a/b/unreserved/t/memory.events", "");
+  CHECK(tree.oom_events_file("t") == unreserved);
+}
+
+TEST_CASE("tasks without a reservation together weigh what nobody has reserved, at most half") {
+  struct Case {
+    const char* reserved;  // the weight of each of two tasks
+    int weight;
+  };
+  for (const Case& one : {Case{"25", 200}, {"100", 200}, {"150", 100}, {"200", 1}, {"900", 1}}) {
+    CAPTURE(one.reserved);
+    const Directory root;
+    for (const std::string directory : {"", "edgeswarm/", "edgeswarm/unreserved/"}) {
+      root.write(directory + "cgroup.subtree_control", "");
+      root.write(directory + "cpu.weight", "");
+    }
+    for (const std::string task : {"edgeswarm/one/", "edgeswarm/two/", "edgeswarm/ended/"}) {
+      root.write(task + "cpu.weight", one.reserved);
+      root.write(task + "cgroup.procs", task == "edgeswarm/ended/" ? "" : "42\n");
+    }
+    Tree tree(unified(root));
+    REQUIRE(tree.prepare(4).ok());
+    tree.update_parents();
+    CHECK(std::stoi(root.read("edgeswarm/unreserved/cpu.weight")) == one.weight);
+  }
 }
 
 TEST_CASE("v2: controllers that cannot be enabled are named") {
@@ -93,8 +116,11 @@ TEST_CASE("v2: the parent guarantees the sum of the tasks' guarantees") {
   root.write("edgeswarm/one/memory.min", "33554432\n");
   root.write("edgeswarm/two/memory.min", "1048576\n");
   root.write("edgeswarm/three/memory.current", "7\n");
-  Tree(unified(root)).update_memory_min();
-  CHECK(std::stoll(root.read("edgeswarm/memory.min")) == 33554432 + 1048576);
+  root.write("edgeswarm/unreserved/memory.min", "0          ");
+  root.write("edgeswarm/unreserved/four/memory.min", "4096\n");
+  Tree(unified(root)).update_parents();
+  CHECK(std::stoll(root.read("edgeswarm/unreserved/memory.min")) == 4096);
+  CHECK(std::stoll(root.read("edgeswarm/memory.min")) == 33554432 + 1048576 + 4096);
 }
 
 TEST_CASE("the daemon protects itself as far as it can, and reports the rest") {

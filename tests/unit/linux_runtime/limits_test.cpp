@@ -18,9 +18,10 @@ const cgroup::Host& host() {
 std::string control(const Sandbox& sandbox, TaskId task, const char* controller, const char* file) {
   const auto mount = host().controllers.find(controller);
   if (mount == host().controllers.end()) return "no controller";
-  std::string text = os::read_small_file(mount->second + sandbox.options().cgroup_parent + "/" +
-                                         task.to_string() + "/" + file)
-                         .value_or("no file");
+  std::string parent = mount->second + sandbox.options().cgroup_parent + "/";
+  if (!os::exists(parent + task.to_string())) parent += "unreserved/";
+  std::string text =
+      os::read_small_file(parent + task.to_string() + "/" + file).value_or("no file");
   while (!text.empty() && text.back() == '\n') text.pop_back();
   return text;
 }
@@ -113,6 +114,19 @@ ES_CONTAINER_TEST("reservations and limits are set in the cgroup") {
     CHECK(control(sandbox, config.task, "cpu", "cpu.cfs_quota_us") == "50000");
     CHECK(control(sandbox, config.task, "cpu", "cpu.shares") == "256");
   }
+}
+
+// OpenJDK 8 takes exactly these values for "no weight" (cpu_shares() in HotSpot's cgroup code).
+ES_CONTAINER_TEST("a task without a CPU reservation has the kernel's default weight") {
+  Sandbox sandbox;
+  const auto config = sandbox.script("exec sleep 1000");
+  sandbox.runtime().start(config);
+  REQUIRE(sandbox.wait_until([&] { return sandbox.started(config.task) != nullptr; }));
+  const bool is_v2 = host().layout == cgroup::Layout::kV2;
+  CHECK(control(sandbox, config.task, "cpu", is_v2 ? "cpu.weight" : "cpu.shares") ==
+        (is_v2 ? "100" : "1024"));
+  CHECK(control(sandbox, config.task, "cpu", is_v2 ? "../cpu.weight" : "../cpu.shares") ==
+        (is_v2 ? "50" : "512"));
 }
 
 ES_CONTAINER_TEST("a busy task is held at its CPU limit") {
