@@ -50,7 +50,7 @@ int arm_version(std::string_view variant) {
 
 }  // namespace
 
-bool runs(const Platform& node_platform, const Platform& image_platform) {
+bool runs_natively(const Platform& node_platform, const Platform& image_platform) {
   const Platform node = with_version(canonical(node_platform));
   const Platform image = with_version(canonical(image_platform));
   if (!image.os.empty() && image.os != node.os) return false;
@@ -58,6 +58,22 @@ bool runs(const Platform& node_platform, const Platform& image_platform) {
   if (image.architecture != node.architecture) return false;
   if (image.architecture != "arm") return true;
   return arm_version(image.variant) <= arm_version(node.variant);
+}
+
+std::optional<Platform> compat_platform(const Platform& node) {
+  if (!node.runs_32_bit) return std::nullopt;
+  if (has_architecture(node, "arm64")) return Platform{"arm", node.os, "v8"};
+  if (has_architecture(node, "amd64")) return Platform{"386", node.os, ""};
+  return std::nullopt;
+}
+
+bool runs(const Platform& node, const Platform& image) { return suits(node, image, {}); }
+
+bool suits(const Platform& node, const Platform& image, const std::vector<Platform>& variants) {
+  const auto is_native = [&](const Platform& one) { return runs_natively(node, one); };
+  if (is_native(image)) return true;
+  const std::optional<Platform> compat = compat_platform(node);
+  return compat && runs_natively(*compat, image) && std::ranges::none_of(variants, is_native);
 }
 
 bool runs_any(const Platform& node, const std::vector<Platform>& images) {

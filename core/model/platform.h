@@ -2,6 +2,7 @@
 // Platform: the machine code that a node can run, with the names of the OCI image specification
 // ("amd64", "arm64", "arm" with variant "v6" or "v7").
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,18 +15,31 @@ struct Platform {
   std::string architecture;
   std::string os;
   std::string variant;  // "v6", "v7", "v8" for arm; else empty
+  // Only of a 64-bit node: its kernel and processor also run 32-bit programs.
+  bool runs_32_bit = false;
 
   static constexpr auto fields() {
     return field_list(field(1, "Architecture", &Platform::architecture),
-                      field(2, "OS", &Platform::os), field(3, "Variant", &Platform::variant));
+                      field(2, "OS", &Platform::os), field(3, "Variant", &Platform::variant),
+                      field(4, "Runs32Bit", &Platform::runs_32_bit, since(7)));
   }
   bool operator==(const Platform&) const = default;
 };
 
-// True if a node of platform `node` runs images of platform `image`. Empty parts of the image's
+// True if `image` is for the architecture of a node of platform `node`. Empty parts of the image's
 // platform match anything. 32-bit ARM: a board runs its own and lower versions (a v7 board runs v6,
 // but not the other way round). The default is v7, as in the OCI image specification.
+bool runs_natively(const Platform& node, const Platform& image);
+
+// The 32-bit platform that a 64-bit node runs besides its own: arm/v8 or 386.
+std::optional<Platform> compat_platform(const Platform& node);
+
+// True if the node runs the image natively, or as its compat_platform().
 bool runs(const Platform& node, const Platform& image);
+
+// Like runs(), but false for a 32-bit image if the node runs one of `variants` natively. These are
+// the platforms of the image's index or archive.
+bool suits(const Platform& node, const Platform& image, const std::vector<Platform>& variants);
 
 // True if the node runs one of the image's platforms, or if the image names none.
 bool runs_any(const Platform& node, const std::vector<Platform>& images);

@@ -41,7 +41,11 @@ std::string core_name(std::string_view cpuinfo) {
 // With the names of the OCI image specification. A 32-bit system often runs on a 64-bit kernel, and
 // needs 32-bit images.
 Platform arm_platform(const Machine& machine) {
-  if (machine.pointer_bits == 64) return {"arm64", "linux", ""};
+  if (machine.pointer_bits == 64) {
+    // Only a kernel with CONFIG_COMPAT has this setting.
+    const bool has_compat = machine.has("/proc/sys/vm/mmap_rnd_compat_bits");
+    return {"arm64", "linux", "", machine.has_32_bit_mode && has_compat};
+  }
   // The ARM11 of the first Raspberry Pi and of the Zero reports "CPU architecture: 7" although it
   // is a v6. Its model name is correct.
   const bool v6 = machine.name.starts_with("armv6") ||

@@ -1,6 +1,23 @@
 #include "platform/x86/x86_board.h"
 
+#include <algorithm>
+#include <array>
+
 namespace es::board {
+
+namespace {
+
+// Only a kernel with CONFIG_IA32_EMULATION has this setting. Its command line can turn that off.
+bool has_ia32_emulation(const Machine& machine) {
+  const std::string line = machine.text("/proc/cmdline");
+  const auto is_given = [&](const char* value) {
+    return cmdline_has(line, std::string("ia32_emulation=") + value);
+  };
+  return machine.has("/proc/sys/abi/vsyscall32") &&
+         std::ranges::none_of(std::array{"0", "n", "no", "off", "false"}, is_given);
+}
+
+}  // namespace
 
 X86Board::X86Board(Machine machine) : LinuxBoard(std::move(machine)) {
   const std::string firmware = "/sys/class/dmi/id/";
@@ -17,6 +34,7 @@ X86Board::X86Board(Machine machine) : LinuxBoard(std::move(machine)) {
 ports::HostInfo X86Board::host_info() const {
   ports::HostInfo info = LinuxBoard::host_info();
   info.platform.architecture = machine_.pointer_bits == 64 ? "amd64" : "386";
+  info.platform.runs_32_bit = machine_.pointer_bits == 64 && has_ia32_emulation(machine_);
   if (!info.memory_controller) {
     info.memory_controller_remedy =
         cmdline_has(machine_.text("/proc/cmdline"), "cgroup_disable=memory")

@@ -127,10 +127,11 @@ Offers Exchange::own_offers(const wire::ImageSearch& search) const {
                               : named ? &*named
                                       : nullptr;
   wire::ImageOffer offer;
-  if (image != nullptr && runs(search.platform, image->platform)) {
+  if (image != nullptr && suits(search.platform, image->platform, image->platforms)) {
     offer.image_id = image->id;
     offer.is_original = has_own_tag(*image, search.key);
     offer.created_at = image->created_at;
+    offer.is_compat = !runs_natively(search.platform, image->platform);
     return {offer};
   }
   const bool is_pulling = search.platform == images_.platform() && has_claim(search.key, true);

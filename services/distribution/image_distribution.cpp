@@ -19,7 +19,7 @@ ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, C
 
 void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Done<void> done) {
   std::optional<ports::Image> here = images_.find(request.reference);
-  if (here && here->is_copy && !runs(request.platform, here->platform))
+  if (here && here->is_copy && !suits(request.platform, here->platform, here->platforms))
     here.reset();  // from `pull --platform`
   const std::string name = images::familiar_reference(request.reference).value_or("");
   const bool is_final = here && std::ranges::count(here->copied_tags, name) == 0;

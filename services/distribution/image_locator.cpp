@@ -9,6 +9,25 @@
 
 namespace es::distribution {
 
+namespace {
+
+// A 32-bit image is only for a 64-bit node that can get no native one. But copies do not count
+// against what a user has loaded on a manager: they may be of an earlier image with that name.
+void prefer_native(std::vector<wire::ImageOffer>& offers) {
+  bool has_native = false;
+  bool has_native_original = false;
+  for (const wire::ImageOffer& one : offers) {
+    if (one.is_compat || one.image_id.empty()) continue;
+    has_native = true;
+    has_native_original = has_native_original || one.is_original;
+  }
+  std::erase_if(offers, [&](const wire::ImageOffer& one) {
+    return one.is_compat && (one.is_manager && one.is_original ? has_native_original : has_native);
+  });
+}
+
+}  // namespace
+
 // Any node that knows a digest can fetch the image. So a node may only resolve the names that its
 // own tasks use.
 bool ImageLocator::may_search(NodeId node, const std::string& key) const {
@@ -89,6 +108,7 @@ void ImageLocator::finish_due() {
 }
 
 void ImageLocator::finish(Poll& poll) {
+  prefer_native(poll.offers);
   // Keep the offers that decide which image a name resolves to.
   std::ranges::sort(poll.offers, std::ranges::greater(), [](const wire::ImageOffer& one) {
     return std::tuple(one.is_manager, one.is_original, !one.image_id.empty());

@@ -79,8 +79,8 @@ const ports::Image* LocalImages::find_digest(std::string_view digest,
   for (const ports::Image& image : images_) {
     const auto has_it = [&](const std::string& name) { return name.ends_with(digest); };
     if (image.id != digest && std::ranges::none_of(image.digests, has_it)) continue;
-    if (runs(platform, image.platform)) return &image;
-    found = &image;
+    if (runs_natively(platform, image.platform)) return &image;
+    if (found == nullptr || !runs(platform, found->platform)) found = &image;
   }
   return found;
 }

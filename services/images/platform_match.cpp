@@ -14,9 +14,7 @@ int arm_version(const Platform& platform) {
   return platform.architecture == "arm64" ? 8 : 7;
 }
 
-}  // namespace
-
-std::optional<int> match_platform(const Platform& node, const Platform& image) {
+std::optional<int> match_architecture(const Platform& node, const Platform& image) {
   if (node.os != image.os || node.architecture != image.architecture) return std::nullopt;
   if (node.architecture == "arm" || node.architecture == "arm64") {
     const int age = arm_version(node) - arm_version(image);
@@ -24,6 +22,14 @@ std::optional<int> match_platform(const Platform& node, const Platform& image) {
   }
   if (node.variant == image.variant) return kExactMatchScore;
   return image.variant.empty() ? std::optional(0) : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<int> match_platform(const Platform& node, const Platform& image) {
+  if (const auto score = match_architecture(node, image)) return kExactMatchScore + 1 + *score;
+  const std::optional<Platform> compat = compat_platform(node);
+  return compat ? match_architecture(*compat, image) : std::nullopt;
 }
 
 }  // namespace es::images

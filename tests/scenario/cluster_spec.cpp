@@ -262,6 +262,8 @@ Result<NodeDescription> take_description(Line& line) {
       take(line, "arch", description.platform,
            [](const std::string& text) -> Result<Platform> { return parse_architecture(text); }));
   ES_CHECK(take(line, "os", description.platform.os, as_text));
+  ES_TRY(const auto compat, line.option("runs_32_bit"));
+  description.platform.runs_32_bit = compat.value_or("no") == "yes";
   ES_TRY(const auto encrypts, line.option("encrypts"));
   if (encrypts.value_or("no") == "yes") description.tunnel_key = std::string(32, 'k');
   ES_TRY(const auto ipv6, line.option("ipv6"));

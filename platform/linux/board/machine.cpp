@@ -1,5 +1,6 @@
 #include "platform/linux/board/machine.h"
 
+#include <sys/personality.h>
 #include <sys/utsname.h>
 
 #include <charconv>
@@ -15,12 +16,22 @@ namespace {
 // find() tries the device numbers below this. They may have gaps, so it cannot stop earlier.
 constexpr int kMaxDevicesOfClass = 32;
 
+// On arm64, the kernel refuses this personality unless the processor has AArch32. A personality
+// belongs to the calling thread.
+bool accepts_32_bit_personality() {
+  const int before = personality(PER_LINUX32);
+  if (before != -1) personality(static_cast<unsigned>(before));
+  return before != -1;
+}
+
 }  // namespace
 
 Machine Machine::here() {
   utsname names{};
   uname(&names);
-  return {"", names.machine};
+  Machine machine{"", names.machine};
+  machine.has_32_bit_mode = accepts_32_bit_personality();
+  return machine;
 }
 
 bool Machine::has(const std::string& path) const { return os::exists(root + path); }

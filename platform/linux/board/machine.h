@@ -12,6 +12,7 @@ struct Machine {
   std::string root;                      // the directory that has proc and sys; empty: this machine
   std::string name;                      // from uname(2): "aarch64"
   int pointer_bits = sizeof(void*) * 8;  // of this program
+  bool has_32_bit_mode = false;          // the processor has one; some newer ARM cores do not
 
   static Machine here();
 

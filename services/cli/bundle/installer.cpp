@@ -82,7 +82,9 @@ Result<std::vector<const Part*>> Installer::matching_parts(PartKind kind) const 
     if (part.kind != kind) continue;
     std::optional<int> fit = kind == PartKind::kStack ? std::optional(0) : std::nullopt;
     for (const Platform& platform : part.platforms) {
-      fit = std::max(fit, images::match_platform(platform_, platform));
+      // A 32-bit program would turn this into a 32-bit node.
+      if (kind != PartKind::kProgram || runs_natively(platform_, platform))
+        fit = std::max(fit, images::match_platform(platform_, platform));
       if (std::ranges::count(others, platform_text(platform)) == 0)
         others.push_back(platform_text(platform));
     }

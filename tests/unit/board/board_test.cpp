@@ -207,6 +207,24 @@ TEST_CASE("the ARM versions are distinguished") {
   }
 }
 
+TEST_CASE("a 64-bit node runs 32-bit programs only if its kernel and its processor can") {
+  const Tree tree;
+  Machine arm = tree.machine();
+  arm.has_32_bit_mode = true;
+  const auto pc_can = [&] {
+    return X86Board(tree.machine("x86_64")).host_info().platform.runs_32_bit;
+  };
+  CHECK_FALSE(ArmBoard(arm).host_info().platform.runs_32_bit);
+  CHECK_FALSE(pc_can());
+  tree.put("/proc/sys/vm/mmap_rnd_compat_bits", "11\n");
+  CHECK(ArmBoard(arm).host_info().platform.runs_32_bit);
+  CHECK_FALSE(ArmBoard(tree.machine()).host_info().platform.runs_32_bit);
+  tree.put("/proc/sys/abi/vsyscall32", "1\n");
+  CHECK(pc_can());
+  tree.put("/proc/cmdline", "quiet ia32_emulation=off\n");
+  CHECK_FALSE(pc_can());
+}
+
 TEST_CASE("a PC") {
   const Tree tree;
   const std::string count = "/sys/devices/system/cpu/cpu0/thermal_throttle/package_throttle_count";

@@ -99,6 +99,33 @@ TEST_CASE("the reply says if a manager was lost before it replied") {
   }
 }
 
+TEST_CASE("a 32-bit image is offered to a 64-bit node only if no better one is") {
+  struct Case {
+    const char* name;
+    NodeId holder;  // of the 32-bit image, which was loaded there
+    std::optional<bool> is_native_original;  // nothing: no node has a native image
+    bool is_offered;
+  };
+  for (const Case& one : {Case{"the only one", kOther, {}, true},
+                          Case{"beside a native copy", kOther, false, false},
+                          Case{"on a manager, beside a native copy", kManager, false, true},
+                          Case{"on a manager, beside a loaded one", kManager, true, false}}) {
+    CAPTURE(one.name);
+    Leader leader;
+    leader.search(kWorker, "app");
+    const auto offer = [&](NodeId from, const char* content, bool is_original, bool is_compat) {
+      const wire::ImageOffer held{layers::digest_of(content), is_original, {}, {}, {}, false, is_compat};
+      leader.locator.receive(from, wire::ImageOffers{*leader.polls.begin(), {held}});
+    };
+    offer(one.holder, "32", true, true);
+    if (one.is_native_original)
+      offer(one.holder == kOther ? kManager : kOther, "64", *one.is_native_original, false);
+    leader.have_nothing({kManager, kWorker, kOther});
+    const Offers& offers = leader.replies[kWorker].at(0).offers;
+    CHECK(std::ranges::any_of(offers, &wire::ImageOffer::is_compat) == one.is_offered);
+  }
+}
+
 TEST_CASE("managers resolve a name, and workers only if they agree") {
   const auto offer = [](const char* id, bool is_manager, bool is_original, int64_t age = 0) {
     return wire::ImageOffer{id, is_original, WallTime{-age}, {}, {}, is_manager};

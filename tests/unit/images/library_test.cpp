@@ -264,6 +264,7 @@ TEST_CASE("from an image for several platforms the node's variant is loaded") {
       {{"arm64", "linux", "v8"}, "arm64"}, {{"arm", "linux", "v7"}, "armv7"},
       {{"arm", "linux", "v6"}, "armv6"},   {{"arm", "linux", "v5"}, ""},
       {{"riscv64", "linux", ""}, ""},      {{"amd64", "windows", ""}, ""},
+      {{"arm64", "linux", "", true}, "arm64"},
   };
   std::vector<TestImage> platforms;
   for (const auto& [architecture, variant] :

@@ -35,6 +35,25 @@ TEST_CASE("a board runs images for its own architecture and older versions of AR
   CHECK_FALSE(runs_any(zero, {{"amd64", "linux", ""}, {"arm", "linux", "v7"}}));
 }
 
+TEST_CASE("a 64-bit node that can runs 32-bit images, unless the image has a native variant") {
+  const Platform pi4{"aarch64", "linux", "", true};
+  const Platform pc{"amd64", "linux", "", true};
+  const Platform v7{"arm", "linux", "v7"};
+  const Platform i386_image{"386", "linux", ""};
+  const Platform arm64{"arm64", "linux", "v8"};
+  CHECK(runs(pi4, v7));
+  CHECK(runs(pi4, {"arm", "linux", "v6"}));
+  CHECK(runs(pc, i386_image));
+  CHECK_FALSE(runs_natively(pi4, v7));
+  CHECK_FALSE(runs(pi4, i386_image));
+  CHECK_FALSE(runs(pi4, {"arm", "windows", "v7"}));
+  CHECK_FALSE(runs(pc, v7));
+  CHECK(suits(pi4, v7, {v7, i386_image}));
+  CHECK(suits(pi4, arm64, {v7, arm64}));
+  CHECK_FALSE(suits(pi4, v7, {v7, arm64}));
+  CHECK_FALSE(has_architecture(pi4, "arm"));
+}
+
 TEST_CASE("an architecture can have the name from uname, Debian or the image specification") {
   struct Case {
     Platform platform;
