@@ -62,6 +62,9 @@ struct Membership {
   // The Raft ID whose log and vote this node has lost; 0: none. It never uses this ID again, and
   // is a worker until the leader has given it a new one (docs/decisions/0006).
   uint64_t lost_raft_id = 0;
+  // Only on the node's own disk: its first address in this cluster, to which it returns after a
+  // fallback. Empty: the address has never changed.
+  std::string initial_ip;
 
   static constexpr auto fields() {
     using M = Membership;
@@ -72,7 +75,7 @@ struct Membership {
         field(8, "TimeFloor", &M::time_floor), field(9, "RemovedNodes", &M::removed_nodes),
         field(10, "FormerManagers", &M::former_managers), field(21, "Advertise", &M::advertise),
         field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path),
-        field(24, "LostRaftID", &M::lost_raft_id));
+        field(24, "LostRaftID", &M::lost_raft_id), field(25, "InitialIP", &M::initial_ip));
   }
   bool operator==(const Membership&) const = default;
 };

@@ -38,15 +38,21 @@ struct Register {
   bool operator==(const Register&) const = default;
 };
 
+// Bounds what each node is told about each manager. A board has two or three.
+constexpr size_t kMaxManagerIps = 8;
+
 struct ManagerAddress {
   NodeId node;
   uint64_t raft_id = 0;
   SocketAddress address;
+  // The IPv4 addresses of its interfaces, the advertised one first. Empty if it has only that one,
+  // or advertises the address of another machine, and outside the leader's list of managers.
+  std::vector<std::string> ips = {};
 
   static constexpr auto fields() {
-    return field_list(field(1, "Node", &ManagerAddress::node),
-                      field(2, "RaftID", &ManagerAddress::raft_id),
-                      field(3, "Address", &ManagerAddress::address));
+    return field_list(
+        field(1, "Node", &ManagerAddress::node), field(2, "RaftID", &ManagerAddress::raft_id),
+        field(3, "Address", &ManagerAddress::address), field(4, "IPs", &ManagerAddress::ips));
   }
   bool operator==(const ManagerAddress&) const = default;
 };

@@ -1,5 +1,6 @@
 #include "services/daemon/current_member.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/identity/join_token.h"
@@ -56,6 +57,11 @@ std::string CurrentMember::join_token(NodeRole role) const {
   for (const wire::ManagerAddress& manager : member_->node().replica()->managers()) {
     token.managers.push_back(manager.address);
   }
+  // If the token is full, these replace the last managers: a board may reach no other address.
+  const std::vector<SocketAddress> others = member_->other_addresses();
+  token.managers.resize(
+      std::min(token.managers.size(), identity::kMaxTokenAddresses - others.size()));
+  token.managers.insert(token.managers.end(), others.begin(), others.end());
   return token.to_string();
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/driver/envelope.h"
+#include "services/daemon/network_address.h"
 
 namespace es::daemon {
 
@@ -48,6 +49,7 @@ void Joiner::start_discovery() {
   finder_ = std::make_unique<transport::DiscoveryFinder>(
       loop_, ca_digest_,
       [this](std::vector<SocketAddress> found) {
+        prefer_on_link(found);
         candidates_.insert(candidates_.end(), found.begin(), found.end());
         if (!call_) next_timer_.after(milliseconds(0));
       },

@@ -71,6 +71,9 @@ class Member final : private driver::Host {
   const node::LocalNode& node() const { return driver_->node(); }
   const crypto::NodeIdentity& identity() const { return signer_.identity(); }
   LogRelay& logs() { return logs_; }
+  std::vector<SocketAddress> other_addresses() const {
+    return transport_.other_addresses(node().membership().address);
+  }
   const transport::PeerLinks& links() const { return transport_.links(); }
   const transport::GossipSocket& gossip_socket() const { return transport_.gossip_socket(); }
 

@@ -33,8 +33,9 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   options.node.gossip_port = node_.settings.gossip_port;
   options.node.description = node_.host.description();
   options.node.description.data_ip = data_ip_of(membership->data_path).value_or("");
-  options.node.address =
-      current_address(membership->address, membership->advertise, options.listen);
+  options.node.description.own_addresses = own_addresses();
+  options.node.address = current_address(*membership, options.listen);
+  route_to_managers(membership->managers, options.node.address.ip);  // before the first dial
   if (options.node.address != membership->address) {
     node_.log.info("the address of this node changed",
                    {{"from", membership->address}, {"to", options.node.address}});
@@ -108,6 +109,7 @@ void MemberSupervisor::check_link() {
   Member* const member = node_.member.get();
   if (member == nullptr) return;
   const wire::Membership& membership = member->node().membership();
+  route_to_managers(membership.managers, membership.address.ip);
   std::vector<SocketAddress> peers;
   for (const wire::ManagerAddress& manager : membership.managers) {
     if (manager.node != membership.node) peers.push_back(manager.address);
@@ -120,13 +122,19 @@ void MemberSupervisor::check_link() {
   member->driver().handle(node::LinkChanged{is_up});
 }
 
+void MemberSupervisor::route_to_managers(const std::vector<wire::ManagerAddress>& managers,
+                                         const std::string& own_ip) {
+  if (const Status routed = manager_routes_.reconcile(gateways_to(managers, own_ip)); !routed.ok())
+    node_.log.warn("cannot route to a manager on another network", {{"error", routed.error()}});
+}
+
 // A node may get its address after its start, or a new one later.
 void MemberSupervisor::poll_host() {
   Member* const member = node_.member.get();
   if (member == nullptr) return;
   const wire::Membership& membership = member->node().membership();
-  const SocketAddress current = current_address(membership.address, membership.advertise,
-                                                listen_address(node_.settings, membership.listen));
+  const SocketAddress current =
+      current_address(membership, listen_address(node_.settings, membership.listen));
   if (current != membership.address) member->driver().handle(node::AddressChanged{current});
   check_link();  // it also depends on routes, peers and the node's address
   member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "platform/linux/dataplane/host_routes.h"
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "services/daemon/autolock.h"
 
@@ -23,18 +24,23 @@ class MemberSupervisor {
                const std::vector<ports::AdoptedContainer>& containers);
   // Does nothing if there is no member.
   void stop() { node_.member.set(nullptr); }
+  // Call this when the membership ends. They outlast stop(), because tasks use them.
+  void remove_routes() { route_to_managers({}, {}); }
 
  private:
   std::string use_tunnel_key(crypto::Secret key);
   void reconcile_lock();
   void poll_host();
   void check_link();
+  void route_to_managers(const std::vector<wire::ManagerAddress>& managers,
+                         const std::string& own_ip);
 
   const Resources& node_;
   std::function<void(std::string)> on_end_;
   Autolock autolock_;
   loop::Timer poll_timer_;
   dataplane::KernelWatch interface_watch_;
+  dataplane::HostRoutes manager_routes_;
   bool has_link_ = true;  // as the member knows it
 };
 

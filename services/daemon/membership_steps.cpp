@@ -81,6 +81,7 @@ void MembershipSteps::run(membership::Step step, const RequestOptions& options) 
       return;
     case kErase:
       supervisor_.stop();
+      supervisor_.remove_routes();
       node_.member.notify(api::NodeStatusChanged{});
       return end(step, node_.data.erase());
     case kStopContainers:

@@ -1,11 +1,14 @@
 #pragma once
 // Chooses the address on which this node listens, and the address at which other nodes reach it.
 
+#include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "core/base/result.h"
 #include "core/model/address.h"
+#include "core/wire/join.h"
 
 namespace es::daemon {
 
@@ -21,16 +24,29 @@ Status check_listen(const SocketAddress& control, uint16_t gossip_port);
 
 // Returns the address at which other nodes reach this one. `requested` is an address or the name of
 // an interface, with or without ":PORT". If it is empty, returns `listen`, unless that is a
-// wildcard: then the address of the default route's interface, else of another one that is up, else
-// of loopback. The default port is that of `listen`. Errors: kInvalid.
+// wildcard: then the first of ranked_addresses(), else that of loopback. The default port is that
+// of `listen`. Errors: kInvalid, also if `listen` does not cover the requested address of this
+// machine, and if nothing is requested on a LAN with only IPv6.
 Result<SocketAddress> advertised_address(const std::string& requested, const SocketAddress& listen);
 
-// Returns the current address of a node whose last address is `known`. If `requested`, the
-// operator's choice, is an address, it is used as it is; an interface is looked up again. If
-// `requested` is empty, the known address stays as long as this machine has it. Otherwise, another
-// one is chosen, but never loopback: the cable may only be unplugged.
-SocketAddress current_address(const SocketAddress& known, const std::string& requested,
-                              const SocketAddress& listen);
+// Returns the address that a member should have now. An address that the operator chose is used as
+// it is; an interface is looked up again. Otherwise, it is the first of ranked_addresses(), so a
+// fallback ends when the initial address or its subnet is back. Without a usable address, the last
+// one stays: the cable may only be unplugged.
+SocketAddress current_address(const wire::Membership& self, const SocketAddress& listen);
+
+// Leaves room for other managers in a join token.
+constexpr size_t kMaxOtherAddresses = 3;
+// Returns where else a node that listens on a wildcard can be reached: its external IPv4 addresses
+// with a carrier, except `advertised`, whose port they get.
+std::vector<SocketAddress> other_addresses(const SocketAddress& advertised);
+
+// Moves the addresses in the subnets of this machine to the front, and otherwise keeps the order.
+void prefer_on_link(std::vector<SocketAddress>& peers);
+
+// gateways_to() of address_choice.h, with the addresses of this machine.
+std::map<uint32_t, uint32_t> gateways_to(const std::vector<wire::ManagerAddress>& managers,
+                                         const std::string& own_ip);
 
 // True if the interface with the node's address `own_ip` has a carrier, or the route to one of
 // `peers` uses another one that has. If no interface has `own_ip`, as behind NAT or after the end

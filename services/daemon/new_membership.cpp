@@ -29,6 +29,18 @@ bool changes_settings(const api::InitOptions& options, const Cluster& cluster,
          options.availability != NodeAvailability::kActive;
 }
 
+// The tunnels between nodes use IPv4. Errors: kInvalid.
+Result<SocketAddress> checked_address(const std::string& requested, const SocketAddress& listen,
+                                      const std::string& data_path) {
+  ES_TRY(SocketAddress address, advertised_address(requested, listen));
+  ES_CHECK(data_ip_of(data_path));
+  if (!parse_ipv4(address.ip) && data_path.empty())
+    return invalid("cannot advertise " + address.to_string() +
+                   ": nodes need IPv4 to connect their tasks; advertise an IPv4 address, or give "
+                   "one with --data-path-addr");
+  return address;
+}
+
 }  // namespace
 
 Result<std::string> data_ip_of(const std::string& requested) {
@@ -45,8 +57,8 @@ Result<NewMembership> create_cluster(const api::InitOptions& options,
                                      const NodeDescription& description) {
   ES_TRY(const auto requested, parse_listen_address(options.listen_address, settings.listen.port));
   ES_TRY(const auto address,
-         advertised_address(options.advertise_address, listen_address(settings, requested)));
-  ES_CHECK(data_ip_of(options.data_path));
+         checked_address(options.advertise_address, listen_address(settings, requested),
+                         options.data_path));
 
   crypto::OsRandom random;
   const crypto::Ca ca = crypto::Ca::create(os::wall_now());
@@ -96,8 +108,9 @@ Result<JoinPlan> plan_join(const api::JoinOptions& options, const config::Settin
   }
   ES_TRY(plan.requested_listen, parse_listen_address(options.listen_address, settings.listen.port));
   const SocketAddress listen = listen_address(settings, plan.requested_listen);
-  ES_CHECK(data_ip_of(options.data_path));
+  prefer_on_link(plan.token.managers);
   // Check this before joining: otherwise the cluster would get a node that can never start.
+  ES_TRY(const auto address, checked_address(options.advertise_address, listen, options.data_path));
   ES_CHECK(check_listen(listen, settings.gossip_port));
 
   wire::JoinRequest& request = plan.request;
@@ -108,9 +121,7 @@ Result<JoinPlan> plan_join(const api::JoinOptions& options, const config::Settin
   // By default, the manager uses the address from which this board connects, which is more reliable
   // than the board's own choice.
   request.address.port = listen.port;
-  if (!options.advertise_address.empty() || !is_wildcard(listen)) {
-    ES_TRY(request.address, advertised_address(options.advertise_address, listen));
-  }
+  if (!options.advertise_address.empty() || !is_wildcard(listen)) request.address = address;
   return plan;
 }
 
@@ -129,7 +140,8 @@ Result<SocketAddress> check_forced_cluster(const api::InitOptions& options,
         "change them afterwards with `swarm update` and `node update`");
   }
   if (options.advertise_address.empty()) return SocketAddress();
-  return advertised_address(options.advertise_address, listen_address(settings, self.listen));
+  return checked_address(options.advertise_address, listen_address(settings, self.listen),
+                         self.data_path);
 }
 
 }  // namespace es::daemon

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "services/daemon/network_address.h"
+
 namespace es::daemon {
 
 namespace {
@@ -43,6 +45,7 @@ Status PeerTransport::open(Listener& listener, const crypto::NodeIdentity& ident
                            const SocketAddress& listen, uint16_t gossip_port,
                            const std::vector<std::string>& gossip_keys) {
   listener_ = &listener;
+  listen_ = listen;
   ES_CHECK(set_identity(identity));
   ES_TRY(const SocketAddress control, links_.listen(listen));
   static_cast<void>(control);
@@ -103,12 +106,22 @@ void PeerTransport::use_gossip_keys(const std::vector<std::string>& keys) {
   exchange_->set_keys(std::move(for_exchange).value());
 }
 
+std::vector<SocketAddress> PeerTransport::other_addresses(const SocketAddress& advertised) const {
+  if (!is_wildcard(listen_)) return {};
+  return daemon::other_addresses({advertised.ip, listen_.port});
+}
+
 void PeerTransport::serve_discovery(Managers managers) {
   responder_.reset();
   managers_ = managers;
   if (!managers) return;
-  responder_ =
-      std::make_unique<transport::DiscoveryResponder>(loop_, ca_digest_, std::move(managers));
+  responder_ = std::make_unique<transport::DiscoveryResponder>(loop_, ca_digest_, [this] {
+    std::vector<SocketAddress> all = managers_();  // begins with this node
+    if (all.empty()) return all;
+    const std::vector<SocketAddress> others = other_addresses(all.front());
+    all.insert(all.begin() + 1, others.begin(), others.end());
+    return all;
+  });
   if (const Status opened = responder_->start(); !opened.ok()) {
     log_.warn("other nodes cannot find this manager on the LAN", {{"error", opened.error()}});
   }

@@ -41,6 +41,8 @@ class PeerTransport final : public ports::Transport {
   void serve_discovery(Managers managers) override;
   void discover_managers() override;
 
+  // Where else than at `advertised` the control port can be reached.
+  std::vector<SocketAddress> other_addresses(const SocketAddress& advertised) const;
   const transport::PeerLinks& links() const { return links_; }
   // Pre: open().
   const transport::GossipSocket& gossip_socket() const { return *gossip_; }
@@ -51,6 +53,7 @@ class PeerTransport final : public ports::Transport {
   loop::Loop& loop_;
   Logger log_;
   Listener* listener_ = nullptr;
+  SocketAddress listen_;
   crypto::Digest ca_digest_{};
   Managers managers_;  // for the discovery responder
   transport::PeerLinks links_;

@@ -58,6 +58,7 @@ Result<ports::Batch> only_manager_batch(wire::Membership membership, const ports
   const auto self = tables.node(membership.node);
   membership.raft_id = self->manager->raft_id;
   membership.address = self->address;
+  if (!address.empty()) membership.initial_ip.clear();
   membership.managers = {{self->id, self->manager->raft_id, self->address}};
   membership.gossip_keys = tables.cluster()->gossip_keys;
   ports::Batch batch = Replica::only_member_batch(membership.raft_id, tables, loaded);

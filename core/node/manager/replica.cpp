@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/ipv4.h"
 #include "core/state/growth.h"
 #include "core/wire/codec.h"
 
@@ -22,6 +23,18 @@ struct Lost {
                       field(3, "VoteKept", &Lost::vote_kept));
   }
 };
+
+// See wire::ManagerAddress::ips.
+std::vector<std::string> interface_ips(const Node& node) {
+  const std::vector<std::string>& own = node.description.own_addresses;
+  if (own.size() < 2 || std::ranges::count(own, node.address.ip) == 0) return {};
+  std::vector<std::string> ips{node.address.ip};
+  for (const std::string& ip : own) {
+    if (ip != ips.front() && parse_ipv4(ip) && ips.size() < wire::kMaxManagerIps) ips.push_back(ip);
+  }
+  if (ips.size() == 1) ips.clear();
+  return ips;
+}
 
 Result<raft::Restored> restored_from(const ports::Loaded& loaded) {
   raft::Restored restored;
@@ -423,7 +436,9 @@ std::vector<wire::ManagerAddress> Replica::managers() const {
   std::vector<wire::ManagerAddress> all;
   for (const NodeId id : tables_.managers()) {
     const auto node = tables_.node(id);
-    if (node->manager) all.push_back(*address_of(node->manager->raft_id));
+    if (!node->manager) continue;
+    all.push_back(*address_of(node->manager->raft_id));
+    all.back().ips = interface_ips(*node);
   }
   return all;
 }

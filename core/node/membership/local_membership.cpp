@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/ipv4.h"
 #include "core/model/removed_nodes.h"
 #include "core/node/manager/replica.h"
 #include "core/wire/codec.h"
@@ -75,6 +76,10 @@ void LocalMembership::set_managers(std::vector<wire::ManagerAddress> managers) {
 }
 
 bool LocalMembership::set_address(NodeId node, const SocketAddress& address) {
+  const std::string& ip = record_.address.ip;
+  const bool is_on_lan = parse_ipv4(ip) && !ip.starts_with("127.");
+  if (node == record_.node && address.ip != ip && is_on_lan && record_.initial_ip.empty())
+    record_.initial_ip = ip;
   bool changed = node == record_.node && std::exchange(record_.address, address) != address;
   for (wire::ManagerAddress& manager : record_.managers) {
     if (manager.node == node && std::exchange(manager.address, address) != address) changed = true;

@@ -249,6 +249,8 @@ Status validate_sizes(const ServiceSpec& spec) {
                          {placement.constraints.size(), kMaxConstraints, "constraints"},
                          {placement.preferences.size(), kMaxPreferences, "placement preferences"},
                          {placement.platforms.size(), kMaxPlatforms, "platforms"}}));
+  if (std::ranges::any_of(placement.platforms, &Platform::runs_32_bit))
+    return invalid("Runs32Bit describes a node; remove it from the platforms of the service");
   for (const NetworkAttachmentConfig& network : spec.task->networks) {
     ES_CHECK(check_counts("a network", {{network.aliases.size(), kMaxAliases, "aliases"}}));
   }

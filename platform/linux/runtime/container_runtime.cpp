@@ -400,8 +400,7 @@ void ContainerRuntime::update_network(const std::vector<wire::NetworkState>& sta
 void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
   if (cgroups_.remove(name).ok()) return cgroups_.update_parents();
   cgroups_.kill(name);
-  if (tries == 0)
-    return options_.log.error("cannot kill a process in a cgroup", {{"task", name}});
+  if (tries == 0) return options_.log.error("cannot kill a process in a cgroup", {{"task", name}});
   busy_cgroups_.tries[name] = tries - 1;
   busy_cgroups_.timer.after(kCgroupRetryInterval);
 }

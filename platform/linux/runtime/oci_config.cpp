@@ -120,7 +120,8 @@ void write_memory(JsonWriter& out, const ResourceRequirements& resources, const 
 void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
   out.key("cpu");
   out.begin_object();
-  if (!info.cgroup_v2 && resources.reservations.cpu_nano > 0) out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
+  if (!info.cgroup_v2 && resources.reservations.cpu_nano > 0)
+    out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
   if (resources.limits.cpu_nano > 0) {
     out.member("period", cgroup::kCpuPeriodUs);
     out.member("quota", cgroup::cpu_quota_us(resources.limits.cpu_nano));

@@ -234,11 +234,6 @@ struct Shape<RestartPolicy> {
 };
 
 template <>
-struct Shape<Platform> {
-  static constexpr std::array<std::string_view, 1> kHidden{"Runs32Bit"};
-};
-
-template <>
 struct Shape<Placement> {
   static constexpr std::array<std::string_view, 1> kHidden{"ImagePlatforms"};
 };

@@ -1,3 +1,5 @@
+#include "core/base/text.h"
+#include "core/identity/join_token.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
@@ -51,6 +53,16 @@ Result<Json> request_init(Call& call, EngineClient& engine, Json body, bool has_
   return node_id;
 }
 
+// Says which address a board with several has chosen. The token of an only manager has them all.
+std::string address_lines(const std::string& token) {
+  const std::vector<SocketAddress> all = identity::JoinToken::parse(token).value_or({}).managers;
+  if (all.size() < 2) return {};
+  std::vector<std::string> others;
+  for (size_t i = 1; i < all.size(); ++i) others.push_back(all[i].ip);
+  return "It advertises " + all.front().ip + " (see --advertise-addr). Boards can also join at " +
+         joined_with(others, ", ") + ".\n\n";
+}
+
 }  // namespace
 
 Result<int> init(Call& call) {
@@ -97,6 +109,7 @@ Result<int> init(Call& call) {
   ES_TRY(const Json swarm, engine.get("/swarm"));
   call.console.out("Cluster created. This node (" + text_of(node_id) +
                    (force ? ") is its only manager.\n\n" : ") is its first manager.\n\n") +
+                   address_lines(text_at(swarm, "/JoinTokens/Worker")) +
                    join_lines("worker", text_at(swarm, "/JoinTokens/Worker")) + "\n" +
                    join_lines("manager", text_at(swarm, "/JoinTokens/Manager")));
   if (force && flag_at(swarm, "/Spec/EncryptionConfig/AutoLockManagers")) {

@@ -104,9 +104,12 @@ void check_managers(Report& report) {
                        "; check that the manager runs, and that firewalls accept " +
                        needed_ports(report));
   }
-  report.add_results("managers", errors,
-                     std::to_string(controls.size()) + " of " + std::to_string(controls.size()) +
-                         " can be reached");
+  const size_t reached = controls.size() - errors.size();
+  // A token may have a manager's addresses on several networks, and one is enough to join.
+  if (!is_member(report) && reached > 0) errors.clear();
+  report.add_results(
+      "managers", errors,
+      std::to_string(reached) + " of " + std::to_string(controls.size()) + " can be reached");
 }
 
 void check_nodes(Report& report) {

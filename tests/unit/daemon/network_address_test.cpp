@@ -40,4 +40,12 @@ TEST_CASE("a node has a link while its own interface, or the route to a peer, ha
   static_cast<void>(skipped_unless(has_namespace, "needs network namespaces"));
 }
 
+TEST_CASE("a node advertises no address at which it does not listen") {
+  const SocketAddress any{"0.0.0.0", 2377};
+  CHECK(advertised_address("127.0.0.1", any).ok());
+  CHECK(advertised_address("192.0.2.1:3000", any).ok());  // forwarded by a router
+  CHECK_FALSE(advertised_address("127.0.0.1:3000", any).ok());
+  CHECK_FALSE(advertised_address("127.0.0.1", {"127.0.0.2", 2377}).ok());
+}
+
 }  // namespace es::daemon

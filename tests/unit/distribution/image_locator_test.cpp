@@ -102,19 +102,20 @@ TEST_CASE("the reply says if a manager was lost before it replied") {
 TEST_CASE("a 32-bit image is offered to a 64-bit node only if no better one is") {
   struct Case {
     const char* name;
-    NodeId holder;  // of the 32-bit image, which was loaded there
+    NodeId holder;                           // of the 32-bit image, which was loaded there
     std::optional<bool> is_native_original;  // nothing: no node has a native image
     bool is_offered;
   };
-  for (const Case& one : {Case{"the only one", kOther, {}, true},
-                          Case{"beside a native copy", kOther, false, false},
-                          Case{"on a manager, beside a native copy", kManager, false, true},
-                          Case{"on a manager, beside a loaded one", kManager, true, false}}) {
+  for (const Case& one :
+       {Case{"the only one", kOther, {}, true}, Case{"beside a native copy", kOther, false, false},
+        Case{"on a manager, beside a native copy", kManager, false, true},
+        Case{"on a manager, beside a loaded one", kManager, true, false}}) {
     CAPTURE(one.name);
     Leader leader;
     leader.search(kWorker, "app");
     const auto offer = [&](NodeId from, const char* content, bool is_original, bool is_compat) {
-      const wire::ImageOffer held{layers::digest_of(content), is_original, {}, {}, {}, false, is_compat};
+      const wire::ImageOffer held{
+          layers::digest_of(content), is_original, {}, {}, {}, false, is_compat};
       leader.locator.receive(from, wire::ImageOffers{*leader.polls.begin(), {held}});
     };
     offer(one.holder, "32", true, true);

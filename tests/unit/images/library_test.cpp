@@ -260,10 +260,10 @@ TEST_CASE("from an image for several platforms the node's variant is loaded") {
     const char* expected;  // the content of the layer; empty: no image
   };
   const Case cases[] = {
-      {{"amd64", "linux", ""}, "amd64"},   {{"arm64", "linux", ""}, "arm64"},
-      {{"arm64", "linux", "v8"}, "arm64"}, {{"arm", "linux", "v7"}, "armv7"},
-      {{"arm", "linux", "v6"}, "armv6"},   {{"arm", "linux", "v5"}, ""},
-      {{"riscv64", "linux", ""}, ""},      {{"amd64", "windows", ""}, ""},
+      {{"amd64", "linux", ""}, "amd64"},       {{"arm64", "linux", ""}, "arm64"},
+      {{"arm64", "linux", "v8"}, "arm64"},     {{"arm", "linux", "v7"}, "armv7"},
+      {{"arm", "linux", "v6"}, "armv6"},       {{"arm", "linux", "v5"}, ""},
+      {{"riscv64", "linux", ""}, ""},          {{"amd64", "windows", ""}, ""},
       {{"arm64", "linux", "", true}, "arm64"},
   };
   std::vector<TestImage> platforms;

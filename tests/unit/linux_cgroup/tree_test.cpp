@@ -46,7 +46,6 @@ TEST_CASE("reservations and limits in the kernel's units") {
   CHECK(max_default_pids(1'000'000) == 4096);
 }
 
-
 Host unified(const Directory& root) {
   Host host;
   host.layout = Layout::kV2;
