@@ -43,7 +43,7 @@ void Enrollment::attempt() {
     return membership_.join({{}, settings_.advertise_address, {}, settings_.join_token},
                             [this](const Status& joined) { on_attempt_done(joined); });
   }
-  // A cluster at the loopback address would stay there.
+  // No other board could join a cluster at the loopback address.
   if (settings_.advertise_address.empty() && !transport::has_lan())
     return on_attempt_done(unavailable("this board has no network address"));
   membership_.init({{}, settings_.advertise_address, false, {}},

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from guests.virt import VirtGuest, image_for
+from guests.virt import VirtGuest, busybox_of, image_for
 from lib.lan import SWITCH_ADDRESS
 from lib.outside import Outside
 from lib.waiting import wait_for
@@ -24,7 +24,8 @@ numbers = itertools.count(100)
 
 @pytest.fixture(scope="module")
 def lab(lab):
-    files = {"busybox.tar": image_for(lab, "aarch64", "armv7")}
+    files = {"busybox.tar": image_for(lab, "aarch64", "armv7"),
+             "armv7.tar": lab.image("armv7:latest", f"arm/v7={busybox_of('armv7')}")}
     lab.outside = Outside(lab)
     power_on([VirtGuest(lab, name, preset, files) for name, preset in BOARDS.items()])
     return lab
@@ -127,6 +128,16 @@ def test_two_platforms(lab):
     for board in boards:
         board.wait_processes(SERVER, 1)
     expect_published(lab, boards)
+
+
+def test_32_bit_image(lab):
+    """An image that is only for ARMv7 also runs on the 64-bit boards."""
+    lab["n1"].es("image", "load", "-i", "/files/armv7.tar")
+    write(lab["n1"], "service", "create", "-d", "--name", "old", "--mode", "global", *QUICK, "armv7", "sleep", "32000")
+    for board in lab.boards.values():
+        (pid,) = board.wait_processes("sleep 32000", 1)
+        assert board.sh(f"od -An -tu1 -j4 -N1 /proc/{pid}/exe").strip() == "1"  # ELFCLASS32
+    lab["n1"].es("service", "rm", "old")
 
 
 def test_networks(lab):

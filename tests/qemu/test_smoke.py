@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from guests.virt import VirtGuest, busybox_of, image_for
+from guests.virt import VirtGuest, image_for
 from lib.waiting import wait_for
 
 MIB = 1 << 20
@@ -18,10 +18,7 @@ SERVICE = ("--name", "kept", "--restart-delay", "0s", "--stop-grace-period", "0s
 
 @pytest.fixture(scope="module")
 def board(lab, preset):
-    files = {"busybox.tar": image_for(lab, preset)}
-    if "ES_SYSTEM_armv7" in os.environ:
-        files["armv7.tar"] = lab.image("armv7:latest", f"arm/v7={busybox_of('armv7')}")
-    board = VirtGuest(lab, preset, preset, files)
+    board = VirtGuest(lab, preset, preset, {"busybox.tar": image_for(lab, preset)})
     yield board.power_on()
     board.power_off()
 
@@ -72,17 +69,6 @@ def test_cpu_shares(board):
     print(f"the reserved task got {wait_for('the shares', fair_share, 30):.0%}")
     board.es("service", "rm", *spinners)
     wait_for("the end of both", lambda: not any(map(board.processes, spinners.values())), interval=0.5)
-
-
-def test_32_bit_image(board):
-    """An image that is only for ARMv7 also runs on a 64-bit board."""
-    if "ES_SYSTEM_armv7" not in os.environ:
-        pytest.skip("needs the system of the armv7 boards")
-    board.es("image", "load", "-i", "/files/armv7.tar")
-    board.es("service", "create", "-d", "--name", "old", "--stop-grace-period", "0s", "armv7", "sleep", "32000")
-    (pid,) = board.wait_processes("sleep 32000", 1)
-    assert board.sh(f"od -An -tu1 -j4 -N1 /proc/{pid}/exe").strip() == "1"  # ELFCLASS32
-    board.es("service", "rm", "old")
 
 
 def test_out_of_memory(board):
