@@ -136,7 +136,7 @@ def test_32_bit_image(lab):
     write(lab["n1"], "service", "create", "-d", "--name", "old", "--mode", "global", *QUICK, "armv7", "sleep", "32000")
     for board in lab.boards.values():
         (pid,) = board.wait_processes("sleep 32000", 1)
-        assert board.sh(f"od -An -tu1 -j4 -N1 /proc/{pid}/exe").strip() == "1"  # ELFCLASS32
+        assert board.sh(f"busybox od -An -tu1 -j4 -N1 /proc/{pid}/exe").strip() == "1"  # ELFCLASS32
     lab["n1"].es("service", "rm", "old")
 
 
