@@ -2,9 +2,12 @@
 
 namespace es::container_api {
 
-Context::Context(loop::Post post, const layers::LayerStore& layers,
+Context::Context(loop::Loop& on, loop::Post post, const layers::LayerStore& layers,
                  std::function<runtime::ContainerRuntime*()> containers)
-    : store(layers), runtime(std::move(containers)), jobs(std::move(post), kMaxJobs) {
+    : event_loop(on),
+      store(layers),
+      runtime(std::move(containers)),
+      jobs(std::move(post), kMaxJobs) {
   for (const auto part :
        {exec_routes(), copy_routes(), process_routes(), stats_routes(), disk_routes()})
     routes.insert(routes.end(), part.begin(), part.end());

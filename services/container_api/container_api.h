@@ -8,6 +8,7 @@
 
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/loop/jobs.h"
+#include "platform/linux/loop/readable.h"
 #include "platform/linux/runtime/container_runtime.h"
 #include "services/api/router.h"
 
@@ -20,17 +21,20 @@ struct Exec;
 
 // These routes, and the state that they share. It lives as long as the daemon.
 struct Context : api::Extension {
-  // Each job has a thread, and an exec keeps it until its command ends. Further requests are
-  // refused, with a message that repeats the number.
+  // Each job has a thread, and an exec keeps it as long as its command has a client or a terminal.
+  // Further requests are refused, with a message that repeats the number.
   static constexpr size_t kMaxJobs = 64;
 
-  Context(loop::Post post, const layers::LayerStore& layers,
+  Context(loop::Loop& on, loop::Post post, const layers::LayerStore& layers,
           std::function<runtime::ContainerRuntime*()> containers);
 
+  loop::Loop& event_loop;
   const layers::LayerStore& store;
   // The result is not null while there are tasks. Do not keep it.
   std::function<runtime::ContainerRuntime*()> runtime;
   std::list<std::shared_ptr<Exec>> execs;  // the oldest first
+  // By the ID of the exec: waits for the end of a command that no longer needs a job.
+  std::map<std::string, loop::Readable> exec_ends;
   std::map<TaskId, std::unique_ptr<api::Subscription>> stop_deadlines;
   loop::Jobs jobs;
 };

@@ -23,6 +23,7 @@ struct Exec {
   Task task;
   ExecForm form;
   bool is_started = false;
+  bool has_job = false;
   std::optional<int> exit_code = {};
   os::FileHandle terminal = {};  // to resize it
 
@@ -31,9 +32,27 @@ struct Exec {
 
 namespace {
 
-// At this limit, the oldest exec that is not running is dropped. Must exceed kMaxJobs, so that
-// there always is one.
-constexpr size_t kMaxExecs = 2 * Context::kMaxJobs;
+// Of those that are not running. At this limit, the oldest is dropped.
+constexpr ptrdiff_t kMaxIdleExecs = 128;
+// Limits for each task, so that one whose commands hang leaves something for the others. The error
+// messages repeat them. A running command costs the node a shim and three descriptors.
+constexpr ptrdiff_t kMaxRunningExecs = 512;
+constexpr ptrdiff_t kMaxExecJobs = Context::kMaxJobs / 2;
+
+Status check_exec_limits(const Context& context, TaskId task) {
+  ptrdiff_t running = 0;
+  ptrdiff_t jobs = 0;
+  for (const std::shared_ptr<Exec>& exec : context.execs) {
+    if (exec->task.id != task) continue;
+    running += exec->is_running() ? 1 : 0;
+    jobs += exec->has_job ? 1 : 0;
+  }
+  if (running < kMaxRunningExecs && jobs < kMaxExecJobs) return check_job_limit(context);
+  return Error{Errc::kLimit, std::string("this task is already running ") +
+                                 (jobs < kMaxExecJobs ? "512 commands"
+                                                      : "32 commands with a client or a terminal") +
+                                 "; end one, or replace the task. `docker top` lists them"};
+}
 
 // Returns rows and columns.
 Result<std::vector<uint32_t>> read_size(const api::Call& call) {
@@ -88,15 +107,16 @@ void create_exec(const CallPtr& call) {
   ES_REPLY_TRY(ExecForm form, call, read_exec_form(call->request.body));
   if (form.command.empty()) return call->fail(invalid("No exec command specified"));
   auto& execs = context_of(call).execs;
-  if (execs.size() == kMaxExecs) execs.erase(std::ranges::find_if_not(execs, &Exec::is_running));
+  while (std::ssize(execs) - std::ranges::count_if(execs, &Exec::is_running) >= kMaxIdleExecs)
+    execs.erase(std::ranges::find_if_not(execs, &Exec::is_running));
   const std::string id = crypto::to_hex(*crypto::digest_from(call->system.random_bytes(32)));
   execs.push_back(std::make_shared<Exec>(Exec{id, std::move(task), std::move(form)}));
   publish_exec_event(*call, *execs.back(), "exec_create");
   call->reply({{"Id", id}}, 201);
 }
 
-// One start of a command. Its job has exclusive access; the loop's thread destroys it, and so
-// closes the connection, after it has recorded the exit code.
+// One start of a command. Its job has exclusive access while it runs. The loop's thread destroys
+// it, and so closes the connection, after it has recorded the exit code.
 struct ExecRun {
   CallPtr call;
   std::shared_ptr<Exec> exec;
@@ -104,6 +124,7 @@ struct ExecRun {
   runtime::ExecPlan plan;
   bool is_framed;
   http::Hijacked client = {};
+  std::unique_ptr<runtime::ExecProcess> process = std::make_unique<runtime::ExecProcess>();
 
   std::string head() const {
     return std::string(call->request.wants_upgrade
@@ -113,20 +134,23 @@ struct ExecRun {
            "-stream\r\n\r\n";
   }
 
-  Result<int> run(const loop::Job& job) {
+  Status run(const loop::Job& job) {
     const std::string config = plan.directory.substr(0, plan.directory.rfind('/')) + "/config.json";
     ES_TRY(const std::string described,
            process_of(form, config, exec->task.spec->container.groups));
-    runtime::ExecProcess process;
-    ES_CHECK(process.start(plan, described, form.has_terminal));
+    using Streams = runtime::ExecProcess::Streams;
+    const Streams plain = form.is_detached ? Streams::kNone : Streams::kPipes;
+    ES_CHECK(process->start(plan, described, form.has_terminal ? Streams::kTerminal : plain));
+    plan = {};
     ES_CHECK(job.call<void>([this](const auto& done) {
       if (form.is_detached) call->reply_empty();
       client = call->responder.hijack();
       done({});
     }));
-    ExecRelay relay(
-        process, client,
-        {form.has_input, form.has_output, form.has_errors, form.has_terminal, is_framed}, head());
+    ExecRelay relay(*process, client,
+                    {form.has_input, form.has_output, form.has_errors, form.has_terminal, is_framed,
+                     form.is_detached},
+                    head());
     return relay.run(job.cancellation(), [&](int terminal) {
       static_cast<void>(job.call<void>([&](const auto& done) {
         exec->terminal = os::FileHandle(fcntl(terminal, F_DUPFD_CLOEXEC, 0));
@@ -139,7 +163,6 @@ struct ExecRun {
   void finish(const Result<int>& exit_code) const {
     exec->exit_code = exit_code.ok() ? *exit_code : 126;
     exec->terminal = {};
-    exec->form.env = {};
     publish_event(*call, exec->task, "exec_die",
                   {{"execID", exec->id}, {"exitCode", std::to_string(*exec->exit_code)}});
     if (exit_code.ok()) return;
@@ -151,24 +174,39 @@ struct ExecRun {
   }
 };
 
+// A command may run on for ever after its client is gone, so it must not keep a thread.
+void await_exit(Context& context, const std::shared_ptr<ExecRun>& run) {
+  context.exec_ends.try_emplace(run->exec->id, context.event_loop, std::move(run->process->end),
+                                [&context, run] {
+                                  run->finish(run->process->exit_code());
+                                  context.exec_ends.erase(run->exec->id);
+                                });
+}
+
 void start_exec(const CallPtr& call) {
   Context& context = context_of(call);
   ES_REPLY_TRY(const auto exec, call, find_exec(call));
   ES_REPLY_TRY(const ExecForm start, call, read_exec_form(call->request.body));
   if (exec->is_started || context.runtime() == nullptr)
     return call->fail({Errc::kConflict, "exec command " + exec->id + " has already run"});
-  if (const Status allowed = check_job_limit(context); !allowed.ok())
+  if (const Status allowed = check_exec_limits(context, exec->task.id); !allowed.ok())
     return call->fail(allowed.error());
   ES_REPLY_TRY(runtime::ExecPlan plan, call,
                context.runtime()->plan_exec(exec->task.id, exec->id.substr(0, 12)));
   exec->is_started = true;
+  exec->has_job = true;
   exec->form.is_detached = start.is_detached;
   if (!start.size.empty()) exec->form.size = start.size;
   publish_exec_event(*call, *exec, "exec_start");
   const auto run = std::make_shared<ExecRun>(
       ExecRun{call, exec, exec->form, std::move(plan), !start.has_terminal});
-  context.jobs.start<int>([run](const loop::Job& job) { return run->run(job); },
-                          [run](const Result<int>& exit_code) { run->finish(exit_code); });
+  context.jobs.start([run](const loop::Job& job) { return run->run(job); },
+                     [&context, run](const Status& relayed) {
+                       run->exec->has_job = false;
+                       run->exec->form.env = {};
+                       if (!relayed.ok()) return run->finish(relayed.error());
+                       await_exit(context, run);
+                     });
 }
 
 void resize_exec(const CallPtr& call) {

@@ -13,7 +13,7 @@ namespace es::container_api {
 
 namespace {
 
-// Up to kMaxExecs (exec.cpp) forms stay in memory. The error message repeats the limit.
+// Up to kMaxIdleExecs (exec.cpp) forms stay in memory. The error message repeats the limit.
 constexpr size_t kMaxExecFormBytes = 256 << 10;
 
 // A name without a value removes the variable.

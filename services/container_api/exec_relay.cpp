@@ -42,9 +42,8 @@ ExecRelay::ExecRelay(runtime::ExecProcess& process, const http::Hijacked& client
       to_client_(std::move(head)),
       to_command_(streams.has_input ? client.input : "") {}
 
-Result<int> ExecRelay::run(const os::Cancellation& cancellation,
-                           const std::function<void(int)>& on_terminal) {
-  const bool is_attached = client_ >= 0;
+Status ExecRelay::run(const os::Cancellation& cancellation,
+                      const std::function<void(int)>& on_terminal) {
   while (!has_ended_ || process_.console || process_.output || process_.errors ||
          (client_ >= 0 && !to_client_.empty())) {
     ES_CHECK(cancellation.check());
@@ -53,17 +52,16 @@ Result<int> ExecRelay::run(const os::Cancellation& cancellation,
     if ((client_ < 0 || !streams_.has_input) && to_command_.empty() && !process_.console)
       process_.input = {};
     // Hangs up, so that a lost connection leaves no shell behind, and a writer gets SIGPIPE.
-    if (is_attached && client_ < 0 && (process_.output || process_.errors) && !process_.console) {
+    if (!streams_.is_detached && client_ < 0 && !process_.console) {
+      process_.input = {};
       process_.output = {};
       process_.errors = {};
-      if (streams_.has_terminal) {
-        process_.input = {};
-        on_terminal(-1);
-      }
+      if (streams_.has_terminal) on_terminal(-1);
     }
+    if (client_ < 0 && !process_.console && !process_.output && !process_.errors) break;
     exchange(on_terminal);
   }
-  return process_.exit_code();
+  return {};
 }
 
 void ExecRelay::exchange(const std::function<void(int)>& on_terminal) {

@@ -19,17 +19,17 @@ class ExecRelay {
     bool has_errors = false;
     bool has_terminal = false;
     bool is_framed = true;
+    bool is_detached = false;  // it is meant to have no client
   };
 
   // `head`, the HTTP response head, is sent first. A client without a socket gets nothing.
   ExecRelay(runtime::ExecProcess& process, const http::Hijacked& client, Streams streams,
             std::string head);
 
-  // Blocks until the command has ended, and the client has its output. `on_terminal` gets the
-  // descriptor of the terminal when it arrives, and -1 when it must be closed. Returns the exit
-  // code. Errors: a cancellation.
-  Result<int> run(const os::Cancellation& cancellation,
-                  const std::function<void(int)>& on_terminal);
+  // Blocks until the command has ended, and the client has its output; or until there is no client,
+  // and all streams of the command are closed. `on_terminal` gets the descriptor of the terminal
+  // when it arrives, and -1 when it must be closed. Errors: a cancellation.
+  Status run(const os::Cancellation& cancellation, const std::function<void(int)>& on_terminal);
 
  private:
   void exchange(const std::function<void(int)>& on_terminal);

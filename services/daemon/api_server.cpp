@@ -6,7 +6,8 @@ namespace es::daemon {
 
 ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& membership)
     : node_(resources),
-      context_(node_.post, node_.images.store(), [this] { return node_.containers.runtime(); }),
+      context_(node_.loop, node_.post, node_.images.store(),
+               [this] { return node_.containers.runtime(); }),
       api_({system_, host_, tasks_, node_.member, membership, storage_}, &context_,
            node_.log.with_component("api")) {}
 

@@ -1,5 +1,6 @@
 #include "services/daemon/run.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -35,6 +36,8 @@ Result<int> run(config::Settings options, std::string_view shim) {
   // Otherwise, a client that disconnects would end the daemon
   std::signal(SIGPIPE, SIG_IGN);
   os::raise_descriptor_limit(kMaxDescriptors);
+  // Tasks see directories that the daemon creates, and inherit its umask.
+  umask(022);
   LogWriter log_writer(options.log_level);
   const Logger log = log_writer.logger("daemon");
   loop::Loop loop;

@@ -1,5 +1,6 @@
 #include "services/shim/bind_sources.h"
 
+#include "services/shim/propagation.h"
 #include "services/shim/system_call.h"
 
 namespace es::shim {
@@ -38,10 +39,25 @@ bool adjust_options(int config, const BindSource& source, bool& is_stateful) {
   return seek(config, source.options_offset) >= 0 && write(config, options, size) == n;
 }
 
+// `word`: of the command line.
+bool check_propagation(const char* word, Reason& reason) {
+  const char* shared = after_prefix(bytes_of(word), bytes_of(kSharedSourceOption)).data;
+  const char* slave = after_prefix(bytes_of(word), bytes_of(kSlaveSourceOption)).data;
+  if (shared == nullptr && slave == nullptr) return true;
+  const char* path = shared != nullptr ? shared : slave;
+  const Propagation propagation = propagation_of(path);
+  if (propagation.is_shared || (propagation.is_slave && slave != nullptr)) return true;
+  reason.add("cannot apply bind-propagation: ");
+  reason.add(path);
+  reason.add(" is not on a shared mount; run `mount --make-shared` on its mount point");
+  return false;
+}
+
 }  // namespace
 
 bool prepare_bind_mounts(const Options& options, bool& is_stateful, Reason& reason) {
   for (char** word = options.words; word + 1 != options.runtime; ++word) {
+    if (!check_propagation(*word, reason)) return false;
     BindSource source;
     if (!parse_source(*word, source)) continue;
     if (!exists(source.path)) {

@@ -10,7 +10,8 @@ namespace es::shim {
 // Checks that each --source exists. In config.json, the daemon has named all mount options that
 // depend on the source; this overwrites those that do not apply with spaces. Returns false, with a
 // `reason`, if the container must not start. Sets `is_stateful` if a --data-source is a directory
-// on a writable mount.
+// on a writable mount. Also checks that a --shared-source is on a shared mount, and a --slave-source
+// on a shared or slave mount.
 bool prepare_bind_mounts(const Options& options, bool& is_stateful, Reason& reason);
 
 }  // namespace es::shim

@@ -16,6 +16,9 @@ int run_exec(const Options& options, char** envp) {
   for (int file = kTaskDirectory; file <= kExecErrors; ++file) close_on_exec(file);
   Reason unused;  // the client reads the OCI runtime's own message
   const int command = run_runtime(options, envp, kExecOutput, kExecErrors, -1, unused);
+  // The command may run for months, and these files are in memory that all tasks share.
+  unlink_at(kTaskDirectory, "process.json");
+  unlink_at(kTaskDirectory, "pid");
   int status = 0;
   if (command <= 0 || wait_for(command, status, 0) != command) return kNotStarted;
   return exit_of_status(status).code;

@@ -60,7 +60,9 @@ bool parse_option(Bytes text, Options& out) {
     return true;
   }
   BindSource source;
-  return parse_source(text.data, source);
+  return parse_source(text.data, source) ||
+         after_prefix(text, bytes_of(kSharedSourceOption)).data ||
+         after_prefix(text, bytes_of(kSlaveSourceOption)).data;
 }
 
 }  // namespace

@@ -59,4 +59,8 @@ struct BindSource {
 // Returns false if `word` is another option, or invalid.
 bool parse_source(const char* word, BindSource& out);
 
+// Followed by the source of a bind mount whose propagation is "shared", or "slave".
+constexpr const char* kSharedSourceOption = "--shared-source=";
+constexpr const char* kSlaveSourceOption = "--slave-source=";
+
 }  // namespace es::shim

@@ -54,6 +54,12 @@ class ProbeSupervisor {
   Text<1024> output_;  // fits into a pipe that nobody reads yet; the rest is dropped
 };
 
+// Waits for a child that has got SIGKILL, unless it has been reaped already.
+void reap_killed(int child_signals, int child) {
+  int status = 0;
+  ProbeSupervisor(child_signals, -1, kKillTimeoutMs).await(child, status);
+}
+
 }  // namespace
 
 int run_probe(const Options& options, char** envp) {
@@ -75,7 +81,10 @@ int run_probe(const Options& options, char** envp) {
   bool is_in_time = supervisor.await(runtime, status);
   // A slow OCI runtime must still write the PID of the process to kill.
   ProbeSupervisor overtime(child_signals, -1, kKillTimeoutMs);
-  if (!is_in_time && !overtime.await(runtime, status)) send_signal(-runtime, SIGKILL);
+  if (!is_in_time && !overtime.await(runtime, status)) {
+    send_signal(-runtime, SIGKILL);
+    reap_killed(child_signals, runtime);
+  }
   // The OCI runtime leaves the check to this subreaper, so its PID cannot have been reused yet.
   const int check = read_pid(kTaskDirectory, options.probe_pid_file);
   unlink_at(kTaskDirectory, options.probe_pid_file);
@@ -84,9 +93,10 @@ int run_probe(const Options& options, char** envp) {
     if (is_in_time && status == 0) is_in_time = supervisor.await(check, status);
     if (group > 1) send_signal(-group, SIGKILL);
     send_signal(-check, SIGKILL);  // timeout(1), for example, begins a group of its own
-    if (!is_in_time)
-      overtime.await(check, status);  // a zombie would keep the container from ending
+    if (!is_in_time || status != 0) reap_killed(child_signals, check);
   }
+  // A zombie keeps its container from ending, and not every process 1 reaps those that it inherits.
+  reap_children(0, status);
   supervisor.forward_output();
   if (!is_in_time) send_signal(process_id(), SIGALRM);
   return check <= 1 && status == 0 ? kCannotProbe : exit_of_status(status).code;

@@ -10,10 +10,15 @@ constexpr int kCannotExecute = 127;
 constexpr int kCannotHideMount = 126;
 
 // crun refuses to run if cgroup v2 is mounted beside v1 and owns a controller. This hides that
-// mount from crun, in a mount namespace that ends with crun. The mounts are slave, not private, so
-// that they also disappear here if the host unmounts them.
+// mount from crun, in a mount namespace that ends with crun. The mount above it becomes a slave, so
+// that the host keeps it. If possible, all others stay shared, as a bind mount may need it.
 bool hide_mount(const char* path) {
-  return unshare_mounts() == 0 && mount_propagation("/", MS_SLAVE | MS_REC) == 0 &&
+  Text<256> parent;
+  parent.add(path);
+  parent.add("/..");
+  return unshare_mounts() == 0 &&
+         (mount_propagation(parent.c_string(), MS_SLAVE | MS_REC) == 0 ||
+          mount_propagation("/", MS_SLAVE | MS_REC) == 0) &&
          unmount_lazily(path) == 0;
 }
 
@@ -45,6 +50,7 @@ void describe_failure(const Options& options, int wait_status, int errors, Reaso
 
 void exec_runtime(const Options& options, char** envp, int output_end, int error_end) {
   set_signal_mask(0);
+  reset_scheduling();
   duplicate(output_end, 1);
   duplicate(error_end, 2);
   if (options.hidden_mount != nullptr && !hide_mount(options.hidden_mount))

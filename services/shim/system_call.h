@@ -166,6 +166,17 @@ inline long become_subreaper() { return raw_syscall(__NR_prctl, PR_SET_CHILD_SUB
 inline long set_name(const char* name) {
   return raw_syscall(__NR_prctl, PR_SET_NAME, address(name));
 }
+// Resets what a process inherits from the way its ancestors were started, and what an OCI bundle
+// does not set. The processors are those of process 1, so that isolated ones stay isolated.
+inline void reset_scheduling() {
+  const int priority = 0;  // struct sched_param
+  raw_syscall(__NR_sched_setscheduler, 0, SCHED_NORMAL, address(&priority));
+  raw_syscall(__NR_setpriority, 0 /* PRIO_PROCESS */, 0, 0);
+  raw_syscall(__NR_ioprio_set, 1 /* IOPRIO_WHO_PROCESS */, 0, 0 /* IOPRIO_CLASS_NONE */);
+  unsigned long processors[128 / sizeof(long)];
+  const long size = raw_syscall(__NR_sched_getaffinity, 1, sizeof processors, address(processors));
+  if (size > 0) raw_syscall(__NR_sched_setaffinity, 0, size, address(processors));
+}
 inline long unshare_mounts() { return raw_syscall(__NR_unshare, CLONE_NEWNS); }
 inline long mount_propagation(const char* path, long flags) {
   return raw_syscall(__NR_mount, 0, address(path), 0, flags, 0);

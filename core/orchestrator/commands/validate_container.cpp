@@ -57,6 +57,8 @@ Status validate_mount(const Mount& mount) {
     case MountType::kTmpfs:
       if (!mount.source.empty()) return error("a tmpfs cannot have a source");
       if (mount.tmpfs_size_bytes < 0) return error("the size of a tmpfs cannot be negative");
+      if (mount.tmpfs_mode.value_or(0) > 07777)
+        return error("the mode of a tmpfs must be at most 7777 (octal)");
       break;
   }
   return {};

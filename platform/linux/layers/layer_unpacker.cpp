@@ -6,6 +6,10 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
+#include <algorithm>
+#include <utility>
+#include <vector>
+
 #include "platform/linux/layers/decompressor.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/layers/tar_reader.h"
@@ -22,13 +26,41 @@ constexpr std::string_view kOpaque = ".wh..wh..opq";
 // Free space is checked once per this many bytes, which each check requires in addition to
 // LayerLimits::min_free_bytes.
 constexpr uint64_t kFreeCheckIntervalBytes = 16 << 20;
-constexpr uint64_t kEntryBytes = 4 << 10;     // even an empty directory takes a block
-constexpr size_t kMaxXattrBytes = 64 * 1024;  // XATTR_SIZE_MAX
+constexpr uint64_t kEntryBytes = 4 << 10;           // even an empty directory takes a block
+constexpr size_t kMaxXattrBytes = 64 * 1024;        // XATTR_SIZE_MAX
+constexpr size_t kMaxDirectoryTimeBytes = 4 << 20;  // memory for some 40,000 directories
 
 std::string path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
 
 std::string path_of(const RootedDir::Location& location) {
   return path_of(location.parent.get()) + "/" + location.name;
+}
+
+// Those of overlayfs would redirect files, and labels of security modules are the node's business.
+bool is_kept_xattr(const std::string& key) {
+  return key == "security.capability" || key.starts_with("user.") ||
+         key.starts_with("system.posix_acl_") ||
+         (key.starts_with("trusted.") && !key.starts_with("trusted.overlay."));
+}
+
+bool is_whiteout_node(const struct stat& info) {
+  return S_ISCHR(info.st_mode) && info.st_rdev == makedev(0, 0);
+}
+
+// True for all devices but null, zero, full, random, urandom and tty. A container's cgroup denies
+// them. But a user of the node can reach the files of a container with the same user ID, through
+// /proc/PID/root, and is not in that cgroup.
+bool is_privileged_device(const struct stat& info) {
+  const dev_t harmless[] = {makedev(1, 3), makedev(1, 5), makedev(1, 7),
+                            makedev(1, 8), makedev(1, 9), makedev(5, 0)};
+  return S_ISBLK(info.st_mode) ||
+         (S_ISCHR(info.st_mode) && std::ranges::count(harmless, info.st_rdev) == 0);
+}
+
+// Docker makes times before 1970 zero, too.
+bool set_modified(int parent, const char* name, timespec modified) {
+  const timespec times[2] = {{0, UTIME_OMIT}, modified.tv_sec < 0 ? timespec{} : modified};
+  return utimensat(parent, name, times, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 class Unpacker {
@@ -40,13 +72,15 @@ class Unpacker {
   LayerStats stats() const { return stats_; }
   // Call this before writing that many bytes.
   Status ensure_free_space(uint64_t bytes);
+  // Call this at the end, because each new entry changes the time of its directory.
+  void restore_directory_times();
 
  private:
   Status whiteout(const std::string& path, const std::string& name);
   Status create_whiteout(const RootedDir::Location& location);
   Status make(const TarEntry& entry, const RootedDir::Location& location, TarReader& tar);
   Status make_directory(const RootedDir::Location& location);
-  Status make_file(const RootedDir::Location& location, TarReader& tar);
+  Status make_file(const RootedDir::Location& location, uint64_t size, TarReader& tar);
   Status make_hard_link(const TarEntry& entry, const RootedDir::Location& location);
   Status set_metadata(const TarEntry& entry, const RootedDir::Location& location);
   Status account_bytes(uint64_t bytes);
@@ -55,6 +89,8 @@ class Unpacker {
   const LayerLimits& limits_;
   TarSplitWriter* tar_split_;  // may be null
   LayerStats stats_;
+  std::vector<std::pair<std::string, timespec>> directory_times_;
+  size_t directory_time_bytes_ = 0;                     // of directory_times_
   uint64_t unchecked_bytes_ = kFreeCheckIntervalBytes;  // written since the last check
 };
 
@@ -77,14 +113,11 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
                  "the layer has more than " + std::to_string(limits_.max_entries) + " entries"};
   }
   ES_CHECK(ensure_free_space(kEntryBytes));
-  ES_TRY(const std::string path, RootedDir::clean(entry.path));
+  ES_TRY(const std::string cleaned, RootedDir::clean(entry.path));
+  const std::string path = root_.with_real_parents(cleaned);
   const std::string name = path.substr(path.rfind('/') + 1);
-  const bool device =
-      entry.kind == TarEntry::Kind::kCharacterDevice || entry.kind == TarEntry::Kind::kBlockDevice;
   const bool overlay_whiteout = entry.kind == TarEntry::Kind::kCharacterDevice &&
                                 entry.device_major == 0 && entry.device_minor == 0;
-  if (device && !overlay_whiteout)
-    return path.starts_with("dev/") ? Status() : invalid("device nodes are refused");
   if (entry.kind == TarEntry::Kind::kOther) return invalid("unknown type of entry");
 
   if (path.empty()) {  // the root directory itself
@@ -97,7 +130,21 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
   if (overlay_whiteout) return create_whiteout(location);
   if (tar_split_ != nullptr && entry.kind == TarEntry::Kind::kFile && entry.offset != 0)
     tar_split_->add_file(path, entry.offset, entry.size);
+  if (entry.kind == TarEntry::Kind::kDirectory) {
+    if (directory_time_bytes_ > kMaxDirectoryTimeBytes) restore_directory_times();
+    directory_times_.emplace_back(path, entry.modified);
+    directory_time_bytes_ += sizeof directory_times_.back() + path.size();
+  }
   return make(entry, location, tar);
+}
+
+// A later entry may have replaced a directory.
+void Unpacker::restore_directory_times() {
+  for (const auto& [path, modified] : std::exchange(directory_times_, {})) {
+    if (const auto directory = root_.directory(path); directory.ok())
+      set_modified(directory->get(), ".", modified);
+  }
+  directory_time_bytes_ = 0;
 }
 
 Status Unpacker::whiteout(const std::string& path, const std::string& name) {
@@ -129,7 +176,7 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Location& location
   ES_CHECK(os::remove_tree(location.parent.get(), location.name));  // a later entry replaces it
   switch (entry.kind) {
     case TarEntry::Kind::kFile:
-      ES_CHECK(make_file(location, tar));
+      ES_CHECK(make_file(location, entry.size, tar));
       break;
     case TarEntry::Kind::kSymlink:
       if (entry.target.empty() || entry.target.size() > RootedDir::kMaxPathBytes)
@@ -139,7 +186,17 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Location& location
       }
       break;
     case TarEntry::Kind::kHardLink:
-      return make_hard_link(entry, location);  // its metadata is the target's
+      ES_CHECK(make_hard_link(entry, location));
+      break;
+    case TarEntry::Kind::kCharacterDevice:
+    case TarEntry::Kind::kBlockDevice: {
+      const mode_t type = entry.kind == TarEntry::Kind::kBlockDevice ? S_IFBLK : S_IFCHR;
+      if (mknodat(location.parent.get(), location.name.c_str(), type,
+                  makedev(entry.device_major, entry.device_minor)) == 0)
+        break;
+      // A user namespace cannot have device nodes. Docker leaves them out there, too.
+      return errno == EPERM ? Status() : os::os_error("cannot create a device node");
+    }
     default:
       if (mkfifoat(location.parent.get(), location.name.c_str(), 0600) != 0)
         return os::os_error("cannot create a fifo");
@@ -152,7 +209,7 @@ Status Unpacker::make_directory(const RootedDir::Location& location) {
   bool hidden_below = false;
   if (fstatat(location.parent.get(), location.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0) {
     if (S_ISDIR(info.st_mode)) return {};
-    hidden_below = S_ISCHR(info.st_mode);  // a device is always a whiteout here
+    hidden_below = is_whiteout_node(info);
     ES_CHECK(os::remove_tree(location.parent.get(), location.name));
   }
   if (mkdirat(location.parent.get(), location.name.c_str(), 0700) != 0)
@@ -160,14 +217,14 @@ Status Unpacker::make_directory(const RootedDir::Location& location) {
   return hidden_below ? set_opaque(path_of(location)) : Status();
 }
 
-Status Unpacker::make_file(const RootedDir::Location& location, TarReader& tar) {
+Status Unpacker::make_file(const RootedDir::Location& location, uint64_t size, TarReader& tar) {
   const os::FileHandle file(openat(location.parent.get(), location.name.c_str(),
                                    O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!file) return os::os_error("cannot create a file");
   uint64_t end = 0;
   for (;;) {
     ES_TRY(const TarReader::Chunk chunk, tar.content());
-    if (chunk.bytes.empty()) return {};
+    if (chunk.bytes.empty()) break;
     if (chunk.offset < end || chunk.offset > limits_.max_bytes)
       return invalid("chunks of a file overlap or lie too far apart");
     end = chunk.offset + chunk.bytes.size();
@@ -179,15 +236,20 @@ Status Unpacker::make_file(const RootedDir::Location& location, TarReader& tar) 
       rest.remove_prefix(static_cast<size_t>(written));
     }
   }
+  if (end >= size) return {};
+  if (size > limits_.max_bytes)
+    return Error{Errc::kLimit, "a sparse file is larger than a whole layer may be"};
+  if (ftruncate(file.get(), static_cast<off_t>(size)) == 0) return {};
+  return os::os_error("cannot create the hole at the end of a file");
 }
 
 Status Unpacker::make_hard_link(const TarEntry& entry, const RootedDir::Location& location) {
   ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
   if (target_path.empty()) return invalid("a hard link to the root");
-  ES_TRY(const RootedDir::Location target, root_.locate(target_path));
+  ES_TRY(const RootedDir::Location target, root_.locate(root_.with_real_parents(target_path)));
   struct stat info{};
   if (fstatat(target.parent.get(), target.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0 ||
-      S_ISCHR(info.st_mode)) {
+      is_whiteout_node(info)) {
     return invalid("a hard link to a file that is not in the same layer");
   }
   if (S_ISDIR(info.st_mode)) return invalid("a hard link to a directory");
@@ -200,15 +262,17 @@ Status Unpacker::make_hard_link(const TarEntry& entry, const RootedDir::Location
 Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Location& location) {
   const int parent = location.parent.get();
   const char* name = location.name.c_str();
-  if (fchownat(parent, name, entry.uid, entry.gid, AT_SYMLINK_NOFOLLOW) != 0)
+  struct stat info{};  // the entry of a hard link does not have the type
+  if (fstatat(parent, name, &info, AT_SYMLINK_NOFOLLOW) != 0)
+    return os::os_error("cannot read the type");
+  const bool is_privileged = is_privileged_device(info);
+  const uint32_t uid = is_privileged ? 0 : entry.uid;
+  // First, and only if needed, because it clears set-ID bits and capabilities.
+  if ((info.st_uid != uid || info.st_gid != entry.gid) &&
+      fchownat(parent, name, uid, entry.gid, AT_SYMLINK_NOFOLLOW) != 0)
     return os::os_error("cannot set the owner");
-  // After the owner, because changing the owner clears set-ID bits and capabilities.
-  if (entry.kind != TarEntry::Kind::kSymlink &&
-      fchmodat(parent, name, entry.mode & 07777, 0) != 0) {
-    return os::os_error("cannot set the permissions");
-  }
   for (const auto& [key, value] : entry.xattrs) {
-    if (key != "security.capability" && !key.starts_with("user.")) continue;
+    if (!is_kept_xattr(key) || is_privileged) continue;
     if (value.size() > kMaxXattrBytes) return invalid("an extended attribute is too long");
     // The file system may have no attributes, or no user.* on links. The file is useful without
     // them.
@@ -217,9 +281,11 @@ Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Location& 
       return os::os_error("cannot set the attribute " + key);
     }
   }
-  const timespec times[2] = {{0, UTIME_OMIT}, entry.modified};
-  if (utimensat(parent, name, times, AT_SYMLINK_NOFOLLOW) != 0)
-    return os::os_error("cannot set the time");
+  // The bits of the group are also the mask of an ACL, which a device may have inherited.
+  const uint32_t mode = entry.mode & (is_privileged ? 0700u : 07777u);
+  if (!S_ISLNK(info.st_mode) && fchmodat(parent, name, mode, 0) != 0)
+    return os::os_error("cannot set the permissions");
+  if (!set_modified(parent, name, entry.modified)) return os::os_error("cannot set the time");
   return {};
 }
 
@@ -264,6 +330,7 @@ Result<LayerStats> unpack_layer(ByteSource& source, const std::string& directory
     if (Status status = unpacker.entry(entry, tar); !status.ok())
       return with_entry_path(entry, std::move(status).error());
   }
+  unpacker.restore_directory_times();
   ES_CHECK(skip_all(source));  // the digest includes the padding after the archive
   return unpacker.stats();
 }

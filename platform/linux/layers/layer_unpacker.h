@@ -3,9 +3,9 @@
 // directory, in the form that overlayfs needs: the whiteout ".wh.x" becomes a character device 0:0
 // named x, and ".wh..wh..opq" becomes the attribute trusted.overlay.opaque of its directory.
 //
-// It keeps owners, permissions with set-ID bits, times of files, hard links, fifos, and the
-// attributes security.capability and user.*. Device nodes are skipped in /dev, which the
-// runtime creates, and refused elsewhere.
+// It keeps owners, permissions with set-ID bits, times, hard links, fifos, device nodes, the holes
+// of sparse files, ACLs, and the attributes security.capability, user.* and trusted.*, except those
+// of overlayfs. A device node belongs to root alone, unless every user has that device in /dev.
 
 #include <cstdint>
 #include <functional>

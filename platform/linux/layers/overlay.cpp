@@ -7,15 +7,13 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <climits>
 #include <cstdio>
 #include <set>
 
+#include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/file_handle.h"
-#include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -23,10 +21,10 @@ namespace es::layers {
 
 namespace {
 
-constexpr size_t kMaxOptionBytes = 4095;  // mount(2): a page, including the final zero
-constexpr const char* kNoLayer = "none";  // an empty directory, the base of an image without layers
-constexpr size_t kMaxImageIdBytes = 256;  // a SHA-256 digest has 71
-constexpr long kOverlayMagic = 0x794c7630;  // OVERLAYFS_SUPER_MAGIC
+constexpr size_t kMaxOptionBytes = 4095;       // mount(2): a page, including the final zero
+constexpr const char* kInitLayer = "../init";  // relative to the other layers
+constexpr size_t kMaxImageIdBytes = 256;       // a SHA-256 digest has 71
+constexpr long kOverlayMagic = 0x794c7630;     // OVERLAYFS_SUPER_MAGIC
 
 bool is_mounted(const std::string& rootfs) {
   struct statfs info{};
@@ -45,30 +43,30 @@ std::string lower_option(const std::vector<std::string>& names) {
   std::string option;
   for (auto name = names.rbegin(); name != names.rend(); ++name) {
     if (!seen.insert(*name).second) continue;
-    if (!option.empty()) option += ':';
-    option += *name;
+    option += *name + ':';
   }
-  return option.empty() ? kNoLayer : option;
+  return option + kInitLayer;
 }
 
-// Returns the absolute path without links; empty if it is unknown.
-std::string real_path_of(const os::FileHandle& file) {
-  std::string path(PATH_MAX, '\0');
-  const std::string link = "/proc/self/fd/" + std::to_string(file.get());
-  const ssize_t length = file ? readlink(link.c_str(), path.data(), path.size()) : 0;
-  path.resize(static_cast<size_t>(std::max<ssize_t>(length, 0)));
-  return path;
+// The files that Docker adds to every container. All tasks share this layer, so a start writes
+// nothing for it. It is the lowest, so that the image decides the owner and mode of /etc.
+Status make_init_layer(const std::string& directory) {
+  const std::string last = directory + "/.dockerenv";
+  if (os::exists(last)) return {};
+  ES_CHECK(os::make_directories(directory + "/etc", 0755));
+  if (symlink("/proc/mounts", (directory + "/etc/mtab").c_str()) != 0 && errno != EEXIST)
+    return os::os_error("cannot create " + directory + "/etc/mtab");
+  ES_CHECK(os::create_file(last, "", 0755));
+  return {};
 }
 
 // Resolves links as the container does. Leaves out the paths that do not exist.
 std::set<std::string> resolve_in(const std::string& rootfs, const std::vector<std::string>& paths) {
-  const os::FileHandle root(::open(rootfs.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-  const std::string prefix = real_path_of(root);
   std::set<std::string> resolved;
+  const auto root = RootedDir::open(rootfs);
+  if (!root.ok()) return resolved;
   for (const std::string& path : paths) {
-    const std::string real =
-        real_path_of(os::open_inside(root.get(), "./" + path, O_PATH, os::Links::kFollowed));
-    if (real.starts_with(prefix + "/")) resolved.insert(real.substr(prefix.size()));
+    if (const auto real = root->real_path(path)) resolved.insert("/" + *real);
   }
   return resolved;
 }
@@ -96,7 +94,6 @@ bool has_only(const std::string& upper, const std::string& path,
 
 Result<Overlay> Overlay::open(std::string dir, std::string layers_dir) {
   ES_CHECK(os::make_directories(dir, 0711));
-  ES_CHECK(os::make_directories(layers_dir + "/../" + kNoLayer, 0755));
   return Overlay(std::move(dir), std::move(layers_dir));
 }
 
@@ -114,8 +111,8 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   for (const char* name : {"/upper", "/upper/dev", "/work", "/rootfs"})
     ES_CHECK(os::make_directories(task_dir + name, 0755));
 
-  std::string lower = lower_option(layer_names);
-  if (lower == kNoLayer) lower = std::string("../") + kNoLayer;
+  ES_CHECK(make_init_layer(layers_dir_ + "/" + kInitLayer));
+  const std::string lower = lower_option(layer_names);
   // Passes the upper directories by descriptor, because mount(2) would interpret some characters in
   // the path of the data directory.
   const os::FileHandle upper(
@@ -135,7 +132,8 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
   if (unshare(CLONE_FS) != 0)
     return os::os_error("cannot give this thread its own working directory (needs root)");
   if (chdir(layers_dir_.c_str()) != 0) return os::os_error("cannot enter " + layers_dir_);
-  // MS_NODEV disables device files of the image; a container has its own /dev.
+  // MS_NODEV disables device files for the node's users. crun clears it for the container, whose
+  // cgroup decides which devices it can open.
   for (const std::string* tried : {&volatile_options, &options}) {
     if (::mount("overlay", rootfs.c_str(), "overlay", MS_NODEV, tried->c_str()) == 0) return rootfs;
     if (errno != EINVAL) break;  // Linux before 5.10 does not know "volatile"

@@ -20,7 +20,7 @@ class Overlay {
   static Result<Overlay> open(std::string dir, std::string layers_dir);
 
   // `layer_names`: lowest first. If a name is repeated, only its highest position counts. Returns
-  // the absolute path of the root. If the task is already mounted, changes nothing. Errors: kLimit
+  // the absolute path of the root, which also has /.dockerenv and /etc/mtab. If the task is already mounted, changes nothing. Errors: kLimit
   // for too many layers, kIo.
   Result<std::string> mount(TaskId task, const std::string& image_id,
                             const std::vector<std::string>& layer_names);

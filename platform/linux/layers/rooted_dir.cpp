@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -30,6 +31,14 @@ std::string name_of(const std::string& path) {
   return path.substr(path.rfind('/') + 1);  // npos + 1 is 0
 }
 
+// Returns the absolute path without links, with a slash at its end; empty if it is unknown.
+std::string real_path_of(const os::FileHandle& file) {
+  std::string path(RootedDir::kMaxPathBytes + 1, '\0');
+  const std::string link = "/proc/self/fd/" + std::to_string(file.get());
+  const ssize_t length = file ? readlink(link.c_str(), path.data(), path.size()) : 0;
+  return length > 0 ? path.substr(0, static_cast<size_t>(length)) + "/" : std::string();
+}
+
 }  // namespace
 
 Result<RootedDir> RootedDir::open(const std::string& path, Resolver resolver) {
@@ -52,7 +61,11 @@ Result<std::string> RootedDir::clean(std::string_view path) {
     const std::string_view name = path.substr(0, path.find('/'));
     path.remove_prefix(std::min(path.size(), name.size() + 1));
     if (name.empty() || name == ".") continue;
-    if (name == "..") return invalid("a path with \"..\" in it leads out of the archive");
+    if (name == "..") {
+      if (depth-- == 0) return invalid("a path with \"..\" in it leads out of the archive");
+      clean = parent_of(clean);
+      continue;
+    }
     if (name.size() > kMaxNameBytes)
       return invalid("a name of " + std::to_string(name.size()) + " bytes is too long");
     if (++depth > kMaxDepth)
@@ -67,6 +80,25 @@ Result<os::FileHandle> RootedDir::directory(const std::string& path) const {
   os::FileHandle directory = open_directory(root_.get(), path);
   if (!directory) return path_error(path);
   return directory;
+}
+
+std::optional<std::string> RootedDir::real_path(const std::string& path) const {
+  const std::string real = real_path_of(
+      os::open_inside(root_.get(), "./" + path, O_PATH, os::Links::kFollowed, resolver_));
+  const std::string root = real_path_of(root_);
+  if (root.empty() || !real.starts_with(root)) return std::nullopt;
+  Result<std::string> cleaned = clean(std::string_view(real).substr(root.size()));
+  if (!cleaned.ok()) return std::nullopt;
+  return std::move(cleaned).value();
+}
+
+std::string RootedDir::with_real_parents(const std::string& path) const {
+  for (std::string parent = parent_of(path); !parent.empty(); parent = parent_of(parent)) {
+    if (open_directory(root_.get(), parent)) break;  // it has no links
+    if (const auto real = real_path(parent))
+      return clean(*real + path.substr(parent.size())).value_or(path);
+  }
+  return path;
 }
 
 Result<RootedDir::Location> RootedDir::locate(const std::string& path) const {
@@ -84,6 +116,8 @@ Result<RootedDir::Location> RootedDir::create_parents(const std::string& path) c
       return os::os_error("cannot create \"" + parent_path + "\"");
     }
     parent = open_directory(above.parent.get(), above.name);
+    // Neither the umask nor a set-group-ID bit above it changes the mode.
+    if (parent && fchmod(parent.get(), kParentMode) != 0) return path_error(path);
   }
   if (!parent) return path_error(path);
   return Location{std::move(parent), name_of(path)};

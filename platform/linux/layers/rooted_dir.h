@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,8 +25,8 @@ class RootedDir {
   // Errors: kIo.
   static Result<RootedDir> open(const std::string& path, Resolver resolver = Resolver::kKernel);
 
-  // Converts a path from an archive ("./a//b/", "/a/b") to "a/b"; "" is the root itself. Errors:
-  // kInvalid for "..", a zero byte, and paths that are too long or too deep.
+  // Converts a path from an archive ("./a//b/", "/a/c/../b") to "a/b"; "" is the root itself. Errors:
+  // kInvalid for a ".." that leaves the root, a zero byte, and paths that are too long or too deep.
   static Result<std::string> clean(std::string_view path);
 
   // The open parent and the last name of a cleaned path that is not empty.
@@ -41,6 +42,12 @@ class RootedDir {
   Result<Location> locate(const std::string& path) const;
   // Opens the directory itself, or the root. Errors: those of locate().
   Result<os::FileHandle> directory(const std::string& path) const;
+
+  // Returns the cleaned path without symbolic links of the same file; nothing if there is no such
+  // file. It follows links as if this directory were "/".
+  std::optional<std::string> real_path(const std::string& path) const;
+  // Applies real_path() to the parents of a cleaned path, as far as they exist.
+  std::string with_real_parents(const std::string& path) const;
 
   int descriptor() const { return root_.get(); }
 

@@ -1,5 +1,6 @@
 #include "platform/linux/runtime/bundle.h"
 
+#include <linux/capability.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -12,9 +13,11 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/container_files.h"
+#include "platform/linux/runtime/etc_mount.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/oci_mounts.h"
 #include "platform/linux/runtime/resolv_conf_updater.h"
+#include "platform/linux/runtime/resource_limits.h"
 #include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/user_database.h"
 
@@ -50,18 +53,30 @@ BundleInfo bundle_info_of(const BundleContext& context, const TaskDirectory& dir
   info.cpu_controller = host.has("cpu");
   info.pids_controller = host.has("pids");
   info.max_default_pids = context.max_default_pids;
+  info.default_ulimits = context.default_ulimits;
   info.seccomp = context.seccomp;
   info.recursive_read_only = context.recursive_read_only;
   info.default_network_sysctls = context.default_network_sysctls;
   return info;
 }
 
+// Only a map of all groups has this length.
+bool is_initial_user_namespace(const std::string& proc) {
+  const auto gid_map = os::read_small_file(proc + "/self/gid_map");
+  return !gid_map.ok() || gid_map->ends_with(" 4294967295\n");
+}
+
+OciRuntime oci_runtime_of(const BundleContext& context, const TaskDirectory& directory) {
+  return find_creator(context.oci_runtime, host_file(directory.path() + "/" + kOciRuntimeFile),
+                      directory.runtime_state_path());
+}
+
 // Completes the command line of a shim.
-std::vector<std::string> with_oci_runtime(const BundleContext& context,
+std::vector<std::string> with_oci_runtime(const BundleContext& context, OciRuntime::Kind kind,
                                           std::vector<std::string> command,
                                           const std::vector<std::string>& oci_runtime) {
   const std::string& hidden = context.cgroups.host().hidden_mount;
-  if (!hidden.empty() && context.oci_runtime.kind == OciRuntime::Kind::kCrun)
+  if (!hidden.empty() && kind == OciRuntime::Kind::kCrun)
     command.push_back("--hide-mount=" + hidden);
   command.push_back("--");
   command.insert(command.end(), oci_runtime.begin(), oci_runtime.end());
@@ -75,10 +90,8 @@ Labels default_network_sysctls(const std::string& proc) {
   if (os::exists(proc + "/sys/net/ipv4/ip_unprivileged_port_start"))
     sysctls["net.ipv4.ip_unprivileged_port_start"] = "0";
   // In a user namespace, such as an unprivileged LXC container, the kernel refuses groups that are
-  // not mapped. Only a map of all groups has this length.
-  const auto gid_map = os::read_small_file(proc + "/self/gid_map");
-  const bool has_all_groups = !gid_map.ok() || gid_map->ends_with(" 4294967295\n");
-  if (has_all_groups && os::exists(proc + "/sys/net/ipv4/ping_group_range"))
+  // not mapped.
+  if (is_initial_user_namespace(proc) && os::exists(proc + "/sys/net/ipv4/ping_group_range"))
     sysctls["net.ipv4.ping_group_range"] = "0 2147483647";
   return sysctls;
 }
@@ -90,6 +103,8 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
   int64_t max_threads = 0;
   const std::string text = host_file("/proc/sys/kernel/threads-max");
   std::from_chars(text.data(), text.data() + text.size(), max_threads);
+  const bool may_raise_limits =
+      ((own_bounding_set() >> CAP_SYS_RESOURCE) & 1) != 0 && is_initial_user_namespace("/proc");
   return {options,
           cgroups,
           oci_runtime,
@@ -99,6 +114,7 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
           os::exists("/proc/sys/kernel/seccomp/actions_avail"),
           has_recursive_read_only(),
           default_network_sysctls("/proc"),
+          default_ulimits(max_threads, may_raise_limits),
           SeccompCache()};
 }
 
@@ -118,8 +134,10 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
 
   ES_CHECK(directory.write("stop", write_stop(stop), 0600));
   if (config.init) ES_CHECK(directory.write("docker-init", context.options.shim, 0555));
-  ES_CHECK(directory.write("hostname", config.hostname + "\n", 0644));
-  ES_CHECK(directory.write("hosts", hosts_file(config, host_file("/etc/hosts")), 0644));
+  ES_CHECK(directory.write(kOciRuntimeFile, context.oci_runtime.path, 0600));
+  ES_CHECK(mount_etc(directory.path()));
+  ES_CHECK(directory.write("etc/hostname", config.hostname + "\n", 0644));
+  ES_CHECK(directory.write("etc/hosts", hosts_file(config, host_file("/etc/hosts")), 0644));
   ES_CHECK(write_resolv_conf(directory, config));
   if (!config.dns.servers.empty())
     ES_CHECK(directory.write(kNameServersFile, name_server_lines(config.dns), 0644));
@@ -145,10 +163,13 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
     command.push_back("--terminal");
   else if (config.open_stdin)
     command.push_back("--stdin");
-  for (const BindSource& source : bundle.bind_sources)
+  for (const BindSource& source : bundle.bind_sources) {
     command.push_back((source.may_hold_state ? "--data-source=" : "--source=") +
                       std::to_string(source.options_offset) + ":" + source.path);
-  return with_oci_runtime(context, std::move(command),
+    if (!source.propagation.empty())
+      command.push_back("--" + std::string(source.propagation) + "-source=" + source.path);
+  }
+  return with_oci_runtime(context, context.oci_runtime.kind, std::move(command),
                           run_command(context.oci_runtime, runtime_state_directory(options),
                                       directory.path(), directory.name(), config.tty));
 }
@@ -158,21 +179,22 @@ std::vector<std::string> probe_command(const BundleContext& context, const TaskD
   // A probe of an earlier daemon may still run.
   const std::string pid_file = "probe-" + std::to_string(getpid());
   const int64_t timeout_ms = std::clamp(timeout, milliseconds(1), hours(24)).ms();
-  return with_oci_runtime(
-      context,
-      {"edgeswarm-probe", "--probe-ms=" + std::to_string(timeout_ms),
-       "--probe-pid-file=" + pid_file},
-      exec_command(context.oci_runtime, runtime_state_directory(context.options),
-                   directory.path() + "/probe.json", directory.path() + "/" + pid_file,
-                   directory.name()));
+  const OciRuntime oci_runtime = oci_runtime_of(context, directory);
+  return with_oci_runtime(context, oci_runtime.kind,
+                          {"edgeswarm-probe", "--probe-ms=" + std::to_string(timeout_ms),
+                           "--probe-pid-file=" + pid_file},
+                          exec_command(oci_runtime, runtime_state_directory(context.options),
+                                       directory.path() + "/probe.json",
+                                       directory.path() + "/" + pid_file, directory.name()));
 }
 
 std::vector<std::string> client_exec_command(const BundleContext& context,
                                              const TaskDirectory& directory,
                                              const std::string& exec_path) {
+  const OciRuntime oci_runtime = oci_runtime_of(context, directory);
   return with_oci_runtime(
-      context, {"edgeswarm-exec", "--exec"},
-      exec_command(context.oci_runtime, runtime_state_directory(context.options),
+      context, oci_runtime.kind, {"edgeswarm-exec", "--exec"},
+      exec_command(oci_runtime, runtime_state_directory(context.options),
                    exec_path + "/process.json", exec_path + "/pid", directory.name()));
 }
 

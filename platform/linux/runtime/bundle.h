@@ -27,6 +27,7 @@ struct BundleContext {
   bool seccomp = true;
   bool recursive_read_only = true;
   Labels default_network_sysctls;
+  std::vector<Ulimit> default_ulimits;
   SeccompCache seccomp_cache;
 };
 
@@ -54,7 +55,8 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
 std::vector<std::string> shim_command(const BundleContext& context, const TaskDirectory& directory,
                                       const ports::ContainerConfig& config, const Bundle& bundle);
 // Returns the command line of the shim that runs one probe of the container's health check.
-// `timeout` is clamped to 1 ms..24 h.
+// `timeout` is clamped to 1 ms..24 h. Like the next function, it uses the OCI runtime that has
+// created the container.
 std::vector<std::string> probe_command(const BundleContext& context, const TaskDirectory& directory,
                                        Duration timeout);
 

@@ -20,9 +20,9 @@
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
+#include "platform/linux/runtime/etc_mount.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/running_container.h"
-#include "platform/linux/runtime/secret_mounts.h"
 
 namespace es::runtime {
 
@@ -223,7 +223,7 @@ Status ContainerRuntime::try_launch(const ports::ContainerConfig& config) {
   const Status launched = try_launch_in_network(config);
   if (launched.ok()) return {};
   network_.remove(config.task);
-  remove_secret_mounts(TaskDirectory(options_, config.task).path());
+  TaskDirectory(options_, config.task).unmount();
   return launched;
 }
 
@@ -306,9 +306,11 @@ RunningContainer& ContainerRuntime::watch(const TaskDirectory& directory, TaskId
 void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
   const bool last = !std::holds_alternative<ports::ContainerStarted>(event);
   if (const auto start = starting_.extract(task)) {
+    const TaskDirectory directory(options_, task);
     if (!last)
-      context_.seccomp_cache.insert(start.mapped().capabilities,
-                                    TaskDirectory(options_, task).runtime_state_path());
+      context_.seccomp_cache.insert(start.mapped().capabilities, directory.runtime_state_path());
+    // Each mount of the node slows down the start of every container.
+    if (!resolv_confs_.contains(directory)) unmount_etc(directory.path());
     queue_timer_.after({});
   }
   cgroups_.update_parents();

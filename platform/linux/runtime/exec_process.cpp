@@ -39,16 +39,20 @@ ExecProcess::~ExecProcess() {
   if (directory_) static_cast<void>(os::remove_tree(path_));
 }
 
-Status ExecProcess::start(const ExecPlan& plan, const std::string& process, bool has_terminal) {
+Status ExecProcess::start(const ExecPlan& plan, const std::string& process, Streams streams) {
   path_ = plan.directory;
   if (mkdir(path_.c_str(), 0700) != 0) return os::os_error("cannot create " + path_);
   ES_TRY(directory_, os::open_file(path_, O_RDONLY | O_DIRECTORY));
   ES_CHECK(os::create_file(path_ + "/process.json", process, 0600));
-  ES_TRY(const os::FileHandle child_input, open_pipe(input, 1));
-  ES_TRY(const os::FileHandle child_output, open_pipe(output, 0));
-  ES_TRY(const os::FileHandle child_errors, open_pipe(errors, 0));
+  const auto open_stream = [streams](os::FileHandle& ours, int our_end) {
+    return streams == Streams::kNone ? os::open_file("/dev/null", O_RDWR)
+                                     : open_pipe(ours, our_end);
+  };
+  ES_TRY(const os::FileHandle child_input, open_stream(input, 1));
+  ES_TRY(const os::FileHandle child_output, open_stream(output, 0));
+  ES_TRY(const os::FileHandle child_errors, open_stream(errors, 0));
   std::vector<std::string> command = plan.command;
-  if (has_terminal) {
+  if (streams == Streams::kTerminal) {
     console = TaskDirectory::listen_for_terminal(directory_);
     if (!console) return os::os_error("cannot create a socket for the terminal");
     command.insert(command.end() - 1,

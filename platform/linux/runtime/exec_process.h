@@ -23,16 +23,18 @@ class ExecProcess {
   ExecProcess& operator=(const ExecProcess&) = delete;
   ~ExecProcess();  // leaves the command running
 
+  enum class Streams { kNone, kPipes, kTerminal };  // kNone: /dev/null
+
   // `process`: the member with this name of an OCI configuration. Errors: kIo.
-  Status start(const ExecPlan& plan, const std::string& process, bool has_terminal);
+  Status start(const ExecPlan& plan, const std::string& process, Streams streams);
   // Receives the terminal, and sets `input` and `output` to it. Call it each time `console` is
   // readable, until that is empty.
   void receive_terminal();
-  // Reaps the shim, and returns the command's exit code; 137 if the shim was killed. Pre: `end` is
-  // readable.
+  // Reaps the shim, and returns the command's exit code; 137 if the shim was killed. Pre: the shim has
+  // ended.
   int exit_code() const;
 
-  // All are non-blocking. The caller may close the first three.
+  // All are non-blocking. The caller may close the first three, and take the last.
   os::FileHandle input;
   os::FileHandle output;
   os::FileHandle errors;

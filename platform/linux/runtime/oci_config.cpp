@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
 #include "core/base/json_writer.h"
 #include "platform/linux/cgroup/limits.h"
 #include "platform/linux/runtime/oci_mounts.h"
@@ -40,7 +41,14 @@ void write_user(JsonWriter& out, const ContainerUser& user) {
   out.end_object();
 }
 
-void write_rlimits(JsonWriter& out, const std::vector<Ulimit>& ulimits) {
+void write_rlimits(JsonWriter& out, std::vector<Ulimit> ulimits,
+                   const std::vector<Ulimit>& defaults) {
+  for (const Ulimit& limit : defaults) {
+    const auto is_same = [&](const Ulimit& one) {
+      return equal_ignoring_case(one.name, limit.name);
+    };
+    if (std::ranges::none_of(ulimits, is_same)) ulimits.push_back(limit);
+  }
   out.key("rlimits");
   out.begin_array();
   for (const Ulimit& limit : ulimits) {
@@ -70,19 +78,20 @@ void write_process(JsonWriter& out, const ports::ContainerConfig& config, const 
   for (const char* set : {"bounding", "effective", "permitted"})
     out.member_texts(set, info.capabilities);
   out.end_object();
-  write_rlimits(out, config.ulimits);
+  write_rlimits(out, config.ulimits, info.default_ulimits);
   // Always set, because the shim has inherited the daemon's score.
   out.member("oomScoreAdj", config.oom_score_adj);
   out.member("noNewPrivileges", false);
   out.end_object();
 }
 
-// Docker's list. The runtimes add the terminals, and allow mknod for all devices.
+// Docker's list, and /dev/net/tun, which only some versions of the runtimes add. They all add the
+// terminals, and allow mknod for all devices.
 void write_devices(JsonWriter& out) {
   struct Device {
     int64_t major, minor;
   };
-  constexpr Device kDevices[] = {{1, 3}, {1, 5}, {1, 7}, {1, 8}, {1, 9}, {5, 0}, {5, 1}};
+  constexpr Device kDevices[] = {{1, 3}, {1, 5}, {1, 7}, {1, 8}, {1, 9}, {5, 0}, {5, 1}, {10, 200}};
   out.key("devices");
   out.begin_array();
   out.begin_object();
@@ -202,9 +211,21 @@ void write_namespaces(JsonWriter& out, const ports::ContainerConfig& config,
   out.end_array();
 }
 
-void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info) {
+// Without this, the OCI runtime first makes all mounts private or slave, and the propagation of a
+// bind mount has no effect, or only in one direction.
+void write_root_propagation(JsonWriter& out, const std::vector<BindSource>& sources) {
+  const auto has = [&](std::string_view propagation) {
+    return std::ranges::count(sources, propagation, &BindSource::propagation) > 0;
+  };
+  if (has("shared") || has("slave"))
+    out.member("rootfsPropagation", has("shared") ? "shared" : "rslave");
+}
+
+void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info,
+                 const std::vector<BindSource>& sources) {
   out.key("linux");
   out.begin_object();
+  write_root_propagation(out, sources);
   write_namespaces(out, config, info);
   if (!info.cgroup_path.empty()) out.member("cgroupsPath", info.cgroup_path);
   write_resources(out, config.resources, info);
@@ -249,7 +270,7 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
   out.member("hostname", config.hostname);
   OciConfig written;
   ES_TRY(written.bind_sources, write_mounts(out, config, info));
-  write_linux(out, config, info);
+  write_linux(out, config, info, written.bind_sources);
   if (!info.seccomp_program.empty()) {
     out.key("annotations");
     out.begin_object();

@@ -13,7 +13,7 @@ namespace es::runtime {
 
 // Information about the host and the task, in addition to the container's own configuration.
 struct BundleInfo {
-  std::string directory;  // absolute; contains hostname, hosts, resolv.conf, docker-init
+  std::string directory;  // absolute; contains etc/ and docker-init
   std::string machine;    // from uname(2)
   ContainerUser user;
   std::vector<std::string> capabilities;  // resolved, "CAP_…"
@@ -30,6 +30,7 @@ struct BundleInfo {
   std::string seccomp_program;      // compiled, in base64; empty: the OCI runtime compiles it
   bool recursive_read_only = true;  // see has_recursive_read_only()
   int64_t max_default_pids = 4096;
+  std::vector<Ulimit> default_ulimits;
   Labels default_network_sysctls;  // for a network namespace of the container's own
 };
 
@@ -43,6 +44,8 @@ struct BindSource {
   std::string path;
   size_t options_offset = 0;    // in config.json: the mount options that depend on the source
   bool may_hold_state = false;  // the container is stateful if this is a writable directory
+  // "shared" or "slave" if the source's mount must support that propagation; else empty.
+  std::string_view propagation = {};
 };
 
 struct OciConfig {

@@ -42,8 +42,10 @@ void write_docker_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                          const BundleInfo& info) {
   write_mount(out, "proc", "proc", "/proc", {"nosuid", "noexec", "nodev"});
   write_mount(out, "tmpfs", "tmpfs", "/dev", {"nosuid", "strictatime", "mode=755", "size=65536k"});
-  write_mount(out, "devpts", "devpts", "/dev/pts",
-              {"nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620", "gid=5"});
+  // By default, all containers together can have 3,072 terminals; see pty(7).
+  write_mount(
+      out, "devpts", "devpts", "/dev/pts",
+      {"nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620", "gid=5", "max=1024"});
   write_mount(out, "sysfs", "sysfs", "/sys", {"nosuid", "noexec", "nodev", "ro"});
   write_mount(out, "cgroup", "cgroup", "/sys/fs/cgroup", {"nosuid", "noexec", "nodev", "ro"});
   write_mount(out, "mqueue", "mqueue", "/dev/mqueue", {"nosuid", "noexec", "nodev"});
@@ -94,6 +96,12 @@ Texts bind_options(const Mount& mount) {
   return options;
 }
 
+std::string_view required_propagation(const Mount& mount) {
+  using enum MountPropagation;
+  if (mount.propagation == kShared || mount.propagation == kRshared) return "shared";
+  return mount.propagation == kSlave || mount.propagation == kRslave ? "slave" : "";
+}
+
 // OCI runtimes clear the flags of the source that are not named again. So this names all of them,
 // and the shim removes those that do not apply.
 BindSource write_bind_mount(JsonWriter& out, const Mount& mount, const BundleInfo& info) {
@@ -103,7 +111,8 @@ BindSource write_bind_mount(JsonWriter& out, const Mount& mount, const BundleInf
   if (mount.read_only && info.recursive_read_only) out.text("rro");
   end_mount(out);
   const Volume volume{{}, mount.volume.labels, mount.volume.driver.options};
-  return {mount.source, offset, !mount.read_only && holds_state(volume)};
+  return {mount.source, offset, !mount.read_only && holds_state(volume),
+          required_propagation(mount)};
 }
 
 }  // namespace
@@ -128,9 +137,8 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
     bool is_bundle_file = false;  // the daemon has written its source
   };
   std::vector<Entry> entries;  // sorted below, so that a volume at /etc does not hide these
-  for (const std::string name : {"/hostname", "/hosts", "/resolv.conf"})
-    entries.push_back(
-        {{MountType::kBind, info.directory + name, "/etc" + name, config.read_only}, true});
+  for (const std::string path : {"/etc/hostname", "/etc/hosts", "/etc/resolv.conf"})
+    entries.push_back({{MountType::kBind, info.directory + path, path, config.read_only}, true});
   for (const Mount& mount : config.mounts) entries.push_back({mount});
   for (size_t i = 0; i < config.files.size(); ++i)
     entries.push_back(

@@ -5,8 +5,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
+#include <optional>
 
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/runtime/child_process.h"
@@ -40,6 +43,16 @@ std::string crun_beside_program() {
   return theirs.st_uid == ours.st_uid || theirs.st_uid == 0 ? crun : std::string();
 }
 
+std::optional<OciRuntime> find_installed(OciRuntime::Kind kind) {
+  std::vector<std::string> paths;
+  if (kind == OciRuntime::Kind::kCrun) paths = {kPackagedCrun, crun_beside_program()};
+  for (const std::string directory : kDirectories)
+    paths.push_back(directory + "/" + std::string(name_of(kind)));
+  const auto found = std::ranges::find_if(paths, executable);
+  if (found == paths.end()) return std::nullopt;
+  return OciRuntime{kind, *found};
+}
+
 std::vector<std::string> base_command(const OciRuntime& oci_runtime,
                                       const std::string& state_directory) {
   std::vector<std::string> command = {oci_runtime.path};
@@ -57,16 +70,22 @@ Result<OciRuntime> find_oci_runtime(const std::string& configured) {
     if (!executable(configured)) return not_found("no container runtime at " + configured);
     return OciRuntime{kind_of(configured), configured};
   }
-  for (const std::string& path : {std::string(kPackagedCrun), crun_beside_program()}) {
-    if (executable(path)) return OciRuntime{OciRuntime::Kind::kCrun, path};
-  }
-  for (const char* name : {"crun", "runc"}) {
-    for (const std::string directory : kDirectories) {
-      const std::string path = directory + "/" + name;
-      if (executable(path)) return OciRuntime{kind_of(path), path};
-    }
+  for (const auto kind : {OciRuntime::Kind::kCrun, OciRuntime::Kind::kRunc}) {
+    if (const auto found = find_installed(kind)) return *found;
   }
   return not_found("no container runtime found: install crun (apt install crun) or runc");
+}
+
+OciRuntime find_creator(const OciRuntime& current, const std::string& recorded_path,
+                        const std::string& state_path) {
+  if (executable(recorded_path)) return {kind_of(recorded_path), recorded_path};
+  // Older versions record no path.
+  OciRuntime::Kind kind = current.kind;
+  if (os::exists(state_path + "/status")) kind = OciRuntime::Kind::kCrun;
+  if (os::exists(state_path + "/state.json")) kind = OciRuntime::Kind::kRunc;
+  if (kind == current.kind) return current;
+  return find_installed(kind).value_or(OciRuntime{
+      kind, recorded_path.empty() ? "/usr/bin/" + std::string(name_of(kind)) : recorded_path});
 }
 
 std::vector<std::string> run_command(const OciRuntime& oci_runtime,

@@ -24,6 +24,14 @@ constexpr std::string_view name_of(OciRuntime::Kind kind) {
 // the package to install; kInvalid if `configured` is not absolute.
 Result<OciRuntime> find_oci_runtime(const std::string& configured);
 
+// Returns a program that can enter a container, which an earlier daemon may have created with
+// another OCI runtime: crun and runc cannot read each other's state. That is the program at
+// `recorded_path` (may be empty), else `current` or an installed one of the right kind. If there is
+// none, returns the one that is missing, so that the error names it. `state_path`: the OCI runtime's
+// directory for the container.
+OciRuntime find_creator(const OciRuntime& current, const std::string& recorded_path,
+                        const std::string& state_path);
+
 // The command line that creates and starts a container and then ends. All paths are absolute,
 // because crun resolves a relative pid file from the bundle. If the container has a terminal, the
 // OCI runtime sends it to <bundle>/console.

@@ -29,7 +29,7 @@ Status overwrite_in_place(const std::string& path, std::string_view text) {
 
 Status write_resolv_conf(const TaskDirectory& directory, const ports::ContainerConfig& config) {
   const std::string text = resolv_conf(config, os::read_small_file(kHostResolvConf).value_or(""));
-  ES_CHECK(directory.write("resolv.conf", text, 0644));
+  ES_CHECK(directory.write("etc/resolv.conf", text, 0644));
   if (config.network != ports::NetworkMode::kHost) return {};
   ES_CHECK(directory.write(kWrittenResolvConfFile, text, 0600));
   return directory.write(kOwnResolvConfFile, resolv_conf(config, ""), 0600);
@@ -55,7 +55,8 @@ void ResolvConfUpdater::remove(const TaskDirectory& directory) {
 }
 
 void ResolvConfUpdater::update(const std::string& directory) const {
-  const std::string mounted = directory + "/resolv.conf";
+  std::string mounted = directory + "/etc/resolv.conf";
+  if (!os::exists(mounted)) mounted = directory + "/resolv.conf";  // of an older version
   const std::string copy = directory + "/" + kWrittenResolvConfFile;
   const auto own = os::read_small_file(directory + "/" + kOwnResolvConfFile);
   const auto written = os::read_small_file(copy);

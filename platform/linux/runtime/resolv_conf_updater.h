@@ -24,6 +24,10 @@ class ResolvConfUpdater {
   // container is not in the node's network. A file that the container has changed stays as it is.
   void add(const TaskDirectory& directory);
   void remove(const TaskDirectory& directory);
+  // True if it updates this file, whose file system must then stay mounted.
+  bool contains(const TaskDirectory& directory) const {
+    return directories_.contains(directory.path());
+  }
 
  private:
   void update(const std::string& directory) const;

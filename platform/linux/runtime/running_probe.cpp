@@ -31,7 +31,12 @@ Status RunningProbe::start(loop::Loop& loop, const std::string& shim,
     ES_TRY(shim_pid_, spawn_child(shim, command, {opened.get(), writer.get()}));
   }  // frees two descriptors for the next one
   os::FileHandle process = os::open_process(shim_pid_);
-  if (!process) return os::os_error("cannot watch the probe");
+  if (!process) {
+    const Error error = os::os_error("cannot watch the probe");
+    kill(shim_pid_, SIGKILL);
+    waitpid(shim_pid_, nullptr, 0);
+    return error;
+  }
   shim_ = std::make_unique<loop::Readable>(loop, std::move(process), [this] { finish(); });
   return {};
 }

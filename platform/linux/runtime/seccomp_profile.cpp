@@ -23,10 +23,9 @@ constexpr std::string_view kAllowedSyscalls =
     "truncate64 umask unlink unlinkat utime utimensat utimensat_time64 utimes vmsplice write "
     "writev cachestat fanotify_mark "
     // memory
-    "brk get_mempolicy_home_node madvise map_shadow_stack membarrier memfd_secret mincore mlock "
+    "brk madvise map_shadow_stack membarrier memfd_secret mincore mlock "
     "mlock2 mlockall mmap mmap2 mprotect mremap msync munlock munlockall munmap pkey_alloc "
-    "pkey_free pkey_mprotect process_madvise process_mrelease remap_file_pages "
-    "set_mempolicy_home_node mseal "
+    "pkey_free pkey_mprotect process_mrelease remap_file_pages mseal "
     // processes and identity
     "alarm capget capset execve execveat exit exit_group fork getegid getegid32 geteuid "
     "geteuid32 getgid getgid32 getgroups getgroups32 getpgid getpgrp getpid getppid getpriority "
@@ -72,7 +71,7 @@ constexpr std::string_view kDeniedSyscalls =
     "move_mount move_pages nfsservctl open_by_handle_at open_tree perf_event_open pidfd_getfd "
     "pivot_root query_module quotactl quotactl_fd reboot request_key set_mempolicy setdomainname "
     "sethostname setns settimeofday stime swapoff swapon syslog _sysctl sysfs umount umount2 "
-    "unshare uselib userfaultfd ustat vhangup vm86 vm86old";
+    "unshare uselib userfaultfd ustat vhangup vm86 vm86old process_madvise set_mempolicy_home_node";
 
 struct CapabilityRule {
   std::string_view capability;
@@ -89,7 +88,7 @@ constexpr CapabilityRule kCapabilityRules[] = {
     {"CAP_SYS_BOOT", "reboot"},
     {"CAP_SYS_CHROOT", "chroot"},
     {"CAP_SYS_MODULE", "delete_module finit_module init_module"},
-    {"CAP_SYS_NICE", "get_mempolicy mbind set_mempolicy"},
+    {"CAP_SYS_NICE", "get_mempolicy mbind set_mempolicy set_mempolicy_home_node"},
     {"CAP_SYS_PACCT", "acct"},
     {"CAP_SYS_PTRACE", "kcmp pidfd_getfd process_madvise"},
     {"CAP_SYS_RAWIO", "iopl ioperm"},

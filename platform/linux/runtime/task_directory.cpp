@@ -15,6 +15,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/runtime/etc_mount.h"
 #include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/secret_mounts.h"
 
@@ -97,25 +98,32 @@ Status TaskDirectory::write(const char* name, std::string_view bytes, unsigned m
   return {};
 }
 
-void TaskDirectory::shrink() const {
+void TaskDirectory::unmount() const {
   remove_secret_mounts(path_);
+  unmount_etc(path_);
+}
+
+// Older versions have the files for /etc in the directory itself.
+void TaskDirectory::shrink() const {
+  unmount();
   static_cast<void>(os::remove_tree(runtime_state_path_).ok());
-  for (const char* name : {"config.json", "hostname", "hosts", "resolv.conf", "docker-init",
-                           "console", "stop", "shim", "pid", "exit.tmp", "health", "probe.json",
-                           kNameServersFile, kOwnResolvConfFile, kWrittenResolvConfFile})
+  for (const char* name :
+       {"config.json", "hostname", "hosts", "resolv.conf", "docker-init", "console", "stop", "shim",
+        "pid", "exit.tmp", "health", "probe.json", kNameServersFile, kOwnResolvConfFile,
+        kWrittenResolvConfFile, kOciRuntimeFile})
     unlink((path_ + "/" + name).c_str());
 }
 
 void TaskDirectory::reset() const {
   const Result<os::FileHandle> locked = lock();
   if (!locked.ok() || !*locked) return;
-  remove_secret_mounts(path_);
+  unmount();
   for (const std::string& path : {runtime_state_path_, path_})
     static_cast<void>(os::remove_tree(path).ok());
 }
 
 void TaskDirectory::remove() const {
-  remove_secret_mounts(path_);
+  unmount();
   // The next start of the daemon handles files that remain.
   for (const std::string& path : {runtime_state_path_, log_path_, disk_log_path_, path_})
     static_cast<void>(os::remove_tree(path).ok());

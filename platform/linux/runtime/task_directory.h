@@ -20,6 +20,8 @@ constexpr const char* kNameServersFile = "name-servers";
 // and the whole file as the daemon last wrote it.
 constexpr const char* kOwnResolvConfFile = "resolv.conf.own";
 constexpr const char* kWrittenResolvConfFile = "resolv.conf.written";
+// The path of the OCI runtime that has created the container.
+constexpr const char* kOciRuntimeFile = "runtime";
 
 class TaskDirectory {
  public:
@@ -48,6 +50,8 @@ class TaskDirectory {
   // Creates a file in the directory, regardless of the umask. Errors: kIo.
   Status write(const char* name, std::string_view bytes, unsigned mode) const;
 
+  // Unmounts the file systems in the directory: those of secrets and of the files for /etc.
+  void unmount() const;
   // Removes files that only a running container needs. Keeps the exit record and the logs.
   void shrink() const;
   // Removes everything except the logs. Does nothing while a shim holds the lock.
