@@ -1,9 +1,11 @@
 // Image archives: for any bytes, loading ends with images or an error message, leaves no files
-// outside its directory, and creates no device files that the host knows.
+// outside its directory, and creates no device files that give a user more than /dev does.
 
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
@@ -45,8 +47,11 @@ void check_devices(const std::string& directory) {
   for (const auto& entry : fs::recursive_directory_iterator(directory)) {
     struct stat info{};
     ES_ASSERT(lstat(entry.path().c_str(), &info) == 0);
-    ES_ASSERT(!S_ISBLK(info.st_mode));
-    ES_ASSERT(!S_ISCHR(info.st_mode) || info.st_rdev == 0);
+    if (!S_ISBLK(info.st_mode) && !S_ISCHR(info.st_mode)) continue;
+    if (info.st_uid == 0 && (info.st_mode & 077) == 0) continue;
+    const dev_t harmless[] = {makedev(1, 3), makedev(1, 5), makedev(1, 7),
+                              makedev(1, 8), makedev(1, 9), makedev(5, 0)};
+    ES_ASSERT(S_ISCHR(info.st_mode) && std::ranges::count(harmless, info.st_rdev) == 1);
   }
 }
 

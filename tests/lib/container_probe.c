@@ -21,11 +21,13 @@ static void print_addresses(const char* name) {
 }
 
 // With these arguments, a call that passes the filter fails, too, and does nothing.
-#define PRINT_CALL(name)                                                    \
-  printf("system call " #name ": %s\n",                                     \
-         syscall(SYS_##name, -1L, -1L, -1L, -1L, -1L, -1L) < 0 && errno == EPERM ? "EPERM" \
-         : errno == ENOSYS                                                       ? "ENOSYS" \
-                                                                                 : "allowed")
+static void print_call(const char* name, long number) {
+  errno = 0;
+  syscall(number, -1L, -1L, -1L, -1L, -1L, -1L);
+  const char* result = errno == EPERM ? "EPERM" : errno == ENOSYS ? "ENOSYS" : "allowed";
+  printf("system call %s: %s\n", name, result);
+}
+#define PRINT_CALL(name) print_call(#name, SYS_##name)
 
 static void print_attributes(const char* path) {
   char names[1024];

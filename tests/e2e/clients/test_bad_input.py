@@ -11,6 +11,7 @@ import pytest
 from lib import archives
 from lib.lab import ROOT
 from lib.programs import SLEEPER
+from lib.tasks import output_of
 from lib.waiting import Failed, wait_for
 
 # Runs on the switch, as any machine on the LAN could.
@@ -80,20 +81,15 @@ def test_hostile_archives(lab):
 def test_device_nodes(lab):
     """A layer with device nodes gives no access to the host's devices."""
     board = lab["m1"]
-    path = os.path.join(lab.directory, "devices.tar")
-    with open(path, "wb") as file:
-        file.write(archives.with_layer(archives.member("disk", archives.tarfile.BLKTYPE,
-                                                       device=(254, 0), mode=0o666),
-                                       archives.member("memory", archives.tarfile.CHRTYPE,
-                                                       device=(1, 1), mode=0o666)))
-    result = board.call("image", "load", "-i", path)
-    if result.returncode != 0:
-        expect_one_line_error(result, "device nodes")
-    found = lab["m1"].machine.run("find", board.data_dir, "-type", "b", "-o", "-type",
-                                  "c").stdout.split()
-    assert not found, "expected no device node in the image store"
-    if result.returncode == 0:
-        board.es("image", "rm", "hostile:latest")
+    devices = archives.tar_of([archives.member("disk", archives.tarfile.BLKTYPE, device=(7, 0), mode=0o666),
+                               archives.member("log", archives.tarfile.CHRTYPE, device=(1, 11), mode=0o666)])
+    board.es("image", "load", "-i", lab.write("devices.tar", archives.archive_of_layers(
+        [archives.busybox_layer(lab), archives.gzip_layer(devices)], "hostile:latest")))
+    modes = board.machine.run("find", board.data_dir, "-type", "b,c", "-printf", "%u:%m\n").stdout.split()
+    assert modes == ["root:600"] * 2
+    assert output_of(board.es, "--constraint", "node.hostname==m1", "hostile", "sh", "-c",
+                     "for d in /disk /log; do test -e $d && ! (true <$d) 2>/dev/null && echo closed; done") == ["closed"] * 2
+    wait_for("the removal of the image", lambda: board.call("image", "rm", "hostile:latest").returncode == 0, 90)
     expect_unchanged(lab)
 
 

@@ -49,7 +49,7 @@ TEST_CASE("a layer is unpacked with all attributes") {
   tar.add({.name = "home/me/file", .mode = 0600, .uid = 1000, .gid = 100}, "mine");
   tar.symlink("bin", "usr/bin")
       .symlink("etc/mtab", "/proc/mounts")
-      .hard_link("usr/bin/sudo", "usr/bin/su");
+      .add({.name = "usr/bin/sudo", .type = '1', .target = "usr/bin/su", .mode = 04755});
   tar.file(long_name, "certificate").add({.name = "run/pipe", .type = '6', .mode = 0622});
   tar.pax({{"SCHILY.xattr.security.capability", capability},
            {"SCHILY.xattr.user.note", "x"},
@@ -74,6 +74,40 @@ TEST_CASE("a layer is unpacked with all attributes") {
   CHECK(attribute(dir.path() + "/usr/bin/ping", "security.capability") == capability);
   CHECK(attribute(dir.path() + "/usr/bin/ping", "user.note") == "x");
   CHECK(attribute(dir.path() + "/usr/bin/ping", "trusted.overlay.opaque").empty());
+}
+
+TEST_CASE("a device node is for root alone, unless every user has that device") {
+  if (!is_root()) return;
+  TempDir dir;
+  TarBuilder tar;
+  tar.add({"null", '3', "", 0666, 1000, 100, 1, 3})
+      .add({"mem", '3', "", 0666, 1000, 100, 1, 1})
+      .add({"ram", '4', "", 0666, 1000, 100, 1, 3})
+      .add({"link", '1', "mem", 0666, 1000, 100});
+  REQUIRE(unpack(tar.finish(), dir.path()).ok());
+  CHECK(stat_of(dir.path() + "/null").st_mode == (S_IFCHR | 0666));
+  CHECK(stat_of(dir.path() + "/null").st_rdev == makedev(1, 3));
+  CHECK(stat_of(dir.path() + "/mem").st_mode == (S_IFCHR | 0600));
+  CHECK(stat_of(dir.path() + "/mem").st_uid == 0);
+  CHECK(stat_of(dir.path() + "/ram").st_mode == (S_IFBLK | 0600));
+}
+
+TEST_CASE("links are followed inside the layer, and a hard link to one changes nothing outside") {
+  if (!is_root()) return;
+  TempDir dir;
+  const std::string outside = dir.make("outside");
+  const std::string layer = dir.make("layer");
+  const mode_t mode = stat_of(outside).st_mode;
+  TarBuilder tar;
+  tar.directory(outside).symlink("out", outside).file("out/new/a", "a").hard_link("h", "out");
+  tar.symlink("up", "../..").file("up/b", "b").file("nowhere/../c", "c");
+  REQUIRE(unpack(tar.finish(), layer).ok());
+  CHECK(read_file(layer + outside + "/new/a") == "a");
+  CHECK(read_file(layer + "/b") == "b");
+  CHECK(read_file(layer + "/c") == "c");
+  CHECK(stat_of(layer + outside).st_mtime == 1'700'000'000);
+  CHECK(std::filesystem::is_empty(outside));
+  CHECK(stat_of(outside).st_mode == mode);
 }
 
 TEST_CASE("whiteouts become what overlayfs understands") {
@@ -155,12 +189,6 @@ TEST_CASE("hostile layers are refused with a clear error, and nothing outside is
       {"a hard link to itself", TarBuilder().file("h", "x").hard_link("h", "h"), "hard link"},
       {"a hard link to a whiteout", TarBuilder().file(".wh.w", "").hard_link("h", "w"),
        "hard link"},
-      {"a character device",
-       TarBuilder().add({.name = "mem", .type = '3', .device_major = 1, .device_minor = 1}),
-       "device nodes"},
-      {"a block device", TarBuilder().add({.name = "sda", .type = '4', .device_major = 8}),
-       "device nodes"},
-      {"a block device 0:0", TarBuilder().add({.name = "b", .type = '4'}), "device nodes"},
       {"a whiteout of nothing", TarBuilder().file(".wh.", ""), "whiteout"},
       {"a whiteout of the parent", TarBuilder().file("a/.wh...", ""), "whiteout"},
       {"a file as a parent", TarBuilder().file("f", "x").file("f/g", "x"), "through a file"},

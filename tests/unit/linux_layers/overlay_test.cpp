@@ -70,6 +70,8 @@ TEST_CASE("layers are stacked in the image's order") {
     CHECK(has_path("/b/new"));
     CHECK(read_file(*root + "/changed") == "2");
     CHECK(has_path("/f/inside"));
+    CHECK(has_path("/.dockerenv"));
+    CHECK_FALSE(has_path("/../upper/.dockerenv"));
     std::ofstream(*root + "/written") << "by the task";
     CHECK(overlay->mount(kTask, "sha256:image", layers.names).value_or("") == *root);
     CHECK(read_file(*root + "/written") == "by the task");

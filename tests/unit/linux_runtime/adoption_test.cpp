@@ -86,6 +86,7 @@ ES_CONTAINER_TEST("a container without a directory is killed before its task sta
   const int first =
       read_container_pid(sandbox.options().run_directory + "/tasks/" + config.task.to_string());
   REQUIRE(first > 0);
+  TaskDirectory(sandbox.options(), config.task).unmount();
   std::filesystem::remove_all(sandbox.options().run_directory + "/tasks");
   CHECK(sandbox.restart().empty());
   SUBCASE("or is told to stop") {

@@ -168,6 +168,16 @@ TEST_CASE("how the runtimes express \"no limit\"") {
   CHECK(written.find("\"pids\":{\"limit\":-1}") != written.npos);
 }
 
+TEST_CASE("a limit of the service replaces the default, however it is spelled") {
+  auto config = small_config();
+  config.ulimits = {{"NOFILE", 1, 2}};
+  BundleInfo machine = sample_info();
+  machine.default_ulimits = {{"core", 3, 4}, {"nofile", 5, 6}};
+  const std::string written = write_oci_config(config, machine).value().json;
+  CHECK(written.find(R"([{"type":"RLIMIT_NOFILE","hard":2,"soft":1},)"
+                     R"({"type":"RLIMIT_CORE","hard":4,"soft":3}])") != written.npos);
+}
+
 TEST_CASE("the network is none, the node's, or a prepared one") {
   auto config = small_config();
   const auto has_network = [](const std::string& text) {
