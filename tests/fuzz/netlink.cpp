@@ -2,6 +2,7 @@
 
 #include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/dataplane/nftables/nft_contents.h"
+#include "platform/linux/dataplane/nftables/rule_evaluation.h"
 #include "tests/fuzz/input.h"
 
 using namespace es;
@@ -14,6 +15,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(dataplane::generic_family_id(messages));
   static_cast<void>(dataplane::chains_at_hook(messages, 2));
   static_cast<void>(dataplane::has_rule_that_drops_all(messages));
+  const dataplane::TableRules rules(messages);
+  static_cast<void>(rules.uses_chain("forward"));
+  static_cast<void>(rules.accepts({2, "filter", "forward", true}, {"es-0", "", true, 1, 6, 2377}));
   dataplane::nft::Contents().read(messages);
   static_cast<void>(dataplane::wireguard_keys(messages));
   static_cast<void>(dataplane::route_destinations(messages, 1, dataplane::RouteTables::kAll));

@@ -115,7 +115,11 @@ void add_forward(const Table& table) {
   chain.add(chain.rule().oifname(kTaskDevicePrefix).drop());
   chain.add_reject(chain.rule().iifname(kConfinedDevicePrefix));
   chain.add(chain.rule().iifname(kTaskDevicePrefix).ct_mark_set_bits(kFromTaskMark).accept());
-  if (table.rules.forwards_only_tasks.contains(table.family)) chain.add(chain.rule().drop());
+  const auto others = table.rules.forwards_only_tasks.find(table.family);
+  if (others == table.rules.forwards_only_tasks.end()) return;
+  for (const std::string& device : others->second)
+    chain.add(chain.rule().iifname(device + '\0').accept());
+  chain.add(chain.rule().drop());
 }
 
 // Accepts VXLAN packets only from nodes; otherwise any host on the LAN could spoof a task. An
@@ -218,10 +222,20 @@ void add_keep_source(const Table& table, const Chain& chain) {
   chain.add(kept().accept());
 }
 
+void add_link_local_snat(const Table& table, const Chain& chain) {
+  if (table.family != Family::kIpv4) return;
+  for (const LinkLocalAddress& own : table.rules.link_local) {
+    nft::Rule rule = chain.rule().ct_mark_any(kFromTaskMark).oifname(own.device + '\0');
+    if (!own.is_only) rule.daddr(kLinkLocalSubnet);
+    chain.add(rule.snat(own.address));
+  }
+}
+
 void add_snat(const Table& table) {
   const Chain chain =
       table.add_chain("outbound", {"nat", nft::Hook::kPostRouting, kSrcNatPriority});
   chain.add(chain.rule().ct_status_dnat().l4proto(IPPROTO_UDP).counter_name(kUdpCounter));
+  add_link_local_snat(table, chain);
   chain.add(chain.rule().ct_mark_any(kFromTaskMark).masquerade());
   chain.add(chain.rule().saddr(table.loopback()).ct_mark_any(kPublishedMark).masquerade());
   add_keep_source(table, chain);

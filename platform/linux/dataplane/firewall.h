@@ -3,12 +3,14 @@
 // All other tables stay as they are.
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "core/base/result.h"
 #include "platform/linux/dataplane/ip_address.h"
+#include "platform/linux/dataplane/link_local.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
 #include "platform/linux/dataplane/vtep.h"
@@ -27,8 +29,10 @@ struct FirewallSpec {
   std::set<Family> keeps_sources;
   // Addresses of other nodes, in network byte order. Such clients are masqueraded nevertheless.
   std::set<std::string> own_addresses;
-  bool has_ipv6 = false;                 // the host has IPv6
-  std::set<Family> forwards_only_tasks;  // the node forwards no other packets
+  bool has_ipv6 = false;  // the host has IPv6
+  // In these families, the node forwards no other packets, except from the given devices.
+  std::map<Family, std::set<std::string>> forwards_only_tasks;
+  std::set<LinkLocalAddress> link_local;
 
   bool operator==(const FirewallSpec&) const = default;
 };

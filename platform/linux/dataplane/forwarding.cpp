@@ -1,9 +1,12 @@
 #include "platform/linux/dataplane/forwarding.h"
 
-#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "core/base/text.h"
+#include "platform/linux/dataplane/names.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 
@@ -12,6 +15,8 @@ namespace es::dataplane {
 namespace {
 
 constexpr const char* kForwarding = "forwarding";
+// Since Linux 6.17, this lets one device forward IPv6.
+constexpr const char* kForceForwarding = "force_forwarding";
 constexpr const char* kAcceptRa = "accept_ra";  // router advertisements (RFC 4861)
 constexpr const char* kAll = "all";             // the switch for all devices
 constexpr const char* kDefault = "default";     // new devices begin with this
@@ -20,59 +25,158 @@ std::string devices_of(Family family) {
   return std::string("/proc/sys/net/") + (family == Family::kIpv6 ? "ipv6" : "ipv4") + "/conf";
 }
 
-std::string setting_of(Family family, const std::string& device, const char* name) {
+std::string setting_of(Family family, const std::string& device, const char* name = kForwarding) {
   return devices_of(family) + "/" + device + "/" + name;
 }
 
-bool is_on(Family family, const char* device) {
-  return os::read_small_file(setting_of(family, device, kForwarding)).value_or("").starts_with('1');
+bool is_on(const std::string& setting) {
+  return os::read_small_file(setting).value_or("").starts_with('1');
 }
 
-// Sets the sysctl `name` of each device, and of "default", to `after`. Changes only those whose
-// value starts with `before`, and returns them.
-Result<std::vector<std::string>> set_devices(Family family, const char* name,
-                                             std::string_view before, const char* after) {
-  std::vector<std::string> changed;
+// A device may be gone by now.
+Status write_setting(const std::string& setting, const char* value) {
+  const Status written = os::write_small_file(setting, value);
+  return written.ok() || os::exists(setting) ? written : Status();
+}
+
+enum class TaskDevices { kSkip, kInclude };
+
+// Includes "default", but not "all".
+std::vector<std::string> device_names(Family family, TaskDevices tasks) {
+  std::vector<std::string> names;
   os::DirectoryReader devices(devices_of(family));
   while (const dirent* one = devices ? devices.next() : nullptr) {
-    const std::string device = one->d_name;
-    const std::string setting = setting_of(family, device, name);
-    if (device == kAll || !os::read_small_file(setting).value_or("").starts_with(before)) continue;
-    const Status set = os::write_small_file(setting, after);
-    if (!set.ok() && os::exists(setting)) return set.error();  // or the device is gone
-    changed.push_back(device);
+    const std::string_view name = one->d_name;
+    if (name != kAll && (tasks == TaskDevices::kInclude || !is_for_tasks(name)))
+      names.emplace_back(name);
   }
-  return changed;
+  return names;
 }
 
-// With forwarding on, the kernel ignores router advertisements and drops this node's default route,
-// unless accept_ra is 2.
-Status start_forwarding_ipv6() {
-  ES_TRY(const auto accepting_ra, set_devices(Family::kIpv6, kAcceptRa, "1", "2"));
-  ES_CHECK(os::write_small_file(setting_of(Family::kIpv6, kAll, kForwarding), "1"));
-  ES_CHECK(set_devices(Family::kIpv6, kForwarding, "1", "0"));
-  for (const std::string& device : accepting_ra)
-    static_cast<void>(os::write_small_file(setting_of(Family::kIpv6, device, kAcceptRa), "1").ok());
-  return {};
+// Writes conf/all/forwarding, and puts back what the kernel changes with it. When forwarding goes
+// on, the kernel also drops the default routes from router advertisements, unless accept_ra is 2.
+Status switch_ipv6(const char* value) {
+  std::vector<std::pair<std::string, const char*>> after;
+  for (const std::string& device : device_names(Family::kIpv6, TaskDevices::kInclude)) {
+    const std::string forwarding = setting_of(Family::kIpv6, device);
+    after.emplace(after.begin(), forwarding, is_on(forwarding) ? "1" : "0");
+    if (const auto forced = setting_of(Family::kIpv6, device, kForceForwarding); is_on(forced))
+      after.emplace(after.begin(), forced, "1");
+    if (const auto accept_ra = setting_of(Family::kIpv6, device, kAcceptRa); is_on(accept_ra)) {
+      ES_CHECK(write_setting(accept_ra, "2"));
+      after.emplace_back(accept_ra, "1");
+    }
+  }
+  Status switched = write_setting(setting_of(Family::kIpv6, kAll), value);
+  for (const auto& [setting, before] : after)
+    static_cast<void>(write_setting(setting, before).ok());
+  return switched;
 }
 
 }  // namespace
 
-bool is_router(Family family) { return is_on(family, family == Family::kIpv6 ? kDefault : kAll); }
+Forwarding::Forwarding(loop::Loop& loop, std::string path, bool has_ipv6, bool was_started,
+                       std::function<void()> changed)
+    : path_(std::move(path)),
+      has_ipv6_(has_ipv6),
+      saved_(os::read_small_file(path_).value_or("")),
+      watch_(loop, forwarding_changes(), std::move(changed)) {
+  if (saved_.empty() && !was_started) return;
+  original_.emplace();
+  for (const std::string_view line : split_nonempty(saved_, '\n')) {
+    const auto [setting, value] = cut_at(line, ' ');
+    (*original_)[std::string(setting)] = value == "1";
+  }
+}
 
-Status start_forwarding(Family family) {
-  if (family == Family::kIpv6) return is_on(family, kAll) ? Status() : start_forwarding_ipv6();
-  if (is_on(family, kDefault)) return {};
-  ES_CHECK(set_devices(family, kForwarding, "", "1"));
+// We switch nothing off while we run, so a setting that is off is so by the will of others.
+void Forwarding::read_settings() {
+  const bool is_first = !original_;
+  if (is_first) original_.emplace();
+  std::vector<std::string> settings;
+  for (const std::string& device : device_names(Family::kIpv4, TaskDevices::kSkip))
+    settings.push_back(setting_of(Family::kIpv4, device));
+  for (const char* device : {kAll, kDefault}) settings.push_back(setting_of(Family::kIpv6, device));
+  // A device that has forwarded may return, and its owner then writes a 1 that we cannot notice.
+  std::erase_if(*original_, [](const auto& one) { return !one.second && !os::exists(one.first); });
+  for (const std::string& setting : settings) {
+    const bool is_set = is_on(setting);
+    if (is_first || !is_set) (*original_)[setting] = is_set;
+  }
+}
+
+// A device that appeared later has got the default.
+bool Forwarding::was_on(Family family, const std::string& device) const {
+  auto found = original_->find(setting_of(family, device));
+  if (found == original_->end()) found = original_->find(setting_of(family, kDefault));
+  return found != original_->end() && found->second;
+}
+
+// True if another program has enabled forwarding for all devices.
+bool Forwarding::is_router(Family family) const {
+  if (!is_on(setting_of(family, kAll))) return false;
+  return family == Family::kIpv4 || was_on(family, kAll) ||
+         (is_on(setting_of(family, kDefault)) && !was_on(family, kDefault));
+}
+
+const std::map<Family, std::set<std::string>>& Forwarding::devices_of_others() {
+  if (others_ && !watch_.has_changes()) return *others_;
+  static_cast<void>(watch_.restart().ok());  // first, or a change could be missed
+  is_started_ = false;
+  read_settings();
+  auto& devices = others_.emplace();
+  for (const Family family : families(has_ipv6_)) {
+    if (is_router(family)) continue;
+    std::set<std::string>& names = devices[family];
+    for (const std::string& device : device_names(family, TaskDevices::kSkip)) {
+      const bool forwards = family == Family::kIpv4
+                                ? was_on(family, device)
+                                : is_on(setting_of(family, device, kForceForwarding));
+      if (forwards && device != kDefault) names.insert(device);
+    }
+  }
+  return devices;
+}
+
+Status Forwarding::start() {
+  ES_ASSERT(original_.has_value());
+  if (is_started_) return {};
+  ES_CHECK(switch_on());
+  is_started_ = true;
+  return watch_.restart();
+}
+
+Status Forwarding::switch_on() {
+  std::string text;
+  for (const auto& [setting, is_set] : *original_) text += setting + (is_set ? " 1\n" : " 0\n");
+  if (text != saved_) ES_CHECK(os::write_file_atomically(path_, text, 0600));
+  saved_ = std::move(text);
+  if (has_ipv6_ && !is_on(setting_of(Family::kIpv6, kAll))) ES_CHECK(switch_ipv6("1"));
+  if (is_router(Family::kIpv4)) return {};
+  // Each new task causes a call, so the devices of tasks are read only if all were switched off.
+  const bool has_default = is_on(setting_of(Family::kIpv4, kDefault));
+  for (const std::string& device :
+       device_names(Family::kIpv4, has_default ? TaskDevices::kSkip : TaskDevices::kInclude)) {
+    const std::string setting = setting_of(Family::kIpv4, device);
+    if (!is_on(setting)) ES_CHECK(write_setting(setting, "1"));
+  }
   return {};
 }
 
-void stop_forwarding(Family family) {
-  if (is_router(family)) return;
-  if (family == Family::kIpv6)
-    static_cast<void>(os::write_small_file(setting_of(family, kAll, kForwarding), "0").ok());
-  else if (is_on(family, kDefault))
-    static_cast<void>(set_devices(family, kForwarding, "", "0").ok());
+void Forwarding::stop() {
+  if (!original_) return;
+  if (has_ipv6_ && is_on(setting_of(Family::kIpv6, kAll)) && !is_router(Family::kIpv6))
+    static_cast<void>(switch_ipv6("0").ok());
+  if (!is_router(Family::kIpv4)) {
+    for (const std::string& device : device_names(Family::kIpv4, TaskDevices::kSkip)) {
+      if (!was_on(Family::kIpv4, device))
+        static_cast<void>(write_setting(setting_of(Family::kIpv4, device), "0").ok());
+    }
+  }
+  static_cast<void>(os::remove_file(path_).ok());
+  original_.reset();
+  others_.reset();
+  saved_.clear();
 }
 
 }  // namespace es::dataplane

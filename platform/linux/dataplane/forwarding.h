@@ -1,22 +1,56 @@
 #pragma once
-// IP forwarding, enabled so that it stays visible whether another program, such as a VPN or a
-// Docker engine, wants it too.
+// Forwarding: enables IP forwarding for tasks, and keeps it apart from that of other programs, such
+// as a VPN, a hotspot or a Docker engine.
 //
 // IPv4: we set conf/DEVICE/forwarding, and leave net.ipv4.ip_forward to others. IPv6: only
-// conf/all/forwarding has an effect. Setting it also sets conf/default/forwarding, which we reset,
-// so that a 1 there comes from another program.
+// conf/all/forwarding has an effect. Setting it also sets that of each device and conf/default,
+// which we put back, so that a new 1 there comes from another program.
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
 
 #include "core/base/result.h"
 #include "platform/linux/dataplane/ip_address.h"
+#include "platform/linux/dataplane/kernel_watch.h"
 
 namespace es::dataplane {
 
-// True if another program has enabled forwarding.
-bool is_router(Family family);
+class Forwarding {
+ public:
+  // `path`: a file on a tmpfs, which tells the next daemon the settings from before start().
+  // `was_started`: an earlier daemon has left tasks or a tunnel. If it has left no such file, all
+  // settings count as ours. `changed`: the settings may have changed; call the next two again.
+  Forwarding(loop::Loop& loop, std::string path, bool has_ipv6, bool was_started,
+             std::function<void()> changed);
 
-// Lets all present and future devices forward packets. No effect if they do already. Errors: kIo.
-Status start_forwarding(Family family);
-// Undoes start_forwarding(). No effect if is_router().
-void stop_forwarding(Family family);
+  // For each family that no other program forwards altogether: the devices whose packets it does
+  // forward. Valid until the next call, or stop().
+  const std::map<Family, std::set<std::string>>& devices_of_others();
+
+  // Lets all present and future devices forward packets. No effect if they do already.
+  // Pre: devices_of_others() was called after the last stop(). Errors: kIo.
+  Status start();
+  // Switches off what start() has switched on, unless another program wants it by now.
+  void stop();
+
+ private:
+  void read_settings();
+  Status switch_on();
+  bool was_on(Family family, const std::string& device) const;
+  bool is_router(Family family) const;
+
+  const std::string path_;
+  const bool has_ipv6_;
+  // The values that settings would have without us, by their path. Nothing: not started.
+  std::optional<std::map<std::string, bool>> original_;
+  std::string saved_;  // the content of the file
+  KernelWatch watch_;
+  // Both hold until the settings change.
+  std::optional<std::map<Family, std::set<std::string>>> others_;
+  bool is_started_ = false;
+};
 
 }  // namespace es::dataplane

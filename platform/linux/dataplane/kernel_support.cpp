@@ -57,7 +57,7 @@ Status install_sample(uint64_t ipv6_prefix) {
   rules.encrypted = rules.ingress = rules.networks;
   rules.nodes = {kNode};
   rules.has_ipv6 = ipv6_prefix != 0;
-  rules.keeps_sources = rules.forwards_only_tasks = {std::begin(kFamilies), std::end(kFamilies)};
+  rules.keeps_sources = {std::begin(kFamilies), std::end(kFamilies)};
   if (ipv6_prefix != 0)
     ES_CHECK(change_routes(add_return_rule({ipv6_prefix, kNode}), "cannot add a routing rule"));
   NetlinkSocket socket(NETLINK_NETFILTER);

@@ -21,6 +21,9 @@ namespace {
 // One command causes many notifications; this delay merges them into one repair. It adds to the
 // time for which tasks are without their rules.
 constexpr Duration kDebounceDelay = milliseconds(50);
+// Against a program that undoes each repair within kReactionTime, these bound the processor time.
+constexpr Duration kMaxRepairDelay = seconds(2);
+constexpr Duration kReactionTime = milliseconds(500);
 
 }  // namespace
 
@@ -40,12 +43,17 @@ KernelWatch::Source interface_changes() {
           is_about_host_interface};
 }
 
+KernelWatch::Source address_changes() {
+  return {NETLINK_ROUTE, {RTNLGRP_IPV4_IFADDR}, [](std::string_view) { return true; }};
+}
+
 KernelWatch::Source device_failures(std::function<bool(int device)> is_ours) {
   return {NETLINK_ROUTE,
           {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE},
           [is_ours = std::move(is_ours)](std::string_view messages) {
             return std::ranges::any_of(failed_devices(messages), is_ours);
-          }};
+          },
+          true};
 }
 
 // Reads all pending notifications. Returns whether any is relevant.
@@ -65,6 +73,7 @@ bool KernelWatch::drain() {
 KernelWatch::KernelWatch(loop::Loop& loop, const Source& source, std::function<void()> changed)
     : loop_(loop), source_(source), changed_(loop, [this, changed = std::move(changed)] {
         is_due_ = true;
+        contested_until_ = loop_.now() + kReactionTime;
         changed();
       }) {}
 
@@ -93,7 +102,10 @@ Status KernelWatch::restart() {
 }
 
 void KernelWatch::on_ready() {
-  if (drain() && !changed_.armed()) changed_.after(kDebounceDelay);
+  if (!drain() || changed_.armed()) return;
+  const bool is_contested = source_.backs_off && loop_.now() < contested_until_;
+  delay_ = is_contested ? std::min(delay_ + delay_, kMaxRepairDelay) : kDebounceDelay;
+  changed_.after(delay_);
 }
 
 }  // namespace es::dataplane

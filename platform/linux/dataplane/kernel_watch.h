@@ -20,6 +20,8 @@ class KernelWatch {
     int protocol;  // NETLINK_ROUTE or NETLINK_NETFILTER
     std::vector<int> groups;
     std::function<bool(std::string_view messages)> is_relevant;
+    // While each repair is followed by another change, the delay doubles, up to 2 s.
+    bool backs_off = false;
   };
 
   // `changed` is called soon after a change, once for several.
@@ -39,13 +41,16 @@ class KernelWatch {
   const Source source_;
   int socket_ = -1;  // of readable_
   std::optional<loop::Readable> readable_;
-  bool is_due_ = false;  // `changed` was called, but nothing has followed
+  bool is_due_ = false;      // `changed` was called, but nothing has followed
+  Duration delay_;           // before the last call of `changed`
+  Instant contested_until_;  // an earlier change counts as a reaction to that call
   loop::Timer changed_;
 };
 
 KernelWatch::Source table_changes();       // of our nftables tables
 KernelWatch::Source forwarding_changes();  // of any device
 KernelWatch::Source interface_changes();   // carrier and addresses of the host's interfaces
+KernelWatch::Source address_changes();     // IPv4, of any device
 // One of these devices is removed, goes down, or loses a route.
 KernelWatch::Source device_failures(std::function<bool(int device)> is_ours);
 

@@ -11,7 +11,6 @@
 #include "platform/linux/dataplane/conntrack.h"
 #include "platform/linux/dataplane/dns_redirect.h"
 #include "platform/linux/dataplane/firewall.h"
-#include "platform/linux/dataplane/forwarding.h"
 #include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
@@ -152,10 +151,14 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
                reconcile_or_log();
              }),
       table_watch_(loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }),
-      forwarding_watch_(loop, forwarding_changes(),
-                        [this] { static_cast<void>(reconcile().ok()); }),
       tunnel_watch_(loop, device_failures([this](int device) { return overlay_.uses(device); }),
-                    [this] { static_cast<void>(reconcile().ok()); }) {}
+                    [this] { static_cast<void>(reconcile().ok()); }),
+      link_local_(loop, [this] { reconcile_or_log(); }),
+      task_routes_(loop, directory_ + ".addresses",
+                   std::bind_front(&TaskNetwork::set_up_outside, this), log_),
+      forwarding_(loop, directory_ + ".forwarding", has_ipv6,
+                  has_tasks() || os::exists(directory_ + ".tunnel"),
+                  [this] { static_cast<void>(reconcile().ok()); }) {}
 
 std::string TaskNetwork::path_of(TaskId task) const { return directory_ + "/" + task.to_string(); }
 
@@ -170,24 +173,12 @@ FirewallSpec TaskNetwork::wanted_rules() {
     rules.encrypted = last_rules_.encrypted;
   }
   rules.has_ipv6 = has_ipv6_;
-  rules.forwards_only_tasks = *forwards_only_tasks_;
+  rules.forwards_only_tasks = forwarding_.devices_of_others();
+  rules.link_local = link_local_.current();
   return rules;
 }
 
 bool TaskNetwork::is_needed() const { return overlay_.is_open() || has_tasks(); }
-
-void TaskNetwork::refresh_forwarding() {
-  if (forwarding_watch_.has_changes()) {
-    forwards_only_tasks_.reset();
-    is_forwarding_ = false;
-  }
-  if (forwards_only_tasks_) return;
-  static_cast<void>(forwarding_watch_.restart().ok());  // first, or a change could be missed
-  forwards_only_tasks_.emplace();
-  for (const Family family : families(has_ipv6_)) {
-    if (!is_router(family)) forwards_only_tasks_->insert(family);
-  }
-}
 
 // Brings the kernel to the state that tasks and published ports need. Retries after a failure.
 Status TaskNetwork::reconcile() {
@@ -213,10 +204,7 @@ void TaskNetwork::reconcile_or_log() {
 Status TaskNetwork::install_all() {
   ES_CHECK(install_rules());
   if (has_state_) ES_CHECK(install_routes());
-  if (is_forwarding_) return {};
-  for (const Family family : families(has_ipv6_)) ES_CHECK(start_forwarding(family));
-  is_forwarding_ = true;
-  return forwarding_watch_.restart();
+  return forwarding_.start();
 }
 
 Status TaskNetwork::install_rules() {
@@ -226,7 +214,6 @@ Status TaskNetwork::install_rules() {
     installed_.reset();
     has_udp_flows_ = true;  // or not: the counter may be gone
   }
-  refresh_forwarding();
   FirewallSpec rules = wanted_rules();
   const bool has_table = installed_.has_value();
   if (!has_table) balancer_.forget_rules();
@@ -255,12 +242,18 @@ Status TaskNetwork::install_rules() {
 }
 
 Status TaskNetwork::install_routes() {
-  if (tunnel_watch_.has_changes()) {
+  const bool restores = tunnel_watch_.has_changes();
+  if (restores) {
     log_.warn("restoring routes that another program has removed");
     overlay_.forget_installed();
+    ES_CHECK(tunnel_watch_.restart());
   }
+  const unsigned tunnel = restores ? if_nametoindex(kOverlayDevice) : 0;
   Status reconciled = overlay_.reconcile();
-  ES_CHECK(tunnel_watch_.restart());
+  // The other program may have undone a repair already, so that notification must be kept. All
+  // others are about our own changes.
+  const bool is_same_tunnel = tunnel != 0 && tunnel == if_nametoindex(kOverlayDevice);
+  if (!is_same_tunnel || !reconciled.ok()) ES_CHECK(tunnel_watch_.restart());
   return reconciled;
 }
 
@@ -273,9 +266,7 @@ void TaskNetwork::log_refused_ports() {
 void TaskNetwork::clean_up() {
   if (!has_state_ || is_clean_) return;
   is_clean_ = true;
-  forwards_only_tasks_.reset();
-  is_forwarding_ = false;
-  for (const Family family : families(has_ipv6_)) stop_forwarding(family);
+  forwarding_.stop();
   static_cast<void>(overlay_.reconcile().ok());
   last_rules_ = {};
   balancer_.changes();  // releases the reserved ports
@@ -307,7 +298,7 @@ Result<std::string> TaskNetwork::create(TaskId task, std::vector<NetworkAddress>
                            "cannot create the network device of the task"));
     ES_CHECK(netns.run([&] { return set_up_inside(addresses); }));
     ES_CHECK(serve_names(task, netns, {}));
-    return set_up_outside(device, addresses);
+    return task_routes_.add(task, device, addresses);
   };
   if (const Status built = build(); !built.ok()) {
     remove(task);
@@ -338,6 +329,8 @@ dns::Upstream TaskNetwork::upstream_of(TaskId task, std::string own_servers) con
 void TaskNetwork::adopt(TaskId task, os::FileHandle name_socket) {
   const auto netns = NetworkNamespace::open(path_of(task));
   if (!netns.ok()) return;
+  task_routes_.adopt(
+      task, device_of(task, is_confined(task) ? kConfinedDevicePrefix : kTaskDevicePrefix));
   if (const Status served = serve_names(task, *netns, std::move(name_socket)); !served.ok())
     log_.error("cannot serve DNS to a task", {{"task", task}, {"error", served.error()}});
 }
@@ -349,6 +342,7 @@ void TaskNetwork::remove(TaskId task) {
 
 void TaskNetwork::remove_existing(TaskId task) {
   names_.stop_serving(task);
+  task_routes_.forget(task);
   // The device would live on until the last process of the namespace has ended.
   for (const char* prefix : {kTaskDevicePrefix, kConfinedDevicePrefix}) {
     const std::string device = device_of(task, prefix);

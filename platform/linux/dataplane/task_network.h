@@ -17,10 +17,12 @@
 #include "core/wire/network.h"
 #include "platform/linux/dataplane/balancer.h"
 #include "platform/linux/dataplane/connection_reaper.h"
+#include "platform/linux/dataplane/forwarding.h"
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/overlay.h"
 #include "platform/linux/dataplane/state_journal.h"
+#include "platform/linux/dataplane/task_routes.h"
 #include "platform/linux/dns/name_server.h"
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/loop/timer.h"
@@ -88,7 +90,6 @@ class TaskNetwork {
   dns::Upstream upstream_of(TaskId task, std::string own_servers) const;
   FirewallSpec wanted_rules();
   bool is_needed() const;
-  void refresh_forwarding();
   Status reconcile();
   void reconcile_or_log();
   Status install_all();
@@ -113,17 +114,16 @@ class TaskNetwork {
   StateJournal journal_{directory_ + ".journal", [this] { return snapshot(); }};
   loop::Timer retry_;
   KernelWatch table_watch_;
-  KernelWatch forwarding_watch_;
   KernelWatch tunnel_watch_;
+  LinkLocalAddresses link_local_;
+  TaskRoutes task_routes_;
+  Forwarding forwarding_;
   FirewallSpec last_rules_;  // while the node had networks
   std::optional<FirewallSpec>
       installed_;  // by this daemon; an earlier one may have installed others
   // UDP flows to backends may exist. Otherwise the conntrack dump is skipped, which takes the
   // kernel longer than all other changes.
   bool has_udp_flows_ = false;
-  // The families that no other program wants forwarded. Cached until the settings change.
-  std::optional<std::set<Family>> forwards_only_tasks_;
-  bool is_forwarding_ = false;
   bool has_state_ = false;  // the network state is known, not only its names
   bool is_clean_ = false;   // nothing of ours is in the kernel
 };

@@ -23,7 +23,7 @@ TEST_CASE("this kernel can do what tasks need, and foreign tables that drop pack
       tables.push_back(sentence.substr(0, sentence.find(" drops")));
     CHECK(tables == std::vector<std::string>{"the firewall table inet strict",
                                              "the firewall table inet zones"});
-    CHECK(tables_that_drop_incoming().empty());
+    CHECK(tables_that_drop_incoming({}).empty());
     return {};
   });
   CHECK(seen.ok());

@@ -262,6 +262,8 @@ Status prepare_device(const std::string& device, bool has_ipv6) {
   // Packets may come from another node than the one to which the route to their source leads. With
   // 2, the kernel accepts this, also if the setting for all devices is 1.
   ES_CHECK(os::write_small_file(settings + "ipv4/conf/" + device + "/rp_filter", "2"));
+  // The device has inherited this, but a network manager may have reset it.
+  ES_CHECK(os::write_small_file(settings + "ipv4/conf/" + device + "/forwarding", "1"));
   // Programs of the node use published ports from 127.0.0.1.
   return os::write_small_file(settings + "ipv4/conf/" + device + "/route_localnet", "1");
 }

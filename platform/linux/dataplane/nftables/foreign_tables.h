@@ -1,18 +1,35 @@
 #pragma once
 // The firewall rules of other programs, as far as they stop the packets of tasks or nodes. A table
-// is in the way if it drops packets unless one of its rules accepts them: by its policy, as with
-// ufw and Docker, or by a last rule, as with firewalld. Those rules are not evaluated.
+// is in the way if it drops packets by default (by its policy, as with ufw and Docker, or by a last
+// rule, as with firewalld), and none of its rules is known to accept ours
+// (platform/linux/dataplane/nftables/rule_evaluation.h).
 
-#include <set>
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "platform/linux/dataplane/nftables/rule_evaluation.h"
+
 namespace es::dataplane {
 
-// One sentence for each table that drops forwarded packets.
+struct ForeignTable {
+  std::string name;  // as in nft(8), such as "inet filter"
+  // The programs that have rules in it
+  bool has_docker = false;
+  bool has_ufw = false;
+  bool has_firewalld = false;
+
+  bool is_ipv6() const { return name.starts_with("ip6 "); }
+};
+
+// The tables that drop forwarded packets of tasks.
+std::vector<ForeignTable> tables_that_drop_forwarded();
+// One sentence about such a table.
+std::string forwarding_warning(const ForeignTable& table);
+// The sentences about all of them.
 std::vector<std::string> forwarding_warnings();
 
-// The tables that drop incoming packets, such as "inet filter".
-std::set<std::string> tables_that_drop_incoming();
+// The tables that accept none of these incoming IPv4 packets.
+std::vector<ForeignTable> tables_that_drop_incoming(const std::vector<Packet>& packets);
 
 }  // namespace es::dataplane
