@@ -94,13 +94,16 @@ void print_finding(const Console& console, const char* word, const Finding& find
     left.resize(kLeftColumns, ' ');
     console.out(std::exchange(left, {}) + line + "\n");
   }
+  for (const std::string& command : finding.commands)
+    console.out(std::string(kLeftColumns + 2, ' ') + command + "\n");
 }
 
 // Applies the finding's fix if `fixes` is set, and prints the result. Returns false if an error
 // remains.
 bool fix_and_print(const Console& console, Finding finding, bool fixes) {
   if (finding.severity != Severity::kError) {
-    print_finding(console, finding.severity == Severity::kOk ? "ok" : "note", finding);
+    const char* const word = finding.severity == Severity::kOk ? "ok" : "note";
+    print_finding(console, finding.severity == Severity::kFixed ? "fixed" : word, finding);
     return true;
   }
   if (finding.fix && !fixes) finding.message += " (`edgeswarm doctor --fix` does this)";
@@ -118,6 +121,7 @@ Result<int> doctor(Call& call) {
   Syntax syntax(call, {"doctor", "doctor --fix"});
   syntax.flag(fixes, "fix",
               "Enable the memory controller on the kernel command line, "
+              "let the packets of edgeswarm pass the firewalls of Docker, ufw and firewalld, "
               "and restrict access to a configuration file with secrets");
   declare_config(syntax, path);
   if (const auto code = syntax.parse()) return *code;
@@ -128,6 +132,7 @@ Result<int> doctor(Call& call) {
   report.readings = hardware->read();
   report.board = hardware->description();
   report.is_root = geteuid() == 0;
+  report.fixes = fixes;
   check_settings(report, path);
   use_configured_socket(call, report.settings);
   report.engine = EngineClient(call.socket_path);

@@ -2,7 +2,6 @@
 
 #include "core/identity/join_token.h"
 #include "core/model/network.h"
-#include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/probes.h"
 #include "services/cli/client/document.h"
@@ -16,14 +15,6 @@ namespace {
 constexpr Duration kConnectTimeout = seconds(3);
 
 bool is_member(const Report& report) { return !text_at(report.info, "/Swarm/NodeID").empty(); }
-
-std::string needed_ports(const Report& report) {
-  const int64_t data_port = number_at(report.info, "/Swarm/Cluster/DataPathPort");
-  const std::string gossip = std::to_string(report.settings.gossip_port);
-  return std::to_string(report.settings.listen.port) + "/tcp, " + gossip + "/tcp, " + gossip +
-         "/udp, " + std::to_string(data_port == 0 ? kDefaultDataPort : data_port) + "/udp and " +
-         std::to_string(kEncryptedPort) + "/udp";
-}
 
 void check_ports(Report& report) {
   if (is_member(report)) return report.add_result("ports", {}, "the daemon is listening");
@@ -40,18 +31,6 @@ void check_ports(Report& report) {
           "; stop the program that `ss -tulpn` shows, or set listen-addr and gossip-port");
   }
   report.add_results("ports", errors, "the ports of the daemon are free");
-}
-
-// A table that drops by default may still accept what is needed, so these are only notes. If it
-// does not, the checks on other nodes detect that.
-void check_firewall(Report& report) {
-  if (!report.require_root("firewall")) return;
-  std::vector<std::string> notes = dataplane::forwarding_warnings();
-  for (const std::string& table : dataplane::tables_that_drop_incoming())
-    notes.push_back("the firewall table " + table +
-                    " drops incoming packets; its rules must accept " + needed_ports(report));
-  for (const std::string& message : notes) report.add_note("firewall", message);
-  if (notes.empty()) report.add_result("firewall", {}, "no table drops packets by default");
 }
 
 void check_addresses(Report& report) {

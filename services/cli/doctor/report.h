@@ -1,6 +1,6 @@
 #pragma once
 // Report: the inputs and findings of one run of `edgeswarm doctor`. It works without a daemon, and
-// then checks what a daemon would need. Checks change nothing; a finding may offer a fix.
+// then checks what a daemon would need. Without --fix, checks change nothing.
 
 #include <functional>
 #include <string>
@@ -17,6 +17,7 @@ enum class Severity : uint8_t {
   kOk,
   kNote,  // possibly fine, or not checked
   kError,
+  kFixed,  // the check has repaired it
 };
 
 struct Finding {
@@ -24,6 +25,7 @@ struct Finding {
   Severity severity;
   std::string message;                            // for an error: the cause and the remedy
   std::function<Result<std::string>()> fix = {};  // returns a description of what it did
+  std::vector<std::string> commands = {};         // printed below the message, each on one line
 };
 
 struct Report {
@@ -34,6 +36,7 @@ struct Report {
   BoardDescription board = {};
   BoardReadings readings = {};
   bool is_root = false;
+  bool fixes = false;  // --fix
   std::vector<Finding> findings = {};
 
   void add_note(const char* topic, std::string message);
@@ -50,6 +53,11 @@ struct Report {
 void check_system(Report& report);   // cmdline, cgroups, kernel, runtime, clock, power, heat
 void check_storage(Report& report);  // disk, card, sync latency
 void check_network(Report& report);  // ports, firewall, addresses, managers, other nodes
+
+// A part of check_network(). With Report::fixes, it repairs Docker's firewall, ufw and firewalld.
+void check_firewall(Report& report);
+// The ports at which other nodes reach this one, as a part of a sentence.
+std::string needed_ports(const Report& report);
 
 // Returns `file`, the contents of a Raspberry Pi's cmdline.txt, with the memory controller enabled.
 std::string with_memory_controller(std::string_view file);
