@@ -11,6 +11,7 @@
 #include "platform/linux/os/systemd.h"
 #include "services/daemon/daemon.h"
 #include "services/daemon/log_writer.h"
+#include "services/daemon/memory_lock.h"
 
 namespace es::daemon {
 
@@ -40,6 +41,8 @@ Result<int> run(config::Settings options, std::string_view shim) {
   umask(022);
   LogWriter log_writer(options.log_level);
   const Logger log = log_writer.logger("daemon");
+  if (const Status locked = lock_memory(); !locked.ok())
+    log.warn("keys and secrets can be swapped out", {{"error", locked.error()}});
   loop::Loop loop;
   {
     auto daemon = Daemon::start(loop, std::move(options), shim, log);

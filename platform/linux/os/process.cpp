@@ -47,7 +47,9 @@ void unmap_code() {
       const uintptr_t start = program->dlpi_addr + segment.p_vaddr;
       const size_t before = start % getauxval(AT_PAGESZ);
       // NOLINTNEXTLINE(performance-no-int-to-ptr): ELF gives addresses as numbers
-      madvise(reinterpret_cast<void*>(start - before), before + segment.p_memsz, MADV_DONTNEED);
+      void* const first_page = reinterpret_cast<void*>(start - before);
+      munlock(first_page, before + segment.p_memsz);  // the kernel unmaps no locked page
+      madvise(first_page, before + segment.p_memsz, MADV_DONTNEED);
     }
     return 1;  // stop: the first object is the program itself
   };
