@@ -22,6 +22,9 @@ option subnet 255.255.255.0
 lease_file {directory}/leases
 pidfile {directory}/udhcpd.pid
 """
+# What Raspberry Pi Imager 1.x appends to cmdline.txt if the user has entered any settings.
+IMAGER_OPTIONS = (b" cfg80211.ieee80211_regdom=GB systemd.run=/boot/firstrun.sh systemd.run_success_action=reboot"
+                  b" systemd.unit=kernel-command-line.target")
 LATER = int(time.time()) + 86_400
 
 
@@ -38,6 +41,7 @@ def lab(lab):
     with open(f"{lab.directory}/key.pub") as key:  # as an editor on Windows writes it
         settings = f"hostname = pi\r\njoin-token = {lab.token}\r\nssh-key = {key.read().strip()}\r\n"
     pi.write_boot_file("edgeswarm.conf", pi.read_boot_file("edgeswarm.conf") + settings.encode())
+    pi.write_boot_file("cmdline.txt", pi.read_boot_file("cmdline.txt").strip() + IMAGER_OPTIONS)
     dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, directory=lab.directory))
     lab.lan.machine.start("busybox", "udhcpd", "-f", dhcp, output=subprocess.DEVNULL)
     lab.lan.unplug(pi.port)

@@ -40,6 +40,13 @@ def test_static(preset, program):
     assert re.findall("INTERP|NEEDED", headers) == []
 
 
+@pytest.mark.parametrize("program", ["edgeswarm", "crun", "services/shim/edgeswarm-shim"])
+def test_large_pages(preset, program):
+    """The kernel of a Raspberry Pi 5 has pages of 16 KiB, also for 32-bit programs."""
+    segments = re.findall(r"LOAD .* (0x\w+)$", readelf("--program-headers", "--wide", built(preset, program)), re.M)
+    assert min(int(alignment, 16) for alignment in segments) >= (4096 if preset == "x86_64" else 16384)
+
+
 def test_runs(preset):
     """Not crun: it executes a copy of itself, which needs a whole emulated machine (tests/qemu)."""
     assert "edgeswarm" in subprocess.check_output([PRODUCTS[preset][2], built(preset, "edgeswarm"), "--help"], text=True, timeout=60)

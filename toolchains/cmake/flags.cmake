@@ -57,6 +57,8 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL arm)
   # GNU ld's stub for the Cortex-A8 erratum turns a tail call of memcpy into a call of its IFUNC resolver. In a static binary, the
   # copy then silently never happens (toolchains/README.md, "Traps").
   add_link_options(-Wl,--no-fix-cortex-a8)
+  # The 64-bit kernel of a Raspberry Pi 5 has pages of 16 KiB, and cannot load segments that are aligned to ld's 4 KiB.
+  add_link_options(-Wl,-z,max-page-size=16384,-z,common-page-size=16384)
 endif()
 
 if(ES_SANITIZE)

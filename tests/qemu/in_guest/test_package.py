@@ -37,6 +37,7 @@ def test_install(lab):
     assert (unit("ActiveState"), unit("UnitFileState")) == ("active", "enabled")
     wait_for("the unit that stops tasks at a reboot", lambda: sh("systemctl is-active edgeswarm-shutdown"), interval=1)
     assert sh("cat /proc/sys/net/netfilter/nf_conntrack_max") == "65536"
+    assert "unmanaged-devices" in sh("cat /usr/lib/NetworkManager/conf.d/edgeswarm.conf")
     assert "complete " in sh("cat /usr/share/bash-completion/completions/edgeswarm")
     assert "edgeswarm-join" in sh("busybox zcat /usr/share/man/man1/edgeswarm.1.gz")
     sh(f"edgeswarm init && edgeswarm image load -i {lab.image(compress='none')}")
