@@ -61,6 +61,17 @@ fetch_example_programs() {
   fetch_packages "$directory" "${programs[@]}" "${libraries[@]}" && ln -sfn "$directory" "$EDGESWARM_CACHE/examples"
 }
 
+# Programs that share a board with edgeswarm (tests/lib/host_programs.py), and the libraries for them that this machine lacks.
+fetch_host_programs() {
+  local libraries programs directory
+  programs=(cloud-init connman containerd dbus-daemon dbus-system-bus-common dhcpcd-base docker.io firewalld iptables libdbus-1-3
+    network-manager udev ufw)
+  mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
+    awk '/^Inst (lib|gir|python3-)/ && !/systemd/ { print $2 }')
+  directory=$EDGESWARM_CACHE/host-programs-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
+  fetch_packages "$directory" "${programs[@]}" "${libraries[@]}" && ln -sfn "$directory" "$EDGESWARM_CACHE/host-programs"
+}
+
 # A registry, and the tools to fill it.
 fetch_registry() {
   ./dev setup openssl skopeo
@@ -103,6 +114,7 @@ fetch_e2e_tools() {
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
   fetch_registry || warn "cannot fetch docker-registry"
   fetch_example_programs || warn "cannot fetch the programs of the examples"
+  fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.
   fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"
   command -v prometheus >/dev/null || fetch_from_package prometheus usr/bin/prometheus "$EDGESWARM_CACHE/bin" ||
