@@ -181,7 +181,14 @@ void Dispatcher::track(const state::Altered<Node>& node) {
                     node.before->network_address == node.after->network_address &&
                     node.before->description.tunnel_key == node.after->description.tunnel_key &&
                     node.before->description.own_addresses == node.after->description.own_addresses;
-  if (!same) changed_peers_.insert(wire::NetworkStateId{node.object().id.bits});
+  const auto paths_of = [](const state::Ref<Node>& one) {
+    return one ? one->description.paths : PathReport();
+  };
+  const bool has_new_report = paths_of(node.before) != paths_of(node.after);
+  have_reports_changed_ = have_reports_changed_ || has_new_report;
+  if (!same || has_new_report || node.before->feature_level != node.after->feature_level ||
+      node.before->description.overlay_networks != node.after->description.overlay_networks)
+    changed_peers_.insert(wire::NetworkStateId{node.object().id.bits});
   if (node.before && node.after &&
       (node.before->description.hostname != node.after->description.hostname ||
        node.before->description.ipv6_networks != node.after->description.ipv6_networks ||
@@ -216,6 +223,15 @@ void Dispatcher::track(const state::Altered<Task>& task) {
   const bool left = endpoint_of(task.before) && !endpoint_of(task.after);
   const bool frees_files = is_terminal(object.status.state) && has_files(object.spec->container);
   if (!same || left || frees_files) dirty_.insert(object.node_id);
+}
+
+void Dispatcher::update_tunnel_need(const state::Tables& tables) {
+  if (!std::exchange(have_reports_changed_, false)) return;
+  bool is_needed = false;
+  for (const auto& [id, node] : tables.rows<Node>())
+    is_needed = is_needed || node->description.paths.needs_tunnels();
+  if (std::exchange(needs_tunnels_, is_needed) == is_needed) return;
+  for (const auto& [node, session] : sessions_) dirty_.insert(node);
 }
 
 // Marks the changed network state in each session that may need it.
@@ -276,6 +292,7 @@ void Dispatcher::fan_out(const state::Tables& tables, wire::NetworkStateId id,
 
 std::vector<Outgoing> Dispatcher::flush(Instant now, const state::Tables& tables) {
   std::vector<Outgoing> out;
+  update_tunnel_need(tables);
   fan_out_changes(tables);
   for (const NodeId node : std::exchange(network_dirty_, {})) {
     const auto session = sessions_.find(node);
@@ -297,6 +314,8 @@ std::vector<Outgoing> Dispatcher::flush(Instant now, const state::Tables& tables
 // The node's tasks may have changed, and with them its networks.
 void Dispatcher::update_subscriptions(const state::Tables& tables, NodeId node, Session& session) {
   std::set<NetworkId> networks = networks_of(tables, node);
+  if (const auto ingress = needs_tunnels_ ? tables.network_by_name(kIngressName) : nullptr)
+    networks.insert(ingress->id);
   if (networks == session.networks) return;
   if (session.networks.empty()) {
     for (const auto& [id, other] : tables.rows<Node>())

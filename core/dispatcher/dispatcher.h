@@ -66,6 +66,7 @@ class Dispatcher {
   void track(const state::Altered<VolumeCopy>& copy);
   template <class T>
   void track(const state::Altered<T>&) {}
+  void update_tunnel_need(const state::Tables& tables);
   void fan_out_changes(const state::Tables& tables);
   void fan_out(const state::Tables& tables, wire::NetworkStateId id, const Change& change);
   void update_subscriptions(const state::Tables& tables, NodeId node, Session& session);
@@ -89,6 +90,9 @@ class Dispatcher {
   std::set<wire::NetworkStateId> changed_peers_;  // sent to all nodes that have a network
   std::set<NodeId> dirty_;          // may need new assignments, or can now get those that wait
   std::set<NodeId> network_dirty_;  // may need new network state only
+  // PathReport::needs_tunnels() of any node, as of the last flush
+  bool needs_tunnels_ = false;
+  bool have_reports_changed_ = true;  // since the last flush
   uint64_t last_session_;
 };
 

@@ -56,6 +56,13 @@ std::string dns_name_of(const state::Tables& tables, const Task& task,
   return is_valid ? lowered(container.hostname) : std::string();
 }
 
+wire::PeerPaths paths_for(NodeId receiver, const Node& peer) {
+  const NodeDescription& described = peer.description;
+  return {
+      peer.feature_level >= kDataPathLevel && described.task_networks && described.overlay_networks,
+      described.paths.needs_tunnels(), has_failed(described.paths.state_of(receiver))};
+}
+
 std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, NodeId node,
                                                const std::set<NetworkId>& networks,
                                                const state::Ref<Task>& task) {
@@ -158,7 +165,8 @@ std::optional<wire::NetworkState> state_for_node(const state::Tables& tables, No
                             known->network_address.ipv6_prefix,
                             plan.data_port,
                             plan.tunnel_secret,
-                            known->description.own_addresses};
+                            known->description.own_addresses,
+                            paths_for(node, *known)};
   }
   if (networks.contains(NetworkId{id.bits}))
     return network_range_of(state::find_row<Network>(tables.rows<Network>(), NetworkId{id.bits}));

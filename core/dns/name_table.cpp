@@ -146,6 +146,10 @@ bool NameTable::has_task_at(uint32_t address) const {
   return std::ranges::binary_search(owners_, address, {}, &Owner::first);
 }
 
+bool NameTable::has_published_ports() const {
+  return std::ranges::any_of(services_, [](const auto& one) { return !one.second.ports.empty(); });
+}
+
 uint64_t NameTable::ipv6_prefix(NetworkId id) const {
   const auto range = ranges_.find(id);
   return range == ranges_.end() ? 0 : range->second.ipv6_prefix;

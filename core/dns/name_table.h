@@ -49,6 +49,7 @@ class NameTable {
   // Returns a copy of all networks, services and tasks.
   std::vector<wire::NetworkState> state() const;
   bool has_task_at(uint32_t address) const;
+  bool has_published_ports() const;  // on all nodes
   size_t task_count() const { return endpoints_.size(); }
   // 0 if the network has no IPv6, or is not known.
   uint64_t ipv6_prefix(NetworkId id) const;

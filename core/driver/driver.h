@@ -136,6 +136,7 @@ class Driver final : public ports::Transport::Listener {
   void execute(node::DiscoverManagers& effect);
   void execute(node::DrawSecret& effect);
   void execute(node::CloseTransport& effect);
+  void execute(node::ProbePaths& effect);
   void execute(agent::UpdateNetwork& effect);
   void execute(agent::MarkNode& effect);
   void execute(agent::MountImage& effect);

@@ -194,6 +194,13 @@ void Driver::execute(agent::MarkNode& effect) {
   ports_.runtime.mark_node(effect.node, effect.is_lost);
 }
 
+void Driver::execute(node::ProbePaths& effect) {
+  ports_.runtime.probe_paths(effect.nodes, effect.all_have_tunnels,
+                             [this, alive = alive_](ProbedPaths paths) {
+                               if (*alive) handle(node::PathsProbed{std::move(paths)});
+                             });
+}
+
 void Driver::execute(agent::ProbeContainer& effect) {
   ports_.runtime.probe(effect.task, [this, alive = alive_, task = effect.task](Probe probe) {
     if (*alive) handle(node::ContainerProbed{task, std::move(probe)});

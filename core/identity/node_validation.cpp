@@ -114,6 +114,8 @@ Status check_description(const NodeDescription& description) {
     if (list->size() > kMaxConnectedRanges || !std::ranges::all_of(*list, is_short_text))
       return invalid("the node reports invalid networks");
   }
+  if (description.paths.failed.size() > kMaxFailedPaths)
+    return invalid("the node reports too many data paths");
   const BoardDescription& board = description.board;
   for (const auto* text : {&board.model, &board.serial, &board.core, &board.card.kind,
                            &board.card.name, &board.card.made}) {

@@ -11,6 +11,7 @@
 #include "core/base/id.h"
 #include "core/model/address.h"
 #include "core/model/board.h"
+#include "core/model/data_path.h"
 #include "core/model/feature_level.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
@@ -82,6 +83,7 @@ struct NodeDescription {
   // a node.
   std::vector<std::string> own_addresses;
   BoardDescription board;
+  PathReport paths;  // set by the node's core, not by its host
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),
@@ -101,7 +103,8 @@ struct NodeDescription {
                       field(15, "DataPathAddr", &NodeDescription::data_ip, since(4)),
                       field(16, "TrustMark", &NodeDescription::trust_bundle_hash, since(4)),
                       field(17, "OwnAddresses", &NodeDescription::own_addresses, since(4)),
-                      field(18, "Board", &NodeDescription::board, since(5)));
+                      field(18, "Board", &NodeDescription::board, since(5)),
+                      field(19, "DataPaths", &NodeDescription::paths, since(7)));
   }
   bool operator==(const NodeDescription&) const = default;
 };

@@ -99,6 +99,12 @@ struct DrawSecret {
   size_t bytes = 0;
 };
 
+// See ports::Runtime::probe_paths(). Result: PathsProbed.
+struct ProbePaths {
+  std::vector<NodeId> nodes;
+  bool all_have_tunnels = false;
+};
+
 // Close all connections and accept no new ones.
 struct CloseTransport {};
 
@@ -109,7 +115,7 @@ using Effect =
                  agent::MountImage, agent::CancelImagePull, agent::UnmountImage,
                  agent::StartContainer, agent::StopContainer, agent::RemoveContainer,
                  agent::ProbeContainer, agent::AnnounceHealth, ReopenStore, DiscoverManagers,
-                 DrawSecret, CloseTransport, agent::SetVolumeAside>;
+                 DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

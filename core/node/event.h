@@ -150,6 +150,15 @@ struct ShutdownChanged {
   bool is_requested = true;
 };
 
+// Another program has changed a route, an address or a firewall rule of this machine.
+struct HostNetworkChanged {};
+// A client wants all data paths probed; see PathMonitor::begin_check().
+struct PathCheckRequested {};
+// The result of ProbePaths.
+struct PathsProbed {
+  ProbedPaths paths;
+};
+
 // Time has passed.
 struct Tick {};
 
@@ -159,7 +168,8 @@ using EventBody =
                  CertificateSigned, SigningRequestMade, CertificateRenewalDue, DescriptionChanged,
                  LeaveRequested, Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,
                  CertificateInstalled, PeerRefused, BulkLost, AssignmentsUnsent, CommandUnsent,
-                 ContainerProbed, VolumesChanged, LinkChanged, ShutdownChanged>;
+                 ContainerProbed, VolumesChanged, LinkChanged, ShutdownChanged, HostNetworkChanged,
+                 PathCheckRequested, PathsProbed>;
 
 struct Event {
   Instant now;

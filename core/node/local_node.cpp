@@ -55,7 +55,10 @@ void LocalNode::pump_agent(Step& step) {
   for (agent::Effect& effect : agent_.take_effects()) {
     if (take_agent_record(effect, batch)) continue;
     const auto* update = std::get_if<agent::UpdateNetwork>(&effect);
-    if (update != nullptr && !fence_reason()) discovery_.add_unconfirmed_peers(step, *update);
+    if (update != nullptr && !fence_reason()) {
+      discovery_.add_unconfirmed_peers(step, *update);
+      paths_.update(step, *update);
+    }
     std::visit(
         [&]<class Kind>([[maybe_unused]] Kind& one) {
           if constexpr (std::is_same_v<Kind, LogRecord>)
@@ -67,11 +70,20 @@ void LocalNode::pump_agent(Step& step) {
   }
   if (!batch.empty()) writes_.add(std::move(batch));
   if (fence_reason()) return;
+  if (paths_.advance(step)) describe(step, options_.description);
   if (session_.advance(step)) discovery_.session_checked(step);
   session_.register_if_due(step);
   router_.advance(step);
   discovery_.advance(step);
   membership_.advance(step.now);
+}
+
+void LocalNode::describe(Step& step, NodeDescription description) {
+  description.paths = paths_.report();
+  if (options_.description == description) return;
+  options_.description = std::move(description);
+  agent_.set_description(options_.description);
+  session_.reopen(step, "the description of this node changed");
 }
 
 Instant LocalNode::next_deadline() const {
@@ -80,7 +92,7 @@ Instant LocalNode::next_deadline() const {
   return std::min({next, disk_.hang_deadline(), membership_.next_deadline(),
                    gossip_.next_deadline(), session_.next_deadline(), manager_.next_deadline(),
                    renewer_.next_deadline(), discovery_.next_deadline(), arbiter_.next_deadline(),
-                   router_.next_deadline()});
+                   router_.next_deadline(), paths_.next_deadline()});
 }
 
 // A fenced board runs no tasks, casts no votes, sends no more messages or gossip, and waits for its

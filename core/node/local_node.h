@@ -72,6 +72,7 @@ class LocalNode {
   const WriteQueue& writes() const { return writes_; }
   const SessionRouter& router() const { return router_; }
   const gossip::Gossip& gossip() const { return gossip_; }
+  const PathMonitor& paths() const { return paths_; }
   // Why this node's disk accepts no writes; empty if it works.
   std::optional<std::string> disk_error() const { return disk_.error(); }
   // Why this manager is out of service: its disk fails, or its version is too old for the log.
@@ -106,6 +107,7 @@ class LocalNode {
   // local_node.cpp: what follows every event
   void run_to_completion(Step& step);
   void pump_agent(Step& step);
+  void describe(Step& step, NodeDescription description);
   Instant next_deadline() const;
   void fence_self(Step& step);
   void end_membership(Step& step, std::string reason);
@@ -120,7 +122,6 @@ class LocalNode {
   void on(Step& step, const BulkLost& event);
   void on(Step& step, const Persisted& event);
   void on(Step& step, const StoreReopened& event);
-  void on(Step& step, const DescriptionChanged& event);
   void receive(Step& step, const PeerIdentity& from, const SocketAddress& address,
                const Message& message, NodeId relay = {});
   void receive_raft(Step& step, NodeId from, const SocketAddress& address,
@@ -142,6 +143,7 @@ class LocalNode {
   Manager manager_;
   CertificateRenewer renewer_;
   PeerAuthorizer authorizer_;
+  PathMonitor paths_{gossip_};
   PeerDiscovery discovery_;
   CloneArbiter arbiter_;
   ConflictResolver resolver_;

@@ -15,7 +15,7 @@ bool is_one_of(const EventBody& body) {
 
 bool is_ignored_when_fenced(const EventBody& body) {
   return is_one_of<PeerMessage, PeerRefused, PeerLost, BulkLost, GossipDatagram, GossipSync,
-                   ManagersFound, AddressChanged, CertificateRenewalDue>(body);
+                   ManagersFound, AddressChanged, CertificateRenewalDue, PathCheckRequested>(body);
 }
 
 wire::StatusReport sanitized(wire::StatusReport report) {
@@ -45,7 +45,12 @@ void LocalNode::route(Step& step, const EventBody& body) {
           },
           [&](const ContainerChanged& event) {
             agent_.container_event(step.wall, event.task, event.event);
+            paths_.container_changed(step.now);
           },
+          [&](const DescriptionChanged& event) { describe(step, event.description); },
+          [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
+          [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
+          [&](const PathsProbed& event) { paths_.probed(step, event.paths); },
           [&](const VolumesChanged& event) { agent_.set_volumes(event.volumes); },
           [&](const LinkChanged& event) { manager_.link_changed(step.now, event.has_link); },
           [&](const ShutdownChanged& event) {
@@ -148,13 +153,6 @@ void LocalNode::on(Step& step, const StoreReopened& event) {
   if (!disk_.has_failed()) return;
   disk_.reopened(step,
                  event.loaded.ok() ? manager_.start(*event.loaded) : Status(event.loaded.error()));
-}
-
-void LocalNode::on(Step& step, const DescriptionChanged& event) {
-  if (options_.description == event.description) return;
-  options_.description = event.description;
-  agent_.set_description(event.description);
-  session_.reopen(step, "the description of this node changed");
 }
 
 // The sender was already authorized.

@@ -127,7 +127,7 @@ LocalNode::LocalNode(LocalNodeOptions options, wire::Membership record, const St
       renewer_(membership_.record(), options_.description,
                options_.certificate_role.value_or(membership_.record().role)),
       authorizer_(membership_.record(), session_.link(), manager_, now),
-      discovery_(options_.gossip_port, membership_, gossip_, session_, manager_),
+      discovery_(options_.gossip_port, membership_, gossip_, session_, manager_, paths_),
       arbiter_(manager_),
       resolver_(membership_, gossip_, session_, manager_, now) {}
 

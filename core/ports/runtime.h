@@ -13,6 +13,7 @@
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/model/container_spec.h"
+#include "core/model/data_path.h"
 #include "core/model/log_driver.h"
 #include "core/model/network.h"
 #include "core/model/resources.h"
@@ -130,6 +131,12 @@ class Runtime {
                               wire::NetworkStateScope scope) = 0;
   // Containers on this node no longer connect to those on a lost node, if there are others.
   virtual void mark_node(NodeId node, bool is_lost) = 0;
+  // Sends packets as a container would, to the LAN and to these nodes. Unless `all_have_tunnels`,
+  // only to those with a running task that this node reaches through the tunnel. Calls `done` on
+  // the loop's thread, with a state for each node: possibly at once, but only after about a second
+  // if a path has failed. A later call cancels this one.
+  virtual void probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
+                           std::function<void(ProbedPaths)> done) = 0;
 };
 
 }  // namespace es::ports

@@ -4,12 +4,14 @@
 #include <tuple>
 #include <type_traits>
 
+#include "core/state/data_paths.h"
 #include "core/state/reservations.h"
 
 namespace es::scheduler {
 
 Candidates::Candidates(const state::Draft& draft, const state::Liveness& liveness) {
-  for (const state::Ref<Node>& node : draft.nodes()) {
+  std::vector<state::Ref<Node>> ready = draft.nodes();
+  for (const state::Ref<Node>& node : ready) {
     if (!state::runs_tasks(*node)) continue;
     Candidate candidate{node,
                         liveness.of(node->id),
@@ -20,6 +22,10 @@ Candidates::Candidates(const state::Draft& draft, const state::Liveness& livenes
     state::subtract(candidate.free, candidate.committed->reserved);
     all_.push_back(std::move(candidate));
   }
+  std::erase_if(ready,
+                [&](const auto& node) { return liveness.of(node->id) != NodeState::kReady; });
+  for (Candidate& candidate : all_)
+    candidate.is_isolated = state::is_isolated(*candidate.node, ready);
   std::sort(all_.begin(), all_.end(), [](const Candidate& a, const Candidate& b) {
     return std::tie(a.node->meta.created_index, a.node->id) <
            std::tie(b.node->meta.created_index, b.node->id);

@@ -23,6 +23,7 @@ struct Candidate {
   state::NodeUsage drafted;                     // changes by the draft; may be negative
 
   bool has_inventory = false;  // see Liveness::has_inventory()
+  bool is_isolated = false;    // see state::is_isolated()
 
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }

@@ -72,6 +72,13 @@ std::string explain_networks(size_t count) {
   return on_nodes("kernel does not support the task's networks", count);
 }
 
+bool has_data_path(const Request& request, const Candidate& candidate) {
+  return !candidate.is_isolated || !has_own_network(*request.task.spec);
+}
+std::string explain_data_path(size_t count) {
+  return on_nodes("no data path to the rest of the cluster", count);
+}
+
 bool can_encrypt(const Request& request, const Candidate& candidate) {
   return !request.is_encrypted || !candidate.node->description.tunnel_key.empty();
 }
@@ -130,6 +137,7 @@ const std::array<Filter, kFilterCount> kFilters = {{
     {runs_image, explain_platform},
     {is_new_enough, explain_version},
     {has_networks, explain_networks},
+    {has_data_path, explain_data_path},
     {can_encrypt, explain_encryption},
     {has_ipv6, explain_ipv6},
     {has_free_ports, explain_ports},

@@ -32,7 +32,7 @@ struct Filter {
 };
 
 // In the order of the checks. The first filter that fails is the reason for that node.
-constexpr size_t kFilterCount = 13;
+constexpr size_t kFilterCount = 14;
 extern const std::array<Filter, kFilterCount> kFilters;
 
 // Applies the filters to tasks and nodes, and counts the reasons (SwarmKit: scheduler/pipeline.go).

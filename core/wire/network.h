@@ -38,6 +38,20 @@ struct NetworkRange {
   bool operator==(const NetworkRange&) const = default;
 };
 
+// What the receiver of a PeerRecord must know to probe the data path to that node.
+struct PeerPaths {
+  bool answers_probes = false;          // its version and its kernel can, if its tunnel is open
+  bool needs_tunnels = false;           // see PathReport; so all nodes have theirs open
+  bool has_failed_to_receiver = false;  // it reports that its path to the receiver has failed
+
+  static constexpr auto fields() {
+    return field_list(field(1, "AnswersProbes", &PeerPaths::answers_probes),
+                      field(2, "NeedsTunnels", &PeerPaths::needs_tunnels),
+                      field(3, "FailedToReceiver", &PeerPaths::has_failed_to_receiver));
+  }
+  bool operator==(const PeerPaths&) const = default;
+};
+
 // A node as an endpoint of the tunnels.
 struct PeerRecord {
   NodeId id;
@@ -49,6 +63,7 @@ struct PeerRecord {
   uint32_t data_port = kDefaultDataPort;
   uint64_t tunnel_secret = 0;                   // see NetworkPlan::tunnel_secret
   std::vector<std::string> own_addresses = {};  // of the node's interfaces
+  PeerPaths paths = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "ID", &PeerRecord::id), field(2, "IP", &PeerRecord::ip),
@@ -58,7 +73,8 @@ struct PeerRecord {
                       field(6, "IPv6Prefix", &PeerRecord::ipv6_prefix),
                       field(7, "DataPort", &PeerRecord::data_port),
                       field(8, "TunnelSecret", &PeerRecord::tunnel_secret),
-                      field(9, "OwnAddresses", &PeerRecord::own_addresses));
+                      field(9, "OwnAddresses", &PeerRecord::own_addresses),
+                      field(10, "Paths", &PeerRecord::paths));
   }
   bool operator==(const PeerRecord&) const = default;
 };

@@ -176,6 +176,10 @@ class ClusterBackend {
   // Returns the token that `join-token` prints; empty unless this node is a manager.
   virtual std::string join_token(NodeRole role) const = 0;
   virtual TrustInfo trust() const = 0;
+  // Probes all data paths of this node. No effect outside a cluster, or while a check runs.
+  virtual void begin_path_check() = 0;
+  // Returns nothing while a check runs. Outside a cluster, all states are unknown.
+  virtual std::optional<PathCheck> path_check() const = 0;
 
   // Calls `done` when the local tables contain all writes that were acknowledged before this call.
   // Errors: kUnavailable without a leader.

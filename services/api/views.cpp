@@ -1,6 +1,7 @@
 #include "services/api/views.h"
 
 #include "core/base/base64.h"
+#include "core/state/data_paths.h"
 #include "services/api/documents/shapes.h"
 
 namespace es::api {
@@ -20,6 +21,15 @@ NodeView node_view(const Backends& backends, const Node& node) {
   view.is_reachable = !node.manager || backends.cluster.is_reachable(node.id);
   view.tls_info = tls_info(backends.cluster);
   if (backends.membership.status().node == node.id) view.readings = backends.host.read_board();
+  const state::Tables* const tables = backends.cluster.tables();
+  if (view.state != NodeState::kReady || node.description.paths == PathReport() || !tables)
+    return view;
+  std::vector<state::Ref<Node>> ready;
+  for (const auto& [id, other] : tables->rows<Node>()) {
+    if (backends.cluster.liveness(id) == NodeState::kReady) ready.push_back(other);
+  }
+  view.data_path_message =
+      state::data_path_message(node, ready, tables->cluster()->network_plan.data_port);
   return view;
 }
 

@@ -75,6 +75,16 @@ api::TrustInfo CurrentMember::trust() const {
   return trust;
 }
 
+void CurrentMember::begin_path_check() {
+  if (member_) member_->driver().handle(node::PathCheckRequested{});
+}
+
+std::optional<PathCheck> CurrentMember::path_check() const {
+  if (member_ == nullptr) return PathCheck();
+  const PathCheck* const checked = member_->node().paths().checked();
+  return checked == nullptr ? std::nullopt : std::optional(*checked);
+}
+
 void CurrentMember::barrier(Done<void> done) {
   if (member_)
     member_->driver().barrier(std::move(done));

@@ -26,6 +26,8 @@ class CurrentMember final : public api::ClusterBackend {
   bool is_reachable(NodeId manager) const override;
   std::string join_token(NodeRole role) const override;
   api::TrustInfo trust() const override;
+  void begin_path_check() override;
+  std::optional<PathCheck> path_check() const override;
   void barrier(Done<void> done) override;
   void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) override;
   std::unique_ptr<api::Subscription> watch(

@@ -75,6 +75,10 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
                  {{"node", membership->node}, {"cluster", membership->cluster}});
   if (const Status watched = interface_watch_.restart(); !watched.ok())
     node_.log.warn("a lost link will be noticed late", {{"error", watched.error()}});
+  for (dataplane::KernelWatch* watch : {&firewall_watch_, &routing_watch_}) {
+    if (const Status watched = watch->restart(); !watched.ok())
+      node_.log.warn("a dead data path may go unnoticed", {{"error", watched.error()}});
+  }
   has_link_ = true;
   check_link();
   poll_timer_.after(kHostPollInterval);
@@ -126,6 +130,11 @@ void MemberSupervisor::route_to_managers(const std::vector<wire::ManagerAddress>
                                          const std::string& own_ip) {
   if (const Status routed = manager_routes_.reconcile(gateways_to(managers, own_ip)); !routed.ok())
     node_.log.warn("cannot route to a manager on another network", {{"error", routed.error()}});
+}
+
+void MemberSupervisor::network_changed() {
+  if (Member* const member = node_.member.get())
+    member->driver().handle(node::HostNetworkChanged{});
 }
 
 // A node may get its address after its start, or a new one later.

@@ -34,6 +34,7 @@ class MemberSupervisor {
   void check_link();
   void route_to_managers(const std::vector<wire::ManagerAddress>& managers,
                          const std::string& own_ip);
+  void network_changed();
 
   const Resources& node_;
   std::function<void(std::string)> on_end_;
@@ -41,6 +42,10 @@ class MemberSupervisor {
   loop::Timer poll_timer_;
   dataplane::KernelWatch interface_watch_;
   dataplane::HostRoutes manager_routes_;
+  dataplane::KernelWatch firewall_watch_{node_.loop, dataplane::foreign_table_changes(),
+                                         [this] { network_changed(); }};
+  dataplane::KernelWatch routing_watch_{node_.loop, dataplane::routing_changes(),
+                                        [this] { network_changed(); }};
   bool has_link_ = true;  // as the member knows it
 };
 

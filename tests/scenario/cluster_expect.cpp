@@ -261,6 +261,8 @@ Status ClusterScenario::expect_node(Line& line) {
   ES_CHECK(expect_enum(line, "state", world_.node_state(node->id)));
   ES_CHECK(expect_enum(line, "availability", node->spec.availability));
   ES_CHECK(expect_enum(line, "role", node->spec.role));
+  const PathReport& paths = node->description.paths;
+  ES_CHECK(expect_number(line, "failed_paths", paths.failed.size() + (paths.is_lan_dead ? 1 : 0)));
   const Resources taken = (*world_.tables())->usage_of(node->id).reserved;
   ES_TRY(const auto cpus, line.option("reserved.cpus"));
   if (cpus) {
@@ -361,6 +363,7 @@ Status ClusterScenario::expect_board(Line& line) {
   }
   ES_CHECK(expect_name(line, "volumes", list_text(volumes)));
   ES_CHECK(expect_number(line, "backends", board->runtime().count_backends()));
+  ES_CHECK(expect_name(line, "tunnel", board->runtime().network_state().empty() ? "no" : "yes"));
   ES_CHECK(expect_number(line, "signed", board->signer().signed_count()));
   ES_CHECK(expect_number(line, "alive", node == nullptr ? 0 : node->gossip().live_members()));
   ES_CHECK(expect_name(line, "keys", list_text(world_.gossip_keys(*board))));

@@ -153,6 +153,38 @@ Status ClusterScenario::gossip_blocked(Line& line) {
   return {};
 }
 
+// No node is told: the fault may be in a switch.
+Status ClusterScenario::data_path(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_TRY(const std::string word, line.word("works, drops-large-packets or dead"));
+  const auto names = enum_names(PathState());
+  const auto state = std::ranges::find_if(names, [&](const auto& one) { return word == one.name; });
+  if (state == names.end()) return invalid("a data path cannot be '" + word + "'");
+  while (const auto other = line.optional_word()) {
+    sim::Board* to = nullptr;
+    if (*other != "lan") {
+      ES_TRY(to, world_.board(*other));
+    }
+    world_.set_data_path(*board, to, state->value);
+  }
+  return line.finish();
+}
+
+Status ClusterScenario::host_changed(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  board->handle(node::HostNetworkChanged{});
+  return line.finish();
+}
+
+Status ClusterScenario::check_paths(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  board->handle(node::PathCheckRequested{});
+  return line.finish();
+}
+
 // Kills the daemon and starts it again at once; containers keep running.
 Status ClusterScenario::restart(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));

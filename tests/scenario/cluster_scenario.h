@@ -48,6 +48,9 @@ class ClusterScenario {
   Status readdress(Line& line);
   Status clock(Line& line);
   Status gossip_blocked(Line& line);
+  Status data_path(Line& line);
+  Status host_changed(Line& line);
+  Status check_paths(Line& line);
   Status restart(Line& line);
   Status disk(Line& line);
   Status card(Line& line);

@@ -77,6 +77,11 @@ class ClusterWorld {
   void cut(const sim::Board& a, const sim::Board& b);
   void slow(const sim::Board& board, uint64_t bytes_per_second);
   void limit_packets(const sim::Board& board, size_t max_bytes);
+  // `to`: null for the LAN.
+  void set_data_path(const sim::Board& from, const sim::Board* to, PathState state) {
+    const NodeId other = to == nullptr ? NodeId() : to->id();
+    cluster_.world().script.paths[{std::min(from.id(), other), std::max(from.id(), other)}] = state;
+  }
   void block_gossip(const sim::Board& board) {
     cluster_.world().network.block_datagrams(board.index());
   }

@@ -237,6 +237,32 @@ std::set<TaskId> ScriptedRuntime::running() const {
   return tasks;
 }
 
+void ScriptedRuntime::probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
+                                  std::function<void(ProbedPaths)> done) {
+  NodeId self;
+  std::set<NodeId> with_tasks;
+  for (const auto& [id, state] : network_state_) {
+    if (all_have_tunnels && script_.paths.empty()) break;  // the result does not depend on them
+    const auto* peer = std::get_if<wire::PeerRecord>(&state);
+    if (peer != nullptr && peer->is_self) self = peer->id;
+    const auto* endpoint = std::get_if<wire::Endpoint>(&state);
+    if (endpoint != nullptr && endpoint->is_running) with_tasks.insert(endpoint->node);
+  }
+  Duration time = kProbeTime;
+  const auto state_of = [&](NodeId other) {
+    const auto fault = script_.paths.find({std::min(self, other), std::max(self, other)});
+    if (fault == script_.paths.end()) return PathState::kWorks;
+    if (has_failed(fault->second)) time = seconds(1);
+    return fault->second;
+  };
+  ProbedPaths result{{}, state_of({}), GatewayState::kAnswers};
+  for (const NodeId node : nodes) {
+    const bool is_probed = all_have_tunnels || with_tasks.contains(node);
+    result.nodes.push_back({node, is_probed ? state_of(node) : PathState::kUnknown});
+  }
+  schedule_.after(time, [done = std::move(done), result = std::move(result)] { done(result); });
+}
+
 size_t ScriptedRuntime::count_backends() const {
   size_t count = 0;
   for (const auto& [id, state] : network_state_) {

@@ -39,7 +39,9 @@ struct Script {
   // how many tasks of an image were prepared, for `every`
   std::map<std::string, uint64_t> prepared;
   std::vector<TaskId> started;  // every container that ever started, in order
-  int64_t volume_count = 0;     // ever created; gives each one another time of creation
+  // The faults of data paths, by their two ends in ascending order. An empty ID is the LAN.
+  std::map<std::pair<NodeId, NodeId>, PathState> paths;
+  int64_t volume_count = 0;  // ever created; gives each one another time of creation
 };
 
 // A container has opened a bindable volume.
@@ -69,6 +71,8 @@ class ScriptedRuntime final : public ports::Runtime {
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
   void mark_node(NodeId node, bool is_lost) override { is_lost_[node] = is_lost; }
+  void probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
+                   std::function<void(ProbedPaths)> done) override;
   // Counts the tasks that get connections: running, and not on a lost node.
   size_t count_backends() const;
   void set_volume_aside(const std::string& name, const std::string& new_name) override;

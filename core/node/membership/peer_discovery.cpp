@@ -48,7 +48,7 @@ void PeerDiscovery::set_absent(Step& step, std::set<NodeId> absent) {
   for (const NodeId node : changed) {
     const bool is_unconfirmed = std::ranges::count(unconfirmed_, node, &UnconfirmedPeer::node) > 0;
     if (node != step.self && !is_unconfirmed && !gossip_.members().contains(node))
-      step.out.add(agent::MarkNode{node, absent_.contains(node)});
+      paths_.mark_node(step, node, absent_.contains(node));
   }
 }
 
@@ -142,7 +142,7 @@ void PeerDiscovery::member_changed(Step& step, const gossip::MemberRecord& membe
   // count, because any member can claim that. A node that really leaves announces this on its
   // sessions, and closes them.
   const bool is_dead = member.state == gossip::MemberState::kDead;
-  step.out.add(agent::MarkNode{member.node, is_dead});
+  paths_.mark_node(step, member.node, is_dead);
   if (is_dead) session_.peer_reported_dead(step.now, member.node);
 }
 
@@ -156,7 +156,7 @@ void PeerDiscovery::add_unconfirmed_peers(Step& step, const agent::UpdateNetwork
         gossip_.members().contains(peer->id))
       continue;
     unconfirmed_.push_back({peer->id, {peer->ip, gossip_port_}});
-    step.out.add(agent::MarkNode{peer->id, true});
+    paths_.mark_node(step, peer->id, true);
   }
   contact_unconfirmed_peers(step);
 }
@@ -173,7 +173,7 @@ void PeerDiscovery::contact_unconfirmed_peers(Step& step) {
 void PeerDiscovery::session_checked(Step& step) {
   if (step.now >= unconfirmed_until_) {
     for (const UnconfirmedPeer& one : std::exchange(unconfirmed_, {}))
-      step.out.add(agent::MarkNode{one.node, absent_.contains(one.node)});
+      paths_.mark_node(step, one.node, absent_.contains(one.node));
   }
   // Gossip asks the managers only while it knows nobody else.
   const wire::ManagerAddress& leader = *session_.link().leader();

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "core/node/manager/manager.h"
+#include "core/node/membership/path_monitor.h"
 #include "core/node/session/agent_session.h"
 
 namespace es::node {
@@ -31,12 +32,13 @@ class PeerDiscovery {
  public:
   // The referenced objects must outlive this one.
   PeerDiscovery(uint16_t gossip_port, LocalMembership& membership, gossip::Gossip& gossip,
-                AgentSession& session, Manager& manager)
+                AgentSession& session, Manager& manager, PathMonitor& paths)
       : gossip_port_(gossip_port),
         membership_(membership),
         gossip_(gossip),
         session_(session),
-        manager_(manager) {}
+        manager_(manager),
+        paths_(paths) {}
 
   // Joins gossip. Call it once. `address`: of this node, which may differ from that on the disk.
   void start(Instant now, const SocketAddress& address);
@@ -79,6 +81,7 @@ class PeerDiscovery {
   gossip::Gossip& gossip_;
   AgentSession& session_;
   Manager& manager_;
+  PathMonitor& paths_;
   Instant discover_at_ = kNever;
   Backoff backoff_{kMinDiscoveryBackoff, kMaxDiscoveryBackoff};
   std::vector<UnconfirmedPeer> unconfirmed_;

@@ -13,6 +13,7 @@
 #include "platform/linux/dataplane/nftables/nft_contents.h"
 #include "platform/linux/dataplane/nftables/nft_set.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
+#include "platform/linux/dataplane/probe_namespace.h"
 #include "platform/linux/dataplane/return_path.h"
 
 namespace es::dataplane {
@@ -97,6 +98,10 @@ void add_forward(const Table& table) {
     chain.add(leaving_cluster().drop());
   }
   chain.add(chain.rule().ct_state_established().accept());
+  if (table.family == Family::kIpv4) {
+    chain.add(chain.rule().iifname(kProbeDevice).oifname(kOverlayDevice).accept());
+    chain.add(chain.rule().oifname(kProbeDevice).iifname(kOverlayDevice).accept());
+  }
   chain.add_reject(chain.rule().iifname(kConfinedDevicePrefix).ct_mark_any(kPublishedMark));
   chain.add(chain.rule().ct_mark_any(kPublishedMark).accept());
   // Any user of another node can send these packets, so they reach only what is published anyway.
@@ -171,6 +176,11 @@ void add_dnat(const Table& table) {
   const Chain inbound =
       table.add_chain("inbound", {"nat", nft::Hook::kPreRouting, kDstNatPriority});
   inbound.add(inbound.rule().vmap_daddr(kVipMap));
+  if (table.family == Family::kIpv4) {
+    // The probes of other nodes must be forwarded, like packets to a task.
+    nft::Rule probe = inbound.rule().daddr(Subnet{table.rules.tunnel_address, 32});
+    inbound.add(probe.l4proto(IPPROTO_ICMP).iifname(kOverlayDevice).dnat(kProbeAddress));
+  }
   // A neighbour can send packets to 127.0.0.1, too. The kernel would drop them only after this
   // chain.
   inbound.add(inbound.rule().daddr_not(loopback).vmap_local_dport(kPublishedPortMap));
@@ -238,6 +248,8 @@ void add_snat(const Table& table) {
   add_link_local_snat(table, chain);
   chain.add(chain.rule().ct_mark_any(kFromTaskMark).masquerade());
   chain.add(chain.rule().saddr(table.loopback()).ct_mark_any(kPublishedMark).masquerade());
+  if (table.family == Family::kIpv4)
+    chain.add(chain.rule().saddr(Subnet{kProbeAddress, 32}).oifname(kOverlayDevice).masquerade());
   add_keep_source(table, chain);
   // The replies must come back through this node.
   chain.add(chain.rule().oifname(kOverlayDevice).ct_mark_any(kPublishedMark).masquerade());

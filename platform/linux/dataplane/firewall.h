@@ -24,6 +24,7 @@ struct FirewallSpec {
   std::set<IpRange> ingress;    // nodes pass connections to published ports on to tasks there
   std::set<uint32_t> nodes;     // which may send packets of their tasks
   Vtep tunnel;                  // of this node
+  uint32_t tunnel_address = 0;  // of this node, in the ingress network
   // The families in which some ports keep the client's address
   // (platform/linux/dataplane/return_path.h).
   std::set<Family> keeps_sources;

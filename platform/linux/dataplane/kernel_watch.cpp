@@ -3,6 +3,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -45,6 +46,24 @@ KernelWatch::Source interface_changes() {
 
 KernelWatch::Source address_changes() {
   return {NETLINK_ROUTE, {RTNLGRP_IPV4_IFADDR}, [](std::string_view) { return true; }};
+}
+
+KernelWatch::Source foreign_table_changes() {
+  return {NETLINK_NETFILTER, {NFNLGRP_NFTABLES}, is_about_foreign_table};
+}
+
+KernelWatch::Source routing_changes() {
+  // Routes to other nodes come by the hundred, all through one device.
+  auto name_of = [last = 0, name = std::string()](int device) mutable {
+    if (std::exchange(last, device) == device) return name;
+    char found[IF_NAMESIZE] = {};
+    name = if_indextoname(static_cast<unsigned>(device), found) == nullptr ? "" : found;
+    return name;
+  };
+  return {NETLINK_ROUTE,
+          {RTNLGRP_LINK, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_RULE},
+          [cached = std::function<std::string(int)>(std::move(name_of))](
+              std::string_view messages) { return may_affect_data_paths(messages, cached); }};
 }
 
 KernelWatch::Source device_failures(std::function<bool(int device)> is_ours) {

@@ -51,6 +51,10 @@ KernelWatch::Source table_changes();       // of our nftables tables
 KernelWatch::Source forwarding_changes();  // of any device
 KernelWatch::Source interface_changes();   // carrier and addresses of the host's interfaces
 KernelWatch::Source address_changes();     // IPv4, of any device
+// What may break or repair the paths of tasks: other nftables tables; routes and routing rules,
+// which also change with the addresses of the host.
+KernelWatch::Source foreign_table_changes();
+KernelWatch::Source routing_changes();
 // One of these devices is removed, goes down, or loses a route.
 KernelWatch::Source device_failures(std::function<bool(int device)> is_ours);
 

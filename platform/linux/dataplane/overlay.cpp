@@ -74,7 +74,8 @@ void Overlay::update(const std::vector<wire::NetworkState>& state,
   for (const auto& [id, task] : moved) new_tasks_.insert(id);
 }
 
-void Overlay::update(const wire::PeerRecord& peer) {
+void Overlay::update(wire::PeerRecord peer) {
+  peer.paths = {};  // a change of these must not disturb the tunnel
   if (peer.is_self) {
     here_ = peer;
     return;
@@ -255,6 +256,7 @@ std::vector<wire::PeerRecord> Overlay::nodes() const {
 FirewallSpec Overlay::rules() const {
   FirewallSpec rules;
   rules.tunnel = vtep_of(here_);
+  rules.tunnel_address = here_.address;
   if (!keep_source_services_.empty()) rules.keeps_sources = {Family::kIpv4, Family::kIpv6};
   for (const auto& [id, range] : ranges_) {
     std::set<IpRange> both{range.subnet};

@@ -57,7 +57,7 @@ class Overlay {
 
  private:
   void update(const wire::NetworkRange& range) { ranges_.insert_or_assign(range.id, range); }
-  void update(const wire::PeerRecord& peer);
+  void update(wire::PeerRecord peer);
   void update(const wire::ServiceEntry& service);
   void update(const wire::Endpoint&) {}  // handled by the public update()
   void forget(wire::NetworkStateId state_id);

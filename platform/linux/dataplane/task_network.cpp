@@ -14,6 +14,7 @@
 #include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/dataplane/nftables/nftables.h"
+#include "platform/linux/dataplane/probe_namespace.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -268,6 +269,7 @@ void TaskNetwork::clean_up() {
   is_clean_ = true;
   forwarding_.stop();
   static_cast<void>(overlay_.reconcile().ok());
+  remove_probe_namespace(probe_path());
   last_rules_ = {};
   balancer_.changes();  // releases the reserved ports
   remove_firewall(netfilter_);

@@ -21,6 +21,7 @@
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/overlay.h"
+#include "platform/linux/dataplane/path_probe.h"
 #include "platform/linux/dataplane/state_journal.h"
 #include "platform/linux/dataplane/task_routes.h"
 #include "platform/linux/dns/name_server.h"
@@ -58,6 +59,9 @@ class TaskNetwork {
   // Connections no longer go to tasks on a node that this one has lost, as long as there are
   // others. Those that exist end as dns::StaleConnections decides.
   void mark_node(NodeId node, bool is_lost);
+  // Sets up the probe namespace, which then stays as long as the firewall. Returns nothing if the
+  // node has no networks and no tasks, or after an error. See ports::Runtime::probe_paths().
+  std::optional<ProbePlan> plan_probe(const std::vector<NodeId>& nodes, bool all_have_tunnels);
   const dns::NameServer& name_server() const { return names_; }
   // Published ports that another program of this node uses, such as "8080/tcp"; at most
   // kMaxRefusedPorts.
@@ -102,6 +106,7 @@ class TaskNetwork {
   Status set_up_outside(const std::string& name,
                         const std::vector<NetworkAddress>& addresses) const;
   std::string path_of(TaskId task) const;
+  std::string probe_path() const { return directory_ + ".probe"; }
 
   const std::string directory_;
   const Logger log_;

@@ -50,6 +50,10 @@ class ContainerRuntime final : public ports::Runtime {
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
+  void probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
+                   std::function<void(ProbedPaths)> done) override {
+    path_probe_.start(nodes, network_.plan_probe(nodes, all_have_tunnels), std::move(done));
+  }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
   const dataplane::TaskNetwork& network() const { return network_; }
@@ -116,6 +120,7 @@ class ContainerRuntime final : public ports::Runtime {
   ShimProgram shim_;
   BundleContext context_;
   dataplane::TaskNetwork network_;
+  dataplane::PathProbe path_probe_{loop_};
   ResolvConfUpdater resolv_confs_;
   volumes::LocalVolumes volumes_;
   // Containers that wait for their volumes; true: stop() was called meanwhile.

@@ -44,6 +44,10 @@ Json node_document(const Node& node, const NodeView& view) {
   if (node.description.board != BoardDescription())
     out["Description"]["Board"] = board_document(node.description.board, view.readings);
   out["Status"] = Json{{"State", std::string(to_string(view.state))}, {"Addr", node.address.ip}};
+  if (!view.data_path_message.empty()) {
+    out["Status"]["DataPath"] = view.data_path_message;
+    out["Status"]["Message"] = view.data_path_message;
+  }
   if (!view.message.empty()) out["Status"]["Message"] = view.message;
   if (node.manager) {
     Json manager = Json::object();

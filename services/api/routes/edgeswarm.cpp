@@ -83,6 +83,35 @@ void cancel_shutdown(const CallPtr& call) {
   call->reply_empty();
 }
 
+// The client then asks for the result until it is no longer pending.
+void begin_path_check(const CallPtr& call) {
+  call->cluster.begin_path_check();
+  call->reply_empty(202);
+}
+
+void show_path_check(const CallPtr& call) {
+  const std::optional<PathCheck> check = call->cluster.path_check();
+  if (!check) return call->reply({{"Pending", true}});
+  const state::Tables* const tables = call->cluster.tables();
+  Json errors = Json::array();
+  for (const NodePath& path : check->paths.nodes) {
+    if (!has_failed(path.state)) continue;
+    const auto node = tables == nullptr ? nullptr : tables->node(path.node);
+    const std::string name = node ? node->description.hostname : path.node.to_string();
+    errors.push_back(path_failure_text(
+        path.state, "node " + name + " at " + check->addresses.at(path.node), check->data_port));
+  }
+  if (has_failed(check->paths.lan)) errors.push_back(kLanFailureText);
+  const auto count = [&](PathState state) {
+    return std::ranges::count(check->paths.nodes, state, &NodePath::state);
+  };
+  call->reply({{"Errors", std::move(errors)},
+               {"ReachedNodes", count(PathState::kWorks)},
+               {"SkippedNodes", count(PathState::kUnknown)},
+               {"LAN", std::string(to_string(check->paths.lan))},
+               {"Gateway", std::string(to_string(check->paths.gateway))}});
+}
+
 void show_metrics(const CallPtr& call) {
   call->responder.send(
       {200, {{"Content-Type", "text/plain; version=0.0.4"}}, metrics_text(call->host.metrics())});
@@ -95,6 +124,8 @@ constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/services/rebalance", Access::kManager, rebalance_all_services},
     Route{"POST", "/edgeswarm/v1/shutdown", Access::kAnyNode, begin_shutdown},
     Route{"DELETE", "/edgeswarm/v1/shutdown", Access::kAnyNode, cancel_shutdown},
+    Route{"POST", "/edgeswarm/v1/data-paths", Access::kAnyNode, begin_path_check},
+    Route{"GET", "/edgeswarm/v1/data-paths", Access::kAnyNode, show_path_check},
     Route{"GET", "/metrics", Access::kAnyNode, show_metrics},
 };
 

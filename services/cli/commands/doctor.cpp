@@ -144,6 +144,10 @@ Result<int> doctor(Call& call) {
   bool is_healthy = true;
   for (Finding& finding : report.findings)
     is_healthy &= fix_and_print(call.console, std::move(finding), fixes);
+  report.findings.clear();
+  check_data_paths(report);  // last, because a fix may have repaired them
+  for (Finding& finding : report.findings)
+    is_healthy &= fix_and_print(call.console, std::move(finding), fixes);
   return is_healthy ? kExitSuccess : kExitFailure;
 }
 

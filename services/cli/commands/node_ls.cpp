@@ -49,13 +49,18 @@ Result<int> node_ls(Call& call) {
   ES_CHECK(engine.for_each(target, [&](const Json& node) -> Status {
     const std::string id = text_at(node, "/ID");
     const std::string shown = is_narrow ? short_id(id) : id;
+    const std::string data_path = text_at(node, "/Status/DataPath");
+    // Scripts compare the status of a template with Docker's words.
+    const char* const remark =
+        data_path.empty() || !options.format.empty() ? "" : " (data path failed)";
     listing.rows.push_back(
         {id, shown + (id == self ? " *" : "  "), text_at(node, "/Description/Hostname"),
-         capitalized(text_at(node, "/Status/State")),
+         capitalized(text_at(node, "/Status/State")) + remark,
          capitalized(text_at(node, "/Spec/Availability")), manager_status(node),
          text_at(node, "/Description/Engine/EngineVersion"), id == self ? "true" : "false"});
-    const std::string message = text_at(node, "/Status/Message");
-    if (!message.empty() && text_at(node, "/Status/State") != "ready")
+    const std::string message =
+        text_at(node, "/Status/State") == "ready" ? data_path : text_at(node, "/Status/Message");
+    if (!message.empty())
       warnings +=
           one_line("WARNING: " + text_at(node, "/Description/Hostname") + ": " + message) + "\n";
     return {};

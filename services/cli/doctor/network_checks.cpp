@@ -99,7 +99,7 @@ void check_nodes(Report& report) {
     ++count;
     const std::string message = text_at(node, "/Status/Message");
     const std::string name = "node " + text_at(node, "/Description/Hostname");
-    if (!message.empty())
+    if (!message.empty() && message != text_at(node, "/Status/DataPath"))  // it has its own check
       errors.push_back(name + ": " + message);
     else if (text_at(node, "/Status/State") != "ready")
       errors.push_back(

@@ -59,6 +59,10 @@ void check_firewall(Report& report);
 // The ports at which other nodes reach this one, as a part of a sentence.
 std::string needed_ports(const Report& report);
 
+// Takes up to half a minute. In a cluster without published ports, all nodes open their tunnels
+// meanwhile.
+void check_data_paths(Report& report);
+
 // Returns `file`, the contents of a Raspberry Pi's cmdline.txt, with the memory controller enabled.
 std::string with_memory_controller(std::string_view file);
 

@@ -33,7 +33,8 @@ def test_healthy(lab):
     """Nothing is wrong with a healthy manager and worker."""
     assert run_doctor(lab["w1"]) == {}
     assert (list(run_doctor(lab["m1"], verdict="ok"))
-            == ["settings", "daemon", "kernel", "runtime", "ports", "firewall", "addresses", "managers", "nodes"])
+            == ["settings", "daemon", "kernel", "runtime", "ports", "firewall", "addresses", "managers", "nodes",
+                "data path"])
 
 
 def test_duplicate_address(lab):
@@ -61,7 +62,7 @@ def test_firewall(lab):
     manager = lab["m1"]
     manager.machine.run("nft", "add table inet wall; add chain inet wall in { type filter hook input priority 0; policy drop; };"
                         "add rule inet wall in ct state established accept; add rule inet wall in iif lo accept;"
-                        "add rule inet wall in tcp dport 2377 accept; add rule inet wall in udp dport 7946 accept")
+                        "add rule inet wall in tcp dport 2377 accept; add rule inet wall in udp dport { 4789, 7946 } accept")
     try:
         expect_only(run_doctor(lab["w1"]), "managers", f"cannot reach {manager.ip}:7946: no answer")
         assert "inet wall drops incoming packets; its rules must accept 2377/tcp, 7946/tcp" in run_doctor(manager,

@@ -169,8 +169,11 @@ def test_forged_by_lan_host(lab):
     board = lab["w1"]
 
     def packets():
-        counters = board.machine.run("ip", "-j", "-s", "link", "show", "edgeswarm").stdout
-        return json.loads(counters)[0]["stats64"]["rx"]["packets"]
+        listing = board.machine.run("nft", "list", "table", "ip", "forged").stdout
+        return int(re.search(r"counter packets (\d+)", listing)[1])
+    # All that comes out of the tunnel, except the probes of other nodes
+    board.machine.run("nft", "add table ip forged; add chain ip forged in { type filter hook prerouting priority -400; };"
+                      "add rule ip forged in iifname edgeswarm ip saddr != 10.255.0.0/16 counter")
     number, mac = vtep_of(board)
     outside = lab.outside
     before = packets()
@@ -193,6 +196,7 @@ def test_forged_by_lan_host(lab):
         assert packets() > before, packets() - before
     finally:
         outside.run("ip", "link", "del", "forged")
+        board.machine.run("nft", "delete table ip forged")
 
 
 # A packet for the tunnel: VXLAN with this number, and an empty frame.
@@ -215,7 +219,7 @@ def test_forged_by_task(lab):
         return int(re.search(r"counter packets (\d+)", listing)[1])
     victim.machine.run("nft", "add table ip counts; add chain ip counts input { type filter hook "
                        "input priority -10; }; add rule ip counts input udp dport 4789 "
-                       f"@th,96,24 {number} counter")
+                       f"udp length 76 @th,96,24 {number} counter")  # probes have other lengths
     for netns, expected in ((f"{lab['w1'].run_dir}/networks/{tasks['w1']['ID']}", 0), (None, 1)):
         command = ["python3", "-c", FORGED, victim.ip, str(number)]
         lab["w1"].machine.run(*(["nsenter", f"--net={netns}"] if netns else []), *command)

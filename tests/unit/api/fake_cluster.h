@@ -64,6 +64,8 @@ class FakeCluster : public ClusterBackend {
   }
   NodeState liveness(NodeId node) const override { return alive.of(node); }
   std::string liveness_message(NodeId) const override { return {}; }
+  void begin_path_check() override {}
+  std::optional<PathCheck> path_check() const override { return PathCheck(); }
   bool is_reachable(NodeId manager) const override { return unreachable.count(manager) == 0; }
   std::string join_token(NodeRole role) const override;
   TrustInfo trust() const override { return {"-----BEGIN CERTIFICATE-----\n", "subject", "key"}; }

@@ -6,7 +6,9 @@ namespace es::node {
 
 TEST_CASE("a node searches the LAN with backoff until it has a session") {
   NodeParts parts;
-  PeerDiscovery discovery(7946, parts.membership, parts.members, parts.session, parts.manager);
+  PathMonitor paths(parts.members);
+  PeerDiscovery discovery(7946, parts.membership, parts.members, parts.session, parts.manager,
+                          paths);
   discovery.advance(parts.step);
   for (const int64_t wait_s : {5, 10, 20, 30, 30}) {
     parts.wait(seconds(wait_s));
@@ -25,7 +27,9 @@ TEST_CASE("a node searches the LAN with backoff until it has a session") {
 
 TEST_CASE("a node with a new address registers again") {
   NodeParts parts;
-  PeerDiscovery discovery(7946, parts.membership, parts.members, parts.session, parts.manager);
+  PathMonitor paths(parts.members);
+  PeerDiscovery discovery(7946, parts.membership, parts.members, parts.session, parts.manager,
+                          paths);
   parts.open_session();
   discovery.own_address_changed(parts.step, parts.membership.record().address);
   CHECK(parts.session.is_open());

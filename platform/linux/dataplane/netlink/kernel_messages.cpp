@@ -20,6 +20,7 @@
 #include "core/base/big_endian.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/attributes.h"
+#include "platform/linux/dataplane/probe_namespace.h"
 
 namespace es::dataplane {
 
@@ -84,6 +85,37 @@ bool is_about_table(std::string_view messages) {
     if (header.nlmsg_len < kBody || header.nlmsg_len > messages.size()) return false;
     if (messages.substr(kBody, table.size()) == table) return true;
     messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
+  }
+  return false;
+}
+
+bool is_about_foreign_table(std::string_view messages) {
+  while (const auto one = take_next(messages)) {
+    // Each transaction ends with a new generation. All other objects have the same first attribute.
+    if (NFNL_MSG_TYPE(one->type) != NFT_MSG_NEWGEN &&
+        text_attribute(one->attributes, NFTA_TABLE_NAME) != kTable)
+      return true;
+  }
+  return false;
+}
+
+bool may_affect_data_paths(std::string_view messages,
+                           const std::function<std::string(int device)>& name_of) {
+  for (std::string_view rest = messages; const auto route = take_next<rtmsg>(rest);) {
+    if (route->type == RTM_NEWRULE || route->type == RTM_DELRULE) return true;
+    if (route->type != RTM_NEWROUTE && route->type != RTM_DELROUTE) continue;
+    const int index = native<int>(attribute(route->attributes, RTA_OIF));
+    const std::string device = index == 0 ? "none" : name_of(index);
+    if (device == kProbeDevice ? route->type == RTM_DELROUTE
+                               : !device.empty() && !is_for_tasks(device))
+      return true;
+  }
+  while (const auto link = take_next<ifinfomsg>(messages)) {
+    const bool is_down = link->type == RTM_NEWLINK && (link->body.ifi_flags & IFF_UP) == 0 &&
+                         (link->body.ifi_change & IFF_UP) != 0;
+    if ((is_down || link->type == RTM_DELLINK) &&
+        text_attribute(link->attributes, IFLA_IFNAME) == kProbeDevice)
+      return true;
   }
   return false;
 }

@@ -2,6 +2,7 @@
 // Parses netlink replies and notifications of the kernel. The messages may be truncated.
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,6 +17,15 @@ int first_error(std::string_view messages);
 
 // True if an nftables message is about our table.
 bool is_about_table(std::string_view messages);
+
+// True if an nftables message is about another table than ours.
+bool is_about_foreign_table(std::string_view messages);
+
+// True if a notification is about a routing rule, or about a route that does not lead to tasks, or
+// if the device of the probe namespace is removed, is down, or has lost its route. `name_of`
+// returns the name of a device; empty if it is gone.
+bool may_affect_data_paths(std::string_view messages,
+                           const std::function<std::string(int device)>& name_of);
 
 // An nftables chain that is attached to a hook.
 struct BaseChain {

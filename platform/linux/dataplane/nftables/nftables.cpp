@@ -368,9 +368,12 @@ Rule& Rule::dnat_round_robin(const AnonymousMap& backends) {
   });
 }
 
-Rule& Rule::snat(const IpAddress& address) {
+Rule& Rule::snat(const IpAddress& address) { return nat(NFT_NAT_SNAT, address); }
+Rule& Rule::dnat(const IpAddress& address) { return nat(NFT_NAT_DNAT, address); }
+
+Rule& Rule::nat(uint32_t type, const IpAddress& address) {
   return immediate(address.bytes()).add("nat", [&] {
-    add_u32(message_, NFTA_NAT_TYPE, NFT_NAT_SNAT);
+    add_u32(message_, NFTA_NAT_TYPE, type);
     add_u32(message_, NFTA_NAT_FAMILY, static_cast<uint32_t>(family_));
     add_u32(message_, NFTA_NAT_REG_ADDR_MIN, kRegister);
   });

@@ -100,6 +100,7 @@ class Rule {
   Rule& drop();
   Rule& masquerade();
   Rule& snat(const IpAddress& address);  // snat to ADDRESS
+  Rule& dnat(const IpAddress& address);  // dnat to ADDRESS
 
   // Finishes the message. A digest of the rule is stored as its user data, for comparisons
   // (platform/linux/dataplane/nftables/nft_contents.h).
@@ -131,6 +132,7 @@ class Rule {
   Rule& bitwise(uint32_t mask, uint32_t xor_bits);
   Rule& has_any(uint32_t bits);  // the register
   Rule& verdict(uint32_t code);
+  Rule& nat(uint32_t type, const IpAddress& address);
 
   Family family_;
   Message message_;

@@ -1,0 +1,56 @@
+// Prepares a probe of the data paths (decision 0033).
+
+#include <algorithm>
+
+#include "platform/linux/dataplane/probe_namespace.h"
+#include "platform/linux/dataplane/task_network.h"
+
+namespace es::dataplane {
+
+namespace {
+
+// Other nodes that stand for the LAN if the gateway is missing or silent. Some may be switched off.
+constexpr size_t kMaxLanHosts = 3;
+
+// True if the node's tunnel must be open, because this node uses it to reach a task there.
+bool has_task_behind_tunnel(const dns::NameTable& names, NodeId node) {
+  return std::ranges::any_of(names.tasks_on(node), [](const wire::Endpoint* task) {
+    return task->is_running && !std::ranges::all_of(task->addresses, &NetworkAddress::is_encrypted);
+  });
+}
+
+// The largest packet that tasks send to other nodes. An operator may have lowered the MTU of all
+// networks because the path drops larger ones. The ingress network counts only if it is used.
+uint32_t largest_packet_bytes(const dns::NameTable& names, const Overlay& overlay) {
+  uint32_t largest = 0;
+  for (const auto& [id, range] : names.networks()) {
+    if (!range.is_ingress || names.has_published_ports())
+      largest = std::max(largest, overlay.mtu_of(id));
+  }
+  return largest == 0 ? overlay.mtu() : largest;
+}
+
+}  // namespace
+
+std::optional<ProbePlan> TaskNetwork::plan_probe(const std::vector<NodeId>& nodes,
+                                                 bool all_have_tunnels) {
+  if (!has_state_ || !is_needed()) return std::nullopt;
+  auto netns = set_up_probe_namespace(probe_path());
+  if (!netns.ok()) {
+    log_.warn("cannot probe the data paths", {{"error", netns.error()}});
+    return std::nullopt;
+  }
+  const dns::NameTable& names = names_.names();
+  ProbePlan plan{std::move(netns).value(), largest_packet_bytes(names, overlay_), {}};
+  for (const wire::PeerRecord& peer : overlay_.nodes()) {
+    const auto ip = parse_ipv4(peer.ip);
+    if (peer.is_self || !ip || peer.address == 0) continue;
+    if (plan.lan_hosts.size() < kMaxLanHosts) plan.lan_hosts.push_back(*ip);
+    if (std::ranges::count(nodes, peer.id) > 0 &&
+        (all_have_tunnels || has_task_behind_tunnel(names, peer.id)))
+      plan.nodes[peer.address] = peer.id;
+  }
+  return plan;
+}
+
+}  // namespace es::dataplane

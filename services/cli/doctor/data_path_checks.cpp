@@ -1,0 +1,80 @@
+// Lets the daemon probe the paths that tasks use (decision 0033).
+
+#include <poll.h>
+
+#include "core/model/data_path.h"
+#include "services/cli/client/document.h"
+#include "services/cli/doctor/report.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr const char* kDataPathTopic = "data path";
+constexpr const char* kPathCheckTarget = "/edgeswarm/v1/data-paths";
+constexpr int kPathPollIntervalMs = 100;
+// The daemon ends its check sooner.
+constexpr int kMaxPathPolls = 400;
+// After a repair on this node, the others need a moment to probe it again.
+constexpr int kMaxPeerPolls = 50;
+
+Result<Json> run_path_check(EngineClient& engine) {
+  ES_CHECK(engine.post(kPathCheckTarget));
+  for (int i = 0; i < kMaxPathPolls; ++i) {
+    poll(nullptr, 0, kPathPollIntervalMs);
+    ES_TRY(Json result, engine.get(kPathCheckTarget));
+    if (!flag_at(result, "/Pending")) return result;
+  }
+  return Error{Errc::kTimeout, "the daemon has not finished in time"};
+}
+
+// Returns what the other nodes report. Only a manager knows it.
+std::vector<std::string> failures_of_peers(Report& report) {
+  std::vector<std::string> errors;
+  if (!flag_at(report.info, "/Swarm/ControlAvailable")) return errors;
+  const Status listed = report.engine.for_each("/nodes", [&](Json& node) {
+    const std::string message = text_at(node, "/Status/DataPath");
+    if (!message.empty() && text_at(node, "/ID") != text_at(report.info, "/Swarm/NodeID"))
+      errors.push_back("node " + text_at(node, "/Description/Hostname") + ": " + message);
+    return Status();
+  });
+  return listed.ok() ? errors : std::vector<std::string>();
+}
+
+}  // namespace
+
+void check_data_paths(Report& report) {
+  if (text_at(report.info, "/Swarm/LocalNodeState") != "active") return;
+  const auto result = run_path_check(report.engine);
+  if (!result.ok())
+    return report.add_note(kDataPathTopic, "not checked: " + result.error().message);
+  const std::string gateway = text_at(*result, "/Gateway");
+  if (gateway == to_string(GatewayState::kUnknown))
+    return report.add_note(kDataPathTopic, "not checked: the daemon has no network for tasks now");
+
+  std::vector<std::string> errors;
+  for (const Json& error : value_at(*result, "/Errors")) errors.push_back(text_of(error));
+  std::vector<std::string> of_peers = failures_of_peers(report);
+  for (int i = 0; i < kMaxPeerPolls && errors.empty() && !of_peers.empty(); ++i) {
+    poll(nullptr, 0, kPathPollIntervalMs);
+    of_peers = failures_of_peers(report);
+  }
+  errors.insert(errors.end(), of_peers.begin(), of_peers.end());
+  const bool reaches_lan = text_at(*result, "/LAN") == to_string(PathState::kWorks);
+  const int64_t reached = number_at(*result, "/ReachedNodes");
+  if (reaches_lan || reached > 0 || !errors.empty()) {
+    report.add_results(kDataPathTopic, errors,
+                       std::string("tasks reach ") + (reaches_lan ? "the LAN and " : "") +
+                           std::to_string(reached) +
+                           (reached == 1 ? " other node" : " other nodes"));
+  }
+  if (const int64_t skipped = number_at(*result, "/SkippedNodes"); skipped > 0)
+    report.add_note(kDataPathTopic, "nodes that were not probed: " + std::to_string(skipped) +
+                                        "; both ends need VXLAN, a current version and a leader");
+  if (gateway == to_string(GatewayState::kMissing))
+    report.add_note(kDataPathTopic, "this board has no default gateway");
+  if (gateway == to_string(GatewayState::kSilent))
+    report.add_note(kDataPathTopic, "the default gateway does not answer the pings of tasks");
+}
+
+}  // namespace es::cli
