@@ -83,7 +83,7 @@ struct NodeDescription {
   // a node.
   std::vector<std::string> own_addresses;
   BoardDescription board;
-  PathReport paths;  // set by the node's core, not by its host
+  PathReport paths = {};  // set by the node's core, not by its host
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),

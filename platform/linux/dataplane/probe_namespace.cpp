@@ -25,7 +25,7 @@ Status set_up_probe_device(const char* name, uint32_t other_end, bool is_new) {
   messages.push_back(add_neighbour(device, other_end, mac_of(other_end)));
   messages.push_back(add_route(device, other_end));
   if (other_end == kProbeGateway) {
-    messages.push_back(add_address(device, kProbeAddress));
+    messages.push_back(dataplane::add_address(device, kProbeAddress));
     messages.push_back(add_default_route(device, kProbeGateway));
   }
   return change_routes(std::move(messages), "cannot set up the network of the probe");

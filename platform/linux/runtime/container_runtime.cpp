@@ -364,15 +364,15 @@ void ContainerRuntime::probe(TaskId task, std::function<void(Probe)> done) {
   const TaskDirectory directory(options_, task);
   const std::optional<HealthCheck> check = read_health(directory.path());
   if (!check) return fail("cannot read the health check in " + directory.path());
-  const auto running = probes_.emplace(probes_.end());
+  const auto running = probes_.health.emplace(probes_.health.end());
   const Status started =
       running->start(loop_, shim_.path(), probe_command(context_, directory, check->timeout),
                      directory, [this, running, done](Probe result) {
-                       probes_.erase(running);
+                       probes_.health.erase(running);
                        done(std::move(result));
                      });
   if (started.ok()) return;
-  probes_.erase(running);
+  probes_.health.erase(running);
   fail(started.error().message);
 }
 

@@ -52,7 +52,7 @@ class ContainerRuntime final : public ports::Runtime {
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
   void probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
                    std::function<void(ProbedPaths)> done) override {
-    path_probe_.start(nodes, network_.plan_probe(nodes, all_have_tunnels), std::move(done));
+    probes_.paths.start(nodes, network_.plan_probe(nodes, all_have_tunnels), std::move(done));
   }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
@@ -120,7 +120,6 @@ class ContainerRuntime final : public ports::Runtime {
   ShimProgram shim_;
   BundleContext context_;
   dataplane::TaskNetwork network_;
-  dataplane::PathProbe path_probe_{loop_};
   ResolvConfUpdater resolv_confs_;
   volumes::LocalVolumes volumes_;
   // Containers that wait for their volumes; true: stop() was called meanwhile.
@@ -137,7 +136,11 @@ class ContainerRuntime final : public ports::Runtime {
   std::map<TaskId, Start> starting_;
   std::vector<std::pair<TaskId, ports::ContainerEvent>> undelivered_;
   std::map<TaskId, std::unique_ptr<RunningContainer>> containers_;  // those with a shim
-  std::list<RunningProbe> probes_;  // the agent requests one at a time for each task
+  struct Probes {
+    std::list<RunningProbe> health;  // the agent requests one at a time for each task
+    dataplane::PathProbe paths;
+  };
+  Probes probes_{{}, dataplane::PathProbe(loop_)};
   std::set<TaskId> removed_early_;  // to be removed when they have ended
   loop::Timer queue_timer_;
   struct BusyCgroups {

@@ -27,7 +27,7 @@ struct NodeView {
   bool is_reachable = true;  // for Raft
   Json tls_info;
   std::optional<BoardReadings> readings;  // only this node knows its own
-  std::string data_path_message;          // empty unless a data path of the node has failed
+  std::string data_path_message = {};     // empty unless a data path of the node has failed
 };
 
 Json board_document(const BoardDescription& board, const std::optional<BoardReadings>& readings);
