@@ -116,6 +116,10 @@ class Agent {
   void container_event(WallTime wall, TaskId task, const ports::ContainerEvent& event);
   void probed(Instant now, WallTime wall, TaskId task, Probe probe);
 
+  // When the task's running container ends, the task is replaced, whatever its restart policy says.
+  // A restart of the daemon forgets the request.
+  void request_restart(TaskId task);
+
   // Does everything that is due. Returns when to call it again.
   Instant tick(Instant now, WallTime wall);
 

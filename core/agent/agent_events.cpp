@@ -109,8 +109,15 @@ bool Agent::interrupt_for_shutdown(WallTime wall, LocalTask& local) {
   return true;
 }
 
+void Agent::request_restart(TaskId id) {
+  const auto known = tasks_.find(id);
+  if (known != tasks_.end() && owns_process(known->second.container))
+    known->second.is_restart_requested = true;
+}
+
 void Agent::on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit) {
   health_.stop(local.task.id);
+  const bool is_restart = std::exchange(local.is_restart_requested, false);
   const bool was_stopped =
       std::exchange(local.container, ContainerPhase::kExited) == ContainerPhase::kStopping;
   // The reason for the end was already reported, and this is only how it was stopped
@@ -120,7 +127,9 @@ void Agent::on_exited(WallTime wall, LocalTask& local, const ports::ContainerExi
   local.status.container.oom_killed = exit.oom_killed;
   local.status.container.pid = 0;
   const std::string code = "non-zero exit (" + std::to_string(exit.exit_code) + ")";
-  if (is_unhealthy(local.status)) {  // even if a rollback has shut it down meanwhile
+  if (is_restart && wants_to_run(local.task)) {
+    update_status(wall, local, TaskState::kShutdown, kRestartRequested);
+  } else if (is_unhealthy(local.status)) {  // even if a rollback has shut it down meanwhile
     update_status(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
   } else if (!wants_to_run(local.task)) {
     update_status(wall, local, TaskState::kShutdown, "shutdown");

@@ -18,6 +18,7 @@ bool is_successor(const Task& task) {
 }
 
 bool policy_allows_restart(Instant ended_at, const LocalTask& local) {
+  if (was_restart_requested(local.status)) return true;
   const RestartPolicy& policy = local.task.spec->restart;
   if (!condition_allows_restart(policy, local.status.state, is_of_job(local.task))) return false;
   if (policy.max_attempts == 0) return true;
@@ -33,9 +34,10 @@ bool policy_allows_restart(Instant ended_at, const LocalTask& local) {
 
 Instant next_local_start(Instant now, LocalTask& local) {
   const Task& task = local.task;
+  const bool is_shut_down =
+      local.status.state == TaskState::kShutdown && !was_restart_requested(local.status);
   const bool has_ended = is_terminal(local.status.state) && !owns_process(local.container) &&
-                         local.status.state != TaskState::kShutdown &&
-                         !is_terminal(task.status.state) &&
+                         !is_shut_down && !is_terminal(task.status.state) &&
                          (is_desired_to_work(task) || is_successor(task));
   const bool waits = local.container == ContainerPhase::kPrepared && is_successor(task);
   if (!has_ended && !waits) {

@@ -65,6 +65,7 @@ struct LocalTask {
   std::vector<std::string> volumes;  // that it mounts by name
   bool is_adopted = false;           // an earlier daemon has started its container
   bool is_stopped_by_shutdown = false;
+  bool is_restart_requested = false;  // for its present container
   // The timers of core/agent/local_restart.h
   Instant waiting_since = kNever;
   Instant stable_at = kNever;

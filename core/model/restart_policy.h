@@ -40,6 +40,13 @@ inline bool condition_allows_restart(const RestartPolicy& policy, TaskState stat
 // The message of a task for which its node had no room. That is not the task's fault.
 constexpr const char* kRejectedByAdmission = "rejected";
 
+// The message of a task that `docker restart` has ended. It gets a successor, whatever its restart
+// policy says.
+constexpr const char* kRestartRequested = "a client requested a restart";
+inline bool was_restart_requested(const TaskStatus& status) {
+  return status.state == TaskState::kShutdown && status.message == kRestartRequested;
+}
+
 // The Restarts::failure_streak of whatever follows a container that ended with `status`. An exit
 // code of 0 is no failure: some services do their work once per restart delay.
 inline uint64_t next_failure_streak(const TaskStatus& status) {

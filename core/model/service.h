@@ -174,6 +174,10 @@ struct Service {
   std::optional<JobStatus> job_status;  // set for jobs
   ServiceEndpoint endpoint;
   bool is_rebalancing = false;  // set by `service rebalance` until no task has a better node
+  // The last update sent `spec` again. Clients then see it as the previous one, too, although a
+  // rollback still goes to `previous_spec` (docs/decisions/0038).
+  bool is_spec_repeated = false;
+  static constexpr uint32_t kSpecRepeatedLevel = 7;
 
   static constexpr auto fields() {
     using S = Service;
@@ -183,7 +187,8 @@ struct Service {
         field(6, "UpdateStatus", &S::update_status),
         field(7, "PreviousSpecVersion", &S::previous_spec_version),
         field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint, since(2)),
-        field(10, "Rebalancing", &S::is_rebalancing, since(6)));
+        field(10, "Rebalancing", &S::is_rebalancing, since(6)),
+        field(11, "SpecRepeated", &S::is_spec_repeated, since(kSpecRepeatedLevel)));
   }
   bool operator==(const Service&) const = default;
 };

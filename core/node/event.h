@@ -91,6 +91,11 @@ struct ContainerChanged {
   ports::ContainerEvent event;
 };
 
+// A client is about to stop the task's container, and wants a new task (`docker restart`).
+struct RestartRequested {
+  TaskId task;
+};
+
 // A client of the local API.
 struct ClientCommand {
   uint64_t request = 0;
@@ -169,7 +174,7 @@ using EventBody =
                  LeaveRequested, Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,
                  CertificateInstalled, PeerRefused, BulkLost, AssignmentsUnsent, CommandUnsent,
                  ContainerProbed, VolumesChanged, LinkChanged, ShutdownChanged, HostNetworkChanged,
-                 PathCheckRequested, PathsProbed>;
+                 PathCheckRequested, PathsProbed, RestartRequested>;
 
 struct Event {
   Instant now;

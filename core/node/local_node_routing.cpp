@@ -60,6 +60,7 @@ void LocalNode::route(Step& step, const EventBody& body) {
             session_.reopen(step,
                             event.is_requested ? "this node shuts down" : "this node stays on");
           },
+          [&](const RestartRequested& event) { agent_.request_restart(event.task); },
           [&](const ClientCommand& event) { manager_.submit(step, event); },
           [&](const ClientRead& event) { manager_.submit(step, event); },
           [&](const CommandUnsent& event) {

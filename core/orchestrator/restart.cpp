@@ -119,6 +119,7 @@ void RestartSupervisor::record(const Service& service, const Task& successor, In
 bool RestartSupervisor::should_restart(const Round& round, const Service& service,
                                        const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
+  if (was_restart_requested(task.status)) return true;
   if (!condition_allows(service, task)) return false;
   if (policy.max_attempts == 0 || is_being_moved(round, service, task)) return true;
   const Duration window = window_of(policy);
@@ -147,7 +148,8 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   }
 
   Task successor = new_task(round, service, slot_of(service, task), TaskState::kReady);
-  const bool is_move = is_being_moved(round, service, task);
+  const bool is_requested = was_restart_requested(task.status);
+  const bool is_move = is_requested || is_being_moved(round, service, task);
   const bool is_same_spec = task.spec_version == successor.spec_version;
   successor.attempt = (is_same_spec ? attempts_of(task) : 0) + (is_move ? 0 : 1);
   successor.home_node = inherited_home(task);
@@ -155,7 +157,7 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
       round.liveness.of(task.node_id) == NodeState::kDown)
     successor.home_node = task.node_id;
   // The delay slows down repeated failures. A task whose node was drained or died did not fail.
-  if (!is_on_invalid_node(round, task)) {
+  if (!is_requested && !is_on_invalid_node(round, task)) {
     uint64_t& streak = successor.status.restarts.failure_streak;
     streak = next_failure_streak(task.status);
     if (!(task.spec == successor.spec)) streak = std::min<uint64_t>(streak, 1);

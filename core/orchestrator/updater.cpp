@@ -158,6 +158,7 @@ void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_
     changed.spec_version = service.previous_spec_version;
     changed.previous_spec.reset();
     changed.previous_spec_version = {};
+    changed.is_spec_repeated = false;
     progress_.erase(service.id);
   } else {
     // A rollback is never rolled back, and without a previous spec there is nothing to go back to.

@@ -162,6 +162,9 @@ class TaskBackend {
   virtual const Health* health_of(TaskId task) const = 0;
   // Returns the networks of this node's tasks, from its network state; also on workers.
   virtual std::vector<Network> local_networks() const = 0;
+  // Has the task replaced when its container ends, whatever its restart policy says. Does not stop
+  // the container.
+  virtual void request_restart(TaskId task) = 0;
 };
 
 // The cluster, as this node knows it.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "services/api/pattern.h"
 #include "services/json/json.h"
 
 namespace es::api {
@@ -95,15 +96,15 @@ bool Filters::matches_labels(std::string_view key, const Labels& labels) const {
   });
 }
 
-bool Filters::matches_substring(std::string_view key, std::string_view text) const {
-  // Docker takes regular expressions. Scripts use their anchors and escaped dots. Its names of
-  // containers begin with a slash.
-  const std::string anchored = "^" + std::string(text) + "$";
-  const auto is_part = [&](std::string part) {
-    std::erase_if(part, [](char c) { return c == '\\' || c == '/'; });
-    return anchored.find(part) != anchored.npos;
-  };
-  return !has(key) || std::ranges::any_of(values(key), is_part);
+bool Filters::matches_pattern(std::string_view key, std::string_view text) const {
+  return !has(key) || std::ranges::any_of(values(key), [&](const std::string& pattern) {
+    return search_pattern(pattern, text).value_or(false);
+  });
+}
+
+Status Filters::check_patterns(std::string_view key) const {
+  for (const std::string& pattern : values(key)) ES_CHECK(search_pattern(pattern, ""));
+  return {};
 }
 
 Result<std::optional<bool>> Filters::flag(std::string_view key) const {

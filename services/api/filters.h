@@ -30,11 +30,13 @@ class Filters {
   // Sorted, without duplicates. Empty if the key is not set.
   const std::vector<std::string>& values(std::string_view key) const;
 
-  // These return true if the key is not set, or if `text` equals, begins with, or contains one of
-  // its values.
+  // These return true if the key is not set, or if `text` equals, begins with, or contains a match
+  // of one of its values (see search_pattern()).
   bool matches_exactly(std::string_view key, std::string_view text) const;
   bool matches_prefix(std::string_view key, std::string_view text) const;
-  bool matches_substring(std::string_view key, std::string_view text) const;  // takes linear time
+  bool matches_pattern(std::string_view key, std::string_view text) const;  // takes linear time
+  // Errors: kInvalid for a value that matches_pattern() does not understand.
+  Status check_patterns(std::string_view key) const;
   // True if the labels match all values, which are "name" or "name=value".
   bool matches_labels(std::string_view key, const Labels& labels) const;
   // True if "label!" is set, and the labels match it.

@@ -137,6 +137,8 @@ constexpr std::array kCommands{
             "Show the resource usage of containers", container_stats},
     Command{"container stop", "stop", "[OPTIONS] CONTAINER [CONTAINER...]",
             "Stop containers, which ends their tasks", container_stop_kill_wait},
+    Command{"container restart", "restart", "[OPTIONS] CONTAINER [CONTAINER...]",
+            "Stop containers, and replace their tasks", container_stop_kill_wait},
     Command{"container kill", "kill", "[OPTIONS] CONTAINER [CONTAINER...]",
             "Send a signal to containers", container_stop_kill_wait},
     Command{"container wait", "wait", "CONTAINER [CONTAINER...]",

@@ -1,5 +1,5 @@
-// `docker kill`, `stop`, `rm` and `top`. As in Swarm, the task ends with its container, and its
-// restart policy applies.
+// `docker kill`, `stop`, `restart`, `rm` and `top`. As in Swarm, the task ends with its container,
+// and its restart policy applies. After `restart`, it is replaced whatever that policy says.
 
 #include <signal.h>
 
@@ -66,9 +66,7 @@ std::string stop_signal_of(const api::Call& call, const ContainerSpec& container
   return image && !image->config.stop_signal.empty() ? image->config.stop_signal : "TERM";
 }
 
-void stop_container(const CallPtr& call) {
-  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
-  if (!container_runs(task.status)) return call->reply_empty(304);
+void stop_gracefully(const CallPtr& call, const Task& task, bool is_restart) {
   const ContainerSpec& container = task.spec->container;
   ES_REPLY_TRY(const int number, call, signal_in(*call, stop_signal_of(*call, container)));
   const std::string timeout(call->query("t"));
@@ -76,6 +74,7 @@ void stop_container(const CallPtr& call) {
                                      : parse_duration(timeout + "s");
   if (!grace.ok() && timeout != "-1")
     return call->fail(invalid("the timeout must be a number of seconds, or -1"));
+  if (is_restart) call->tasks.request_restart(task.id);
   static_cast<void>(send_signal(call, task, number));  // or it has just ended
   // The deadline stays if the client disconnects.
   auto& deadlines = context_of(call).stop_deadlines;
@@ -87,11 +86,29 @@ void stop_container(const CallPtr& call) {
     deadlines[task.id] = call->system.after(std::min(*grace, hours(24 * 365)), [call, task] {
       static_cast<void>(send_signal(call, task, SIGKILL));
     });
-  api::await_container(call, task.id, api::ContainerAction::kEnded, [call, task](int64_t) {
+  const auto respond = [call, task, is_restart](int64_t) {
     context_of(call).stop_deadlines.erase(task.id);
     publish_event(*call, task, "stop");
+    if (is_restart) publish_event(*call, task, "restart");
     call->reply_empty(204);
-  });
+  };
+  api::await_container(call, task.id, api::ContainerAction::kEnded, respond);
+}
+
+void stop_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  if (!container_runs(task.status)) return call->reply_empty(304);
+  stop_gracefully(call, task, false);
+}
+
+void restart_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  if (!container_runs(task.status))
+    return call->fail({Errc::kConflict, "container " + task.id.to_string() +
+                                            " is not running; to get new tasks, use `docker "
+                                            "service update --force " +
+                                            task.service_name + "`"});
+  stop_gracefully(call, task, true);
 }
 
 // See proc_pid_stat(5). Empty if the process has ended.
@@ -139,6 +156,7 @@ void list_processes(const CallPtr& call) {
 constexpr std::array kProcessRoutes{
     api::Route{"POST", "/containers/{}/kill", api::Access::kAnyNode, kill_container},
     api::Route{"POST", "/containers/{}/stop", api::Access::kAnyNode, stop_container},
+    api::Route{"POST", "/containers/{}/restart", api::Access::kAnyNode, restart_container},
     api::Route{"DELETE", "/containers/{}", api::Access::kAnyNode, remove_container},
     api::Route{"GET", "/containers/{}/top", api::Access::kAnyNode, list_processes},
 };

@@ -38,15 +38,24 @@ Result<Json> sample(const CallPtr& call, const Task& task) {
   const int64_t limit = task.spec->resources.limits.memory_bytes;
   Json out;
   out["pids_stats"]["current"] = used.pids;
+  if (used.max_pids > 0) out["pids_stats"]["limit"] = used.max_pids;
   Json& cpu = out["cpu_stats"];
   cpu["cpu_usage"]["total_usage"] = used.cpu_ns;
+  cpu["cpu_usage"]["usage_in_kernelmode"] = used.system_ns;
+  cpu["cpu_usage"]["usage_in_usermode"] = used.user_ns;
+  cpu["throttling_data"]["periods"] = used.periods;
+  cpu["throttling_data"]["throttled_periods"] = used.throttled_periods;
+  cpu["throttling_data"]["throttled_time"] = used.throttled_ns;
   cpu["system_cpu_usage"] = static_cast<uint64_t>(os::steady_now().ns) *
                             static_cast<uint64_t>(board.cpu_count);  // with idle time
   cpu["online_cpus"] = board.cpu_count;
   Json& memory = out["memory_stats"];
   memory["usage"] = used.memory_bytes;
   memory["limit"] = limit > 0 ? limit : board.memory_bytes;
-  memory["stats"]["inactive_file"] = used.inactive_file_bytes;
+  if (used.max_memory_bytes > 0) memory["max_usage"] = used.max_memory_bytes;
+  memory["failcnt"] = used.memory_failures;
+  memory["stats"]["inactive_file"] = 0;  // clients subtract it, also without a memory controller
+  for (const auto& [name, value] : used.memory_stat) memory["stats"][name] = value;
   for (const auto& [operation, bytes] :
        {std::pair("read", used.read_bytes), std::pair("write", used.written_bytes)})
     out["blkio_stats"]["io_service_bytes_recursive"].push_back(

@@ -16,18 +16,23 @@ Status ApiServer::open() {
   options.path = config::socket_in(node_.settings.run_dir);
   options.common_headers = api::DockerApi::common_headers(host_);
   ES_TRY(server_, http::Server::open(node_.loop, options, api_));
+  link_.emplace(options.path);
   node_.log.info("API listening", {{"path", options.path}});
+  options.path.clear();
+  task_server_ = std::move(http::Server::open(node_.loop, options, api_)).value();
   return {};
 }
 
 void ApiServer::close(std::function<void()> done) {
+  link_.reset();
   server_->close();
+  task_server_->close();
   on_closed_ = std::move(done);
   close_timer_.after({});
 }
 
 void ApiServer::poll_close() {
-  if (server_->is_closed()) return on_closed_();
+  if (server_->is_closed() && task_server_->is_closed()) return on_closed_();
   close_timer_.after(milliseconds(5));
 }
 

@@ -1,12 +1,15 @@
 #pragma once
-// ApiServer: serves Docker's API, with the routes of services/container_api, on the daemon's socket.
+// ApiServer: serves Docker's API, with the routes of services/container_api, on the daemon's socket
+// and on those of tasks.
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "services/api/docker_api.h"
 #include "services/container_api/container_api.h"
 #include "services/daemon/backends/backends.h"
+#include "services/daemon/docker_link.h"
 #include "services/http/server.h"
 
 namespace es::daemon {
@@ -19,6 +22,8 @@ class ApiServer {
 
   // Starts to listen. Errors: those of http::Server::open().
   Status open();
+  // Serves the client that waits at the socket of a task. Pre: open() has succeeded.
+  void accept_from_task(const loop::Handle<uv_pipe_t>& listener) { task_server_->accept(listener); }
   // Closes the socket and all connections. Calls `done` in a later turn of the loop.
   void close(std::function<void()> done);
 
@@ -33,6 +38,9 @@ class ApiServer {
   LocalStorage storage_{node_};
   api::DockerApi api_;
   std::unique_ptr<http::Server> server_;
+  // With its own limit of connections, so that tasks cannot lock the operator out.
+  std::unique_ptr<http::Server> task_server_;
+  std::optional<DockerLink> link_;
   std::function<void()> on_closed_;
   loop::Timer close_timer_{node_.loop, [this] { poll_close(); }};
 };

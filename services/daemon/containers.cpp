@@ -14,6 +14,7 @@ Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::
   options_.run_directory = settings.run_dir;
   options_.volumes_directory = settings.data_dir + "/volumes";
   options_.disk_log_directory = settings.disk_logs_dir();
+  options_.api_socket = config::socket_in(settings.run_dir);
   options_.oci_runtime = settings.runtime;
   options_.shim = shim;
   options_.has_ipv6 = host.description().ipv6_networks;

@@ -22,6 +22,11 @@ class Containers {
              HostMonitor& host, images::LocalImages& images, const CurrentMember& member,
              Logger log);
 
+  // See RuntimeOptions::on_api_client. Call it before adopt().
+  void set_api_listener(std::function<void(const loop::Handle<uv_pipe_t>&)> listener) {
+    options_.on_api_client = std::move(listener);
+  }
+
   // Replaces the runtime, because only a new one looks for existing containers, and returns these.
   // Errors: those of ContainerRuntime::open() and adopt().
   Result<std::vector<ports::AdoptedContainer>> adopt();

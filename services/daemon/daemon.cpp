@@ -64,6 +64,8 @@ Status Daemon::open_services() {
       log);
   steps_.emplace(*resources_,
                  [this](const membership::Input& input) { membership_->handle(input); });
+  // The loop runs only after the API is open.
+  containers_->set_api_listener([this](const auto& listener) { api_->accept_from_task(listener); });
   ES_CHECK(membership_->start(data_.has_leave_marker(), data_.vault().is_locked()));
   if (membership_->status().state == api::SwarmState::kLocked) containers_->serve_while_locked();
   host_->query_runtime_version(settings_.runtime);

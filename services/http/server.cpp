@@ -27,6 +27,8 @@ Server::Server(loop::Loop& loop, ServerOptions options, Handler& handler)
 
 Result<std::unique_ptr<Server>> Server::open(loop::Loop& loop, ServerOptions options,
                                              Handler& handler) {
+  if (options.path.empty())
+    return std::unique_ptr<Server>(new Server(loop, std::move(options), handler));
   ES_TRY(os::FileHandle listener, listen_unix(options.path, options.group));
   std::unique_ptr<Server> server(new Server(loop, std::move(options), handler));
   ES_ASSERT(uv_pipe_open(server->listener_.get(), listener.release()) == 0);
@@ -38,16 +40,20 @@ Server::~Server() { ES_ASSERT(is_closed()); }
 
 void Server::close() {
   if (!listener_.open()) return;
-  ::unlink(options_.path.c_str());
+  if (!options_.path.empty()) ::unlink(options_.path.c_str());
   listener_.reset();
   for (const auto& connection : connections_) connection->close();
 }
 
 void Server::on_client(int status) {
-  if (status != 0) return;
+  if (status == 0) accept(listener_);
+}
+
+void Server::accept(const loop::Handle<uv_pipe_t>& listener) {
+  if (!listener_.open()) return;
   const size_t others = connections_.size();
   Connection& client = *connections_.emplace_back(new Connection(loop_, *this));
-  if (!client.accept(listener_) || others >= options_.max_connections + kMaxRefusedConnections)
+  if (!client.accept(listener) || others >= options_.max_connections + kMaxRefusedConnections)
     client.close();
   else if (others >= options_.max_connections)
     client.refuse(503, "the daemon has too many clients; try again later");

@@ -16,7 +16,7 @@
 namespace es::http {
 
 struct ServerOptions {
-  std::string path;
+  std::string path;               // empty: the server gets clients only through accept()
   std::optional<unsigned> group;  // owns the socket file, which has mode 0660
   // Further clients get status 503. Limits the memory for buffers (see kMaxQueuedBytes).
   size_t max_connections = 128;
@@ -29,6 +29,9 @@ class Server final : private Connection::Owner {
   // Starts to listen. `loop` and `handler` outlive the server. Errors: those of listen_unix().
   static Result<std::unique_ptr<Server>> open(loop::Loop& loop, ServerOptions options,
                                               Handler& handler);
+
+  // Serves the client that waits at another listening socket. Does nothing after close().
+  void accept(const loop::Handle<uv_pipe_t>& listener);
 
   // Stops listening, removes the socket file and drops all clients. The loop must run until
   // is_closed().

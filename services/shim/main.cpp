@@ -76,6 +76,7 @@ int run(char** argv, char** envp) {
     return 2;
   }
   close_on_exec(kDnsSocket);  // if there is one
+  close_on_exec(kApiSocket);  // the same
   set_name("edgeswarm-shim");
   write_shim_record(kTaskDirectory);
   reserve_exit_record(kTaskDirectory);

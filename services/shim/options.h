@@ -14,6 +14,8 @@ constexpr int kStartingPipe = 5;   // closed once `started` or `exit` has been w
 constexpr int kConsoleSocket = 6;  // only with --terminal
 // Only for a task with a network. The shim holds it open for the next daemon.
 constexpr int kDnsSocket = 7;
+// Only for a task that binds the API. The shim holds it open for the next daemon.
+constexpr int kApiSocket = 8;
 // The shim opens this one, for `docker attach`: what is written there is the container's input.
 constexpr int kInput = 32;
 

@@ -87,6 +87,16 @@ fetch_from_conda() {
     install -D "$EDGESWARM_CACHE/conda-$1/bin/$2" "$3/$2"
 }
 
+# Traefik for x86-64. The checksum is that of the program.
+fetch_traefik() {
+  local directory=$EDGESWARM_CACHE/traefik sha256=d7c2a9516e14603c86653449dbca21a8cdad7169c6a434d2178be9d36f81f158
+  [[ ! -x $directory/traefik ]] || return 0
+  fetch_from_conda traefik=3.7.1=h1266ff2_0 traefik "$directory.new" &&
+    sha256sum --check --status <<<"$sha256  $directory.new/traefik" && mv -T "$directory.new" "$directory"
+  rm -rf "$directory.new" "$EDGESWARM_CACHE"/conda-traefik=*
+  [[ -x $directory/traefik ]]
+}
+
 # Unpacks only the client from a package of a Debian suite, so that no Docker daemon starts here. Arguments: suite, package,
 # directory. 1 if it cannot be fetched, or does not run on this machine. Needs third_party.bash.
 fetch_docker_from_suite() (
@@ -115,6 +125,7 @@ fetch_e2e_tools() {
   fetch_registry || warn "cannot fetch docker-registry"
   fetch_example_programs || warn "cannot fetch the programs of the examples"
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
+  fetch_traefik || warn "cannot fetch Traefik, or its checksum is wrong"
   # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.
   fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"
   command -v prometheus >/dev/null || fetch_from_package prometheus usr/bin/prometheus "$EDGESWARM_CACHE/bin" ||

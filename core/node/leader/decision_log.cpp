@@ -6,6 +6,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/slot.h"
 
 namespace es::node {
@@ -60,6 +61,7 @@ struct DraftDescriber {
 
   // Why the task cannot go on; empty: it could.
   std::string cause(const Task& task) const {
+    if (was_restart_requested(task.status)) return kRequestedByClient;
     if (has_ended(task)) return "task " + std::string(to_string(task.status.state));
     const auto node = draft.node(task.node_id);
     if (!node) return "node removed";

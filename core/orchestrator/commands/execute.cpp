@@ -186,6 +186,7 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
   Service after = before;
   std::swap(after.spec, *after.previous_spec);
   std::swap(after.spec_version, after.previous_spec_version);
+  after.is_spec_repeated = false;
   if (after.job_status) {
     start_next_iteration(after, context);
   } else {
@@ -248,6 +249,8 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
 
   Service after = *before;
   apply_spec(after, command.spec);
+  after.is_spec_repeated =
+      command.spec == before->spec && draft.has_feature_level(Service::kSpecRepeatedLevel);
   if (after.job_status) start_next_iteration(after, context);
   const bool scales = after.spec.task == before->spec.task &&
                       unbounded_bytes(after.spec) <= unbounded_bytes(before->spec);

@@ -33,6 +33,16 @@ int64_t read_number(const std::string& path) {
   return parse_number(os::read_small_file(path).value_or("0"));
 }
 
+Counters read_counters(const std::string& path) {
+  const std::string text = os::read_small_file(path).value_or("");
+  Counters counters;
+  for (const std::string_view line : split_nonempty(text, '\n')) {
+    const auto [name, number] = cut_at(line, ' ');
+    counters[std::string(name)] = parse_number(number);
+  }
+  return counters;
+}
+
 // Adds up the numbers that follow `key`.
 int64_t sum_after(const std::string& path, std::string_view key) {
   const std::string text = "\n" + os::read_small_file(path).value_or("");
@@ -192,15 +202,35 @@ Status Tree::remove(const std::string& name) const {
 }
 
 Usage Tree::usage(const std::string& name) const {
+  const auto memory_file = [&](const char* file) { return control_file("memory", name, file); };
   Usage used;
   used.pids = read_number(control_file("pids", name, "pids.current"));
-  used.inactive_file_bytes =
-      sum_after(control_file("memory", name, "memory.stat"), "\ninactive_file ");
-  used.memory_bytes = read_number(
-      control_file("memory", name, unified() ? "memory.current" : "memory.usage_in_bytes"));
-  used.cpu_ns =
-      unified() ? 1'000 * sum_after(directory(host_.unified, name) + "/cpu.stat", "\nusage_usec ")
-                : read_number(control_file("cpuacct", name, "cpuacct.usage"));
+  used.max_pids = read_number(control_file("pids", name, "pids.max"));
+  used.memory_stat = read_counters(memory_file("memory.stat"));
+  // In v2, the file exists without the controller, too.
+  Counters cpu = read_counters(unified() ? directory(host_.unified, name) + "/cpu.stat"
+                                         : control_file("cpu", name, "cpu.stat"));
+  used.periods = cpu["nr_periods"];
+  used.throttled_periods = cpu["nr_throttled"];
+  if (unified()) {
+    used.memory_bytes = read_number(memory_file("memory.current"));
+    used.max_memory_bytes = read_number(memory_file("memory.peak"));
+    used.memory_failures = read_counters(memory_file("memory.events"))["oom"];
+    used.cpu_ns = 1'000 * cpu["usage_usec"];
+    used.user_ns = 1'000 * cpu["user_usec"];
+    used.system_ns = 1'000 * cpu["system_usec"];
+    used.throttled_ns = 1'000 * cpu["throttled_usec"];
+  } else {
+    used.memory_bytes = read_number(memory_file("memory.usage_in_bytes"));
+    used.max_memory_bytes = read_number(memory_file("memory.max_usage_in_bytes"));
+    used.memory_failures = read_number(memory_file("memory.failcnt"));
+    used.cpu_ns = read_number(control_file("cpuacct", name, "cpuacct.usage"));
+    Counters ticks = read_counters(control_file("cpuacct", name, "cpuacct.stat"));
+    const int64_t tick_ns = 1'000'000'000 / sysconf(_SC_CLK_TCK);
+    used.user_ns = tick_ns * ticks["user"];
+    used.system_ns = tick_ns * ticks["system"];
+    used.throttled_ns = cpu["throttled_time"];
+  }
   const std::string disks = unified()
                                 ? control_file("io", name, "io.stat")
                                 : control_file("blkio", name, "blkio.throttle.io_service_bytes");

@@ -4,6 +4,7 @@
 // tree creates their parents, and kills and removes the cgroups of tasks.
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -12,12 +13,23 @@
 
 namespace es::cgroup {
 
+// The lines "NAME NUMBER" of a cgroup's file.
+using Counters = std::map<std::string, int64_t>;
+
 // What a cgroup has used. 0: unknown.
 struct Usage {
   int64_t cpu_ns = 0;
+  int64_t user_ns = 0;
+  int64_t system_ns = 0;
+  int64_t periods = 0;  // of its CPU limit, in which it had work
+  int64_t throttled_periods = 0;
+  int64_t throttled_ns = 0;
   int64_t memory_bytes = 0;
-  int64_t inactive_file_bytes = 0;  // the part of it that the kernel can reclaim at once
+  int64_t max_memory_bytes = 0;  // in v2, since Linux 5.19
+  int64_t memory_failures = 0;   // v1: it reached its limit; v2: it ran out of memory there
+  Counters memory_stat;          // the names differ between v1 and v2
   int64_t pids = 0;
+  int64_t max_pids = 0;
   int64_t read_bytes = 0;
   int64_t written_bytes = 0;
 };

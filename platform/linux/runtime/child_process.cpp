@@ -12,7 +12,7 @@ namespace es::runtime {
 
 namespace {
 
-constexpr int kMaxFiles = 8;  // must cover the shim's descriptors, 3 to 7
+constexpr int kMaxFiles = 8;  // must cover the shim's descriptors, 3 to 8
 
 void set_attributes(posix_spawnattr_t& attributes) {
   sigset_t none;

@@ -77,6 +77,7 @@ ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& direc
   network_.adopt(task, os::copy_descriptor(shim_process, kShimDnsSocket));
   const StopRecord stop = read_stop(directory.path());
   RunningContainer& container = watch(directory, task, stop, shim_pid, std::move(shim_process));
+  container.serve_api(options_, take_api_socket(options_, task, container.shim_process()));
   // It is still starting: a later event reports the process id.
   if (!container.resume()) container.expect_start({}, options_.start_timeout);
   return ports::ContainerStarted{container.pid(), read_health(directory.path()),

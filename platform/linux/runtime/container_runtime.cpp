@@ -18,6 +18,7 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
+#include "platform/linux/runtime/api_socket.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
 #include "platform/linux/runtime/etc_mount.h"
@@ -87,7 +88,7 @@ Result<ShimFiles> open_shim_files(const TaskDirectory& directory, bool has_termi
     opened.started = os::FileHandle(starting[0]);
   opened.passed.emplace_back(starting[1]);
   if (has_terminal && opened.started)
-    opened.passed.push_back(TaskDirectory::listen_for_terminal(opened.passed.front()));
+    opened.passed.push_back(TaskDirectory::listen_in(opened.passed.front(), "console", 1));
   if (opened.started && opened.passed.back()) return opened;
   return os::os_error("cannot prepare the start of " + directory.path());
 }
@@ -156,6 +157,7 @@ void ContainerRuntime::emit_later(TaskId task, ports::ContainerEvent event) {
 void ContainerRuntime::start(ports::ContainerConfig config) {
   // At once, so that a later daemon does not take the exit of an earlier container for this one's.
   if (!containers_.contains(config.task)) TaskDirectory(options_, config.task).reset();
+  map_api_sources(options_, config);  // before volumes become bind mounts, too
   if (std::ranges::any_of(config.mounts, &Mount::is_volume))
     return attach_volumes(std::move(config));
   if (waiting_.size() >= options_.max_queued_starts) {
@@ -251,6 +253,8 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   for (const os::FileHandle& file : opened.passed) passed.push_back(file.get());
   passed.resize(kShimDnsSocket - kFirstPassedFd, -1);
   passed.push_back(network_.name_server().datagram_socket(config.task));
+  ES_TRY(os::FileHandle api_socket, create_api_socket(options_, config, opened.passed.front()));
+  passed.push_back(api_socket.get());
   const auto pid =
       spawn_child(shim_.path(), shim_command(context_, directory, config, bundle), passed);
   opened.passed.clear();
@@ -261,8 +265,9 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
     return error;
   }
   starting_[config.task] = {bundle.capabilities, loop_.now(), !bundle.bind_sources.empty()};
-  watch(directory, config.task, stop, *pid, std::move(process))
-      .expect_start(std::move(opened.started), options_.start_timeout);
+  RunningContainer& container = watch(directory, config.task, stop, *pid, std::move(process));
+  container.serve_api(options_, std::move(api_socket));
+  container.expect_start(std::move(opened.started), options_.start_timeout);
   return {};
 }
 

@@ -53,7 +53,7 @@ Status ExecProcess::start(const ExecPlan& plan, const std::string& process, Stre
   ES_TRY(const os::FileHandle child_errors, open_stream(errors, 0));
   std::vector<std::string> command = plan.command;
   if (streams == Streams::kTerminal) {
-    console = TaskDirectory::listen_for_terminal(directory_);
+    console = TaskDirectory::listen_in(directory_, "console", 1);
     if (!console) return os::os_error("cannot create a socket for the terminal");
     command.insert(command.end() - 1,
                    {"--tty", "--console-socket", public_path(directory_) + "/console"});

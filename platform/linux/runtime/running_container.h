@@ -4,11 +4,13 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "core/ports/runtime.h"
 #include "platform/linux/loop/readable.h"
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/os/file_handle.h"
+#include "platform/linux/runtime/api_socket.h"
 #include "platform/linux/runtime/task_directory.h"
 #include "platform/linux/runtime/task_records.h"
 
@@ -33,6 +35,10 @@ class RunningContainer {
   void expect_start(os::FileHandle starting_pipe, Duration timeout);
   // For a container that already runs. Returns false if it has no `started` record.
   bool resume();
+  // Serves the task's API socket as long as this object lives. Does nothing if `socket` is empty.
+  void serve_api(const RuntimeOptions& options, os::FileHandle socket) {
+    if (socket) api_socket_.emplace(loop_, options, std::move(socket));
+  }
 
   // Sends the stop signal, and SIGKILL after the grace period. Deferred while the container starts.
   void stop();
@@ -65,6 +71,7 @@ class RunningContainer {
   std::unique_ptr<loop::Readable> starting_pipe_;
   loop::Timer start_timer_;  // the deadline of a start, then the end of the grace period
   loop::Timer poll_timer_;
+  std::optional<ApiSocket> api_socket_;
 };
 
 }  // namespace es::runtime

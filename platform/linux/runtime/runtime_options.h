@@ -2,12 +2,14 @@
 // RuntimeOptions: the daemon's settings for containers.
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include "core/base/log.h"
 #include "core/base/time.h"
 #include "core/model/log_driver.h"
+#include "platform/linux/loop/handle.h"
 
 namespace es::runtime {
 
@@ -21,6 +23,9 @@ struct RuntimeOptions {
   std::string disk_log_directory;
   std::string volumes_directory;  // absolute; the files of named volumes
   std::string oci_runtime;        // absolute path of crun or runc; empty: finds one
+  std::string api_socket;         // the daemon's; see is_api_mount()
+  // A client waits at the API socket of a task. Call uv_accept(), or no further one is reported.
+  std::function<void(const loop::Handle<uv_pipe_t>& listener)> on_api_client;
   std::string cgroup_parent = "/edgeswarm";
   std::string_view shim;      // the executable of services/shim; must live as long as the runtime
   uint32_t log_segments = 2;  // 1..16

@@ -79,17 +79,18 @@ Result<os::FileHandle> TaskDirectory::lock() const {
   return os::os_error("cannot lock " + path_);
 }
 
-os::FileHandle TaskDirectory::listen_for_terminal(const os::FileHandle& directory) {
+os::FileHandle TaskDirectory::listen_in(const os::FileHandle& directory, const char* name,
+                                        int backlog) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   // Uses the open directory, because its path may be too long for a socket address.
-  std::snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/console",
-                directory.get());
+  std::snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", directory.get(),
+                name);
   os::FileHandle listener(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   const bool listens =
       listener &&
       bind(listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
-      listen(listener.get(), 1) == 0;
+      listen(listener.get(), backlog) == 0;
   return listens ? std::move(listener) : os::FileHandle();
 }
 
@@ -110,7 +111,7 @@ void TaskDirectory::shrink() const {
   for (const char* name :
        {"config.json", "hostname", "hosts", "resolv.conf", "docker-init", "console", "stop", "shim",
         "pid", "exit.tmp", "health", "probe.json", kNameServersFile, kOwnResolvConfFile,
-        kWrittenResolvConfFile, kOciRuntimeFile})
+        kWrittenResolvConfFile, kOciRuntimeFile, kApiSocketFile})
     unlink((path_ + "/" + name).c_str());
 }
 

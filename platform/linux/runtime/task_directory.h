@@ -23,6 +23,9 @@ constexpr const char* kWrittenResolvConfFile = "resolv.conf.written";
 // The path of the OCI runtime that has created the container.
 constexpr const char* kOciRuntimeFile = "runtime";
 
+// In the directory of a task that binds the API (api_socket.h).
+constexpr const char* kApiSocketFile = "docker.sock";
+
 class TaskDirectory {
  public:
   TaskDirectory(const RuntimeOptions& options, TaskId task);
@@ -43,9 +46,9 @@ class TaskDirectory {
   // descriptor holds the lock. Errors: kNotFound, kIo.
   Result<os::FileHandle> lock() const;
 
-  // A socket in the directory, through which the OCI runtime passes on the container's terminal;
-  // empty if it cannot be created, and errno says why. `directory` is the open directory.
-  static os::FileHandle listen_for_terminal(const os::FileHandle& directory);
+  // Returns a listening socket in the directory; empty if it cannot be created, and errno says why.
+  // `directory` is the open directory.
+  static os::FileHandle listen_in(const os::FileHandle& directory, const char* name, int backlog);
 
   // Creates a file in the directory, regardless of the umask. Errors: kIo.
   Status write(const char* name, std::string_view bytes, unsigned mode) const;

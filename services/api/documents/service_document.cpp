@@ -71,6 +71,7 @@ std::vector<std::string> address_texts(const NetworkAddress& one, uint32_t prefi
 
 Json service_document(const Service& service) {
   Json out = json::write(service);
+  if (service.is_spec_repeated) out["PreviousSpec"] = json::write(service.spec);
   Json endpoint{{"Spec", endpoint_spec(service.spec)}};
   for (const PublishedPort& port : service.endpoint.ports)
     endpoint["Ports"].push_back(json::write(port));

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/model/api_mount.h"
+
 namespace es::api {
 
 namespace {
@@ -39,6 +41,12 @@ void complete_platforms(const ports::Images& images, const ServiceSpec* previous
     task.placement.image_platforms = image->platforms;
 }
 
+bool binds_api(const ServiceSpec& spec) {
+  return std::ranges::any_of(spec.task->container.mounts, [](const Mount& mount) {
+    return is_api_mount(mount, "/run/edgeswarm/docker.sock");
+  });
+}
+
 }  // namespace
 
 void complete_service_spec(const ports::Images& images, const ServiceSpec* previous,
@@ -60,6 +68,11 @@ std::vector<std::string> setting_warnings(const ServiceSpec* previous, const Ser
     for (const auto& [name, value] : driver->options) {
       if (is_log_option_ignored(name)) warnings.push_back("the log option " + name + " is ignored");
     }
+  }
+  if (binds_api(spec)) {
+    warnings.push_back("service " + spec.name +
+                       " binds docker.sock: this grants its tasks root on their node and, on a "
+                       "manager, root on the cluster, even if the mount is read-only");
   }
   return warnings;
 }

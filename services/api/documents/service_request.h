@@ -24,7 +24,7 @@ void complete_service_spec(const ports::Images& images, const ServiceSpec* previ
                            ServiceSpec& spec);
 
 // Returns one sentence for each setting that has less effect than its name suggests, unless the
-// previous specification had the same setting.
+// previous specification had the same setting, and one if the service binds the API.
 std::vector<std::string> setting_warnings(const ServiceSpec* previous, const ServiceSpec& spec);
 
 }  // namespace es::api

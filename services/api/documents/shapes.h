@@ -276,7 +276,8 @@ struct Shape<ServiceSpec> {
 
 template <>
 struct Shape<Service> {
-  static constexpr std::array<std::string_view, 2> kHidden{"SpecVersion", "PreviousSpecVersion"};
+  static constexpr std::array<std::string_view, 3> kHidden{"SpecVersion", "PreviousSpecVersion",
+                                                           "SpecRepeated"};
 };
 
 template <>

@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "core/agent/container.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "services/api/documents/shapes.h"
-#include "services/api/filters.h"
 #include "services/api/lookup.h"
+#include "services/api/routes/container_filters.h"
 #include "services/api/routes/routes.h"
 #include "services/json/time_text.h"
 
@@ -94,65 +95,66 @@ ports::ContainerConfig config_of(const Backends& backends, Task task) {
       .value_or(std::move(known));
 }
 
-Json mount_points(const ports::ContainerConfig& config) {
+// As in Docker, the source of a bind mount is the one that the service names.
+Json mount_points(StorageBackend& storage, const ports::ContainerConfig& config) {
   Json list = Json::array();
   for (const Mount& mount : config.mounts) {
     Json& point = list.emplace_back();
     point["Type"] = to_string(mount.type);
-    point[mount.is_volume() ? "Name" : "Source"] = mount.source;
+    point["Source"] = mount.source;
+    if (mount.is_volume()) {
+      const ports::Volumes* const volumes = storage.volumes();
+      point["Name"] = mount.source;
+      point["Source"] = volumes != nullptr ? volumes->data_path(mount.source) : "";
+      point["Driver"] = kVolumeDriver;
+    }
     point["Destination"] = mount.target;
+    point["Mode"] = "";
     point["RW"] = !mount.read_only;
+    point["Propagation"] = mount.type == MountType::kBind
+                               ? to_string(mount.propagation.value_or(MountPropagation::kRprivate))
+                               : "";
   }
   return list;
 }
 
-// Checks the filters "ancestor", "volume" and "network".
-bool passes_usage_filters(const Backends& backends, const Filters& filters, const Task& task) {
-  const auto any = [&](std::string_view key, const auto& is_match) {
-    return !filters.has(key) || std::ranges::any_of(filters.values(key), is_match);
-  };
-  const auto is_image = [&](const std::string& name) {
-    const auto image = backends.storage.images().find(name);
-    return image && image->id == image_id_of(backends.storage, task);
-  };
-  const auto is_volume = [&](const std::string& name) {
-    return std::ranges::any_of(config_of(backends, task).mounts, [&](const Mount& mount) {
-      return mount.source == name || mount.target == name;
-    });
-  };
-  const auto is_network = [&](const std::string& name) {
-    return is_attached_to(*task.spec, name) ||
-           std::ranges::any_of(task.addresses, [&](const NetworkAddress& one) {
-             return name_of(backends, one.network) == name;
-           });
-  };
-  return any("ancestor", is_image) && any("volume", is_volume) && any("network", is_network);
+// The ports in host mode, and those that the image exposes.
+Json summary_ports(StorageBackend& storage, const Task& task) {
+  Json ports = Json::array();
+  const auto image = storage.images().find(task.spec->container.image);
+  std::vector<std::string> exposed;
+  if (image) exposed = image->config.exposed_ports;
+  for (const PublishedPort& port : task.host_ports) {
+    ports.push_back({{"IP", "0.0.0.0"},
+                     {"PrivatePort", port.target},
+                     {"PublicPort", port.published},
+                     {"Type", to_string(port.protocol)}});
+    std::erase(exposed, std::to_string(port.target) + "/" + std::string(to_string(port.protocol)));
+  }
+  for (const std::string& text : exposed) {
+    const auto [digits, protocol] = cut_at(text, '/');
+    uint16_t number = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), number);
+    if (number != 0)
+      ports.push_back({{"PrivatePort", number}, {"Type", protocol.empty() ? "tcp" : protocol}});
+  }
+  return ports;
 }
 
 void list_containers(const CallPtr& call) {
-  ES_REPLY_TRY(const Filters filters, call,
-               Filters::parse(call->query("filters"), {"id", "name", "label", "status", "health",
-                                                       "ancestor", "volume", "network"}));
+  ES_REPLY_TRY(const ContainerFilters filters, call, ContainerFilters::parse(*call));
   const std::string_view limit_text = call->query("limit");
   size_t limit = 0;  // none; Docker's client sends -1 for this
   std::from_chars(limit_text.data(), limit_text.data() + limit_text.size(), limit);
-  const bool shows_all = call->flag("all") || filters.has("status") || limit != 0;
+  const bool shows_all = call->flag("all") || filters.includes_stopped() || limit != 0;
   std::vector<Task> tasks = call->tasks.local_tasks();
-  std::ranges::stable_sort(tasks, std::ranges::greater(),
-                           [](const Task& task) { return task.meta.created_at; });
+  std::ranges::sort(tasks, is_newer_container);
   Json list = Json::array();
   for (const Task& task : tasks) {
-    const Health* health = call->tasks.health_of(task.id);
-    const bool is_match =
-        (shows_all || container_runs(task.status)) &&
-        filters.matches_prefix("id", task.id.to_string()) &&
-        filters.matches_substring("name", container_name(task)) &&
-        filters.matches_exactly("status", container_state(task)) &&
-        filters.matches_exactly("health", health != nullptr ? to_string(health->state) : "none") &&
-        filters.matches_labels("label", container_labels(task)) &&
-        passes_usage_filters(*call, filters, task);
-    if (is_match && (limit == 0 || list.size() < limit))
-      list.push_back(container_summary(*call, task));
+    if (limit != 0 && list.size() == limit) break;
+    if (!shows_all && !container_runs(task.status)) continue;
+    Json summary = container_summary(*call, task);
+    if (filters.matches(*call, task, summary)) list.push_back(std::move(summary));
   }
   call->reply(list);
 }
@@ -233,7 +235,7 @@ void inspect_container(const CallPtr& call) {
   out["Driver"] = "overlay2";
   out["Platform"] = "linux";
   out["HostConfig"] = host_document(*task.spec);
-  out["Mounts"] = mount_points(config);
+  out["Mounts"] = mount_points(backends.storage, config);
   out["Config"] = config_document(backends, task, config);
   out["NetworkSettings"] = network_settings(backends, task);
   call->reply(out);
@@ -261,8 +263,7 @@ constexpr std::array kContainerRoutes{
 
 }  // namespace
 
-Result<Task> find_container(const Call& call) {
-  const std::string& text = call.argument(0);
+Result<Task> find_container(const Call& call, const std::string& text) {
   std::vector<Task> tasks = call.tasks.local_tasks();
   std::erase_if(tasks, [&](const Task& task) {
     return !task.id.to_string().starts_with(text) && container_name(task) != text;
@@ -284,26 +285,19 @@ Json container_summary(const Backends& backends, const Task& task) {
   const ports::ContainerConfig config = config_of(backends, task);
   std::string command;
   for (const std::string& word : config.args) command += (command.empty() ? "" : " ") + word;
-  Json ports = Json::array();
-  for (const PublishedPort& port : task.host_ports) {
-    ports.push_back({{"IP", "0.0.0.0"},
-                     {"PrivatePort", port.target},
-                     {"PublicPort", port.published},
-                     {"Type", to_string(port.protocol)}});
-  }
   return {{"Id", task.id.to_string()},
           {"Names", {"/" + container_name(task)}},
           {"Image", task.spec->container.image},
           {"ImageID", image_id_of(backends.storage, task)},
           {"Command", command},
           {"Created", task.meta.created_at.ns / seconds(1).ns},
-          {"Ports", std::move(ports)},
+          {"Ports", summary_ports(backends.storage, task)},
           {"Labels", json::write(container_labels(task))},
           {"State", container_state(task)},
           {"Status", status_text(task, backends.tasks.health_of(task.id), backends.system.now())},
           {"HostConfig", Json::object()},
           {"NetworkSettings", {{"Networks", network_settings(backends, task)["Networks"]}}},
-          {"Mounts", mount_points(config)}};
+          {"Mounts", mount_points(backends.storage, config)}};
 }
 
 void await_container(const CallPtr& call, TaskId task, ContainerAction action,

@@ -7,9 +7,13 @@
 
 namespace es::api {
 
-// Finds the container in the first argument of the call: an ID, a prefix of an ID, or a name.
-// Errors: kNotFound; kInvalid if several match.
-Result<Task> find_container(const Call& call);
+// Finds a container by its ID, a prefix of its ID, or its name. Errors: kNotFound; kInvalid if
+// several match.
+Result<Task> find_container(const Call& call, const std::string& text);
+// The same for the first argument of the call.
+inline Result<Task> find_container(const Call& call) {
+  return find_container(call, call.argument(0));
+}
 // Finds the container in the first argument of the call. Errors: kNotFound; kInvalid if several
 // match; kConflict if it is not running.
 Result<Task> find_running_container(const Call& call);

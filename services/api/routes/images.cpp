@@ -8,6 +8,7 @@
 #include "core/membership/lifecycle.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
+#include "services/api/pattern.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/image_upload.h"
 #include "services/json/time_text.h"
@@ -16,77 +17,77 @@ namespace es::api {
 
 namespace {
 
-// Like Go's path.Match: "*" matches any text without '/', "?" one character except '/'.
-bool matches_glob(std::string_view pattern, std::string_view text) {
-  size_t star = std::string_view::npos;
-  size_t retry = 0;
-  size_t p = 0;
-  size_t t = 0;
-  while (t < text.size()) {
-    if (p < pattern.size() && pattern[p] == '*') {
-      star = p++;
-      retry = t;
-    } else if (p < pattern.size() &&
-               (pattern[p] == text[t] || (pattern[p] == '?' && text[t] != '/'))) {
-      ++p;
-      ++t;
-    } else if (star != std::string_view::npos && text[retry] != '/') {
-      p = star + 1;
-      t = ++retry;
-    } else {
-      return false;
-    }
-  }
-  while (p < pattern.size() && pattern[p] == '*') ++p;
-  return p == pattern.size();
+// "busybox" matches "busybox:latest" and "busybox@sha256:…". The colon before a tag is after the
+// last slash. Pre: the filter has patterns, not globs.
+bool matches_reference(const Filters& filters, const std::string& reference) {
+  const size_t slash = reference.rfind('/');
+  const size_t end = reference.find_first_of(":@", slash == std::string::npos ? 0 : slash);
+  return filters.matches_pattern("reference", reference) ||
+         filters.matches_pattern("reference", reference.substr(0, end));
 }
 
-// "busybox" matches "busybox:latest". The colon before a tag is after the last slash.
-bool matches_reference(const std::string& pattern, const std::string& tag) {
-  const size_t slash = tag.rfind('/');
-  const size_t colon = tag.find(':', slash == std::string::npos ? 0 : slash);
-  return matches_glob(pattern, tag) || matches_glob(pattern, tag.substr(0, colon));
-}
-
-// Returns the tags that match the filters, or nothing if the image does not match.
-std::optional<std::vector<std::string>> chosen_tags(const Filters& filters,
-                                                    const ports::Image& image) {
-  if (!filters.matches_labels("label", image.config.labels)) return std::nullopt;
-  const bool is_dangling = image.tags.empty();
-  if (filters.has("dangling") &&
-      !filters.matches_exactly("dangling", is_dangling ? "true" : "false") &&
-      !filters.matches_exactly("dangling", is_dangling ? "1" : "0"))
-    return std::nullopt;
-  if (!filters.has("reference")) return image.tags;
-  std::vector<std::string> tags;
-  std::ranges::copy_if(image.tags, std::back_inserter(tags), [&](const std::string& tag) {
-    return std::ranges::any_of(filters.values("reference"),
-                               [&](const auto& one) { return matches_reference(one, tag); });
-  });
-  if (tags.empty()) return std::nullopt;
-  return tags;
+// Returns false if the image does not match. Otherwise, keeps only its names that do.
+bool filter_image(const Filters& filters, ports::Image& image) {
+  if (!filters.matches_labels("label", image.config.labels) ||
+      filters.excludes(image.config.labels))
+    return false;
+  if (!filters.has("reference")) return true;
+  for (std::vector<std::string>* names : {&image.tags, &image.digests})
+    std::erase_if(*names, [&](const std::string& one) { return !matches_reference(filters, one); });
+  return !image.tags.empty() || !image.digests.empty();
 }
 
 Error no_such_image(const std::string& reference) {
   return not_found("No such image: " + shortened(reference));
 }
 
-void list_images(const CallPtr& call) {
-  ES_REPLY_TRY(const Filters filters, call,
-               Filters::parse(call->query("filters"), {"reference", "dangling", "label"}));
-  for (const std::string& text : filters.values("dangling")) {
-    if (text != "true" && text != "false" && text != "1" && text != "0")
-      return call->fail(invalid("invalid filter 'dangling=" + shortened(text, 64) + "'"));
+// "until" is a time, or a duration before now.
+Result<WallTime> until_filter(const Filters& filters, WallTime now) {
+  if (filters.values("until").empty()) return WallTime{INT64_MAX};
+  const std::string& text = filters.values("until").front();
+  const auto age = parse_duration(text);
+  return age.ok() ? now + *age * -1 : json::parse_timestamp(text);
+}
+
+// Returns when the images were created that "before" or "since" names.
+Result<std::vector<WallTime>> creation_times(const Call& call, const Filters& filters,
+                                             std::string_view key) {
+  std::vector<WallTime> times;
+  for (const std::string& name : filters.values(key)) {
+    const auto image = call.storage.images().find(name);
+    if (!image) return no_such_image(name);
+    times.push_back(image->created_at);
   }
+  return times;
+}
+
+void list_images(const CallPtr& call) {
+  ES_REPLY_TRY(Filters filters, call,
+               Filters::parse(call->query("filters"), {"before", "dangling", "label", "label!",
+                                                       "reference", "since", "until"}));
+  ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
+  ES_REPLY_TRY(const WallTime until, call, until_filter(filters, call->system.now()));
+  ES_REPLY_TRY(const auto before, call, creation_times(*call, filters, "before"));
+  ES_REPLY_TRY(const auto since, call, creation_times(*call, filters, "since"));
+  std::vector<std::string> patterns;
+  for (const std::string& glob : filters.values("reference")) {
+    if (!search_pattern(patterns.emplace_back(pattern_of_glob(glob)), "").ok())
+      return call->fail(invalid("invalid filter 'reference=" + shortened(glob) + "': bad [ ]"));
+  }
+  if (!patterns.empty()) filters.set("reference", std::move(patterns));
   std::vector<ports::Image> images = call->storage.images().list();
   std::ranges::stable_sort(
       images, [](const auto& a, const auto& b) { return a.created_at > b.created_at; });
   Json list = Json::array();
   for (ports::Image& image : images) {
-    auto tags = chosen_tags(filters, image);
-    if (!tags) continue;
-    image.tags = std::move(*tags);
-    list.push_back(image_summary(image));
+    const WallTime created = image.created_at;
+    if (dangling.value_or(image.tags.empty()) == image.tags.empty() && created < until &&
+        std::ranges::all_of(
+            before, [&](WallTime time) { return created < time; }) &&
+        std::ranges::all_of(
+            since, [&](WallTime time) { return created > time; }) &&
+        filter_image(filters, image))
+      list.push_back(image_summary(image));
   }
   call->reply(list);
 }
@@ -140,14 +141,6 @@ void remove_image(const CallPtr& call) {
                 }));
 }
 
-// "until" is a time, or a duration before now.
-Result<WallTime> prune_limit(const Filters& filters, WallTime now) {
-  if (filters.values("until").empty()) return WallTime{INT64_MAX};
-  const std::string& text = filters.values("until").front();
-  const auto age = parse_duration(text);
-  return age.ok() ? now + *age * -1 : json::parse_timestamp(text);
-}
-
 // One after the other. Skips an image that a task has begun to use meanwhile.
 void remove_each(const CallPtr& call, std::vector<ports::Image> images, Json deleted,
                  int64_t freed_bytes) {
@@ -166,7 +159,7 @@ void prune_images(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"dangling", "until", "label", "label!"}));
   ES_REPLY_TRY(const std::optional<bool> only_dangling, call, filters.flag("dangling"));
-  ES_REPLY_TRY(const WallTime until, call, prune_limit(filters, call->system.now()));
+  ES_REPLY_TRY(const WallTime until, call, until_filter(filters, call->system.now()));
   if (call->membership.status().state == SwarmState::kLocked)
     return call->fail(membership::swarm_is_locked());
   // As with Docker, tasks that have ended count while they are in the history. A manager may also

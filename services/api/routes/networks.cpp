@@ -158,7 +158,7 @@ Json network_document(const Network& network) {
 }
 
 bool passes_filters(const Filters& filters, const NetworkSummary& summary) {
-  return filters.matches_substring("name", summary.name) &&
+  return filters.matches_pattern("name", summary.name) &&
          filters.matches_prefix("id", summary.id) &&
          filters.matches_exactly("driver", summary.driver) &&
          filters.matches_exactly("scope", summary.scope) &&
@@ -170,6 +170,8 @@ void list_networks(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"),
                               {"name", "id", "driver", "scope", "type", "label", "dangling"}));
+  if (const Status valid = filters.check_patterns("name"); !valid.ok())
+    return call->fail(valid.error());
   ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
   Json list = Json::array();
   for (const Predefined& network : kPredefined) {

@@ -121,6 +121,8 @@ Json volume_document(const Backends& backends, const Volume& volume, bool is_her
 void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"name", "driver", "label", "dangling"}));
+  if (const Status valid = filters.check_patterns("name"); !valid.ok())
+    return call->fail(valid.error());
   ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
   volumes.list(Call::then<std::vector<Volume>>(call, [call, filters, dangling](const auto& all) {
     const VolumeUsers users(*call);
@@ -129,7 +131,7 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
       // Scripts remove what is dangling, so that must be on this node.
       const bool is_dangling = is_here && !users.of(volume.name);
       if (dangling.value_or(is_dangling) == is_dangling &&
-          filters.matches_substring("name", volume.name) &&
+          filters.matches_pattern("name", volume.name) &&
           filters.matches_exactly("driver", kVolumeDriver) &&
           filters.matches_labels("label", volume.labels))
         list.push_back(volume_document(*call, volume, is_here));

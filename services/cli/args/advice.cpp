@@ -35,7 +35,6 @@ constexpr std::array kDockerCommands{
     DockerCommand{"pause", kStopAdvice},
     DockerCommand{"unpause", kStopAdvice},
     DockerCommand{"start", kRestartAdvice},
-    DockerCommand{"restart", kRestartAdvice},
     DockerCommand{"diff", kContainerAdvice},
     DockerCommand{"export", kContainerAdvice},
     DockerCommand{"rename", kContainerAdvice},

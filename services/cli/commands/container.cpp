@@ -47,7 +47,7 @@ Result<int> container_top(Call& call) {
   return kExitSuccess;
 }
 
-// Implements stop, kill and wait.
+// Implements stop, restart, kill and wait.
 Result<int> container_stop_kill_wait(Call& call) {
   const std::string verb(call.command.alias);
   std::string signal;
@@ -58,7 +58,7 @@ Result<int> container_stop_kill_wait(Call& call) {
     syntax.text(signal, "s,signal", "SIGNAL",
                 verb == "kill" ? "Signal to send (default KILL)"
                                : "Signal to send (default: the service's stop signal)");
-  if (verb == "stop")
+  if (verb == "stop" || verb == "restart")
     syntax.text(timeout, "t,timeout", "SECONDS",
                 "Time before SIGKILL (default: the service's grace period)");
   syntax.arguments(names, 1, SIZE_MAX);

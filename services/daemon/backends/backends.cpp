@@ -133,6 +133,11 @@ std::vector<Task> LocalTasks::local_tasks() const {
   return tasks;
 }
 
+void LocalTasks::request_restart(TaskId task) {
+  if (Member* const member = node_.member.get())
+    member->driver().handle(node::RestartRequested{task});
+}
+
 const Health* LocalTasks::health_of(TaskId task) const {
   const Member* member = node_.member.get();
   return member == nullptr ? nullptr : member->node().agent().health_checks().find(task);

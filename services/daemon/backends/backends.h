@@ -50,6 +50,7 @@ class LocalTasks final : public api::TaskBackend {
   std::optional<TaskStatus> observed_status(TaskId task) const override;
   const Health* health_of(TaskId task) const override;
   std::vector<Network> local_networks() const override;
+  void request_restart(TaskId task) override;
 
  private:
   const Resources& node_;

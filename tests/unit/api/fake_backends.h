@@ -67,6 +67,7 @@ struct FakeTasks final : TaskBackend {
   std::optional<TaskStatus> observed_status(TaskId task) const override;
   const Health* health_of(TaskId) const override { return nullptr; }
   std::vector<Network> local_networks() const override { return {}; }
+  void request_restart(TaskId) override {}
 };
 
 struct FakeMembership final : MembershipBackend {

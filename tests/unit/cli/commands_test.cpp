@@ -499,7 +499,7 @@ TEST_CASE("every Docker command gets a hint that names existing commands") {
   // The commands in `docker --help`, except those that edgeswarm has, too.
   std::istringstream all(
       "run build push search builder buildx compose context manifest plugin trust commit create "
-      "diff export import pause port rename restart rm start unpause update");
+      "diff export import pause port rename rm start unpause update");
   for (std::string name; all >> name;) {
     const std::string advice = advice_on(name);
     CAPTURE(advice);
