@@ -71,7 +71,12 @@ std::vector<std::string> address_texts(const NetworkAddress& one, uint32_t prefi
 
 Json service_document(const Service& service) {
   Json out = json::write(service);
-  if (service.is_spec_repeated) out["PreviousSpec"] = json::write(service.spec);
+  if (service.spec.endpoint)  // an earlier version may have stored it without a mode
+    out["Spec"]["EndpointSpec"] = endpoint_spec(service.spec);
+  if (service.is_spec_repeated) {
+    Json spec = out["Spec"];  // adding a member invalidates references to the others
+    out["PreviousSpec"] = std::move(spec);
+  }
   Json endpoint{{"Spec", endpoint_spec(service.spec)}};
   for (const PublishedPort& port : service.endpoint.ports)
     endpoint["Ports"].push_back(json::write(port));
@@ -119,6 +124,8 @@ Result<ServiceSpec> read_service_spec(const Json& in, json::UnknownNames& unknow
     if (spec.task->networks.empty() && !in["Networks"].is_null())
       ES_CHECK(json::read(in["Networks"], spec.task.own().networks, root.member("Networks")));
   }
+  // As in Docker. Traefik ignores the VIPs of a service that does not name this mode.
+  if (spec.endpoint && spec.endpoint->mode.empty()) spec.endpoint->mode = kVipMode;
   ES_CHECK(check_mode(spec.mode));
   ES_CHECK(check_resources(spec.task->resources));
   ES_CHECK(check_fixed_settings(spec));

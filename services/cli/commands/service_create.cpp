@@ -16,6 +16,8 @@ namespace {
 Result<Json> make_spec(const SpecEdits& edits, const std::vector<std::string>& words) {
   Json spec = edits.initial_spec();
   if (!spec.contains("Labels")) spec["Labels"] = Json::object();
+  // Like Docker's client. The daemon then names the endpoint mode, which Traefik needs.
+  if (!spec.contains("EndpointSpec")) spec["EndpointSpec"] = Json::object();
   if (!spec.contains("Mode")) spec["Mode"] = Json{{"Replicated", Json::object()}};
   Json& container = spec["TaskTemplate"]["ContainerSpec"];
   const auto image = parse_image(words.front());

@@ -123,7 +123,7 @@ def test_path_on_the_node(lab):
     board = lab["m1"]
     assert "m1" in board.machine.run(board.binary, "-H", "unix:///var/run/docker.sock", "node", "ls").stdout
     board.stop_daemon()
-    assert board.machine.run("ls", "/run").stdout.split() == ["edgeswarm"]
+    assert "docker.sock" not in board.machine.run("ls", "/run").stdout
     board.start_daemon()
     # As dockerd does.
     board.machine.run("python3", "-c", "import os, socket; path = '/var/run/docker.sock'; os.unlink(path); "

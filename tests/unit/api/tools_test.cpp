@@ -73,6 +73,12 @@ TEST_CASE("the filters of ps and images") {
   }
 }
 
+TEST_CASE("the list of services names the endpoint mode, as Traefik's lbswarm needs") {
+  ApiFixture it;
+  it.create("web", R"("EndpointSpec":{})");
+  CHECK(it.call("GET", "/services")->json()[0]["Spec"]["EndpointSpec"]["Mode"] == "vip");
+}
+
 TEST_CASE("a task whose restart was requested gets a successor at once, against its policy") {
   ApiFixture it;
   it.call("POST", "/services/create", R"({"Name":"web","TaskTemplate":{
