@@ -9,18 +9,11 @@
 #include <vector>
 
 #include "core/model/data_path.h"
-#include "platform/linux/dataplane/namespace.h"
+#include "platform/linux/dataplane/probe_plan.h"
 #include "platform/linux/loop/readable.h"
 #include "platform/linux/loop/timer.h"
 
 namespace es::dataplane {
-
-struct ProbePlan {
-  NetworkNamespace netns;                // see probe_namespace.h
-  uint32_t packet_bytes;                 // of a full-size IP packet
-  std::map<uint32_t, NodeId> nodes;      // by their addresses in the ingress network
-  std::vector<uint32_t> lan_hosts = {};  // that may answer, besides the default gateway
-};
 
 class PathProbe {
  public:

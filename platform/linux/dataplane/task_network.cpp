@@ -279,6 +279,18 @@ void TaskNetwork::clean_up() {
   retry_.cancel();
 }
 
+std::optional<ProbePlan> TaskNetwork::plan_probe(const std::vector<NodeId>& nodes,
+                                                 bool all_have_tunnels) {
+  if (!has_state_ || !is_needed()) return std::nullopt;
+  auto netns = set_up_probe_namespace(probe_path());
+  if (!netns.ok()) {
+    log_.warn("cannot probe the data paths", {{"error", netns.error()}});
+    return std::nullopt;
+  }
+  return make_probe_plan(std::move(netns).value(), names_.names(), overlay_, nodes,
+                         all_have_tunnels);
+}
+
 bool TaskNetwork::has_tasks() const {
   os::DirectoryReader tasks(directory_);
   return tasks && tasks.next() != nullptr;

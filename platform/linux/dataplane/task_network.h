@@ -21,7 +21,7 @@
 #include "platform/linux/dataplane/kernel_watch.h"
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/dataplane/overlay.h"
-#include "platform/linux/dataplane/path_probe.h"
+#include "platform/linux/dataplane/probe_plan.h"
 #include "platform/linux/dataplane/state_journal.h"
 #include "platform/linux/dataplane/task_routes.h"
 #include "platform/linux/dns/name_server.h"

@@ -15,6 +15,7 @@
 
 #include "core/ports/runtime.h"
 #include "platform/linux/cgroup/tree.h"
+#include "platform/linux/dataplane/path_probe.h"
 #include "platform/linux/dataplane/task_network.h"
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/runtime/bundle.h"

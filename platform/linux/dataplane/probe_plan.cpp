@@ -1,9 +1,6 @@
-// Prepares a probe of the data paths (decision 0033).
+#include "platform/linux/dataplane/probe_plan.h"
 
 #include <algorithm>
-
-#include "platform/linux/dataplane/probe_namespace.h"
-#include "platform/linux/dataplane/task_network.h"
 
 namespace es::dataplane {
 
@@ -32,17 +29,11 @@ uint32_t largest_packet_bytes(const dns::NameTable& names, const Overlay& overla
 
 }  // namespace
 
-std::optional<ProbePlan> TaskNetwork::plan_probe(const std::vector<NodeId>& nodes,
-                                                 bool all_have_tunnels) {
-  if (!has_state_ || !is_needed()) return std::nullopt;
-  auto netns = set_up_probe_namespace(probe_path());
-  if (!netns.ok()) {
-    log_.warn("cannot probe the data paths", {{"error", netns.error()}});
-    return std::nullopt;
-  }
-  const dns::NameTable& names = names_.names();
-  ProbePlan plan{std::move(netns).value(), largest_packet_bytes(names, overlay_), {}};
-  for (const wire::PeerRecord& peer : overlay_.nodes()) {
+ProbePlan make_probe_plan(NetworkNamespace netns, const dns::NameTable& names,
+                          const Overlay& overlay, const std::vector<NodeId>& nodes,
+                          bool all_have_tunnels) {
+  ProbePlan plan{std::move(netns), largest_packet_bytes(names, overlay), {}};
+  for (const wire::PeerRecord& peer : overlay.nodes()) {
     const auto ip = parse_ipv4(peer.ip);
     if (peer.is_self || !ip || peer.address == 0) continue;
     if (plan.lan_hosts.size() < kMaxLanHosts) plan.lan_hosts.push_back(*ip);
