@@ -316,8 +316,13 @@ void Invariants::check_queues(const Board& board) {
          node::kMaxWaitingWriteBytes + node::kMaxWriteBytesInFlight + snapshot_bytes);
   within("writes under way", board.disk().waiting(), node::kMaxWritesInFlight + kPromisedWrites);
   within("members in gossip", node.gossip().members().size(), gossip::kMaxMembers);
+  // A follower cannot compact while its disk writes a snapshot, and the leader may compact
+  // meanwhile. Then only the limit of Raft::has_room_for() applies.
+  const size_t max_log_bytes = node.writes().holds_snapshot()
+                                   ? 2 * (node::kMaxLogBytes + node::kMaxEntryBytes)
+                                   : node::kMaxLogBytes;
   if (node.replica() != nullptr)
-    within("bytes of the log", node.replica()->raft().log().bytes(), node::kMaxLogBytes);
+    within("bytes of the log", node.replica()->raft().log().bytes(), max_log_bytes);
 }
 
 // The containers on a board never reserve more than the board offers, no matter what the tables
