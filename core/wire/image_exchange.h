@@ -51,14 +51,16 @@ struct ImageOffer {
   NodeId node;
   SocketAddress address;
   bool is_manager = false;
-  bool is_compat = false;  // a 32-bit image for a 64-bit node; set by the node that offers it
+  bool is_compat = false;      // a 32-bit image for a 64-bit node; set by the node that offers it
+  uint32_t feature_level = 0;  // of the node; set by the leader
 
   static constexpr auto fields() {
     using I = ImageOffer;
     return field_list(field(1, "ImageID", &I::image_id), field(2, "IsOriginal", &I::is_original),
                       field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
                       field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager),
-                      field(7, "IsCompat", &I::is_compat));
+                      field(7, "IsCompat", &I::is_compat),
+                      field(8, "FeatureLevel", &I::feature_level, since(7)));
   }
   bool operator==(const ImageOffer&) const = default;
 };
