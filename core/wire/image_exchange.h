@@ -25,11 +25,22 @@ struct ImageSearch {
   uint64_t request = 0;
   std::string key;  // a digest, or "name:tag"
   Platform platform;
+  // The sender knows the fields of feature level 7. For a digest, the leader assigns it one source.
+  bool is_tracked = false;
+  bool cannot_pull = false;           // even if there is no source
+  bool needs_root = false;            // the source must have the image, or pull it
+  std::vector<NodeId> excluded = {};  // must not be the source
+  std::vector<NodeId> slow = {};      // only if there is no other source; the slowest first
 
   static constexpr auto fields() {
     using I = ImageSearch;
     return field_list(field(1, "Request", &I::request), field(2, "Key", &I::key),
-                      field(3, "Platform", &I::platform));
+                      field(3, "Platform", &I::platform),
+                      field(4, "IsTracked", &I::is_tracked, since(7)),
+                      field(5, "CannotPull", &I::cannot_pull, since(7)),
+                      field(6, "NeedsRoot", &I::needs_root, since(7)),
+                      field(7, "Excluded", &I::excluded, since(7)),
+                      field(8, "Slow", &I::slow, since(7)));
   }
   bool operator==(const ImageSearch&) const = default;
 };
@@ -42,9 +53,9 @@ struct ImagePoll {
   bool operator==(const ImagePoll&) const = default;
 };
 
-// A node has the image, or is pulling it.
+// A node has the image, or is fetching it.
 struct ImageOffer {
-  std::string image_id;      // empty: the node is pulling the image
+  std::string image_id;      // empty: the node is fetching the image
   bool is_original = false;  // a user has given the image this name on that node
   WallTime created_at;
   // The leader fills in these.
@@ -53,6 +64,9 @@ struct ImageOffer {
   bool is_manager = false;
   bool is_compat = false;      // a 32-bit image for a 64-bit node; set by the node that offers it
   uint32_t feature_level = 0;  // of the node; set by the leader
+  std::string hostname = {};   // likewise; for messages to the user
+  NodeId source = {};          // from which the node is fetching; empty: the registry
+  bool is_foreign = false;     // the image does not suit the platform of the search
 
   static constexpr auto fields() {
     using I = ImageOffer;
@@ -60,7 +74,10 @@ struct ImageOffer {
                       field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
                       field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager),
                       field(7, "IsCompat", &I::is_compat),
-                      field(8, "FeatureLevel", &I::feature_level, since(7)));
+                      field(8, "FeatureLevel", &I::feature_level, since(7)),
+                      field(9, "Hostname", &I::hostname, since(7)),
+                      field(10, "Source", &I::source, since(7)),
+                      field(11, "IsForeign", &I::is_foreign, since(7)));
   }
   bool operator==(const ImageOffer&) const = default;
 };
@@ -69,12 +86,17 @@ struct ImageOffer {
 struct ImageOffers {
   uint64_t request = 0;
   std::vector<ImageOffer> offers;
-  bool lacks_manager = false;  // a manager has not replied to the poll
+  // A node that seems to be up has not replied to the poll. For a name, only managers count.
+  bool is_incomplete = false;
+  std::string missing_manager = {};  // the host name of one that has not replied, or is down
+  bool is_from_registry = false;     // the root above the assigned source pulls the image
 
   static constexpr auto fields() {
     return field_list(field(1, "Request", &ImageOffers::request),
                       field(2, "Offers", &ImageOffers::offers),
-                      field(3, "LacksManager", &ImageOffers::lacks_manager));
+                      field(3, "LacksManager", &ImageOffers::is_incomplete),
+                      field(4, "MissingManager", &ImageOffers::missing_manager, since(7)),
+                      field(5, "IsFromRegistry", &ImageOffers::is_from_registry, since(7)));
   }
   bool operator==(const ImageOffers&) const = default;
 };

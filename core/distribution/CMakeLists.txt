@@ -1,0 +1,1 @@
+es_module(core_distribution DEPS base model wire state)

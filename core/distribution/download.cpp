@@ -1,0 +1,240 @@
+#include "core/distribution/download.h"
+
+#include <algorithm>
+
+#include "core/distribution/tree.h"
+
+namespace es::distribution {
+
+namespace {
+
+// Transfers that end with wrong data or stall. An error that is more likely this node's own, such
+// as a full disk, counts as several.
+constexpr int kMaxRestarts = 6;
+constexpr int kRestartsOfOtherError = 3;
+// How long a node waits for the first data of a pull before it checks that the registry has the
+// image. Otherwise the nodes of a tree would find out one after the other.
+constexpr Duration kFirstDataTimeout = seconds(15);
+
+std::string shown_name(const wire::ImageOffer& offer) {
+  return offer.hostname.empty() ? offer.address.ip : offer.hostname;
+}
+
+}  // namespace
+
+Download::Download(Context& context, FetchId id, wire::ImageSearch search)
+    : context_(context), id_(id), search_(std::move(search)) {
+  progress_.at = context.view.now();
+}
+
+std::optional<wire::ImageOffer> Download::offer() const {
+  if (!source_ && transfer_ != Transfer::kPull && registry_ != Registry::kAsked)
+    return std::nullopt;
+  wire::ImageOffer own;
+  if (source_) own.source = source_->node;
+  return own;
+}
+
+Instant Download::advance() {
+  const Instant now = context_.view.now();
+  if (source_ && now >= progress_.window_end) check_progress();
+  if (now >= search_at_) search(true);
+  if (query_.take_failure(context_.view)) on_no_reply();
+  return std::min({search_at_, query_.next_check(now), source_ ? progress_.window_end : kNever});
+}
+
+void Download::search(bool may_pull) {
+  search_at_ = kNever;
+  if (is_exhausted()) return on_no_source();
+  history_.describe(search_);
+  wire::ImageSearch sent = search_;
+  sent.cannot_pull = search_.cannot_pull || !may_pull;
+  query_.send(context_, std::move(sent));
+}
+
+void Download::on_no_reply() {
+  if (source_) return;
+  const Instant now = context_.view.now();
+  leaderless_since_ = earlier(leaderless_since_, now);
+  doubt_ = Doubt::kNoLeader;
+  if (now - leaderless_since_ >= kLeaderTimeout) return on_no_source();
+  search_at_ = now + LeaderQuery::kCheckInterval;
+}
+
+// An older leader lists all roots, and assigns none.
+void Download::receive(NodeId from, const wire::ImageOffers& reply) {
+  if (!query_.take_reply(from, reply)) return;
+  leaderless_since_ = kNever;
+  if (doubt_ == Doubt::kNoLeader) doubt_ = Doubt::kNone;
+  const Offers& offers = reply.offers;
+  const wire::ImageOffer* best = nullptr;
+  const size_t first = offers.empty() ? 0 : static_cast<size_t>(context_.prng.below(offers.size()));
+  for (size_t i = 0; i < offers.size(); ++i) {
+    const wire::ImageOffer& one = offers[(first + i) % offers.size()];
+    if (is_excluded(search_, one)) continue;
+    if (best == nullptr || slowness(search_, one.node) < slowness(search_, best->node)) best = &one;
+  }
+  if (best != nullptr) {
+    is_from_registry_ = reply.is_from_registry || (is_root(*best) && best->image_id.empty());
+    return use_source(*best);
+  }
+  if (source_ && progress_.has_begun && context_.view.now() - progress_.at < kRateWindow) return;
+  if (reply.is_incomplete) doubt_ = Doubt::kSilentNode;
+  on_no_source();
+}
+
+void Download::use_source(const wire::ImageOffer& source) {
+  // What the source was when it was first chosen decides whether it is to blame for its data.
+  if (!source_ || source_->node != source.node) {
+    source_ = source;
+    progress_.has_one_source = false;
+    progress_.window_end = context_.view.now() + kRateWindow;
+    progress_.window_bytes = 0;
+  }
+  if (transfer_ != Transfer::kCopy) start_copy();
+  report("fetching the image from " + shown_name(source));
+}
+
+void Download::start_copy() {
+  transfer_ = Transfer::kCopy;
+  progress_.copy_began_at = context_.view.now();
+  progress_.has_one_source = true;
+  context_.actions.push_back({Action::Kind::kCopy, id_, search_.key});
+}
+
+void Download::received(NodeId from, uint64_t bytes) {
+  if (transfer_ != Transfer::kCopy) return;
+  progress_.at = context_.view.now();
+  progress_.has_begun = true;
+  setbacks_.failures = 0;
+  retry_backoff_.reset();
+  if (source_ && source_->node == from) progress_.window_bytes += bytes;
+}
+
+void Download::check_progress() {
+  const Instant now = context_.view.now();
+  const uint64_t bytes = std::exchange(progress_.window_bytes, 0);
+  const uint64_t rate = bytes / static_cast<uint64_t>(kRateWindow.ns / seconds(1).ns);
+  progress_.window_end = now + kRateWindow;
+  if (rate >= kSlowBytesPerSecond) return;
+  // A transfer may wait for another one of this node, which has the same layer or the last slot.
+  const Duration idle = now - std::max(context_.received_at, progress_.copy_began_at);
+  if (idle >= (is_from_registry_ ? kPullStallTimeout : kStallTimeout)) return on_stall();
+  if (is_from_registry_ && registry_ == Registry::kUnknown && !search_.cannot_pull &&
+      now - std::max(context_.received_at, progress_.at) >=
+          (progress_.has_begun ? kSourceOutageTimeout : kFirstDataTimeout))
+    ask_registry();
+  history_.record_slow(source_->node, rate);
+  // Wrong data can be traced only to a source that was the only one.
+  if (query_.is_open() || (setbacks_.restarts > 1 && bytes > 0)) return;
+  if (now < progress_.replace_at && rate * 2 >= history_.best_bytes_per_second()) return;
+  progress_.replace_at = now + progress_.replace_backoff.next();
+  search(bytes == 0);
+}
+
+// The first stall may be the fault of any node above this one, or of a cycle that two leaders have
+// formed.
+void Download::on_stall() {
+  ++setbacks_.restarts;
+  setbacks_.last = shown_name(*source_) + " sends nothing";
+  if (++setbacks_.stalls > 1) history_.record_failure(source_->node);
+  if (!is_from_registry_) history_.require_root();
+  transfer_ = Transfer::kNone;
+  context_.actions.push_back({Action::Kind::kStop, id_});
+  drop_source();
+}
+
+void Download::source_failed(NodeId from, const Error& error) {
+  if (!source_ || source_->node != from) return;
+  if (!source_->image_id.empty() || progress_.has_begun) setbacks_.last = error.message;
+  if (error.code == Errc::kUnavailable) doubt_ = Doubt::kSilentNode;
+  ++setbacks_.failures;
+  history_.record_failure(from);
+  drop_source();
+}
+
+void Download::transferred(const Status& status) {
+  const Transfer ended = std::exchange(transfer_, Transfer::kNone);
+  if (status.ok()) {
+    outcome_ = status;
+    return;
+  }
+  const Error& error = status.error();
+  if (ended == Transfer::kPull) return on_no_registry(error);
+  const bool is_wrong_data = error.code == Errc::kInvalid || error.code == Errc::kCorrupt;
+  setbacks_.restarts += is_wrong_data ? 1 : kRestartsOfOtherError;
+  setbacks_.last = error.message;
+  history_.require_root();
+  if (!source_) return;  // a search is under way
+  if (progress_.has_one_source && is_root(*source_))
+    history_.record_corruption(source_->node);
+  else
+    history_.record_slow(source_->node, 0);
+  drop_source();
+}
+
+void Download::drop_source() {
+  source_.reset();
+  query_.close();
+  search_at_ = context_.view.now();
+}
+
+bool Download::is_exhausted() const {
+  return setbacks_.restarts >= kMaxRestarts || setbacks_.failures >= SourceHistory::kMaxNodes;
+}
+
+void Download::on_no_source() {
+  source_.reset();
+  if (search_.cannot_pull) return on_no_registry(not_found("no other node has it"));
+  if (registry_ == Registry::kAsked) return;  // resolved() continues
+  // A pull would discard the part of a layer that has arrived.
+  if (transfer_ == Transfer::kCopy && progress_.has_begun && registry_ == Registry::kUnknown)
+    return ask_registry();
+  transfer_ = Transfer::kPull;
+  context_.actions.push_back({Action::Kind::kPull, id_, search_.key});
+  report("pulling the image from the registry");
+}
+
+void Download::ask_registry() {
+  registry_ = Registry::kAsked;
+  context_.actions.push_back({Action::Kind::kAskRegistry, id_, search_.key});
+}
+
+void Download::resolved(const Status& status) {
+  registry_ = status.ok() ? Registry::kHasImage : Registry::kUnknown;
+  if (source_) {
+    const bool is_idle = context_.view.now() - progress_.at >= kFirstDataTimeout;
+    if (!status.ok() && is_from_registry_ && is_idle) outcome_ = status;
+  } else if (!query_.is_open() && search_at_ == kNever) {
+    status.ok() ? on_no_source() : on_no_registry(status.error());
+  }
+}
+
+void Download::on_no_registry(const Error& error) {
+  const Instant now = context_.view.now();
+  const bool is_permanent =
+      error.code == Errc::kInvalid || error.code == Errc::kLimit || error.code == Errc::kUnsupported;
+  const bool is_interrupted = transfer_ == Transfer::kCopy && progress_.has_begun;
+  const bool may_return = (doubt_ == Doubt::kSilentNode || is_interrupted) &&
+                          now - progress_.at < kSourceOutageTimeout;
+  if (is_permanent || setbacks_.restarts >= kMaxRestarts ||
+      (doubt_ != Doubt::kNoLeader && !may_return)) {
+    Error shown = error;
+    if (!setbacks_.last.empty())
+      shown.message = setbacks_.last + (search_.cannot_pull ? "" : "; " + error.message);
+    outcome_.emplace(std::move(shown));
+    return;
+  }
+  report(doubt_ == Doubt::kNoLeader ? "waiting for a leader, to search the cluster for the image"
+                                    : "waiting for a node that has the image");
+  doubt_ = Doubt::kNone;
+  setbacks_.failures = 0;
+  history_.forget_failures();
+  search_at_ = now + retry_backoff_.next();
+}
+
+void Download::report(std::string text) {
+  context_.actions.push_back({Action::Kind::kReport, id_, std::move(text)});
+}
+
+}  // namespace es::distribution
