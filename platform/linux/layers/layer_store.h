@@ -5,17 +5,23 @@
 //                             many layers fit into one mount
 //   blobs/sha256/<64 digits>  configurations, manifests and indexes
 //   recipes/<64 digits>       tar-split metadata (tar_split.h); named by diff IDs
+//   recipes/<64 digits>.chunks  the hashes of a layer's chunks (chunk_index.h); may be missing
 //   temporary/                unfinished files; emptied at the start
 //
 // A layer or blob with its final name is always complete, because it is synced before it is
 // renamed. Use it from one thread at a time, unless noted otherwise.
 
+#include <memory>
+#include <mutex>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/result.h"
+#include "platform/linux/layers/chunk_index.h"
 #include "platform/linux/layers/layer_unpacker.h"
+#include "platform/linux/layers/segment_reader.h"
 #include "platform/linux/layers/temporary_directory.h"
 
 namespace es::layers {
@@ -43,6 +49,15 @@ class LayerStore {
   // kNotFound, kIo.
   Result<std::unique_ptr<LayerArchive>> layer_archive(std::string_view diff_id) const;
   Result<LayerArchive::Sizes> layer_sizes(std::string_view diff_id) const;
+  // The next three may be called from any thread. Errors: kNotFound, kIo.
+  Result<std::unique_ptr<SegmentReader>> layer_segments(std::string_view diff_id) const;
+  // The diff IDs of the layers that have tar-split metadata, the newest first.
+  std::vector<std::string> list_layers() const;
+  // Returns an index of all layers; never null. It may have to read them, so get it once for an
+  // image, and release it afterwards. Callers share an index that is still in use, even if it lacks
+  // the newest layers. `required`: diff IDs that it must begin with, if they are stored.
+  std::shared_ptr<const ChunkIndex> chunk_index(
+      const std::vector<std::string>& required = {}) const;
   // Writes a blob durably. Errors: kIo.
   Status put_blob(std::string_view digest, std::string_view bytes);
   // Errors: kNotFound, kCorrupt if the blob is damaged, kLimit, kIo.
@@ -62,7 +77,13 @@ class LayerStore {
   std::string blob_path(std::string_view digest) const;
   std::string tar_split_path(std::string_view diff_id) const;
 
+  struct SharedIndex {
+    std::mutex mutex;
+    std::weak_ptr<const ChunkIndex> index;
+  };
+
   std::string dir_;
+  std::shared_ptr<SharedIndex> shared_ = std::make_shared<SharedIndex>();
 };
 
 }  // namespace es::layers

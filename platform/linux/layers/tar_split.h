@@ -43,6 +43,32 @@ class TarSplitWriter final : public ByteSource {
   uint64_t written_bytes_ = 0;
 };
 
+// Reads the steps of tar-split metadata, and opens the files that they name.
+class TarSplitReader {
+ public:
+  struct Step {
+    bool is_file = false;
+    std::string text;
+    uint64_t size = 0;  // of the output
+  };
+
+  // Errors: kNotFound, kIo.
+  static Result<TarSplitReader> open(const std::string& directory, const std::string& tar_split);
+
+  // Returns false at the end. Errors: kCorrupt.
+  Result<bool> next(Step& step);
+  // Of the next step, in bytes.
+  uint64_t position() const { return position_; }
+  void seek(uint64_t position);
+  // Returns an empty handle unless `path` is a regular file inside the layer.
+  os::FileHandle open_file(const std::string& path) const;
+
+ private:
+  os::FileHandle directory_;
+  std::unique_ptr<FILE, int (*)(FILE*)> file_{nullptr, std::fclose};
+  uint64_t position_ = 0;
+};
+
 // The tar archive of an unpacked layer. It is wrong if a later entry has replaced a file, or if the
 // disk has changed one, so compare its digest. Errors: kNotFound, kCorrupt, kIo.
 class LayerArchive final : public ByteSource {
@@ -64,15 +90,10 @@ class LayerArchive final : public ByteSource {
   Result<bool> find_step();
   Status read_step(char* to, size_t size);
 
-  os::FileHandle directory_;
-  std::unique_ptr<FILE, int (*)(FILE*)> tar_split_{nullptr, std::fclose};
-  struct {
-    bool is_file = false;
-    std::string text;
-    uint64_t size = 0;
-    uint64_t done = 0;
-    os::FileHandle file;
-  } step_;
+  TarSplitReader steps_;
+  TarSplitReader::Step step_;
+  uint64_t done_bytes_ = 0;  // of `step_`
+  os::FileHandle file_;      // of `step_`
   std::string chunk_;
 };
 

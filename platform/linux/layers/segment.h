@@ -1,0 +1,75 @@
+#pragma once
+// Segments, chunk lists and frames: how the tar archive of a layer travels
+// (docs/formats/layer-delta.md).
+//
+// A chunk is a part of a regular file's content. A segment is a part of the tar archive that
+// consists of whole chunks and of the bytes between them. A frame is a compressed segment, from
+// which the chunks that the receiver has may be left out. It names those chunks, so it can be
+// decoded, stored and passed on without any other message.
+//
+// All functions may be called from any thread. They take milliseconds, so not from the loop.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/result.h"
+
+namespace es::layers {
+
+// These three are part of the protocol. A file is cut at each multiple of kFileChunkBytes; a rest
+// below kMinFileChunkBytes is not a chunk, because its name would cost about as much.
+constexpr size_t kFileChunkBytes = 64 << 10;
+constexpr size_t kMinFileChunkBytes = 32;
+// Segment N ends at the offset (N + 1) * kSegmentBytes, or at the end of the chunk that is there.
+constexpr size_t kSegmentBytes = 1 << 20;
+
+constexpr size_t kMaxSegmentBytes = kSegmentBytes + kFileChunkBytes;
+// Each file has a tar header of 512 bytes, so real segments have about half of this at most.
+constexpr size_t kMaxSegmentChunks = kMaxSegmentBytes / 512;
+constexpr size_t kChunkHashBytes = 8;
+constexpr size_t kMaxChunkListBytes = kMaxSegmentChunks * kChunkHashBytes;
+// Data that cannot be compressed grows by less than 1 %.
+constexpr size_t kMaxFrameBytes = kMaxSegmentBytes + kMaxSegmentBytes / 64;
+
+// XXH64. It does not resist attacks: only the diff ID proves that a layer is correct.
+uint64_t chunk_hash(std::string_view bytes);
+
+struct Segment {
+  struct Chunk {
+    uint32_t offset = 0;  // in `bytes`
+    uint32_t size = 0;
+  };
+  std::string bytes;          // at most kMaxSegmentBytes; only the last segment can be empty
+  std::vector<Chunk> chunks;  // ascending; decode_frame() leaves it empty
+  bool is_last = false;
+};
+
+// The hashes of the segment's chunks, big-endian. Empty if it has none.
+std::string chunk_list(const Segment& segment);
+
+// Chunks that the receiver of a frame has.
+class KnownChunks {
+ public:
+  virtual ~KnownChunks() = default;
+  virtual bool contains(uint64_t hash) const = 0;
+
+  // Returns `omitted` for encode_frame(): a bitmap in which bit i % 8 of byte i / 8 stands for
+  // chunk i of the list. It has no trailing zero bytes, so it is empty if no chunk is known, and
+  // equal sets give equal bitmaps. Accepts any input; ignores what exceeds kMaxChunkListBytes.
+  std::string select(std::string_view chunk_list) const;
+};
+
+// Compresses the segment without the chunks in the bitmap `omitted`; bits without a chunk are
+// ignored. Returns at most kMaxFrameBytes. Needs about 2 MiB meanwhile, the segment included.
+std::string encode_frame(Segment segment, std::string_view omitted = {});
+
+class ChunkIndex;
+
+// Returns the segment of an untrusted frame. `index` supplies the omitted chunks, and may be null.
+// Errors: kInvalid if the frame is damaged; kNotFound if an omitted chunk is not in the index, or
+// is no longer on the disk as it was. Then a frame without omissions helps.
+Result<Segment> decode_frame(std::string_view frame, const ChunkIndex* index);
+
+}  // namespace es::layers
