@@ -18,5 +18,6 @@ constexpr uint32_t kFirstFeatureLevel = 1;
 constexpr uint32_t kFeatureLevel = 7;
 constexpr uint32_t kFailoverLevel = 6;
 constexpr uint32_t kDataPathLevel = 7;
+constexpr uint32_t kDeployLevel = 7;
 
 }  // namespace es

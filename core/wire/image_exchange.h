@@ -11,13 +11,14 @@
 #include "core/base/id.h"
 #include "core/base/time.h"
 #include "core/model/address.h"
+#include "core/model/feature_level.h"
 #include "core/model/platform.h"
 
 namespace es::wire {
 
 constexpr uint32_t kImageExchangeLevel = 4;  // the feature level that knows these messages
-// Small, because Raft's entries share the connection and wait behind a chunk: for a quarter of a
-// second at 2 Mbit/s.
+// The most that one reply carries. Raft's entries share the connection and wait behind it, so a
+// node asks for less on a slow link (core/distribution/ledbat.h).
 constexpr size_t kBlobChunkBytes = 64 << 10;
 
 // Asks the leader which nodes have an image.
@@ -101,31 +102,67 @@ struct ImageOffers {
   bool operator==(const ImageOffers&) const = default;
 };
 
-// Asks any node for a chunk of a manifest or configuration, or of a layer as an uncompressed tar
-// archive.
+// What a BlobRequest asks for (docs/decisions/0040-transfer-of-layers.md). Beyond the end of a
+// blob, each part is empty.
+enum class BlobPart : uint8_t {
+  // kBlobChunkBytes of a manifest, of a configuration, or of a layer as an uncompressed tar
+  // archive; fewer at the end. A node below kDeployLevel sends this whatever it is asked for.
+  kChunk = 0,
+  kPresence = 1,   // no bytes; the sender has the layer, or has begun to unpack it
+  kChunkList = 2,  // of a segment of a layer
+  kFrame = 3,      // a segment of a layer, compressed
+};
+constexpr auto enum_names(BlobPart) {
+  return std::array{EnumName{BlobPart::kChunk, "chunk"}, EnumName{BlobPart::kPresence, "presence"},
+                    EnumName{BlobPart::kChunkList, "chunk-list"},
+                    EnumName{BlobPart::kFrame, "frame"}};
+}
+
+// Asks any node for a range of the bytes of a part of a blob.
 struct BlobRequest {
   uint64_t request = 0;
   std::string digest;
-  uint64_t offset = 0;  // in bytes
+  uint64_t position = 0;  // of a chunk, in bytes; otherwise the number of the segment
+  BlobPart part = BlobPart::kChunk;
+  std::string omitted;       // the chunks that a frame leaves out
+  uint32_t range_start = 0;  // in bytes
+  uint32_t range_bytes = 0;  // at most kBlobChunkBytes; 0: from a node below kDeployLevel
+  std::string image;         // the digest by which the requester has searched for the image
 
   static constexpr auto fields() {
     using B = BlobRequest;
+    constexpr Since kNew = since(kDeployLevel);
     return field_list(field(1, "Request", &B::request), field(2, "Digest", &B::digest),
-                      field(3, "Offset", &B::offset));
+                      field(3, "Offset", &B::position), field(4, "Part", &B::part, kNew),
+                      field(5, "Omitted", &B::omitted, kNew),
+                      field(6, "RangeStart", &B::range_start, kNew),
+                      field(7, "RangeBytes", &B::range_bytes, kNew),
+                      field(8, "Image", &B::image, kNew));
   }
   bool operator==(const BlobRequest&) const = default;
 };
 
 struct BlobChunk {
   uint64_t request = 0;
-  std::string bytes;  // fewer than kBlobChunkBytes: the blob ends here
+  std::string bytes;  // of the range; fewer where the part ends
   bool is_missing = false;
-  bool is_pulling = false;  // the node is pulling an image with this digest; ask again
+  bool is_coming = false;  // with `is_missing`: the node is fetching the image, or busy; ask again
+  // Ranges with the same tag belong to the same bytes (RFC 9110 §8.8.3); two nodes may compress a
+  // segment differently. 0: from a node below kDeployLevel, and `bytes` is a whole chunk.
+  uint64_t entity_tag = 0;
+  uint32_t part_bytes = 0;
+  uint32_t waited_us = 0;  // how long the request has waited at the sender
+  uint32_t receivers = 0;  // nodes that the sender is serving
 
   static constexpr auto fields() {
     using B = BlobChunk;
+    constexpr Since kNew = since(kDeployLevel);
     return field_list(field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
-                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_pulling));
+                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming),
+                      field(5, "EntityTag", &B::entity_tag, kNew),
+                      field(6, "PartBytes", &B::part_bytes, kNew),
+                      field(7, "WaitedUs", &B::waited_us, kNew),
+                      field(8, "Receivers", &B::receivers, kNew));
   }
   bool operator==(const BlobChunk&) const = default;
 };

@@ -138,7 +138,8 @@ constexpr std::array kDaemonFlags{
             "Directory with certificates for registries, such as HOST:PORT/ca.crt "
             "(default /etc/edgeswarm/certs.d)"},
     Setting{"image-share-rate", set_share_rate, "SIZE",
-            "Upload rate limit for sharing images, in bytes per second (default 8M)"},
+            "Upload rate limit for sharing images, in bytes per second (default: none; "
+            "transfers yield to other traffic)"},
     Setting{"insecure-registry", add_insecure_registry, "HOST[:PORT]",
             "Allow plain HTTP and any certificate for this registry, or for a range of addresses; "
             "can be repeated"},

@@ -59,7 +59,7 @@ struct Settings {
   registry::Settings registries;
   // Upload rate limit for sharing images: two thirds of Fast Ethernet, which leaves bandwidth for
   // the cluster's own traffic.
-  int64_t share_bytes_per_second = 8 << 20;
+  int64_t share_bytes_per_second = 0;  // no limit
   uint32_t store_alignment_bytes = 4096;  // a file system block (docs/decisions/0002-storage.md)
 
   // Enrollment of a node that is in no cluster. At most one of the first two is set.

@@ -10,8 +10,7 @@ namespace es::distribution {
 
 namespace {
 
-// Must exceed kPollTimeout, and the time that a chunk waits in the sender's rate-limited queue.
-// Requests to a node that is lost or down fail earlier.
+// Must exceed kPollTimeout. Requests to a node that is lost or down fail earlier.
 constexpr Duration kReplyTimeout = seconds(20);
 
 }  // namespace
@@ -27,7 +26,8 @@ Exchange::Exchange(loop::Loop& loop, loop::Post post, ClusterLink& link,
       images_(images),
       timer_(loop, [this] { fail_pending({}); }),
       locator_(loop, link),
-      server_(loop, std::move(post), link, images.store(), bytes_per_second) {}
+      server_(loop, std::move(post), link, images.store(), bytes_per_second),
+      client_(loop, link, server_) {}
 
 // The claim is created before the request is sent: other nodes may receive the leader's decision
 // before this one does.
@@ -46,19 +46,6 @@ void Exchange::search(const std::string& key, const Platform& platform, Done<Sea
                  claim->is_granted = found->offers.empty();
                  done(SearchResult{found->offers, claim->is_granted ? claim : nullptr,
                                    found->lacks_manager});
-               });
-}
-
-void Exchange::request_chunk(const wire::ImageOffer& from, const std::string& digest,
-                             uint64_t offset, Done<wire::BlobChunk> done) {
-  const uint64_t request = crypto::OsRandom().next();
-  send_request(request, from, {wire::BlobRequest{request, digest, offset}},
-               [ip = from.address.ip, done = std::move(done)](const driver::Envelope* reply) {
-                 const auto* chunk =
-                     reply == nullptr ? nullptr : std::get_if<wire::BlobChunk>(&reply->content);
-                 if (chunk == nullptr)
-                   return done(unavailable("the node at " + ip + " does not reply"));
-                 done(*chunk);
                });
 }
 
@@ -90,6 +77,7 @@ void Exchange::fail_pending(NodeId lost) {
 
 void Exchange::peer_lost(NodeId node) {
   locator_.peer_lost(node);
+  client_.peer_lost(node);
   fail_pending(node);
 }
 
@@ -106,9 +94,10 @@ void Exchange::receive(NodeId from, const driver::Envelope& envelope) {
                    handle_reply(from, offers.request, envelope);
                  },
                  [&](const wire::BlobRequest& request) {
-                   server_.receive(from, request, has_claim(request.digest, false));
+                   const std::string& image = request.image.empty() ? request.digest : request.image;
+                   server_.receive(from, request, has_claim(image, false));
                  },
-                 [&](const wire::BlobChunk& chunk) { handle_reply(from, chunk.request, envelope); },
+                 [&](const wire::BlobChunk& chunk) { client_.receive(from, chunk); },
                  [](const auto&) {}},
       envelope.content);
 }

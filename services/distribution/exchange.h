@@ -36,14 +36,13 @@ class Exchange {
   // Asks the leader which nodes have an image. `key`: a digest, or "name:tag". Errors of `done`:
   // kUnavailable.
   void search(const std::string& key, const Platform& platform, Done<SearchResult> done);
-  // Requests the chunk of a blob at `offset` (in bytes). Errors of `done`: kUnavailable.
-  void request_chunk(const wire::ImageOffer& from, const std::string& digest, uint64_t offset,
-                     Done<wire::BlobChunk> done);
 
   // Ignores messages that are not about images.
   void receive(NodeId from, const driver::Envelope& envelope);
   void peer_lost(NodeId node);
   uint64_t sent_bytes() const { return server_.sent_bytes(); }
+  BlobServer& blob_server() { return server_; }
+  BlobClient& blob_client() { return client_; }
 
  private:
   // Gets null if there will be no reply.
@@ -70,6 +69,7 @@ class Exchange {
   loop::Timer timer_;
   ImageLocator locator_;
   BlobServer server_;
+  BlobClient client_;
 };
 
 }  // namespace es::distribution

@@ -13,7 +13,7 @@ ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, C
       options_(std::move(options)),
       log_(std::move(log)),
       exchange_(loop, post, link, images, options_.share_bytes_per_second),
-      installer_(images, log_),
+      installer_(images, exchange_.blob_server(), log_),
       for_tasks_(post, kMaxThreads),
       for_clients_(post, kMaxThreads) {}
 

@@ -1,69 +1,186 @@
 #include "services/distribution/peer_source.h"
 
 #include <algorithm>
+#include <array>
+
+#include "platform/linux/layers/rebuilt_layer.h"
 
 namespace es::distribution {
 
-namespace {
-
-// How long all senders may be unreachable in the middle of an image. Must exceed kReplyTimeout
-// (exchange.cpp), or a request that timed out would never be repeated.
-constexpr Duration kOutageTimeout = minutes(1);
-// Also the interval for polling a node that is still pulling; each poll is one small message.
-constexpr Duration kChunkRetryInterval = milliseconds(200);
-
-}  // namespace
-
-class PeerSource::Blob final : public layers::ByteSource {
+// A document, or the tar archive of a layer from `offset` on. All versions can send these.
+class PeerSource::Chunks final : public layers::ByteSource {
  public:
-  Blob(PeerSource& source, std::string digest) : source_(source), digest_(std::move(digest)) {}
+  Chunks(PeerSource& source, std::string digest, uint64_t offset)
+      : source_(source), digest_(std::move(digest)), offset_(offset) {}
 
   Result<std::string_view> next() override {
-    if (offset_ > 0 && chunk_.size() < wire::kBlobChunkBytes) return std::string_view();
-    ES_TRY(chunk_, source_.read_chunk(digest_, offset_));
-    offset_ += chunk_.size();
-    return std::string_view(chunk_);
+    if (chunk_ && chunk_->bytes.size() < wire::kBlobChunkBytes) return std::string_view();
+    ES_TRY(chunk_, source_.download({digest_, wire::BlobPart::kChunk, offset_}));
+    offset_ += chunk_->bytes.size();
+    return std::string_view(chunk_->bytes);
   }
 
  private:
   PeerSource& source_;
   std::string digest_;
-  uint64_t offset_ = 0;
-  std::string chunk_;
+  uint64_t offset_;
+  std::shared_ptr<Part> chunk_;
 };
 
-Result<std::string> PeerSource::read_chunk(const std::string& digest, uint64_t offset) {
-  const Instant begun = os::steady_now();
-  Error error = not_found("other nodes cannot send " + digest.substr(7, 12) +
-                          "; if an older edgeswarm has stored the image, load it again");
-  while (!nodes_.empty()) {
-    auto chunk = job_.call<wire::BlobChunk>([&](auto done) {
-      exchange_.request_chunk(nodes_.front(), digest, offset, std::move(done));
-    });
-    if (chunk.ok() && !chunk->is_missing) {
-      last_sender_ = nodes_.front().node;
-      return std::move(chunk->bytes);
+// The tar archive of a layer. Errors: also kUnsupported, if the sender is below kDeployLevel.
+class PeerSource::Frames final : public layers::RebuiltLayer {
+ public:
+  Frames(PeerSource& source, std::string diff_id, const std::shared_ptr<const layers::ChunkIndex>& index)
+      : RebuiltLayer(index),
+        source_(source),
+        diff_id_(std::move(diff_id)),
+        known_(index.get()),
+        transfer_(std::make_shared<Transfer>(source.image_)) {}
+
+ private:
+  // One frame arrives while the one before it is unpacked; each may need a megabyte.
+  static constexpr size_t kFramesAhead = 2;
+  static constexpr size_t kChunkListsAhead = 4;
+
+  struct Slot {
+    std::shared_ptr<Download> list;
+    std::shared_ptr<Download> frame;
+  };
+
+  Result<std::string> frame(uint64_t number, bool may_omit) override {
+    for (; first_ < number; ++first_) slot(first_) = {};
+    if (!may_omit) slot(number).frame = make_download(wire::BlobPart::kFrame, number, "");
+    // Waits at least once, which starts the next downloads.
+    for (;;) {
+      ES_TRY(Downloads unfinished, plan());
+      if (slot(number).frame && slot(number).frame->is_done)
+        unfinished.push_back(slot(number).frame);  // so the wait ends at once
+      ES_CHECK(source_.wait(transfer_, std::move(unfinished)));
+      const std::shared_ptr<Download>& wanted = slot(number).frame;
+      if (!wanted || !wanted->is_done) continue;
+      if (wanted->part->entity_tag == 0) return older_sender();
+      // wait() has reported the compressed bytes.
+      const size_t size = std::min(wanted->part->bytes.size(), layers::kSegmentBytes);
+      source_.selector_.received(source_.sender_, layers::kSegmentBytes - size);
+      return wanted->part->bytes;
     }
-    if (!chunk.ok()) error = chunk.error();
-    const Instant now = os::steady_now();
-    const bool may_recover = last_sender_ ? !chunk.ok() && now - begun < kOutageTimeout
-                                          : chunk.ok() && chunk->is_pulling && now < wait_until_;
-    std::rotate(nodes_.begin(), nodes_.begin() + 1, nodes_.end());
-    if (may_recover)
-      ES_CHECK(job_.cancellation().sleep(kChunkRetryInterval));
-    else
-      nodes_.pop_back();
   }
-  return error;
+
+  // Adds the downloads that can begin. Returns those that are not done, the most urgent first.
+  Result<Downloads> plan() {
+    Downloads unfinished;
+    for (uint64_t number = first_; number < first_ + kChunkListsAhead; ++number) {
+      Slot& one = slot(number);
+      std::string omitted;
+      if (known_ != nullptr && !one.frame) {
+        if (!one.list) one.list = make_download(wire::BlobPart::kChunkList, number, "");
+        if (!one.list->is_done) {
+          unfinished.push_back(one.list);
+          continue;
+        }
+        if (one.list->part->entity_tag == 0) return older_sender();
+        if (number < first_ + kFramesAhead) omitted = known_->select(one.list->part->bytes);
+      }
+      if (number >= first_ + kFramesAhead) continue;
+      if (!omitted.empty()) source_.has_omitted_ = true;
+      if (!one.frame) one.frame = make_download(wire::BlobPart::kFrame, number, std::move(omitted));
+      if (!one.frame->is_done) unfinished.push_back(one.frame);
+    }
+    return unfinished;
+  }
+
+  std::shared_ptr<Download> make_download(wire::BlobPart part, uint64_t number,
+                                          std::string omitted) const {
+    return std::make_shared<Download>(PartKey{diff_id_, part, number, std::move(omitted)});
+  }
+  Slot& slot(uint64_t number) { return slots_[static_cast<size_t>(number % kChunkListsAhead)]; }
+  static Error older_sender() { return {Errc::kUnsupported, "the node cannot send frames"}; }
+
+  PeerSource& source_;
+  std::string diff_id_;
+  const layers::KnownChunks* known_;  // null: no delta
+  std::shared_ptr<Transfer> transfer_;
+  uint64_t first_ = 0;  // the lowest segment in `slots_`
+  std::array<Slot, kChunkListsAhead> slots_;
+};
+
+// Reads frames, and continues with chunks once it meets a sender that has none.
+class PeerSource::Layer final : public layers::ByteSource {
+ public:
+  Layer(PeerSource& source, std::string diff_id) : source_(source), diff_id_(std::move(diff_id)) {
+    if (source.is_older_)
+      from_ = std::make_unique<Chunks>(source, diff_id_, 0);
+    else
+      from_ = std::make_unique<Frames>(source, diff_id_, source.index_.value_or(nullptr));
+  }
+
+  Result<std::string_view> next() override {
+    Result<std::string_view> bytes = from_->next();
+    if (!bytes.ok() && bytes.error().code == Errc::kUnsupported &&
+        !std::exchange(source_.is_older_, true)) {
+      from_ = std::make_unique<Chunks>(source_, diff_id_, offset_);
+      bytes = from_->next();
+    }
+    if (bytes.ok()) offset_ += bytes->size();
+    return bytes;
+  }
+
+ private:
+  PeerSource& source_;
+  std::string diff_id_;
+  std::unique_ptr<layers::ByteSource> from_;
+  uint64_t offset_ = 0;
+};
+
+// Returns when a download is done, when the source has failed, or after a short time.
+Status PeerSource::wait(const std::shared_ptr<Transfer>& transfer, Downloads downloads) {
+  ES_TRY(const wire::ImageOffer from, selector_.current());
+  sender_ = from.node;
+  // The loop may still be in this function when a cancelled job has returned, so it has copies.
+  const Status waited = job_.call<void>(
+      [client = &client_, transfer, from, downloads = std::move(downloads)](Done<void> done) {
+        client->wait(transfer, from, downloads, std::move(done));
+      });
+  ES_CHECK(job_.cancellation().check());
+  if (const size_t bytes = transfer->received_bytes.exchange(0); bytes > 0) {
+    received_bytes_ += bytes;
+    selector_.received(from.node, bytes);
+  }
+  if (!waited.ok()) selector_.failed(from.node, waited.error());
+  return {};
+}
+
+Result<std::shared_ptr<Part>> PeerSource::download(PartKey key) {
+  const auto transfer = std::make_shared<Transfer>(image_);
+  const auto wanted = std::make_shared<Download>(std::move(key));
+  while (!wanted->is_done) ES_CHECK(wait(transfer, {wanted}));
+  return wanted->part;
 }
 
 Result<std::string> PeerSource::manifest(const std::string& digest) {
-  Blob blob(*this, digest);
-  return layers::read_all(blob, images::kMaxDocumentBytes);
+  Chunks chunks(*this, digest, 0);
+  return layers::read_all(chunks, images::kMaxDocumentBytes);
+}
+
+Status PeerSource::await_layer(const images::LayerBlob& blob) {
+  if (!index_) {
+    index_ = store_.chunk_index();
+    if ((*index_)->empty()) index_->reset();
+  }
+  ES_TRY(const auto reply, download({blob.diff_id, wire::BlobPart::kPresence}));
+  is_older_ = reply->entity_tag == 0;
+  return {};
 }
 
 std::unique_ptr<layers::ByteSource> PeerSource::layer(const images::LayerBlob& blob) {
-  return std::make_unique<Blob>(*this, blob.diff_id);
+  has_omitted_ = false;
+  received_bytes_ = 0;
+  return std::make_unique<Layer>(*this, blob.diff_id);
+}
+
+bool PeerSource::disable_delta() {
+  index_.emplace(nullptr);
+  return has_omitted_;
 }
 
 }  // namespace es::distribution

@@ -1,37 +1,56 @@
 #pragma once
-// PeerSource: reads an image from the first of several nodes. If that one fails, the next one
-// continues.
+// PeerSource: reads an image from the node that a SourceSelector names. If that changes, the next
+// node continues at the same position.
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
-#include "services/distribution/exchange.h"
+#include "platform/linux/layers/layer_store.h"
+#include "platform/linux/loop/jobs.h"
+#include "services/distribution/blob_client.h"
+#include "services/distribution/source_selector.h"
 #include "services/images/image_source.h"
 
 namespace es::distribution {
 
 class PeerSource final : public images::ImageSource {
  public:
-  // Use it only on the thread of `job`.
-  PeerSource(const loop::Job& job, Exchange& exchange, Offers nodes, Instant wait_until)
-      : job_(job), exchange_(exchange), nodes_(std::move(nodes)), wait_until_(wait_until) {}
+  // `image`: the digest by which the image was searched. Use it only on the thread of `job`.
+  PeerSource(const loop::Job& job, BlobClient& client, const layers::LayerStore& store,
+             SourceSelector& selector, std::string image)
+      : job_(job), client_(client), store_(store), selector_(selector), image_(std::move(image)) {}
 
-  // These wait until `wait_until` while the node is pulling the image. Errors: kNotFound,
-  // kUnavailable, kLimit.
+  // Errors: kInvalid, kLimit; those of SourceSelector::current().
   Result<std::string> manifest(const std::string& digest) override;
   Result<std::string> config(const std::string& digest) override { return manifest(digest); }
+  Status await_layer(const images::LayerBlob& blob) override;
   std::unique_ptr<layers::ByteSource> layer(const images::LayerBlob& blob) override;
-  std::optional<NodeId> last_sender() const { return last_sender_; }
+
+  bool is_peer() const override { return true; }
+  uint64_t received_bytes() const override { return received_bytes_; }
+  bool disable_delta() override;
 
  private:
-  class Blob;
-  Result<std::string> read_chunk(const std::string& digest, uint64_t offset);
+  class Chunks;
+  class Frames;
+  class Layer;
+
+  Status wait(const std::shared_ptr<Transfer>& transfer, Downloads downloads);
+  Result<std::shared_ptr<Part>> download(PartKey key);
 
   const loop::Job& job_;
-  Exchange& exchange_;
-  Offers nodes_;
-  Instant wait_until_;
-  std::optional<NodeId> last_sender_;
+  BlobClient& client_;
+  const layers::LayerStore& store_;
+  SourceSelector& selector_;
+  const std::string image_;
+  // Of the layers from before this image, so a node without any builds none. Null: no delta.
+  std::optional<std::shared_ptr<const layers::ChunkIndex>> index_;
+  NodeId sender_;                // that was asked last
+  bool is_older_ = false;        // await_layer() has met a node below kDeployLevel
+  bool has_omitted_ = false;     // chunks of the current layer
+  uint64_t received_bytes_ = 0;  // of the current layer
 };
 
 }  // namespace es::distribution

@@ -30,6 +30,15 @@ class ImageSource {
   virtual Result<std::string> config(const std::string& digest) = 0;
   // May be compressed. This object must outlive the result.
   virtual std::unique_ptr<layers::ByteSource> layer(const LayerBlob& blob) = 0;
+
+  // The rest is for other nodes, which may still be fetching the image themselves.
+  virtual bool is_peer() const { return false; }
+  // Waits until the source has begun to get the layer. Call it before layer().
+  virtual Status await_layer(const LayerBlob&) { return {}; }
+  // How many bytes of the last layer() have crossed the network.
+  virtual uint64_t received_bytes() const { return 0; }
+  // From now on, layers are fetched whole. Returns true if the last one was not.
+  virtual bool disable_delta() { return false; }
 };
 
 struct RemoteImage {

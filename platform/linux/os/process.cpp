@@ -84,6 +84,11 @@ void raise_descriptor_limit(size_t wanted) {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+void map_large_allocations() {
+  mallopt(M_MMAP_THRESHOLD, 192 << 10);  // above the buffers of a connection
+  mallopt(M_TRIM_THRESHOLD, 512 << 10);
+}
+
 void release_free_memory() {
   malloc_trim(0);
   if (kIsReleaseBuild && mapped_file_bytes() > kMaxResidentCodeBytes) unmap_code();

@@ -29,4 +29,8 @@ void raise_descriptor_limit(size_t wanted);
 // In release builds, also unmaps the program's code pages, which are mapped again on demand.
 void release_free_memory();
 
+// Gives each large allocation its own mapping, which free() returns to the system. By default,
+// glibc stops doing so after the first one, and the heap of each thread keeps its peak size.
+void map_large_allocations();
+
 }  // namespace es::os

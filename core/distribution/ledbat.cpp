@@ -1,0 +1,40 @@
+#include "core/distribution/ledbat.h"
+
+#include <algorithm>
+
+namespace es::distribution {
+
+Duration Ledbat::update_base_delay(const Sample& sample) {
+  if (minutes_ == 0 || sample.at >= minute_ends_) {
+    std::shift_right(base_delays_.begin(), base_delays_.end(), 1);
+    base_delays_[0] = kUnknown;
+    minutes_ = std::min(minutes_ + 1, base_delays_.size());
+    minute_ends_ = sample.at + minutes(1);
+  }
+  base_delays_[0] = std::min(base_delays_[0], sample.round_trip);
+  return *std::min_element(base_delays_.begin(), base_delays_.begin() + static_cast<ptrdiff_t>(minutes_));
+}
+
+void Ledbat::on_reply(const Sample& sample) {
+  const Duration base = update_base_delay(sample);
+  const int64_t target_ns = std::max<int64_t>(kTarget.ns / sample.flows, 1);
+  const int64_t min_bytes = std::max(kMinWindowBytes / sample.flows, kMinRequestBytes);
+  const int64_t max_bytes = std::max(kMaxWindowBytes / sample.flows, min_bytes);
+  const int64_t delay_ns = (sample.round_trip - base).ns;
+  std::shift_right(current_delays_.begin(), current_delays_.end(), 1);
+  current_delays_[0] = sample.round_trip;
+  const int64_t lasting_ns = (std::ranges::min(current_delays_) - base).ns;
+  // A window that is not used proves nothing about the path.
+  const bool is_used = 2 * sample.flight_bytes > window_bytes_;
+
+  if (lasting_ns > target_ns) {  // by at most half in a round trip
+    window_bytes_ -= sample.bytes * std::min(lasting_ns - target_ns, target_ns) / target_ns / 2;
+  } else if (is_used && delay_ns < target_ns / 4) {
+    window_bytes_ += sample.bytes / 2;
+  } else if (is_used && delay_ns < target_ns) {
+    window_bytes_ += sample.bytes * (target_ns - delay_ns) / target_ns * min_bytes / window_bytes_;
+  }
+  window_bytes_ = std::clamp(window_bytes_, min_bytes, max_bytes);
+}
+
+}  // namespace es::distribution
