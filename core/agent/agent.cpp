@@ -223,6 +223,14 @@ void Agent::stop_container(LocalTask& local) {
   effects_.push_back(StopContainer{local.task.id});
 }
 
+void Agent::preparing(Instant now, TaskId id, const std::string& message) {
+  const auto known = tasks_.find(id);
+  if (known == tasks_.end() || known->second.container != ContainerPhase::kPreparing) return;
+  LocalTask& local = known->second;
+  if (message != local.status.message || local.preparation.due() != kNever)
+    local.preparation.set(now, message);
+}
+
 void Agent::prepared(WallTime wall, TaskId id, Result<Prepared> outcome) {
   const auto known = tasks_.find(id);
   if (known == tasks_.end() || known->second.container != ContainerPhase::kPreparing) {

@@ -111,6 +111,8 @@ class Agent {
            !state.reports_missing;
   }
 
+  // Sets the status message of a task that is being prepared, after a delay (PreparationMessage).
+  void preparing(Instant now, TaskId task, const std::string& message);
   // The results of MountImage, of StartContainer and StopContainer, and of ProbeContainer.
   void prepared(WallTime wall, TaskId task, Result<Prepared> outcome);
   void container_event(WallTime wall, TaskId task, const ports::ContainerEvent& event);

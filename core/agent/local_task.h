@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/agent/preparation_message.h"
 #include "core/base/fields.h"
 #include "core/base/time.h"
 #include "core/model/task.h"
@@ -70,6 +71,8 @@ struct LocalTask {
   Instant waiting_since = kNever;
   Instant stable_at = kNever;
   std::vector<Instant> restarted_at;  // only for a policy with a window
+
+  PreparationMessage preparation = {};
 
   // Call this when `status` is a new observation.
   void mark_unreported() {

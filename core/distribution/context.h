@@ -29,8 +29,9 @@ class View {
   virtual bool is_down(NodeId node) const = 0;
   // The key by which a node searches for the image of a task.
   virtual std::string key_of(const std::string& reference) const = 0;
-  // Describes the complete image that this node has for the key, if any.
-  virtual std::optional<wire::ImageOffer> find(const wire::ImageSearch& search) const = 0;
+  // Describes the complete image that this node has for the key: one offer, or none. It is foreign
+  // if a user has given the name only to an image that does not suit the platform.
+  virtual Offers own_offers(const wire::ImageSearch& search) const = 0;
 };
 
 // The owner sends it in order, also to this node, and calls peer_lost() if it cannot.

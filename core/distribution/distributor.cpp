@@ -15,7 +15,7 @@ bool is_same_image(const wire::ImageSearch& a, const wire::ImageSearch& b) {
 }  // namespace
 
 FetchId Distributor::start(FetchRequest request) {
-  Fetch& fetch = fetches_[++last_id_];
+  Entry& fetch = fetches_[++last_id_];
   fetch.search = {0, std::move(request.key), std::move(request.platform)};
   fetch.search.cannot_pull = !request.has_registry;
   if (!is_digest(fetch.search.key))
@@ -26,15 +26,14 @@ FetchId Distributor::start(FetchRequest request) {
 // An older leader would take a node that passes on data for one that pulls, and a foreign image for
 // one that the requester can run.
 void Distributor::receive(NodeId from, const wire::ImagePoll& poll) {
-  std::optional<wire::ImageOffer> offer = context_.view.find(poll.search);
+  Offers own = context_.view.own_offers(poll.search);
   for (const auto& [id, fetch] : fetches_) {
-    if (fetch.download && is_same_image(fetch.search, poll.search) && (!offer || offer->is_foreign))
-      offer = fetch.download->offer();
+    if (!own.empty() || !fetch.download || !is_same_image(fetch.search, poll.search)) continue;
+    if (auto offer = fetch.download->offer()) own.push_back(std::move(*offer));
   }
-  wire::ImageOffers reply{poll.search.request, {}};
-  if (offer && (poll.search.is_tracked || (is_root(*offer) && !offer->is_foreign)))
-    reply.offers.push_back(std::move(*offer));
-  context_.outgoing.push_back({from, {}, std::move(reply)});
+  if (!own.empty() && !poll.search.is_tracked && (!is_root(own[0]) || own[0].is_foreign))
+    own.clear();
+  context_.outgoing.push_back({from, {}, wire::ImageOffers{poll.search.request, std::move(own)}});
 }
 
 void Distributor::receive(NodeId from, const wire::ImageOffers& offers) {
@@ -53,33 +52,33 @@ void Distributor::peer_lost(NodeId node) {
   }
 }
 
-Download* Distributor::find_download(FetchId id) {
+ImageDownload* Distributor::find_download(FetchId id) {
   const auto found = fetches_.find(id);
   return found == fetches_.end() || !found->second.download ? nullptr : &*found->second.download;
 }
 
 void Distributor::resolved(FetchId id, const Result<std::string>& digest) {
-  if (Download* download = find_download(id))
+  if (ImageDownload* download = find_download(id))
     return download->resolved(digest.ok() ? Status() : digest.error());
   const auto found = fetches_.find(id);
   if (found != fetches_.end() && found->second.lookup) found->second.lookup->resolved(digest);
 }
 
 void Distributor::transferred(FetchId id, const Status& status) {
-  if (Download* download = find_download(id)) download->transferred(status);
+  if (ImageDownload* download = find_download(id)) download->transferred(status);
 }
 
 void Distributor::received(FetchId id, NodeId from, uint64_t bytes) {
   context_.received_at = context_.view.now();
-  if (Download* download = find_download(id)) download->received(from, bytes);
+  if (ImageDownload* download = find_download(id)) download->received(from, bytes);
 }
 
 void Distributor::source_failed(FetchId id, NodeId from, const Error& error) {
-  if (Download* download = find_download(id)) download->source_failed(from, error);
+  if (ImageDownload* download = find_download(id)) download->source_failed(from, error);
 }
 
 const wire::ImageOffer* Distributor::source(FetchId id) {
-  const Download* download = find_download(id);
+  const ImageDownload* download = find_download(id);
   return download != nullptr && download->source() ? &*download->source() : nullptr;
 }
 
@@ -114,7 +113,7 @@ Instant Distributor::advance() {
 }
 
 // Returns the outcome if the fetch has ended. Otherwise, lowers `next` to its deadline.
-std::optional<Status> Distributor::advance(FetchId id, Fetch& fetch, Instant& next) {
+std::optional<Status> Distributor::advance(FetchId id, Entry& fetch, Instant& next) {
   if (fetch.lookup) {
     if (!fetch.lookup->outcome()) next = earlier(next, fetch.lookup->advance());
     if (!fetch.lookup->outcome()) return std::nullopt;

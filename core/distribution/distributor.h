@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/distribution/download.h"
+#include "core/distribution/image_download.h"
 #include "core/distribution/name_lookup.h"
 #include "core/distribution/tracker.h"
 
@@ -65,19 +65,19 @@ class Distributor {
   bool is_fetching(const std::string& digest) const;
 
  private:
-  struct Fetch {
+  struct Entry {
     wire::ImageSearch search;  // for the digest, once it is known
     std::optional<NameLookup> lookup;
-    std::optional<Download> download;
+    std::optional<ImageDownload> download;
   };
 
-  Download* find_download(FetchId id);
+  ImageDownload* find_download(FetchId id);
   bool may_download(const wire::ImageSearch& search) const;
-  std::optional<Status> advance(FetchId id, Fetch& fetch, Instant& next);
+  std::optional<Status> advance(FetchId id, Entry& fetch, Instant& next);
 
   Context context_;
   Tracker tracker_{context_};
-  std::map<FetchId, Fetch> fetches_;
+  std::map<FetchId, Entry> fetches_;
   FetchId last_id_ = 0;
 };
 

@@ -21,12 +21,23 @@ Result<std::unique_ptr<Driver>> Driver::start(
 
 Driver::~Driver() {
   *alive_ = false;
+  // A fetch would wait for a leader for ever.
+  if (node_ && ports_.distribution != nullptr) {
+    for (const auto& [id, local] : node_->agent().tasks()) {
+      if (local.container == agent::ContainerPhase::kPreparing) ports_.distribution->cancel(id);
+    }
+  }
   const Error gone = unavailable("this node left its cluster");
   for (auto& [request, done] : std::exchange(commands_, {})) done(gone);
   for (auto& [request, done] : std::exchange(reads_, {})) done(gone);
 }
 
 void Driver::begin() {
+  if (ports_.distribution != nullptr) {
+    ports_.distribution->set_listener([this, alive = alive_](TaskId task, std::string text) {
+      if (*alive) handle(node::TaskPreparing{task, std::move(text)});
+    });
+  }
   arm_renewal(ports_.clock.wall());
   handle(node::Tick{});
 }

@@ -78,6 +78,11 @@ struct StoreReopened {
   Result<ports::Loaded> loaded;
 };
 
+// What a task that is being prepared is doing, or what it waits for; for the user.
+struct TaskPreparing {
+  TaskId task;
+  std::string text;
+};
 struct TaskPrepared {
   TaskId task;
   Result<agent::Prepared> outcome;
@@ -168,7 +173,7 @@ struct PathsProbed {
 struct Tick {};
 
 using EventBody =
-    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync,
+    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
                  Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead,
                  CertificateSigned, SigningRequestMade, CertificateRenewalDue, DescriptionChanged,
                  LeaveRequested, Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,

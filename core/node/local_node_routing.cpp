@@ -39,6 +39,7 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const GossipSync& event) { gossip_.receive_sync(step.now, event.bytes); },
           [&](const ManagersFound& event) { discovery_.managers_found(step, event.managers); },
           [&](const AddressChanged& event) { discovery_.own_address_changed(step, event.address); },
+          [&](const TaskPreparing& event) { agent_.preparing(step.now, event.task, event.text); },
           [&](const TaskPrepared& event) { agent_.prepared(step.wall, event.task, event.outcome); },
           [&](const ContainerProbed& event) {
             agent_.probed(step.now, step.wall, event.task, event.probe);

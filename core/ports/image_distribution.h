@@ -49,6 +49,10 @@ class ImageDistribution {
   virtual void ensure_image(TaskId task, PullRequest request, Done<void> done) = 0;
   // Fails the task's ensure_image() at once, if it is still pending.
   virtual void cancel(TaskId task) = 0;
+  // Replaces the function that hears what a pending ensure_image() is doing, or what it waits for.
+  // It may hear the same message again.
+  using Listener = std::function<void(TaskId task, std::string message)>;
+  virtual void set_listener(Listener listener) = 0;
 
   // Pulls from the registry; `done` gets the digest. Returns a function that cancels the pull.
   virtual std::function<void()> pull(PullRequest request, OnProgress on_progress,

@@ -1,1 +1,1 @@
-es_module(distribution DEPS driver images registry linux_loop)
+es_module(distribution DEPS core_distribution driver images registry linux_loop)

@@ -1,41 +1,42 @@
 #pragma once
-// Exchange: all messages about images between this node and others. It runs on the loop's thread.
+// Exchange: all messages about images between this node and others. It runs the Distributor of the
+// core on the loop's thread.
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 
+#include "core/distribution/distributor.h"
+#include "services/distribution/blob_client.h"
 #include "services/distribution/blob_server.h"
-#include "services/distribution/image_locator.h"
 #include "services/images/local_images.h"
+#include "services/images/reference.h"
 
 namespace es::distribution {
-
-using Offers = std::vector<wire::ImageOffer>;
 
 // True if a user has given the image this tag on this node.
 bool has_own_tag(const ports::Image& image, const std::string& tag);
 
-class Exchange {
+class Exchange final : private View {
  public:
-  Exchange(loop::Loop& loop, loop::Post post, ClusterLink& link, images::LocalImages& images,
-           int64_t bytes_per_second);
+  class Worker {
+   public:
+    virtual ~Worker() = default;
+    // May call any function of the exchange. The fetch may have been cancelled.
+    virtual void execute(const Action& action) = 0;
+  };
 
-  // While a claim exists, other nodes wait for this one instead of going to the registry. It can be
-  // destroyed on any thread.
-  struct Claim {
-    std::string digest;
-    bool is_granted = false;  // no other node had the image
-  };
-  struct SearchResult {
-    Offers offers;
-    std::shared_ptr<Claim> claim;  // if there are no offers
-    bool lacks_manager = false;
-  };
-  // Asks the leader which nodes have an image. `key`: a digest, or "name:tag". Errors of `done`:
-  // kUnavailable.
-  void search(const std::string& key, const Platform& platform, Done<SearchResult> done);
+  Exchange(loop::Loop& loop, loop::Post post, ClusterLink& link, images::LocalImages& images,
+           int64_t bytes_per_second, Worker& worker);
+
+  Distributor& distributor() { return distributor_; }
+  // Call this after a change of distributor(). Sends its messages, and executes its actions.
+  void advance();
+  // Calls `done` when the fetch has a source, possibly at once; never after cancel(), or after
+  // another call for the same fetch.
+  void await_source(FetchId id, Done<wire::ImageOffer> done);
+  // Forgets a fetch, whether it has ended or not.
+  void cancel(FetchId id);
 
   // Ignores messages that are not about images.
   void receive(NodeId from, const driver::Envelope& envelope);
@@ -45,29 +46,22 @@ class Exchange {
   BlobClient& blob_client() { return client_; }
 
  private:
-  // Gets null if there will be no reply.
-  using OnReply = std::function<void(const driver::Envelope*)>;
-  struct PendingRequest {
-    NodeId to;
-    Instant deadline;
-    OnReply on_reply;
-  };
-
-  void send_request(uint64_t request, const wire::ImageOffer& to, const driver::Envelope& message,
-                    OnReply on_reply);
-  void handle_reply(NodeId from, uint64_t request, const driver::Envelope& reply);
-  void fail_pending(NodeId lost);
-  Offers own_offers(const wire::ImageSearch& search) const;
-  bool has_claim(const std::string& digest, bool must_be_granted) const;
+  // View
+  Instant now() const override { return loop_.now(); }
+  std::optional<NodeId> leader() const override { return link_.leader(); }
+  const state::Tables* tables() const override { return link_.tables(); }
+  bool is_down(NodeId node) const override { return link_.is_down(node); }
+  std::string key_of(const std::string& reference) const override;
+  Offers own_offers(const wire::ImageSearch& search) const override;
 
   loop::Loop& loop_;
   ClusterLink& link_;
   images::LocalImages& images_;
-  // By request number; one for each running or recently cancelled job.
-  std::map<uint64_t, PendingRequest> pending_;
-  std::vector<std::weak_ptr<Claim>> claims_;
+  Worker& worker_;
+  Distributor distributor_;
+  std::map<FetchId, Done<wire::ImageOffer>> awaiting_source_;
+  bool is_advancing_ = false;
   loop::Timer timer_;
-  ImageLocator locator_;
   BlobServer server_;
   BlobClient client_;
 };

@@ -6,15 +6,31 @@
 
 namespace es::distribution {
 
+namespace {
+
+// Pre: the reference is valid, or an image ID.
+FetchRequest fetch_request_of(const ports::PullRequest& request,
+                              const std::optional<ports::Image>& here) {
+  if (is_digest(request.reference)) return {request.reference, request.platform, false};
+  const images::RemoteName name = images::RemoteName::parse(request.reference).value();
+  if (!name.digest.empty()) return {name.digest, request.platform};
+  FetchRequest by_name{name.repository + ":" + name.tag, request.platform};
+  if (here) by_name.copy = LocalCopy{here->id, here->digests};
+  return by_name;
+}
+
+}  // namespace
+
 ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
                                      images::LocalImages& images, DistributionOptions options,
                                      Logger log)
     : images_(images),
       options_(std::move(options)),
       log_(std::move(log)),
-      exchange_(loop, post, link, images, options_.share_bytes_per_second),
+      exchange_(loop, post, link, images, options_.share_bytes_per_second, *this),
       installer_(images, exchange_.blob_server(), log_),
       for_tasks_(post, kMaxThreads),
+      for_registries_(post, kMaxThreads),
       for_clients_(post, kMaxThreads) {}
 
 void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Done<void> done) {
@@ -29,18 +45,70 @@ void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Do
   });
   if (pending == pending_pulls_.end()) {
     pending = pending_pulls_.insert(pending, {std::move(request), 0, {}});
-    pending->job = for_tasks_.start(
-        [this, here, wanted = pending->request](const loop::Job& job) {
-          return Fetch(job, context_, wanted).for_task(here);
-        },
-        [this, pending](Status fetched) { finish(pending, std::move(fetched)); });
+    pending->fetch = exchange_.distributor().start(fetch_request_of(pending->request, here));
   }
   pending->tasks.emplace(task, std::move(done));
+  if (listener_ && !pending->message.empty()) listener_(task, pending->message);
+  exchange_.advance();
+}
+
+void ImageDistribution::execute(const Action& action) {
+  const auto pending = std::ranges::find(pending_pulls_, action.fetch, &PendingPull::fetch);
+  if (pending == pending_pulls_.end()) return;
+  switch (action.kind) {
+    case Action::Kind::kAskRegistry:
+      pending->registry_job = for_registries_.start<std::string>(
+          [this, wanted = pending->request, digest = action.text](const loop::Job& job) {
+            return Fetch(job, context_, wanted, digest).resolve();
+          },
+          [this, id = action.fetch](const Result<std::string>& digest) {
+            exchange_.distributor().resolved(id, digest);
+            exchange_.advance();
+          });
+      return;
+    case Action::Kind::kPull:
+    case Action::Kind::kCopy:
+      return start_transfer(*pending, action);
+    case Action::Kind::kStop:
+      return for_tasks_.cancel(pending->transfer_job);
+    case Action::Kind::kReport: {
+      pending->message = action.text;
+      std::vector<TaskId> tasks;  // the listener may cancel them
+      for (const auto& [task, done] : pending->tasks) tasks.push_back(task);
+      for (const TaskId task : tasks) {
+        if (listener_) listener_(task, action.text);
+      }
+      return;
+    }
+    case Action::Kind::kFinish:
+      return finish(pending, action.status);
+  }
+}
+
+void ImageDistribution::start_transfer(PendingPull& pending, const Action& action) {
+  for_tasks_.cancel(pending.transfer_job);
+  pending.transfer_job = for_tasks_.start(
+      [this, wanted = pending.request, action](const loop::Job& job) {
+        Fetch fetch(job, context_, wanted, action.text);
+        return action.kind == Action::Kind::kPull ? fetch.pull() : fetch.copy(action.fetch);
+      },
+      [this, id = action.fetch](const Status& status) {
+        exchange_.distributor().transferred(id, status);
+        exchange_.advance();
+      });
+}
+
+ImageDistribution::PendingPull ImageDistribution::remove(std::list<PendingPull>::iterator pending) {
+  PendingPull removed = std::move(*pending);
+  pending_pulls_.erase(pending);
+  for_tasks_.cancel(removed.transfer_job);
+  for_registries_.cancel(removed.registry_job);
+  exchange_.cancel(removed.fetch);
+  return removed;
 }
 
 void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status fetched) {
-  const PendingPull ended = std::move(*pending);
-  pending_pulls_.erase(pending);
+  const PendingPull ended = remove(pending);
   const std::string& reference = ended.request.reference;
   if (!fetched.ok() && images_.find(reference)) {  // as Docker does
     log_.warn("cannot update image; using the local copy",
@@ -57,10 +125,7 @@ void ImageDistribution::cancel(TaskId task) {
       pending_pulls_, [&](const PendingPull& one) { return one.tasks.contains(task); });
   if (pending == pending_pulls_.end()) return;
   const auto waiting = pending->tasks.extract(task);
-  if (pending->tasks.empty()) {
-    for_tasks_.cancel(pending->job);
-    pending_pulls_.erase(pending);
-  }
+  if (pending->tasks.empty()) remove(pending);
   waiting.mapped()(unavailable("the task no longer needs its image"));
 }
 

@@ -1,4 +1,4 @@
-#include "core/distribution/download.h"
+#include "core/distribution/image_download.h"
 
 #include <algorithm>
 
@@ -22,20 +22,20 @@ std::string shown_name(const wire::ImageOffer& offer) {
 
 }  // namespace
 
-Download::Download(Context& context, FetchId id, wire::ImageSearch search)
+ImageDownload::ImageDownload(Context& context, FetchId id, wire::ImageSearch search)
     : context_(context), id_(id), search_(std::move(search)) {
   progress_.at = context.view.now();
 }
 
-std::optional<wire::ImageOffer> Download::offer() const {
-  if (!source_ && transfer_ != Transfer::kPull && registry_ != Registry::kAsked)
+std::optional<wire::ImageOffer> ImageDownload::offer() const {
+  if (!source_ && mode_ != Mode::kPull && registry_ != Registry::kAsked)
     return std::nullopt;
   wire::ImageOffer own;
   if (source_) own.source = source_->node;
   return own;
 }
 
-Instant Download::advance() {
+Instant ImageDownload::advance() {
   const Instant now = context_.view.now();
   if (source_ && now >= progress_.window_end) check_progress();
   if (now >= search_at_) search(true);
@@ -43,7 +43,7 @@ Instant Download::advance() {
   return std::min({search_at_, query_.next_check(now), source_ ? progress_.window_end : kNever});
 }
 
-void Download::search(bool may_pull) {
+void ImageDownload::search(bool may_pull) {
   search_at_ = kNever;
   if (is_exhausted()) return on_no_source();
   history_.describe(search_);
@@ -52,7 +52,7 @@ void Download::search(bool may_pull) {
   query_.send(context_, std::move(sent));
 }
 
-void Download::on_no_reply() {
+void ImageDownload::on_no_reply() {
   if (source_) return;
   const Instant now = context_.view.now();
   leaderless_since_ = earlier(leaderless_since_, now);
@@ -62,7 +62,7 @@ void Download::on_no_reply() {
 }
 
 // An older leader lists all roots, and assigns none.
-void Download::receive(NodeId from, const wire::ImageOffers& reply) {
+void ImageDownload::receive(NodeId from, const wire::ImageOffers& reply) {
   if (!query_.take_reply(from, reply)) return;
   leaderless_since_ = kNever;
   if (doubt_ == Doubt::kNoLeader) doubt_ = Doubt::kNone;
@@ -83,7 +83,7 @@ void Download::receive(NodeId from, const wire::ImageOffers& reply) {
   on_no_source();
 }
 
-void Download::use_source(const wire::ImageOffer& source) {
+void ImageDownload::use_source(const wire::ImageOffer& source) {
   // What the source was when it was first chosen decides whether it is to blame for its data.
   if (!source_ || source_->node != source.node) {
     source_ = source;
@@ -91,19 +91,19 @@ void Download::use_source(const wire::ImageOffer& source) {
     progress_.window_end = context_.view.now() + kRateWindow;
     progress_.window_bytes = 0;
   }
-  if (transfer_ != Transfer::kCopy) start_copy();
+  if (mode_ != Mode::kCopy) start_copy();
   report("fetching the image from " + shown_name(source));
 }
 
-void Download::start_copy() {
-  transfer_ = Transfer::kCopy;
+void ImageDownload::start_copy() {
+  mode_ = Mode::kCopy;
   progress_.copy_began_at = context_.view.now();
   progress_.has_one_source = true;
   context_.actions.push_back({Action::Kind::kCopy, id_, search_.key});
 }
 
-void Download::received(NodeId from, uint64_t bytes) {
-  if (transfer_ != Transfer::kCopy) return;
+void ImageDownload::received(NodeId from, uint64_t bytes) {
+  if (mode_ != Mode::kCopy) return;
   progress_.at = context_.view.now();
   progress_.has_begun = true;
   setbacks_.failures = 0;
@@ -111,7 +111,7 @@ void Download::received(NodeId from, uint64_t bytes) {
   if (source_ && source_->node == from) progress_.window_bytes += bytes;
 }
 
-void Download::check_progress() {
+void ImageDownload::check_progress() {
   const Instant now = context_.view.now();
   const uint64_t bytes = std::exchange(progress_.window_bytes, 0);
   const uint64_t rate = bytes / static_cast<uint64_t>(kRateWindow.ns / seconds(1).ns);
@@ -134,17 +134,17 @@ void Download::check_progress() {
 
 // The first stall may be the fault of any node above this one, or of a cycle that two leaders have
 // formed.
-void Download::on_stall() {
+void ImageDownload::on_stall() {
   ++setbacks_.restarts;
   setbacks_.last = shown_name(*source_) + " sends nothing";
   if (++setbacks_.stalls > 1) history_.record_failure(source_->node);
   if (!is_from_registry_) history_.require_root();
-  transfer_ = Transfer::kNone;
+  mode_ = Mode::kNone;
   context_.actions.push_back({Action::Kind::kStop, id_});
   drop_source();
 }
 
-void Download::source_failed(NodeId from, const Error& error) {
+void ImageDownload::source_failed(NodeId from, const Error& error) {
   if (!source_ || source_->node != from) return;
   if (!source_->image_id.empty() || progress_.has_begun) setbacks_.last = error.message;
   if (error.code == Errc::kUnavailable) doubt_ = Doubt::kSilentNode;
@@ -153,14 +153,14 @@ void Download::source_failed(NodeId from, const Error& error) {
   drop_source();
 }
 
-void Download::transferred(const Status& status) {
-  const Transfer ended = std::exchange(transfer_, Transfer::kNone);
+void ImageDownload::transferred(const Status& status) {
+  const Mode ended = std::exchange(mode_, Mode::kNone);
   if (status.ok()) {
     outcome_ = status;
     return;
   }
   const Error& error = status.error();
-  if (ended == Transfer::kPull) return on_no_registry(error);
+  if (ended == Mode::kPull) return on_no_registry(error);
   const bool is_wrong_data = error.code == Errc::kInvalid || error.code == Errc::kCorrupt;
   setbacks_.restarts += is_wrong_data ? 1 : kRestartsOfOtherError;
   setbacks_.last = error.message;
@@ -173,34 +173,34 @@ void Download::transferred(const Status& status) {
   drop_source();
 }
 
-void Download::drop_source() {
+void ImageDownload::drop_source() {
   source_.reset();
   query_.close();
   search_at_ = context_.view.now();
 }
 
-bool Download::is_exhausted() const {
+bool ImageDownload::is_exhausted() const {
   return setbacks_.restarts >= kMaxRestarts || setbacks_.failures >= SourceHistory::kMaxNodes;
 }
 
-void Download::on_no_source() {
+void ImageDownload::on_no_source() {
   source_.reset();
   if (search_.cannot_pull) return on_no_registry(not_found("no other node has it"));
   if (registry_ == Registry::kAsked) return;  // resolved() continues
   // A pull would discard the part of a layer that has arrived.
-  if (transfer_ == Transfer::kCopy && progress_.has_begun && registry_ == Registry::kUnknown)
+  if (mode_ == Mode::kCopy && progress_.has_begun && registry_ == Registry::kUnknown)
     return ask_registry();
-  transfer_ = Transfer::kPull;
+  mode_ = Mode::kPull;
   context_.actions.push_back({Action::Kind::kPull, id_, search_.key});
   report("pulling the image from the registry");
 }
 
-void Download::ask_registry() {
+void ImageDownload::ask_registry() {
   registry_ = Registry::kAsked;
   context_.actions.push_back({Action::Kind::kAskRegistry, id_, search_.key});
 }
 
-void Download::resolved(const Status& status) {
+void ImageDownload::resolved(const Status& status) {
   registry_ = status.ok() ? Registry::kHasImage : Registry::kUnknown;
   if (source_) {
     const bool is_idle = context_.view.now() - progress_.at >= kFirstDataTimeout;
@@ -210,11 +210,11 @@ void Download::resolved(const Status& status) {
   }
 }
 
-void Download::on_no_registry(const Error& error) {
+void ImageDownload::on_no_registry(const Error& error) {
   const Instant now = context_.view.now();
   const bool is_permanent =
       error.code == Errc::kInvalid || error.code == Errc::kLimit || error.code == Errc::kUnsupported;
-  const bool is_interrupted = transfer_ == Transfer::kCopy && progress_.has_begun;
+  const bool is_interrupted = mode_ == Mode::kCopy && progress_.has_begun;
   const bool may_return = (doubt_ == Doubt::kSilentNode || is_interrupted) &&
                           now - progress_.at < kSourceOutageTimeout;
   if (is_permanent || setbacks_.restarts >= kMaxRestarts ||
@@ -233,7 +233,7 @@ void Download::on_no_registry(const Error& error) {
   search_at_ = now + retry_backoff_.next();
 }
 
-void Download::report(std::string text) {
+void ImageDownload::report(std::string text) {
   context_.actions.push_back({Action::Kind::kReport, id_, std::move(text)});
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Download: gets the image with one digest for one platform. It asks the leader for a source,
+// ImageDownload: gets the image with one digest for one platform. It asks the leader for a source,
 // replaces one that is lost, slow or sends wrong data, and turns to the registry last.
 
 #include <cstdint>
@@ -26,10 +26,10 @@ constexpr Duration kSourceOutageTimeout = minutes(1);
 // How long a download waits for an election before it turns to the registry.
 constexpr Duration kLeaderTimeout = seconds(5);
 
-class Download {
+class ImageDownload {
  public:
   // `search`: the digest, the platform, and `cannot_pull` if no registry can have the image.
-  Download(Context& context, FetchId id, wire::ImageSearch search);
+  ImageDownload(Context& context, FetchId id, wire::ImageSearch search);
 
   void receive(NodeId from, const wire::ImageOffers& reply);
   void peer_lost(NodeId node) { query_.peer_lost(node); }
@@ -48,7 +48,7 @@ class Download {
   const std::optional<Status>& outcome() const { return outcome_; }
 
  private:
-  enum class Transfer : uint8_t { kNone, kCopy, kPull };
+  enum class Mode : uint8_t { kNone, kCopy, kPull };
   // Whether the registry has the image; asked only to avoid a useless pull, or a useless wait.
   enum class Registry : uint8_t { kUnknown, kAsked, kHasImage };
   // Why there may be a source although none was found.
@@ -94,7 +94,7 @@ class Download {
   SourceHistory history_;
   std::optional<wire::ImageOffer> source_;
   bool is_from_registry_ = false;  // the root above the source pulls
-  Transfer transfer_ = Transfer::kNone;
+  Mode mode_ = Mode::kNone;
   Registry registry_ = Registry::kUnknown;
   Doubt doubt_ = Doubt::kNone;
   Progress progress_;
