@@ -139,7 +139,7 @@ es_test(fuzz.smoke TIMEOUT 1800 NEEDS build.smoke COMMAND ${dev} fuzz --smoke)
 
 # The files that find most in the least time, and pass on a busy machine.
 set(quick_e2e cluster.forming clients.docker_cli network.service_discovery storage.volumes tasks.containers tasks.runtimes
-              tasks.services)
+              tasks.services images.byte_counts)
 # One file of each subject, and all that reach networks, registries, volumes and exec.
 set(sanitized_e2e board.bundles clients.docker_cli cluster.failures images.distribution images.registries
                   network.service_discovery storage.volumes tasks.containers)

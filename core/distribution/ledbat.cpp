@@ -4,26 +4,15 @@
 
 namespace es::distribution {
 
-Duration Ledbat::update_base_delay(const Sample& sample) {
-  if (minutes_ == 0 || sample.at >= minute_ends_) {
-    std::shift_right(base_delays_.begin(), base_delays_.end(), 1);
-    base_delays_[0] = kUnknown;
-    minutes_ = std::min(minutes_ + 1, base_delays_.size());
-    minute_ends_ = sample.at + minutes(1);
-  }
-  base_delays_[0] = std::min(base_delays_[0], sample.round_trip);
-  return *std::min_element(base_delays_.begin(), base_delays_.begin() + static_cast<ptrdiff_t>(minutes_));
-}
-
 void Ledbat::on_reply(const Sample& sample) {
-  const Duration base = update_base_delay(sample);
+  base_delay_ = std::min(base_delay_, sample.round_trip);
   const int64_t target_ns = std::max<int64_t>(kTarget.ns / sample.flows, 1);
   const int64_t min_bytes = std::max(kMinWindowBytes / sample.flows, kMinRequestBytes);
   const int64_t max_bytes = std::max(kMaxWindowBytes / sample.flows, min_bytes);
-  const int64_t delay_ns = (sample.round_trip - base).ns;
+  const int64_t delay_ns = (sample.round_trip - base_delay_).ns;
   std::shift_right(current_delays_.begin(), current_delays_.end(), 1);
   current_delays_[0] = sample.round_trip;
-  const int64_t lasting_ns = (std::ranges::min(current_delays_) - base).ns;
+  const int64_t lasting_ns = (std::ranges::min(current_delays_) - base_delay_).ns;
   // A window that is not used proves nothing about the path.
   const bool is_used = 2 * sample.flight_bytes > window_bytes_;
 

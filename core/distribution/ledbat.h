@@ -2,13 +2,12 @@
 // Ledbat: the congestion window of a transfer that yields to all other traffic, after LEDBAT
 // (RFC 6817). It keeps the queue that the transfer builds at the bottleneck below a target delay.
 //
-// It differs from the RFC in three ways. It runs at the receiver, above TCP, and measures round
+// Unlike in the RFC, it runs at the receiver, above TCP, and measures round
 // trips. Its decrease is multiplicative, as in LEDBAT++, because TCP hides losses from it. And
 // transfers that share a node divide the target and the limits among them: one that starts late
 // takes the queue of the others for its base delay (RFC 6817 §4.4), so their targets add up.
 
 #include <array>
-#include <cstddef>
 #include <cstdint>
 
 #include "core/base/time.h"
@@ -28,7 +27,6 @@ class Ledbat {
   static constexpr int64_t kMinRequestBytes = 1 << 10;
 
   struct Sample {
-    Instant at;
     Duration round_trip;  // without the time that the request has waited at the sender
     int64_t bytes = 0;
     int64_t flight_bytes = 0;  // requested and not received, including `bytes`
@@ -42,13 +40,10 @@ class Ledbat {
  private:
   static constexpr Duration kUnknown = hours(1);
 
-  Duration update_base_delay(const Sample& sample);
-
   int64_t window_bytes_ = kMinRequestBytes;
-  // The shortest round trip in each of the last minutes, the newest first (RFC 6817 §2.4.2).
-  std::array<Duration, 10> base_delays_{};
-  size_t minutes_ = 0;  // entries of base_delays_ that are in use
-  Instant minute_ends_;
+  // The shortest round trip. It never expires, or the transfer's own queue would become part of it
+  // and grow. So use a new object after a pause.
+  Duration base_delay_ = kUnknown;
   // The last round trips, the newest first. A few late replies are noise, not a queue.
   std::array<Duration, 4> current_delays_{kUnknown, kUnknown, kUnknown, kUnknown};
 };

@@ -57,9 +57,8 @@ struct Settings {
   // Absolute path of crun or runc; empty: see runtime::find_oci_runtime()
   std::string runtime;
   registry::Settings registries;
-  // Upload rate limit for sharing images: two thirds of Fast Ethernet, which leaves bandwidth for
-  // the cluster's own traffic.
-  int64_t share_bytes_per_second = 0;  // no limit
+  // Upload rate limit for sharing images; 0: none.
+  int64_t share_bytes_per_second = 0;
   uint32_t store_alignment_bytes = 4096;  // a file system block (docs/decisions/0002-storage.md)
 
   // Enrollment of a node that is in no cluster. At most one of the first two is set.

@@ -155,7 +155,7 @@ void BlobClient::update_window(const Request& request, const wire::BlobChunk& re
   Sender& sender = senders_[request.to];
   const Duration round_trip = now - request.sent_at - microseconds(reply.waited_us);
   if (reply.entity_tag != 0 && round_trip > Duration()) {
-    sender.window.on_reply({now, round_trip, static_cast<int64_t>(reply.bytes.size()),
+    sender.window.on_reply({round_trip, static_cast<int64_t>(reply.bytes.size()),
                             sender.flight_bytes,
                             std::max<int64_t>({1, reply.receivers, active_senders})});
   }

@@ -1,4 +1,4 @@
-"""Docker Swarm on two machines of a lab, to compare with."""
+"""Docker Swarm on machines of a lab, to compare with."""
 import os
 import subprocess
 
@@ -9,9 +9,13 @@ NETWORK = "peers"
 
 
 class DockerEngines:
-    """`root`: an unpacked docker.io with what it needs (toolchains/dev/packages.bash)."""
+    """`root`: an unpacked docker.io with what it needs (toolchains/dev/packages.bash).
 
-    def __init__(self, lab, root):
+    `flags`: of dockerd.
+    """
+
+    def __init__(self, lab, root, count=2, flags=("--storage-driver", "vfs")):
+        self.flags = flags
         self.directory = os.path.join(lab.directory, "docker")
         os.makedirs(os.path.join(self.directory, "bin"))
         for name in ("iptables", "ip6tables"):
@@ -22,7 +26,7 @@ class DockerEngines:
             f"XTABLES_LIBDIR={root}/usr/lib/{os.uname().machine}-linux-gnu/xtables"]
         self.machines = {}
         self.processes = []
-        for number in (201, 202):
+        for number in range(201, 201 + count):
             machine = Machine(f"docker{number}")
             lab.lan.plug_in(machine, number)
             self.machines[number] = machine
@@ -34,7 +38,7 @@ class DockerEngines:
             with open(f"{home}/log", "w", encoding="utf-8") as log:
                 self.processes.append(machine.start(
                     *self.environment, "dockerd", "--data-root", f"{home}/data", "--exec-root", f"{home}/run",
-                    "-p", f"{home}/pid", "-H", f"unix://{home}/socket", "--storage-driver", "vfs", output=log))
+                    "-p", f"{home}/pid", "-H", f"unix://{home}/socket", *self.flags, output=log))
         for number in self.machines:
             wait_for("a Docker engine",
                      lambda number=number: self.docker(number, "network", "ls", check=False), 30)
@@ -52,10 +56,11 @@ class DockerEngines:
         return children_of(self.processes[0].pid)[0]
 
     def form_swarm(self):
-        first, second = self.machines
+        first, *others = self.machines
         self.docker(first, "swarm", "init", "--advertise-addr", f"10.88.0.{first}")
         token = self.docker(first, "swarm", "join-token", "-q", "worker")
-        self.docker(second, "swarm", "join", "--token", token, f"10.88.0.{first}:2377")
+        for other in others:
+            self.docker(other, "swarm", "join", "--token", token, f"10.88.0.{first}:2377")
 
     def run_in_swarm(self):
         """Starts a container on each machine. Returns the address of the first one, and their processes."""

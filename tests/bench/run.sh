@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# usage: ./dev bench create|failover|grow|idle|network|pull|store [COUNT]
+# usage: ./dev bench create|failover|grow|idle|images|network|pull|store [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
-# runs (default: create 9, failover 10, grow 9, network 5, pull 5, store 15) or of seconds (default:
-# idle 30). The build is build/x86_64, or the binary in $EDGESWARM. Results are only reliable on an idle machine;
+# runs (default: create 9, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
+# idle 30) or of nodes (default: images 100). The build is build/x86_64, or the binary in $EDGESWARM. Results are only reliable on an idle machine;
 # therefore, the output includes the load.
 #   create     time until 1 and 50 tasks of a new service run; the same number of `crun run` alone
 #   failover   time until a write succeeds after the leader was killed, and until tasks run on
@@ -11,6 +11,8 @@
 #   grow       cost of one update in a cluster with 1 to 10,000 tasks, and the memory used
 #   idle       memory, processor time, traffic and disk writes of idle daemons, compared with dockerd,
 #              etcd and serf; size of the binary; time from start until the API responds
+#   images     time and bytes of a pull, a roll-out and an update on five nodes, compared with Docker
+#              Swarm; time until a small image runs on COUNT nodes
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
 #   pull       time and disk writes of a pull, compared with `skopeo copy` and tar
@@ -20,9 +22,9 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
-  create | failover | grow | idle | network | pull | store) ;;
+  create | failover | grow | idle | images | network | pull | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose create, failover, grow, idle, network, pull or store; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose create, failover, grow, idle, images, network, pull or store; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup
