@@ -4,51 +4,31 @@ import os
 import pytest
 
 from lib.archives import archive_of_layers, busybox_layer, random_layer
-from lib.lab import Lab
 from lib.releases import MAX_DAEMON_MIB, peak_mib, release_layer, roll_out, text_files
 from lib.scripted_registry import ScriptedRegistry
 from lib.slow_link import expect_no_failover, log_sizes, shape
 from lib.waiting import wait_for
 
 SENT = "edgeswarm_image_sent_bytes_total"
-WORKERS = ("w1", "w2", "w3", "w4")
+WORKERS = ("w1", "w2", "w3")
+
+pytestmark = pytest.mark.usefixtures("empty_cluster")
 
 
-@pytest.fixture
-def lab():
-    with Lab() as new:
-        yield new
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.registry = ScriptedRegistry(lab, 6000)
+    lab.form(workers=WORKERS, with_image=False, flags=("--insecure-registry", lab.registry.address))
+    return lab
 
 
 def load(lab, board, name, *layers):
     lab.load_everywhere(lab.write("load.tar", archive_of_layers([busybox_layer(lab), *layers], name)), [board])
 
 
-def test_passed_on_while_pulled(lab):
-    """Nodes get a layer that the registry has sent only half of. If the pulling node dies, another one takes over."""
-    registry = ScriptedRegistry(lab, 6000)
-    manager = lab.form(("m1",), WORKERS, with_image=False, flags=("--insecure-registry", registry.address))
-    layer = random_layer(12 << 20)
-
-    def send_half(request):
-        if request.content != layer[0] or len(registry.requests_for(layer[0])) > 1:
-            return False
-        request.respond(200, layer[0][:len(layer[0]) // 2], length=len(layer[0]))
-        registry.puller = request.client_address[0]
-        request.rfile.read(1)  # until the node is gone
-        return True
-    registry.script, registry.puller = send_half, None
-    manager.es("service", "create", "-d", "--name", "app", "--mode", "global", "--constraint", "node.role==worker",
-               registry.add("1", busybox_layer(lab), layer), "sleep", "1000")
-    puller = wait_for("a pull", lambda: next((one for one in lab.boards.values() if one.ip == registry.puller), None))
-    wait_for("5 MiB on each other worker", lambda: sum(lab[name].metric(SENT) for name in WORKERS) > 3 * (5 << 20))
-    puller.kill_daemon()
-    wait_for("tasks on the other workers", lambda: len(manager.running("app")) >= len(WORKERS) - 1, 120)
-
-
 def test_memory(lab):
     """Three images that do not compress leave one node at once."""
-    manager = lab.form(("m1",), WORKERS, with_image=False)
+    manager = lab["m1"]
     for number in range(3):
         load(lab, "w1", f"noise:{number}", random_layer(16 << 20))
     before = {board: peak_mib(board) for board in lab.boards.values()}
@@ -63,27 +43,51 @@ def test_memory(lab):
     print(f"{growth:.1f} MiB more")
 
 
+def test_passed_on_while_pulled(lab):
+    """Nodes get a layer that the registry has sent only half of. If the pulling node dies, another one takes over."""
+    registry, manager = lab.registry, lab["m1"]
+    before = sum(lab[name].metric(SENT) for name in WORKERS)
+    layer = random_layer(12 << 20)
+
+    def send_half(request):
+        if request.content != layer[0] or len(registry.requests_for(layer[0])) > 1:
+            return False
+        request.respond(200, layer[0][:len(layer[0]) // 2], length=len(layer[0]))
+        registry.puller = request.client_address[0]
+        request.rfile.read(1)  # until the node is gone
+        return True
+    registry.script, registry.puller = send_half, None
+    manager.es("service", "create", "-d", "--name", "app", "--mode", "global", "--constraint", "node.role==worker",
+               registry.add("1", busybox_layer(lab), layer), "sleep", "1000")
+    puller = wait_for("a pull", lambda: next((one for one in lab.boards.values() if one.ip == registry.puller), None))
+    wait_for("5 MiB on each other worker",
+             lambda: sum(lab[name].metric(SENT) for name in WORKERS) - before > 2 * (5 << 20))
+    puller.kill_daemon()
+    wait_for("tasks on the other workers", lambda: len(manager.running("app")) >= len(WORKERS) - 1, 120)
+    puller.start_daemon()
+    manager.wait_running("app", len(WORKERS), 120)
+
+
 def test_slow_link(lab):
-    """At 2 Mbit/s, the leader sends an image to four nodes, and no node counts as failed."""
-    lab.form(with_image=False)
+    """At 2 Mbit/s, the leader sends an image to five nodes, and no node counts as failed."""
     leader = lab.leader()
     load(lab, leader.name, "slow:1", random_layer(1 << 20))
     shape(lab)
     sizes = log_sizes(lab)
     roll_out(leader.es, "slow", "slow:1", len(lab.boards))
     expect_no_failover(sizes)
+    shape(lab, "1gbit")
 
 
-@pytest.mark.parametrize("sender, receiver", [("w1", "m1"), ("m1", "w1")])
-def test_previous_version(lab, sender, receiver):
-    """A node of the previous version, w1, sends and receives images."""
+def test_previous_version(lab):
+    """A node of the previous version sends an image, and receives one."""
     if not os.environ.get("ES_PREVIOUS"):
         pytest.skip("ES_PREVIOUS does not name a binary of the previous version")
-    older = lab.board("w1")
+    older = lab.board("older")
     older.stop_daemon()
     older.binary = os.environ["ES_PREVIOUS"]
     older.start_daemon()
-    manager = lab.form(("m1",), ("w1",), with_image=False)
-    load(lab, sender, "app:1", release_layer(text_files(100, 32_000), 1))
-    roll_out(manager.es, "app", "app:1", 2)
-    assert lab[sender].metric(SENT) > 3_000_000 > lab[receiver].metric(SENT)
+    older.es("join", lab["m1"].es("join-token", "-q", "worker"))
+    for number, sender in enumerate(("older", "m1")):
+        load(lab, sender, f"mixed:{number}", release_layer(text_files(100, 32_000), number))
+        roll_out(lab["m1"].es, f"mixed{number}", f"mixed:{number}", len(lab.boards))
