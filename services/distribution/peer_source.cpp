@@ -163,7 +163,9 @@ Result<std::string> PeerSource::manifest(const std::string& digest) {
 }
 
 Status PeerSource::await_layer(const images::LayerBlob& blob) {
-  if (!index_) {
+  // The first index reads all stored layers, which takes longer than fetching a small one.
+  const bool is_small = blob.size_bytes > 0 && blob.size_bytes < wire::kBlobChunkBytes;
+  if (!index_ && !is_small) {
     index_ = store_.chunk_index();
     if ((*index_)->empty()) index_->reset();
   }

@@ -45,7 +45,7 @@ class PeerSource final : public images::ImageSource {
   const layers::LayerStore& store_;
   SourceSelector& selector_;
   const std::string image_;
-  // Of the layers from before this image, so a node without any builds none. Null: no delta.
+  // Made once, so that it does not read the large layers of this image. Null: no delta.
   std::optional<std::shared_ptr<const layers::ChunkIndex>> index_;
   NodeId sender_;                // that was asked last
   bool is_older_ = false;        // await_layer() has met a node below kDeployLevel

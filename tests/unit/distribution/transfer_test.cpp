@@ -162,7 +162,7 @@ TEST_CASE("transfer: a node with a similar layer gets only what it lacks") {
   CHECK(source.server.sent_bytes() < 30'000);
 }
 
-TEST_CASE("transfer: another source continues, whatever the versions are") {
+TEST_CASE("slow: transfer: another source continues, whatever the versions are") {
   if (!layers::is_root()) return;
   const std::string tar = sample_tar();
   for (const int older : {0, 1, 2, 3}) {
@@ -192,7 +192,7 @@ TEST_CASE("transfer: a source that lacks the layer says so") {
   CHECK(receiver.outcome.error().message == "no source is left");
 }
 
-TEST_CASE("transfer: requests beyond the queue, and those that wait too long, are answered") {
+TEST_CASE("slow: transfer: requests beyond the queue, and those that wait long, are answered") {
   Lan lan;
   Peer& source = lan.add();
   Peer& receiver = lan.add();
