@@ -70,7 +70,8 @@ file(GLOB units CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit
 list(TRANSFORM units REPLACE "/.*" "")
 set(threaded_units) # the core has no threads
 foreach(unit ${units})
-  if(NOT IS_DIRECTORY ${CMAKE_SOURCE_DIR}/core/${unit} AND NOT unit MATCHES "^(sim|linearizability|growth)$")
+  if(IS_DIRECTORY ${CMAKE_SOURCE_DIR}/services/${unit} OR
+     (NOT IS_DIRECTORY ${CMAKE_SOURCE_DIR}/core/${unit} AND NOT unit MATCHES "^(sim|linearizability|growth)$"))
     list(APPEND threaded_units ${unit})
   endif()
 endforeach()

@@ -19,7 +19,8 @@ Instant Agent::tick(Instant now, WallTime wall) {
   bool has_work_offline = false;
   for (auto& [id, local] : tasks_) {
     next = earlier(next, reset_stable_streak(now, local));
-    if (auto text = local.preparation.take(now); text && local.container == ContainerPhase::kPreparing)
+    if (auto text = local.preparation.take(now);
+        text && local.container == ContainerPhase::kPreparing)
       update_status(wall, local, TaskState::kPreparing, std::move(*text));
     next = earlier(next, local.preparation.due());
     const Instant start_at = next_local_start(now, local);

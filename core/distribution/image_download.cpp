@@ -28,8 +28,8 @@ ImageDownload::ImageDownload(Context& context, FetchId id, wire::ImageSearch sea
 }
 
 std::optional<wire::ImageOffer> ImageDownload::offer() const {
-  if (!source_ && mode_ != Mode::kPull && registry_ != Registry::kAsked)
-    return std::nullopt;
+  const bool may_pull = registry_ == Registry::kAsked && !has_registry_failed_;
+  if (!source_ && mode_ != Mode::kPull && !may_pull) return std::nullopt;
   wire::ImageOffer own;
   if (source_) own.source = source_->node;
   return own;
@@ -48,7 +48,7 @@ void ImageDownload::search(bool may_pull) {
   if (is_exhausted()) return on_no_source();
   history_.describe(search_);
   wire::ImageSearch sent = search_;
-  sent.cannot_pull = search_.cannot_pull || !may_pull;
+  sent.cannot_pull = search_.cannot_pull || has_registry_failed_ || !may_pull;
   query_.send(context_, std::move(sent));
 }
 
@@ -136,7 +136,7 @@ void ImageDownload::check_progress() {
 // formed.
 void ImageDownload::on_stall() {
   ++setbacks_.restarts;
-  setbacks_.last = shown_name(*source_) + " sends nothing";
+  if (setbacks_.last.empty()) setbacks_.last = shown_name(*source_) + " sends nothing";
   if (++setbacks_.stalls > 1) history_.record_failure(source_->node);
   if (!is_from_registry_) history_.require_root();
   mode_ = Mode::kNone;
@@ -146,7 +146,9 @@ void ImageDownload::on_stall() {
 
 void ImageDownload::source_failed(NodeId from, const Error& error) {
   if (!source_ || source_->node != from) return;
-  if (!source_->image_id.empty() || progress_.has_begun) setbacks_.last = error.message;
+  // That a node has given up its own fetch explains little.
+  if (!source_->image_id.empty() || (progress_.has_begun && setbacks_.last.empty()))
+    setbacks_.last = error.message;
   if (error.code == Errc::kUnavailable) doubt_ = Doubt::kSilentNode;
   ++setbacks_.failures;
   history_.record_failure(from);
@@ -188,7 +190,8 @@ void ImageDownload::on_no_source() {
   if (search_.cannot_pull) return on_no_registry(not_found("no other node has it"));
   if (registry_ == Registry::kAsked) return;  // resolved() continues
   // A pull would discard the part of a layer that has arrived.
-  if (mode_ == Mode::kCopy && progress_.has_begun && registry_ == Registry::kUnknown)
+  const bool is_interrupted = mode_ == Mode::kCopy && progress_.has_begun;
+  if (has_registry_failed_ || (is_interrupted && registry_ == Registry::kUnknown))
     return ask_registry();
   mode_ = Mode::kPull;
   context_.actions.push_back({Action::Kind::kPull, id_, search_.key});
@@ -202,35 +205,45 @@ void ImageDownload::ask_registry() {
 
 void ImageDownload::resolved(const Status& status) {
   registry_ = status.ok() ? Registry::kHasImage : Registry::kUnknown;
+  const bool had_failed = std::exchange(has_registry_failed_, !status.ok());
+  const Instant now = context_.view.now();
   if (source_) {
-    const bool is_idle = context_.view.now() - progress_.at >= kFirstDataTimeout;
-    if (!status.ok() && is_from_registry_ && is_idle) outcome_ = status;
-  } else if (!query_.is_open() && search_at_ == kNever) {
-    status.ok() ? on_no_source() : on_no_registry(status.error());
+    if (!status.ok() && is_from_registry_ && now - progress_.at >= kFirstDataTimeout)
+      fail(status.error());
+    return;
   }
+  if (query_.is_open() || search_at_ != kNever) return;
+  if (!status.ok()) return on_no_registry(status.error());
+  // The last search did not ask for the right to pull.
+  if (had_failed)
+    search_at_ = now;
+  else
+    on_no_source();
 }
 
 void ImageDownload::on_no_registry(const Error& error) {
   const Instant now = context_.view.now();
-  const bool is_permanent =
-      error.code == Errc::kInvalid || error.code == Errc::kLimit || error.code == Errc::kUnsupported;
+  const bool is_permanent = error.code == Errc::kInvalid || error.code == Errc::kLimit ||
+                            error.code == Errc::kUnsupported;
   const bool is_interrupted = mode_ == Mode::kCopy && progress_.has_begun;
-  const bool may_return = (doubt_ == Doubt::kSilentNode || is_interrupted) &&
-                          now - progress_.at < kSourceOutageTimeout;
+  const bool may_return =
+      (doubt_ == Doubt::kSilentNode || is_interrupted) && now - progress_.at < kSourceOutageTimeout;
   if (is_permanent || setbacks_.restarts >= kMaxRestarts ||
-      (doubt_ != Doubt::kNoLeader && !may_return)) {
-    Error shown = error;
-    if (!setbacks_.last.empty())
-      shown.message = setbacks_.last + (search_.cannot_pull ? "" : "; " + error.message);
-    outcome_.emplace(std::move(shown));
-    return;
-  }
+      (doubt_ != Doubt::kNoLeader && !may_return))
+    return fail(error);
+  has_registry_failed_ = true;
   report(doubt_ == Doubt::kNoLeader ? "waiting for a leader, to search the cluster for the image"
                                     : "waiting for a node that has the image");
   doubt_ = Doubt::kNone;
   setbacks_.failures = 0;
   history_.forget_failures();
   search_at_ = now + retry_backoff_.next();
+}
+
+void ImageDownload::fail(Error error) {
+  if (!setbacks_.last.empty())
+    error.message = setbacks_.last + (search_.cannot_pull ? "" : "; " + error.message);
+  outcome_.emplace(std::move(error));
 }
 
 void ImageDownload::report(std::string text) {

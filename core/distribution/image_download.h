@@ -82,6 +82,7 @@ class ImageDownload {
   void on_no_source();
   void ask_registry();
   void on_no_registry(const Error& error);
+  void fail(Error error);
   void report(std::string text);
 
   Context& context_;
@@ -96,6 +97,9 @@ class ImageDownload {
   bool is_from_registry_ = false;  // the root above the source pulls
   Mode mode_ = Mode::kNone;
   Registry registry_ = Registry::kUnknown;
+  // Since the registry last had the image. This node must then not become a root: others would
+  // wait for it.
+  bool has_registry_failed_ = false;
   Doubt doubt_ = Doubt::kNone;
   Progress progress_;
   Setbacks setbacks_;

@@ -169,8 +169,8 @@ Instant Tracker::advance() {
 // Ends the poll, or its first round.
 void Tracker::finish(Poll& poll) {
   for (const NodeId node : std::exchange(poll.awaited, {})) record_missing_reply(poll, node);
-  const bool is_decided = std::ranges::any_of(
-      poll.tree, [](const auto& one) { return authority(one.second) == 2; });
+  const bool is_decided =
+      std::ranges::any_of(poll.tree, [](const auto& one) { return authority(one.second) == 2; });
   if (context_.view.tables() == nullptr)
     poll.is_incomplete = true;
   else if (!poll.has_asked_workers && !is_decided)

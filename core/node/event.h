@@ -172,14 +172,13 @@ struct PathsProbed {
 // Time has passed.
 struct Tick {};
 
-using EventBody =
-    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
-                 Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead,
-                 CertificateSigned, SigningRequestMade, CertificateRenewalDue, DescriptionChanged,
-                 LeaveRequested, Tick, StoreReopened, ManagersFound, AddressChanged, SecretDrawn,
-                 CertificateInstalled, PeerRefused, BulkLost, AssignmentsUnsent, CommandUnsent,
-                 ContainerProbed, VolumesChanged, LinkChanged, ShutdownChanged, HostNetworkChanged,
-                 PathCheckRequested, PathsProbed, RestartRequested>;
+using EventBody = std::variant<
+    PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
+    Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
+    SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested, Tick,
+    StoreReopened, ManagersFound, AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused,
+    BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
+    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested>;
 
 struct Event {
   Instant now;

@@ -50,7 +50,7 @@ class ImageDistribution {
   // Fails the task's ensure_image() at once, if it is still pending.
   virtual void cancel(TaskId task) = 0;
   // Replaces the function that hears what a pending ensure_image() is doing, or what it waits for.
-  // It may hear the same message again.
+  // It may hear the same message again. The reason for a wait begins with "waiting".
   using Listener = std::function<void(TaskId task, std::string message)>;
   virtual void set_listener(Listener listener) = 0;
 

@@ -35,13 +35,12 @@ struct ImageSearch {
 
   static constexpr auto fields() {
     using I = ImageSearch;
-    return field_list(field(1, "Request", &I::request), field(2, "Key", &I::key),
-                      field(3, "Platform", &I::platform),
-                      field(4, "IsTracked", &I::is_tracked, since(7)),
-                      field(5, "CannotPull", &I::cannot_pull, since(7)),
-                      field(6, "NeedsRoot", &I::needs_root, since(7)),
-                      field(7, "Excluded", &I::excluded, since(7)),
-                      field(8, "Slow", &I::slow, since(7)));
+    return field_list(
+        field(1, "Request", &I::request), field(2, "Key", &I::key),
+        field(3, "Platform", &I::platform), field(4, "IsTracked", &I::is_tracked, since(7)),
+        field(5, "CannotPull", &I::cannot_pull, since(7)),
+        field(6, "NeedsRoot", &I::needs_root, since(7)),
+        field(7, "Excluded", &I::excluded, since(7)), field(8, "Slow", &I::slow, since(7)));
   }
   bool operator==(const ImageSearch&) const = default;
 };
@@ -71,14 +70,13 @@ struct ImageOffer {
 
   static constexpr auto fields() {
     using I = ImageOffer;
-    return field_list(field(1, "ImageID", &I::image_id), field(2, "IsOriginal", &I::is_original),
-                      field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
-                      field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager),
-                      field(7, "IsCompat", &I::is_compat),
-                      field(8, "FeatureLevel", &I::feature_level, since(7)),
-                      field(9, "Hostname", &I::hostname, since(7)),
-                      field(10, "Source", &I::source, since(7)),
-                      field(11, "IsForeign", &I::is_foreign, since(7)));
+    return field_list(
+        field(1, "ImageID", &I::image_id), field(2, "IsOriginal", &I::is_original),
+        field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
+        field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager),
+        field(7, "IsCompat", &I::is_compat), field(8, "FeatureLevel", &I::feature_level, since(7)),
+        field(9, "Hostname", &I::hostname, since(7)), field(10, "Source", &I::source, since(7)),
+        field(11, "IsForeign", &I::is_foreign, since(7)));
   }
   bool operator==(const ImageOffer&) const = default;
 };
@@ -132,12 +130,11 @@ struct BlobRequest {
   static constexpr auto fields() {
     using B = BlobRequest;
     constexpr Since kNew = since(kDeployLevel);
-    return field_list(field(1, "Request", &B::request), field(2, "Digest", &B::digest),
-                      field(3, "Offset", &B::position), field(4, "Part", &B::part, kNew),
-                      field(5, "Omitted", &B::omitted, kNew),
-                      field(6, "RangeStart", &B::range_start, kNew),
-                      field(7, "RangeBytes", &B::range_bytes, kNew),
-                      field(8, "Image", &B::image, kNew));
+    return field_list(
+        field(1, "Request", &B::request), field(2, "Digest", &B::digest),
+        field(3, "Offset", &B::position), field(4, "Part", &B::part, kNew),
+        field(5, "Omitted", &B::omitted, kNew), field(6, "RangeStart", &B::range_start, kNew),
+        field(7, "RangeBytes", &B::range_bytes, kNew), field(8, "Image", &B::image, kNew));
   }
   bool operator==(const BlobRequest&) const = default;
 };
@@ -157,12 +154,11 @@ struct BlobChunk {
   static constexpr auto fields() {
     using B = BlobChunk;
     constexpr Since kNew = since(kDeployLevel);
-    return field_list(field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
-                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming),
-                      field(5, "EntityTag", &B::entity_tag, kNew),
-                      field(6, "PartBytes", &B::part_bytes, kNew),
-                      field(7, "WaitedUs", &B::waited_us, kNew),
-                      field(8, "Receivers", &B::receivers, kNew));
+    return field_list(
+        field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
+        field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming),
+        field(5, "EntityTag", &B::entity_tag, kNew), field(6, "PartBytes", &B::part_bytes, kNew),
+        field(7, "WaitedUs", &B::waited_us, kNew), field(8, "Receivers", &B::receivers, kNew));
   }
   bool operator==(const BlobChunk&) const = default;
 };

@@ -32,8 +32,8 @@ struct Download {
   size_t part_bytes = 0;
   size_t requested_bytes = 0;
   size_t counted_bytes = 0;  // in Transfer::received_bytes; bytes that come again are no progress
-  bool is_flowing = false;  // the sender has the part: it has replied since the last rewind
-  uint64_t rewinds = 0;     // replies to requests from before a rewind are ignored
+  bool is_flowing = false;   // the sender has the part: it has replied since the last rewind
+  uint64_t rewinds = 0;      // replies to requests from before a rewind are ignored
   Instant retry_at;
 };
 using Downloads = std::vector<std::shared_ptr<Download>>;

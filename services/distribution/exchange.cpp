@@ -63,19 +63,20 @@ void Exchange::peer_lost(NodeId node) {
 }
 
 void Exchange::receive(NodeId from, const driver::Envelope& envelope) {
-  std::visit(Overloaded{[&](const wire::BlobRequest& request) {
-                          const std::string& image =
-                              request.image.empty() ? request.digest : request.image;
-                          server_.receive(from, request, distributor_.is_fetching(image));
-                        },
-                        [&](const wire::BlobChunk& chunk) { client_.receive(from, chunk); },
-                        [&](const auto& other) {
-                          if constexpr (requires(Distributor& to) { to.receive(NodeId(), other); }) {
-                            distributor_.receive(from, other);
-                            advance();
-                          }
-                        }},
-             envelope.content);
+  std::visit(
+      Overloaded{[&](const wire::BlobRequest& request) {
+                   const std::string& image =
+                       request.image.empty() ? request.digest : request.image;
+                   server_.receive(from, request, distributor_.is_fetching(image));
+                 },
+                 [&](const wire::BlobChunk& chunk) { client_.receive(from, chunk); },
+                 [&](const auto& other) {
+                   if constexpr (requires(Distributor& to) { to.receive(NodeId(), other); }) {
+                     distributor_.receive(from, other);
+                     advance();
+                   }
+                 }},
+      envelope.content);
 }
 
 std::string Exchange::key_of(const std::string& reference) const {

@@ -34,7 +34,9 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   void check_login(RegistryLogin login, Done<void> done) override;
 
   Exchange& exchange() { return exchange_; }
-  size_t job_count() const { return for_tasks_.count() + for_registries_.count() + for_clients_.count(); }
+  size_t job_count() const {
+    return for_tasks_.count() + for_registries_.count() + for_clients_.count();
+  }
   uint64_t evictions() const { return installer_.evictions(); }
 
  private:

@@ -41,7 +41,8 @@ class Installer::ProgressSource final : public layers::ByteSource {
   void report() {
     const Request& request = installation_.request;
     request.on_progress(progress_);
-    uint64_t bytes = request.source.is_peer() ? request.source.received_bytes() : progress_.done_bytes;
+    uint64_t bytes =
+        request.source.is_peer() ? request.source.received_bytes() : progress_.done_bytes;
     if (progress_.total_bytes > 0) bytes = std::min(bytes, progress_.total_bytes);
     installer_.set_done_bytes(installation_, done_before_bytes_ + bytes);
   }
@@ -61,7 +62,8 @@ std::optional<Installer::Progress> Installer::progress(const std::string& refere
   const std::lock_guard lock(mutex_);
   for (const Installation* one : installations_) {
     const ports::Image& image = one->image;
-    const std::string_view digest = std::string_view(reference).substr(at == reference.npos ? 0 : at + 1);
+    const std::string_view digest =
+        std::string_view(reference).substr(at == reference.npos ? 0 : at + 1);
     const auto has_digest = [&](const std::string& named) { return named.ends_with(digest); };
     if (image.id == digest || std::ranges::count(image.tags, name) > 0 ||
         (at != reference.npos && std::ranges::any_of(image.digests, has_digest)))

@@ -71,7 +71,7 @@ class Installer {
   uint64_t evictions_ = 0;  // on the loop's thread
   mutable std::mutex mutex_;
   std::list<const Installation*> installations_;  // guarded by mutex_
-  std::set<std::string> fetching_;  // diff IDs; guarded by mutex_
+  std::set<std::string> fetching_;                // diff IDs; guarded by mutex_
 };
 
 }  // namespace es::distribution

@@ -30,7 +30,8 @@ class PeerSource::Chunks final : public layers::ByteSource {
 // The tar archive of a layer. Errors: also kUnsupported, if the sender is below kDeployLevel.
 class PeerSource::Frames final : public layers::RebuiltLayer {
  public:
-  Frames(PeerSource& source, std::string diff_id, const std::shared_ptr<const layers::ChunkIndex>& index)
+  Frames(PeerSource& source, std::string diff_id,
+         const std::shared_ptr<const layers::ChunkIndex>& index)
       : RebuiltLayer(index),
         source_(source),
         diff_id_(std::move(diff_id)),

@@ -22,7 +22,7 @@ from documents import document_violations, documents
 CORE = {"base": set(), "text_template": {"base"}, "model": {"base", "text_template"}, "wire": {"base", "model"}}
 for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
     CORE[_module] = {"base", "model", "wire"}
-for _module in ("scheduler", "allocator", "orchestrator", "dispatcher"):
+for _module in ("scheduler", "allocator", "orchestrator", "dispatcher", "distribution"):
     CORE[_module] = {"base", "model", "wire", "state"}
 CORE["membership"] = {"base"}
 CORE["agent"].add("ports")  # the agent uses the types of the ports
@@ -98,7 +98,8 @@ def source_files(root):
 
 def core_module_of_test(parts):
     """The directory of core that tests/unit/<directory> tests, or None."""
-    return parts[2] if parts[:2] == ["tests", "unit"] and len(parts) > 3 and parts[2] in CORE else None
+    is_unit_test = parts[:2] == ["tests", "unit"] and len(parts) > 3
+    return parts[2] if is_unit_test and parts[2] in CORE and parts[2] not in SERVICES else None
 
 
 def core_include_violation(path, module, target):

@@ -128,6 +128,7 @@ Status ClusterScenario::expect(Line& line) {
       Handler{"node", &ClusterScenario::expect_node},
       Handler{"network", &ClusterScenario::expect_network},
       Handler{"volume", &ClusterScenario::expect_volume},
+      Handler{"image", &ClusterScenario::expect_image},
       Handler{"history", &ClusterScenario::expect_history},
       Handler{"moved", &ClusterScenario::expect_moved},
       Handler{"answers", &ClusterScenario::expect_answers},
@@ -249,6 +250,7 @@ Status ClusterScenario::expect_task(Line& line) {
     ES_CHECK(expect_enum(line, "desired", task.desired_state));
     ES_CHECK(expect_name(line, "node", world_.node_name(task.node_id)));
     ES_CHECK(expect_sentence(line, "error", task.status.err));
+    ES_CHECK(expect_sentence(line, "message", task.status.message));
     ES_CHECK(expect_number(line, "restarts", task.attempt + task.status.restarts.local_count));
     return line.finish();
   };

@@ -39,6 +39,8 @@ Status ClusterScenario::run(Line& line) {
       Handler{"join", &ClusterScenario::join},
       Handler{"message", &ClusterScenario::message},
       Handler{"runtime", &ClusterScenario::runtime},
+      Handler{"image", &ClusterScenario::image},
+      Handler{"sender", &ClusterScenario::sender},
       Handler{"volume", &ClusterScenario::volume},
       Handler{"release", &ClusterScenario::release},
       Handler{"rebalance", &ClusterScenario::rebalance},

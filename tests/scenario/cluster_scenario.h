@@ -1,7 +1,7 @@
 #pragma once
 // ClusterScenario: the cluster grammar of docs/scenarios.md, one method for each command.
 // cluster_scenario.cpp has the commands of users, cluster_members.cpp those about joining and
-// messages, cluster_networks.cpp those about networks, cluster_faults.cpp the faults, and
+// messages, cluster_networks.cpp those about networks, cluster_images.cpp those about images, cluster_faults.cpp the faults, and
 // cluster_expect.cpp the checks.
 
 #include "tests/scenario/cluster_world.h"
@@ -36,6 +36,8 @@ class ClusterScenario {
   Status release(Line& line);
   Status rebalance(Line& line);
   Status runtime(Line& line);
+  Status image(Line& line);
+  Status sender(Line& line);
   Status shutdown(Line& line);
   Status unplug(Line& line);
   Status down(Line& line);
@@ -72,6 +74,7 @@ class ClusterScenario {
   Status expect_node(Line& line);
   Status expect_network(Line& line);
   Status expect_volume(Line& line);
+  Status expect_image(Line& line);
   Status expect_history(Line& line);
   Status expect_moved(Line& line);
   Status expect_answers(Line& line);

@@ -94,6 +94,7 @@ class ClusterWorld {
   void bring_managers_up();
 
   Status kill_container(TaskId task, int64_t code);
+  sim::ImageRegistry& registry() { return cluster_.world().registry; }
   sim::Script& script() { return cluster_.world().script; }
 
   // The tables of the leader, else of any manager that is up, else those of the last one that was

@@ -39,6 +39,7 @@ Board::Board(World& world, size_t index, std::string name, NodeDescription descr
 
 Board::~Board() {
   *exists_ = false;
+  if (fetcher_) fetcher_->stop();
   driver_.reset();
 }
 
@@ -203,8 +204,12 @@ bool Board::start_member() {
   options.seed = seeds_.next();
   options.bounds = world_.bounds;
   options.bounds.feature_level = feature_level_;
-  auto started = driver::Driver::start({*this, disk_, *this, signer_, images_, runtime_, *this},
-                                       std::move(options), loaded, runtime_.adopt().value());
+  ImageFetcher::Host& host = *this;
+  fetcher_ = std::make_shared<ImageFetcher>(world_.schedule, world_.registry, stored_images_, host,
+                                            ~options.seed);
+  auto started = driver::Driver::start(
+      {*this, disk_, *this, signer_, images_, runtime_, *this, fetcher_.get()}, std::move(options),
+      loaded, runtime_.adopt().value());
   if (!started.ok()) {
     violation_ = name_ + " does not start: " + started.error().message;
     touch();
@@ -254,8 +259,14 @@ void Board::stop_member() {
   disk_.power_off();  // drops the pending writes
   wake_at_ = kNever;
   if (!driver_) return;
-  // Destroy the driver later: the caller may be inside one of its callbacks.
-  world_.schedule.after({}, [dying = std::exchange(driver_, nullptr)] {});
+  fetcher_->stop();
+  // Destroy both later, the driver first: the caller may be inside one of their callbacks.
+  struct Dying {
+    std::shared_ptr<ImageFetcher> fetcher;
+    std::shared_ptr<driver::Driver> driver;
+  };
+  world_.schedule.after(
+      {}, [dying = Dying{std::exchange(fetcher_, nullptr), std::exchange(driver_, nullptr)}] {});
 }
 
 void Board::power_off() {
@@ -303,6 +314,42 @@ void Board::before_effect(const node::Effect& effect) {
 void Board::log(LogRecord record) {
   world_.add_to_trace(name_, [&] { return "log: " + format_log_record(record); });
   if (world_.log) world_.log(std::move(record));
+}
+
+void Board::received_out_of_band(NodeId from, driver::Envelope envelope) {
+  if (!driver_) return;
+  if (const auto* search = std::get_if<wire::ImageSearch>(&envelope.content))
+    fetcher_->receive(from, *search);
+  else if (const auto* poll = std::get_if<wire::ImagePoll>(&envelope.content))
+    fetcher_->receive(from, *poll);
+  else if (const auto* offers = std::get_if<wire::ImageOffers>(&envelope.content))
+    fetcher_->receive(from, *offers);
+}
+
+void Board::bulk_lost(NodeId peer) {
+  if (driver_) fetcher_->peer_lost(peer);
+}
+
+Status Board::send_about_image(const distribution::Outgoing& outgoing) {
+  const auto envelope =
+      std::visit([](const auto& message) { return driver::Envelope{message}; }, outgoing.message);
+  if (outgoing.to != id_) return driver_->send_out_of_band(outgoing.to, envelope, outgoing.address);
+  world_.schedule.after({}, while_alive([this, envelope] { received_out_of_band(id_, envelope); }));
+  return {};
+}
+
+ImageFetcher* Board::reach(NodeId id) {
+  for (const size_t index : boards_of(id)) {
+    Board& peer = peers_(index);
+    if (peer.is_up() && peer.id_ == id && world_.network.reaches(index_, index))
+      return peer.fetcher_.get();
+  }
+  return nullptr;
+}
+
+void Board::report_violation(std::string text) {
+  violation_ = name_ + " " + text;
+  touch();
 }
 
 void Board::touch() {

@@ -14,6 +14,7 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/fake_signer.h"
 #include "tests/sim/fast_hash.h"
+#include "tests/sim/image_fetcher.h"
 #include "tests/sim/network.h"
 #include "tests/sim/scripted_runtime.h"
 #include "tests/sim/trace.h"
@@ -24,6 +25,7 @@ namespace es::sim {
 struct World {
   Schedule schedule;
   Script script;
+  ImageRegistry registry;
   Network network;
   FastHash trace;  // of every event that reached a node, in order
   uint64_t steps = 0;
@@ -46,7 +48,10 @@ struct World {
   WallTime wall() const { return wall_zero + (schedule.now() - Instant{0}); }
 };
 
-class Board : private ports::Transport, private ports::Clock, private driver::Host {
+class Board : private ports::Transport,
+              private ports::Clock,
+              private driver::Host,
+              private ImageFetcher::Host {
  public:
   using CommandCallback = std::function<void(Result<orchestrator::CommandResult>)>;
   using Peers = std::function<Board&(size_t)>;
@@ -93,6 +98,9 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   const node::LocalNode* node() const { return driver_ ? &driver_->node() : nullptr; }
   ScriptedRuntime& runtime() { return runtime_; }
   const ScriptedRuntime& runtime() const { return runtime_; }
+  BoardImages& stored_images() { return stored_images_; }
+  // Pre: is_up().
+  ImageFetcher& fetcher() { return *fetcher_; }
   const SocketAddress& address() const { return address_; }
 
   // An event on this board that must never happen; empty: none did.
@@ -152,11 +160,18 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   // driver::Host
   void log(LogRecord record) override;
   void changed(const state::Event& change) override { events_.push_back(change); }
-  void received_out_of_band(NodeId, driver::Envelope) override {}
-  void bulk_lost(NodeId) override {}
+  void received_out_of_band(NodeId from, driver::Envelope envelope) override;
+  void bulk_lost(NodeId peer) override;
   void ended(std::string reason) override;
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;
+  // ImageFetcher::Host
+  std::optional<NodeId> known_leader() const override { return node()->leader(); }
+  const state::Tables* known_tables() const override { return node()->tables(); }
+  bool seems_down(NodeId id) const override { return node()->liveness(id) == NodeState::kDown; }
+  Status send_about_image(const distribution::Outgoing& outgoing) override;
+  ImageFetcher* reach(NodeId id) override;
+  void report_violation(std::string text) override;
 
   // The steps of core/membership
   void boot();
@@ -191,6 +206,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   FakeSigner signer_;
   ScriptedRuntime runtime_;
   ScriptedImages images_;
+  BoardImages stored_images_;
   NodeId id_;
   std::vector<std::string> gossip_keys_;  // the initial keys; each of them decrypts
   uint64_t generation_ = 0;               // starts and deaths of the daemon
@@ -218,6 +234,7 @@ class Board : private ports::Transport, private ports::Clock, private driver::Ho
   std::function<void()> save_membership_;             // of the init or join in progress
   // False once the board is destroyed: pending results are dropped then.
   std::shared_ptr<bool> exists_ = std::make_shared<bool>(true);
+  std::shared_ptr<ImageFetcher> fetcher_;  // outlives the driver
   std::shared_ptr<driver::Driver> driver_;
 };
 

@@ -201,7 +201,8 @@ void ImageFetcher::copy_segment(distribution::FetchId id, Transfer& transfer) {
   sender->receivers_[this] = now();
   std::erase_if(sender->receivers_,
                 [&](const auto& one) { return now() - one.second >= kTransferStep; });
-  sender->images_.max_receivers = std::max(sender->images_.max_receivers, sender->receivers_.size());
+  sender->images_.max_receivers =
+      std::max(sender->images_.max_receivers, sender->receivers_.size());
 }
 
 std::optional<bool> ImageFetcher::read_segment(const std::string& digest, size_t number) const {

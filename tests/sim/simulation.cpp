@@ -6,6 +6,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/convergence.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/image_workload.h"
 #include "tests/sim/workload.h"
 
 namespace es::sim {
@@ -23,6 +24,8 @@ constexpr Duration kConvergenceCheckInterval = milliseconds(100);
 
 // A quiet run has few requests and faults, so that some of them find Raft quiescent.
 bool is_quiet(uint64_t seed) { return seed % 8 == 5; }
+
+bool fetches_images(uint64_t seed) { return seed % 4 == 2; }
 
 class Simulation {
  public:
@@ -57,6 +60,7 @@ class Simulation {
   Prng prng_;
   Cluster cluster_;
   Workload workload_;
+  ImageWorkload images_{cluster_, plan_.seed ^ 0x1a6e};
   Duration load_time_;
   std::unique_ptr<FaultInjector> faults_;  // its scheduled actions outlast the fault phase
   std::vector<std::string> drawn_;         // descriptions of all faults
@@ -137,7 +141,10 @@ void Simulation::run_faults() {
          cluster_.violation().empty()) {
     cluster_.run(seconds(1));
     cluster_.readmit();
-    if (cluster_.world().schedule.now() - began >= load_time_) workload_.stop();
+    if (cluster_.world().schedule.now() - began >= load_time_)
+      workload_.stop();
+    else if (fetches_images(plan_.seed))
+      images_.step();
   }
   workload_.stop();
   faults_->end();
@@ -260,6 +267,7 @@ SimulationResult Simulation::run() {
   if (!cluster_.violation().empty()) return result(cluster_.violation());
   if (!converged) return result("no convergence after healing: " + not_converged(cluster_));
   if (load_time_.ns == 0) return result();
+  if (std::string violation = images_.finish(); !violation.empty()) return result(violation);
   if (std::string violation = check_history(); !violation.empty()) return result(violation);
   return result(check_writes_accepted());
 }

@@ -60,6 +60,14 @@ bool has_remedy(const Json& task) {
          (reason.find('`') != reason.npos || reason.find("volume ") != reason.npos);
 }
 
+// Why a task that is being prepared waits; it has no error. Empty if it does not wait.
+std::string preparation_obstacle(const Json& task) {
+  const std::string message = text_at(task, "/Status/Message");
+  const bool waits =
+      text_at(task, "/Status/State") == "preparing" && message.starts_with("waiting");
+  return waits ? message : "";
+}
+
 // "3", or "3, next in 16s". Empty for the history of a slot, and if there was no restart.
 std::string restarts_cell(const Json& task, WallTime now) {
   const std::string desired = text_at(task, "/DesiredState");
@@ -101,21 +109,22 @@ Result<std::vector<TaskRow>> read_tasks(const Console& console, EngineClient& en
   ES_CHECK(engine.for_each(target, [&](const Json& task) -> Status {
     const std::string id = text_at(task, "/ID");
     const std::string name = task_name(task, services);
-    const std::string own_error = text_at(task, "/Status/Err");
+    const std::string obstacle = preparation_obstacle(task);
+    const std::string own_error = obstacle.empty() ? text_at(task, "/Status/Err") : obstacle;
     const std::string error =
         own_error.empty() ? text_at(task, "/Status/Restarts/LastError") : own_error;
     const std::string restarts = restarts_cell(task, console.now());
     std::string note =
         restarts.empty() ? "" : "Restarts: " + restarts + (error.empty() ? "" : ". ");
     if (!error.empty()) note += (own_error.empty() ? "Last error: " : "Error: ") + error;
-    rows.push_back(
-        {name,
-         time_at(task, "/CreatedAt"),
-         {options.no_trunc ? id : short_id(id), name, image_cell(task, options.no_trunc),
-          resolved(nodes, text_at(task, "/NodeID")), capitalized(text_at(task, "/DesiredState")),
-          state_cell(task, console.now()), error_cell(error, options.no_trunc || has_remedy(task)),
-          ports_text(value_at(task, "/Status/PortStatus/Ports")), restarts},
-         std::move(note)});
+    rows.push_back({name,
+                    time_at(task, "/CreatedAt"),
+                    {options.no_trunc ? id : short_id(id), name, image_cell(task, options.no_trunc),
+                     resolved(nodes, text_at(task, "/NodeID")),
+                     capitalized(text_at(task, "/DesiredState")), state_cell(task, console.now()),
+                     error_cell(error, options.no_trunc || has_remedy(task) || !obstacle.empty()),
+                     ports_text(value_at(task, "/Status/PortStatus/Ports")), restarts},
+                    std::move(note)});
     return {};
   }));
   std::ranges::stable_sort(rows, task_row_less);

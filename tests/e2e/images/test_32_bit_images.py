@@ -47,7 +47,8 @@ def test_archive(lab):
 
 
 def test_native_on_another_node(lab):
-    """A node copies a native image rather than a 32-bit one with the same name."""
-    lab.load_everywhere(lab.image("app:1", lab.i386), ["m1"])
-    lab.load_everywhere(lab.image("app:1"), ["w1"])
-    assert bits_on(lab, "w2", "app:1") == ["64"]
+    """A node copies a native image rather than a 32-bit one with the same name, but a worker's never replaces a manager's."""
+    for name, narrow, native, bits in (("app:1", "w1", "m1", "64"), ("app:2", "m1", "w1", "32")):
+        lab.load_everywhere(lab.image(name, lab.i386), [narrow])
+        lab.load_everywhere(lab.image(name), [native])
+        assert bits_on(lab, "w2", name) == [bits]

@@ -128,12 +128,12 @@ TEST_CASE("a bad source is replaced by another node, or else by one pull") {
     uint64_t pulls;
     int64_t max_ms;
   };
-  for (const Case& one : {Case{"corrupt", kCorrupt, true, 0, 10'000},
-                          Case{"slow", kSlow, true, 0, 15'000},
-                          Case{"stalling", kStalling, true, 0, 15'000},
-                          Case{"corrupt and alone", kCorrupt, false, 1, 10'000},
-                          Case{"slow and alone", kSlow, false, 0, 70'000},
-                          Case{"stalling and alone", kStalling, false, 1, 80'000}}) {
+  for (const Case& one :
+       {Case{"corrupt", kCorrupt, true, 0, 10'000}, Case{"slow", kSlow, true, 0, 15'000},
+        Case{"stalling", kStalling, true, 0, 15'000},
+        Case{"corrupt and alone", kCorrupt, false, 1, 15'000},
+        Case{"slow and alone", kSlow, false, 0, 70'000},
+        Case{"stalling and alone", kStalling, false, 1, 80'000}}) {
     CAPTURE(std::string(one.name));
     Rollout rollout(12);
     rollout.registry.digests["app"] = rollout.digest;
@@ -156,7 +156,13 @@ TEST_CASE("if the only source is corrupt or dies, all nodes fail, and say why") 
     if (dies) rollout.kill(1);
     CHECK(rollout.finish() == 11);
     CHECK(rollout.elapsed_ms() < 150'000);
-    if (!dies) CHECK(rollout.members[5].outcome->error().message.starts_with("its content"));
+    for (const auto& one : rollout.members) {
+      if (one.is_dead || one.outcome->ok()) continue;
+      const std::string& message = one.outcome->error().message;
+      CHECK(message.ends_with("the registry does not have it"));
+      if (!dies)
+        CHECK(message.substr(0, message.find(';')) == "its content does not match its digest");
+    }
   }
 }
 

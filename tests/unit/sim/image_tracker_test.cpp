@@ -68,8 +68,8 @@ struct TrackerBench final : View {
   void reply(const std::map<NodeId, wire::ImageOffer>& held = {}) {
     for (const NodeId node : {kManager, kSecondManager, kWorker, kOther}) {
       for (const uint64_t poll : std::set(polls)) {
-        tracker.receive(node, wire::ImageOffers{
-                                  poll, held.contains(node) ? Offers{held.at(node)} : Offers()});
+        tracker.receive(
+            node, wire::ImageOffers{poll, held.contains(node) ? Offers{held.at(node)} : Offers()});
         advance();
       }
     }
@@ -104,7 +104,8 @@ TEST_CASE("a worker cannot ask for a name that none of its tasks has") {
 
 TEST_CASE("a node that searches without end does not keep others from searching") {
   TrackerBench leader;
-  for (int i = 0; i < 200; ++i) leader.search(Ids::kWorker, sim::digest_of_content(std::to_string(i)));
+  for (int i = 0; i < 200; ++i)
+    leader.search(Ids::kWorker, sim::digest_of_content(std::to_string(i)));
   CHECK(leader.polls.size() == Tracker::kMaxSearches);
   CHECK(leader.replies[Ids::kWorker].at(0).is_incomplete);
   leader.search(Ids::kOther, sim::digest_of_content("app"));
