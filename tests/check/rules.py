@@ -296,6 +296,8 @@ def build_file_violations(root, path, test_libraries):
         text = file.read()
     for line, library in linked_libraries(text):
         other = library[len("es_"):] if library.startswith("es_") else None
+        # If services has a module with the same name, the library of core has a prefix.
+        other = None if other is None or other in SERVICES else other.removeprefix("core_")
         if other not in CORE and not (pure and library in test_libraries):
             yield line, f"{'/'.join(parts[:-1])} links only core, not {library}"
         elif module and other != module and other not in CORE[module]:
