@@ -9,6 +9,8 @@ void Ledbat::on_reply(const Sample& sample) {
   const int64_t target_ns = std::max<int64_t>(kTarget.ns / sample.flows, 1);
   const int64_t min_bytes = std::max(kMinWindowBytes / sample.flows, kMinRequestBytes);
   const int64_t max_bytes = std::max(kMaxWindowBytes / sample.flows, min_bytes);
+  // A new flow approaches the minimum in steps: it does not know yet which others start with it.
+  const int64_t floor_bytes = std::min(min_bytes, 2 * window_bytes_);
   const int64_t delay_ns = (sample.round_trip - base_delay_).ns;
   std::shift_right(current_delays_.begin(), current_delays_.end(), 1);
   current_delays_[0] = sample.round_trip;
@@ -23,7 +25,7 @@ void Ledbat::on_reply(const Sample& sample) {
   } else if (is_used && delay_ns < target_ns) {
     window_bytes_ += sample.bytes * (target_ns - delay_ns) / target_ns * min_bytes / window_bytes_;
   }
-  window_bytes_ = std::clamp(window_bytes_, min_bytes, max_bytes);
+  window_bytes_ = std::clamp(window_bytes_, floor_bytes, max_bytes);
 }
 
 }  // namespace es::distribution

@@ -13,8 +13,8 @@ namespace {
 constexpr Duration kMinAdvanceInterval = milliseconds(10);
 // For parts that arrive without a report, and for the timeouts of requests.
 constexpr Duration kWaitingRetryInterval = milliseconds(250);
-// A node counts as a receiver for this long after its last range.
-constexpr Duration kReceiverTtl = seconds(1);
+// A node counts as a receiver for this long after its last request, so also while that waits.
+constexpr Duration kReceiverTtl = BlobServer::kMaxWait + kWaitingRetryInterval;
 constexpr Duration kExpiryInterval = seconds(5);
 
 }  // namespace
@@ -78,6 +78,7 @@ void BlobServer::receive(NodeId from, const wire::BlobRequest& request, bool is_
   const bool is_older = request.range_bytes == 0;
   if (waiting_.size() >= kMaxQueuedRequests || (is_older && is_coming))
     return refuse(from, request.request, true);
+  receivers_[from] = loop_.now();
   const size_t range_bytes = is_older
                                  ? wire::kBlobChunkBytes
                                  : std::min<size_t>(request.range_bytes, wire::kBlobChunkBytes);
@@ -141,7 +142,6 @@ bool BlobServer::serve(Waiting& waiting, Instant now) {
 void BlobServer::send_range(const Waiting& waiting, const Part& part, Instant now) {
   // Unused sending time that is carried over, so that late timers do not lower the rate.
   constexpr Duration kMaxBurst = milliseconds(20);
-  receivers_[waiting.from] = now;
   std::erase_if(receivers_, [&](const auto& one) { return now - one.second > kReceiverTtl; });
   wire::BlobChunk reply;
   reply.request = waiting.request;

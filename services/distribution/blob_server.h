@@ -80,7 +80,7 @@ class BlobServer final : public BlobClient::Listener {
   ClusterLink& link_;
   const int64_t bytes_per_second_;
   std::list<Waiting> waiting_;
-  std::map<NodeId, Instant> receivers_;  // when each was served last
+  std::map<NodeId, Instant> receivers_;  // when each has asked last
   PartCache cache_;
   PartReader reader_;
   std::shared_ptr<Part> reading_;  // not null while a job fills it, and uses `reader_`
