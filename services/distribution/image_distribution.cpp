@@ -8,6 +8,9 @@ namespace es::distribution {
 
 namespace {
 
+// A shorter transfer reports no bytes. The agent passes on only a few of the reports.
+constexpr Duration kProgressInterval = seconds(2);
+
 // Pre: the reference is valid, or an image ID.
 FetchRequest fetch_request_of(const ports::PullRequest& request,
                               const std::optional<ports::Image>& here) {
@@ -29,6 +32,7 @@ ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, C
       log_(std::move(log)),
       exchange_(loop, post, link, images, options_.share_bytes_per_second, *this),
       installer_(images, exchange_.blob_server(), log_),
+      progress_timer_(loop, [this] { report_progress(); }),
       for_tasks_(post, kMaxThreads),
       for_registries_(post, kMaxThreads),
       for_clients_(post, kMaxThreads) {}
@@ -86,6 +90,7 @@ void ImageDistribution::execute(const Action& action) {
 }
 
 void ImageDistribution::start_transfer(PendingPull& pending, const Action& action) {
+  if (!progress_timer_.armed()) progress_timer_.after(kProgressInterval);
   for_tasks_.cancel(pending.transfer_job);
   pending.transfer_job = for_tasks_.start(
       [this, wanted = pending.request, action](const loop::Job& job) {
@@ -96,6 +101,22 @@ void ImageDistribution::start_transfer(PendingPull& pending, const Action& actio
         exchange_.distributor().transferred(id, status);
         exchange_.advance();
       });
+}
+
+void ImageDistribution::report_progress() {
+  std::vector<std::pair<TaskId, std::string>> reports;  // the listener may cancel the tasks
+  for (const PendingPull& pending : pending_pulls_) {
+    const auto progress = installer_.progress(pending.request.reference);
+    if (!progress || progress->done_bytes < 1'000'000) continue;
+    std::string text = pending.message + " (" + std::to_string(progress->done_bytes / 1'000'000);
+    if (progress->total_bytes > 0)
+      text += " of " + std::to_string(progress->total_bytes / 1'000'000);
+    for (const auto& [task, done] : pending.tasks) reports.emplace_back(task, text + " MB)");
+  }
+  if (for_tasks_.count() > 0) progress_timer_.after(kProgressInterval);
+  for (const auto& [task, text] : reports) {
+    if (listener_) listener_(task, text);
+  }
 }
 
 ImageDistribution::PendingPull ImageDistribution::remove(std::list<PendingPull>::iterator pending) {

@@ -51,6 +51,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
 
   void execute(const Action& action) override;
   void start_transfer(PendingPull& pending, const Action& action);
+  void report_progress();
   PendingPull remove(std::list<PendingPull>::iterator pending);
 
   void finish(std::list<PendingPull>::iterator pending, Status fetched);
@@ -63,6 +64,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   const Fetch::Context context_{options_.registries, exchange_, installer_};
   std::list<PendingPull> pending_pulls_;
   Listener listener_;
+  loop::Timer progress_timer_;
   loop::Jobs for_tasks_;  // last: their threads use all of the above
   loop::Jobs for_registries_;
   loop::Jobs for_clients_;
