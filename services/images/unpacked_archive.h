@@ -19,7 +19,8 @@ struct UnpackedArchive {
 };
 
 // Reads the archive to its end. Can run on any thread: it calls only thread-safe functions of the
-// store. Errors: kInvalid, kLimit, kIo; those of the source.
+// store. Accepts a delta archive, too. Errors: kInvalid, kLimit, kIo, kNotFound if the node lacks
+// what a delta archive omits; those of the source.
 Result<UnpackedArchive> unpack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
                                        const Platform& node, const layers::ArchiveLimits& limits);
 

@@ -33,6 +33,7 @@ es_fuzz(json_body
 set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp
                   services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
+es_fuzz(layer_delta LIBS es_linux_layers)
 es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
 es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_layers)
 es_fuzz(registry_response

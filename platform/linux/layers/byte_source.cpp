@@ -23,8 +23,12 @@ Result<std::string_view> HashedSource::next() {
 std::string HashedSource::digest() { return "sha256:" + crypto::to_hex(hash_.finish()); }
 
 Result<std::string_view> VerifiedSource::next() {
-  ES_TRY(const std::string_view chunk, hashed_.next());
-  if (!chunk.empty() || hashed_.digest() == digest_) return chunk;
+  if (!matches_) {
+    ES_TRY(const std::string_view chunk, hashed_.next());
+    if (!chunk.empty()) return chunk;
+    matches_ = hashed_.digest() == digest_;
+  }
+  if (*matches_) return std::string_view();
   return mismatch_;
 }
 

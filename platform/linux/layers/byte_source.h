@@ -4,6 +4,7 @@
 // chain needs only a few hundred kilobytes.
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "core/base/result.h"
@@ -79,6 +80,7 @@ class VerifiedSource final : public ByteSource {
   HashedSource hashed_;
   std::string digest_;
   Error mismatch_;
+  std::optional<bool> matches_;  // known at the end
 };
 
 // Reads to the end. Errors: kLimit if there are more than `max_bytes` bytes.

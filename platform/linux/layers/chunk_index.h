@@ -21,6 +21,9 @@ class ChunkIndex final : public KnownChunks {
   // 4 MiB of memory. Chunks beyond this number are unknown, and are transferred again.
   static constexpr size_t kMaxChunks = 1 << 18;
 
+  // Appended to the path of the tar-split metadata.
+  static constexpr std::string_view kCacheSuffix = ".chunks";
+
   struct Layer {
     std::string directory;
     std::string tar_split;  // path
@@ -56,8 +59,8 @@ class ChunkIndex final : public KnownChunks {
     uint64_t layer : 14;     // in `layers_`
   };
   const Entry* find(uint64_t hash) const;
-  static Status write_cache(const Layer& layer, const std::string& path);
-  void add_layer(size_t number);
+  bool read_cache(const std::string& path);
+  bool hash_files(const Layer& layer);
   void remove_duplicates();
 
   std::vector<Layer> layers_;

@@ -3,9 +3,11 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <functional>
 
 #include "core/base/assert.h"
+#include "core/base/big_endian.h"
 #include "core/model/image_reference.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/os/atomic_file.h"
@@ -87,6 +89,49 @@ Result<LayerArchive::Sizes> LayerStore::layer_sizes(std::string_view diff_id) co
   return archive->skip(UINT64_MAX);
 }
 
+Result<std::unique_ptr<SegmentReader>> LayerStore::layer_segments(std::string_view diff_id) const {
+  ES_TRY(TarSplitReader steps,
+         TarSplitReader::open(layers_dir() + "/" + layer_name(diff_id), tar_split_path(diff_id)));
+  return std::make_unique<SegmentReader>(std::move(steps), true);
+}
+
+std::vector<std::string> LayerStore::list_layers() const {
+  std::set<std::string> by_time;  // the time in 8 bytes, and the diff ID
+  os::DirectoryReader names(dir_ + "/recipes");
+  while (const dirent* entry = names ? names.next() : nullptr) {
+    const std::string diff_id = std::string(kAlgorithm) + entry->d_name;
+    struct stat info{};
+    if (!is_digest(diff_id) || !has_layer(diff_id) ||
+        fstatat(names.descriptor(), entry->d_name, &info, 0) != 0)
+      continue;
+    std::string key;
+    append_big_endian(static_cast<uint64_t>(info.st_mtime), 8, key);
+    by_time.insert(key + diff_id);
+  }
+  std::vector<std::string> diff_ids;
+  for (auto key = by_time.rbegin(); key != by_time.rend(); ++key)
+    diff_ids.push_back(key->substr(8));
+  return diff_ids;
+}
+
+std::shared_ptr<const ChunkIndex> LayerStore::chunk_index(
+    const std::vector<std::string>& required) const {
+  const std::lock_guard lock(shared_->mutex);
+  std::shared_ptr<const ChunkIndex> index = shared_->index.lock();
+  if (index && required.empty()) return index;
+  std::vector<ChunkIndex::Layer> layers;
+  const std::vector<std::string> stored = list_layers();
+  for (const bool is_required : {true, false}) {
+    for (const std::string& diff_id : stored) {
+      if ((std::ranges::count(required, diff_id) > 0) == is_required)
+        layers.push_back({layers_dir() + "/" + layer_name(diff_id), tar_split_path(diff_id)});
+    }
+  }
+  index = std::make_shared<const ChunkIndex>(std::move(layers));
+  shared_->index = index;
+  return index;
+}
+
 std::string LayerStore::tar_split_path(std::string_view diff_id) const {
   ES_ASSERT(is_digest(diff_id));
   return dir_ + "/recipes/" + std::string(diff_id.substr(kAlgorithm.size()));
@@ -117,7 +162,9 @@ Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
     return blob_digests.contains(std::string(kAlgorithm) + name);
   }));
   ES_CHECK(remove_except(dir_ + "/recipes", [&](const std::string& name) {
-    return diff_ids.contains(std::string(kAlgorithm) + name);
+    const size_t suffix_bytes =
+        name.ends_with(ChunkIndex::kCacheSuffix) ? ChunkIndex::kCacheSuffix.size() : 0;
+    return diff_ids.contains(std::string(kAlgorithm) + name.substr(0, name.size() - suffix_bytes));
   }));
   ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMaxMountsBytes));
   return remove_except(layers_dir(), [&](const std::string& name) {

@@ -44,6 +44,10 @@ struct Segment {
   std::string bytes;          // at most kMaxSegmentBytes; only the last segment can be empty
   std::vector<Chunk> chunks;  // ascending; decode_frame() leaves it empty
   bool is_last = false;
+
+  // Adds the chunks of the bytes from `offset` to the end. Pre: they are from one file, and begin
+  // and end at borders of its chunks.
+  void add_chunks(size_t offset);
 };
 
 // The hashes of the segment's chunks, big-endian. Empty if it has none.

@@ -1,6 +1,7 @@
 #include "platform/linux/layers/tar_split.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 
@@ -58,46 +59,70 @@ void TarSplitWriter::add_step(uint64_t flags, std::string_view text, uint64_t si
   described_ += size;
 }
 
-Result<std::unique_ptr<LayerArchive>> LayerArchive::open(const std::string& directory,
-                                                         const std::string& tar_split) {
-  auto archive = std::make_unique<LayerArchive>();
-  ES_TRY(archive->directory_, os::open_file(directory, O_RDONLY | O_DIRECTORY));
-  archive->tar_split_.reset(std::fopen(tar_split.c_str(), "re"));
-  if (archive->tar_split_) return archive;
+Result<TarSplitReader> TarSplitReader::open(const std::string& directory,
+                                            const std::string& tar_split) {
+  TarSplitReader reader;
+  ES_TRY(reader.directory_, os::open_file(directory, O_RDONLY | O_DIRECTORY));
+  reader.file_.reset(std::fopen(tar_split.c_str(), "re"));
+  if (reader.file_) return reader;
   if (errno != ENOENT) return os::os_error("cannot open " + tar_split);
   return not_found("an older version of edgeswarm has stored this image; load or pull it again");
 }
 
-// Returns false at the end.
-Result<bool> LayerArchive::find_step() {
-  if (step_.done < step_.size) return true;
+Result<bool> TarSplitReader::next(Step& step) {
   char head[8] = {};
-  const size_t got = std::fread(head, 1, sizeof head, tar_split_.get());
-  if (got == 0 && std::feof(tar_split_.get()) != 0) return false;
+  const size_t got = std::fread(head, 1, sizeof head, file_.get());
+  if (got == 0 && std::feof(file_.get()) != 0) return false;
   const uint64_t first = read_big_endian({head, 2});
-  step_ = {first >= kFileStep,
-           std::string(first % kFileStep, '\0'),
-           read_big_endian({head + 2, 6}),
-           0,
-           {}};
+  step.is_file = first >= kFileStep;
+  step.text.resize(first % kFileStep);
+  step.size = read_big_endian({head + 2, 6});
+  position_ += sizeof head + step.text.size();
   if (got == sizeof head &&
-      std::fread(step_.text.data(), 1, step_.text.size(), tar_split_.get()) == step_.text.size())
+      std::fread(step.text.data(), 1, step.text.size(), file_.get()) == step.text.size())
     return true;
   return corrupt("the tar-split metadata of a layer is damaged");
 }
 
+void TarSplitReader::seek(uint64_t position) {
+  position_ = position;
+  fseeko(file_.get(), static_cast<off_t>(position), SEEK_SET);
+}
+
+// A later entry may have replaced the file by a link, a fifo, or the device node of this node's
+// disk. Even opening a device can have effects, so the type is checked first.
+os::FileHandle TarSplitReader::open_file(const std::string& path) const {
+  const os::FileHandle found = os::open_inside(directory_.get(), path, O_PATH, os::Links::kRefused);
+  struct stat info{};
+  if (!found || fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode)) return {};
+  const std::string same_file = "/proc/self/fd/" + std::to_string(found.get());
+  return os::FileHandle(::open(same_file.c_str(), O_RDONLY | O_NOATIME | O_CLOEXEC));
+}
+
+Result<std::unique_ptr<LayerArchive>> LayerArchive::open(const std::string& directory,
+                                                         const std::string& tar_split) {
+  auto archive = std::make_unique<LayerArchive>();
+  ES_TRY(archive->steps_, TarSplitReader::open(directory, tar_split));
+  return archive;
+}
+
+// Returns false at the end.
+Result<bool> LayerArchive::find_step() {
+  if (done_bytes_ < step_.size) return true;
+  step_.size = done_bytes_ = 0;
+  file_ = {};
+  return steps_.next(step_);
+}
+
 // Pre: `to` is filled with zeros.
 Status LayerArchive::read_step(char* to, size_t size) {
-  const uint64_t offset = std::exchange(step_.done, step_.done + size);
+  const uint64_t offset = std::exchange(done_bytes_, done_bytes_ + size);
   if (!step_.is_file) {
     if (offset < step_.text.size()) step_.text.copy(to, size, offset);
     return {};
   }
-  // A later entry may have replaced the file by a link or a fifo.
-  if (!step_.file)
-    step_.file = os::open_inside(directory_.get(), step_.text, O_RDONLY | O_NONBLOCK | O_NOATIME,
-                                 os::Links::kRefused);
-  if (pread(step_.file.get(), to, size, static_cast<off_t>(offset)) == static_cast<ssize_t>(size))
+  if (!file_) file_ = steps_.open_file(step_.text);
+  if (pread(file_.get(), to, size, static_cast<off_t>(offset)) == static_cast<ssize_t>(size))
     return {};
   return corrupt("cannot read " + step_.text + " in a layer");
 }
@@ -109,7 +134,7 @@ Result<std::string_view> LayerArchive::next() {
     ES_TRY(const bool has_more, find_step());
     if (!has_more) break;
     const auto size =
-        static_cast<size_t>(std::min<uint64_t>(chunk_.size() - filled, step_.size - step_.done));
+        static_cast<size_t>(std::min<uint64_t>(chunk_.size() - filled, step_.size - done_bytes_));
     ES_CHECK(read_step(chunk_.data() + filled, size));
     filled += size;
   }
@@ -121,8 +146,8 @@ Result<LayerArchive::Sizes> LayerArchive::skip(uint64_t bytes) {
   while (skipped.archive_bytes < bytes) {
     ES_TRY(const bool has_more, find_step());
     if (!has_more) break;
-    const uint64_t size = std::min(bytes - skipped.archive_bytes, step_.size - step_.done);
-    step_.done += size;
+    const uint64_t size = std::min(bytes - skipped.archive_bytes, step_.size - done_bytes_);
+    done_bytes_ += size;
     skipped.archive_bytes += size;
     if (step_.is_file) skipped.content_bytes += size;
   }

@@ -1,0 +1,44 @@
+#pragma once
+// TarSegmenter: cuts the tar archive of a layer into segments (segment.h) without unpacking it. It
+// finds the same chunks as a node that has unpacked the layer.
+
+#include <cstdint>
+#include <deque>
+#include <set>
+#include <string>
+
+#include "platform/linux/layers/segment.h"
+#include "platform/linux/layers/tar_reader.h"
+
+namespace es::layers {
+
+class TarSegmenter final : private ByteSource {
+ public:
+  explicit TarSegmenter(ByteSource& tar) : tar_(&tar) {}
+
+  // Pre: no earlier segment was the last one. Errors: kInvalid; those of the source.
+  Result<Segment> next_segment();
+  // True if an entry so far has had the path of an earlier file. A node has lost that file.
+  bool replaces_file() const { return replaces_file_; }
+
+ private:
+  struct Range {
+    uint64_t begin = 0;  // offsets in the archive
+    uint64_t end = 0;
+  };
+  // Passes the archive to `reader_`, and keeps a copy.
+  Result<std::string_view> next() override;
+  Status advance();
+
+  ByteSource* tar_;
+  TarReader reader_{*this};
+  enum class State { kHeader, kContent, kPadding, kEnd } state_ = State::kHeader;
+  std::string buffer_;
+  uint64_t offset_ = 0;        // of `buffer_` in the archive
+  uint64_t parsed_bytes_ = 0;  // `files_` has all contents that begin before this offset
+  std::deque<Range> files_;    // contents that are not in a segment yet
+  std::set<uint64_t> paths_;   // hashes of the paths of all files
+  bool replaces_file_ = false;
+};
+
+}  // namespace es::layers

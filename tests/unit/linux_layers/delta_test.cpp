@@ -1,0 +1,267 @@
+// Segments, frames, the chunk index and delta archives.
+
+#include <doctest.h>
+
+#include "core/base/prng.h"
+#include "platform/linux/layers/delta_writer.h"
+#include "platform/linux/layers/rebuilt_layer.h"
+#include "platform/linux/layers/tar_segmenter.h"
+#include "tests/unit/linux_layers/tar_builder.h"
+#include "tests/unit/linux_layers/temp_dir.h"
+
+namespace es::layers {
+namespace {
+
+std::string incompressible(uint64_t seed, size_t size) {
+  Prng random(seed);
+  std::string bytes(size, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(random.next());
+  return bytes;
+}
+
+// Versions differ in one small file, in the end of a large one, and in all names.
+std::string app_layer(int version) {
+  const std::string name = "v" + std::to_string(version);
+  return TarBuilder()
+      .file(name + "/note", std::string(50, 'n') + name)
+      .file(name + "/small", incompressible(1, 3'000))
+      .hard_link(name + "/link", name + "/small")
+      .file(name + "/large", incompressible(2, 20 * kFileChunkBytes) + name)
+      .finish();
+}
+
+struct StoredLayers {
+  std::string add(const std::string& tar) {
+    TextSource source(tar);
+    const UnpackedLayer layer = unpack_blob(source, temporary.add_directory().value(), {}).value();
+    REQUIRE(store.add_layer(layer).ok());
+    return layer.diff_id;
+  }
+  std::string path_in(const std::string& diff_id, const std::string& file) const {
+    return store.layers_dir() + "/" + LayerStore::layer_name(diff_id) + "/" + file;
+  }
+  Result<ArchiveContents> read(const std::string& archive) {
+    TextSource source(archive);
+    return read_whole_or_delta_archive(source, store, {},
+                                       [this] { return temporary.add_directory(); });
+  }
+
+  TempDir directory;
+  LayerStore store = LayerStore::open(directory.path()).value();
+  TemporaryDirectory temporary = store.make_temporary().value();
+};
+
+class TransferredLayer final : public RebuiltLayer {
+ public:
+  TransferredLayer(const LayerStore& from, const std::string& diff_id, const LayerStore& to)
+      : RebuiltLayer(to.chunk_index()),
+        known_(to.chunk_index()),
+        segments_(from.layer_segments(diff_id).value()) {}
+
+  size_t frame_bytes = 0;
+
+ private:
+  Result<std::string> frame(uint64_t number, bool may_omit) override {
+    ES_TRY(Segment segment, segments_->read(number));
+    const std::string omitted = may_omit ? known_->select(chunk_list(segment)) : "";
+    const std::string encoded = encode_frame(std::move(segment), omitted);
+    frame_bytes += encoded.size();
+    return encoded;
+  }
+
+  std::shared_ptr<const ChunkIndex> known_;
+  std::unique_ptr<SegmentReader> segments_;
+};
+
+std::string delta_of(const std::string& archive, const std::string& base_archive) {
+  TextSource base_source(base_archive);
+  const auto base_layers = summarize_layers(base_source).value();
+  DeltaBase base;
+  for (const LayerSummary& layer : base_layers) base.add_layer(layer.diff_id, layer.chunk_list);
+  TextSource first(archive);
+  TextSource second(archive);
+  DeltaWriter writer(second, summarize_layers(first).value(), base);
+  return read_all(writer, 1 << 24).value();
+}
+
+TEST_CASE("a stored layer and its tar archive have the same segments") {
+  if (!is_root()) return;
+  const auto after_file = [](size_t size) {
+    return TarBuilder().file("first", std::string(size, 'x'));
+  };
+  const struct {
+    const char* name;
+    std::string tar;
+  } cases[] = {
+      {"no bytes", ""},
+      {"a border inside a chunk", app_layer(1)},
+      {"a border at the end of a file", after_file(kSegmentBytes - 512).finish()},
+      {"a border at the start of a file",
+       after_file(kSegmentBytes - 1024).file("next", std::string(99, 'y')).finish()},
+      {"a border at the end", after_file(kSegmentBytes - 1536).finish()},
+      {"the last chunk crosses a border", after_file(kSegmentBytes).unfinished()},
+      {"bytes after the end", after_file(1).finish() + std::string(2 * kSegmentBytes, 'z')},
+      {"a whiteout with content", TarBuilder().file(".wh.gone", std::string(99, 'w')).finish()},
+      {"a sparse file", TarBuilder()
+                            .pax({{"GNU.sparse.size", "9000"},
+                                  {"GNU.sparse.numblocks", "1"},
+                                  {"GNU.sparse.map", "4096,512"}})
+                            .file("sparse", std::string(512, 's'))
+                            .finish()},
+  };
+  for (const auto& one : cases) {
+    CAPTURE(one.name);
+    StoredLayers node;
+    const auto reader = node.store.layer_segments(node.add(one.tar)).value();
+    CHECK(reader->read(UINT64_MAX)->is_last);
+    TextSource source(one.tar);
+    TarSegmenter segmenter(source);
+    std::string rebuilt;
+    for (uint64_t number = 0;; ++number) {
+      const Segment stored = reader->read(number).value();
+      const Segment cut = segmenter.next_segment().value();
+      CHECK(chunk_list(stored) == chunk_list(cut));
+      REQUIRE((stored.bytes == cut.bytes && stored.is_last == cut.is_last));
+      rebuilt += decode_frame(encode_frame(stored), nullptr).value().bytes;
+      if (stored.is_last) break;
+    }
+    CHECK((rebuilt == one.tar));
+  }
+}
+
+TEST_CASE("a layer is rebuilt from the files of another one, even if those are damaged") {
+  if (!is_root()) return;
+  StoredLayers sender;
+  StoredLayers receiver;
+  const std::string tar = app_layer(2);
+  const std::string diff_id = sender.add(tar);
+  const std::string base = receiver.add(app_layer(1));
+  const auto transferred_bytes = [&] {
+    TransferredLayer layer(sender.store, diff_id, receiver.store);
+    CHECK((read_all(layer, tar.size()).value() == tar));
+    return layer.frame_bytes;
+  };
+  CHECK(transferred_bytes() < 1'000);
+  SUBCASE("a file has changed") {
+    std::ofstream(receiver.path_in(base, "v1/small")) << incompressible(3, 3'000);
+  }
+  SUBCASE("the cache is wrong") {
+    std::ofstream(receiver.directory.path() + "/recipes/" + base.substr(7) + ".chunks")
+        << incompressible(3, 333);
+  }
+  CHECK(transferred_bytes() > kSegmentBytes);
+  REQUIRE(receiver.store.keep_only({}, {}).ok());
+  CHECK(count_files(receiver.directory.path() + "/recipes") == 0);
+}
+
+TEST_CASE("a layer cannot make a node send what is outside it") {
+  if (!is_root()) return;
+  // 1:5 is /dev/zero, which can be read like a disk.
+  for (const TarBuilder::Header& replacement :
+       {TarBuilder::Header{.name = "file", .type = '3', .device_major = 1, .device_minor = 5},
+        {.name = "file", .type = '2', .target = "/etc/passwd"},
+        {.name = "file", .type = '6'}}) {
+    CAPTURE(replacement.type);
+    StoredLayers node;
+    const std::string diff_id =
+        node.add(TarBuilder().file("file", std::string(40, 'x')).add(replacement).finish());
+    CHECK(node.store.layer_segments(diff_id).value()->read(0).error().code == Errc::kCorrupt);
+    CHECK_FALSE(skip_all(*node.store.layer_archive(diff_id).value()).ok());
+    CHECK(node.store.chunk_index()->empty());
+  }
+}
+
+// Asks for segments each time that the unpacker asks for bytes.
+class ObservedSource final : public ByteSource {
+ public:
+  ObservedSource(const std::string& tar, std::string directory)
+      : tar_(tar, 100'000), directory_(std::move(directory)) {}
+
+  Result<std::string_view> next() override {
+    if (!reader_) reader_ = SegmentReader::open_unfinished(directory_).value();
+    const auto segment = reader_->read(count);
+    if (segment.ok()) {
+      bytes += segment->bytes;
+      ++count;
+    } else {
+      CHECK(segment.error().code == Errc::kUnavailable);
+    }
+    return tar_.next();
+  }
+
+  std::string bytes;
+  uint64_t count = 0;
+
+ private:
+  TextSource tar_;
+  std::string directory_;
+  std::unique_ptr<SegmentReader> reader_;
+};
+
+TEST_CASE("the segments of an unfinished layer are final as soon as they can be read") {
+  if (!is_root()) return;
+  const TempDir directory;
+  const std::string path = directory.make("layer");
+  CHECK(SegmentReader::open_unfinished(path).error().code == Errc::kUnavailable);
+  const std::string tar =
+      TarBuilder().file("file", incompressible(1, 4 * kSegmentBytes - 9'000)).finish();
+  ObservedSource source(tar, path);
+  REQUIRE(unpack_blob(source, path, {}).ok());
+  CHECK(source.count == 3);
+  CHECK(tar.starts_with(source.bytes));
+}
+
+TEST_CASE("a delta archive has the contents of the whole one, or fails") {
+  if (!is_root()) return;
+  const std::string shared = TarBuilder().file("shared", incompressible(5, 9'000)).finish();
+  const auto archive = [&](int version) {
+    return TarBuilder()
+        .file("a/layer.tar", shared)
+        .file("./b/layer.tar", app_layer(version))
+        .symlink("c/layer.tar", "../a/layer.tar")
+        .file("manifest.json", "[]")
+        .finish();
+  };
+  const std::string delta = delta_of(archive(2), archive(1));
+  CHECK(delta.size() < 2'000);
+
+  StoredLayers node;
+  CHECK(node.read(delta).error().code == Errc::kNotFound);
+  node.add(shared);
+  CHECK(node.read(delta).error().code == Errc::kNotFound);
+  node.add(app_layer(1));
+  const ArchiveContents whole = node.read(archive(2)).value();
+  const ArchiveContents rebuilt = node.read(delta).value();
+  CHECK(rebuilt.documents == whole.documents);
+  CHECK(rebuilt.links == whole.links);
+  for (const auto& [path, layer] : whole.layers) {
+    CHECK(rebuilt.layers.at(path).diff_id == layer.diff_id);
+    CHECK(rebuilt.layers.at(path).blob_digest == layer.blob_digest);
+    CHECK(rebuilt.layers.at(path).stats.content_bytes == layer.stats.content_bytes);
+  }
+  for (const size_t size : {size_t{20}, delta.size() / 2, delta.size() - 5, delta.size() - 1})
+    CHECK(node.read(delta.substr(0, size)).error().code == Errc::kInvalid);
+  CHECK_FALSE(node.read(delta + "x").ok());
+}
+
+TEST_CASE("a delta does not rely on a file that its base has replaced") {
+  if (!is_root()) return;
+  const auto layer = [](const char* last) {
+    return TarBuilder().file("twice", incompressible(1, 99)).file("twice", last).finish();
+  };
+  StoredLayers node;
+  node.add(layer("1"));
+  CHECK(node.read(delta_of(TarBuilder().file("layer", layer("2")).finish(),
+                           TarBuilder().file("layer", layer("1")).finish()))
+            .ok());
+}
+
+TEST_CASE("frames that would make no progress, or are not frames, are refused") {
+  CHECK(decode_frame(encode_frame({"short", {}, false}), nullptr).error().code == Errc::kInvalid);
+  CHECK(decode_frame("", nullptr).error().code == Errc::kInvalid);
+  const Segment segment{std::string(64, 'x'), {{0, 64}}, true};
+  CHECK(decode_frame(encode_frame(segment, "\xff\xff"), nullptr).error().code == Errc::kNotFound);
+}
+
+}  // namespace
+}  // namespace es::layers
