@@ -8,8 +8,8 @@ Context::Context(loop::Loop& on, loop::Post post, const layers::LayerStore& laye
       store(layers),
       runtime(std::move(containers)),
       jobs(std::move(post), kMaxJobs) {
-  for (const auto part :
-       {exec_routes(), copy_routes(), process_routes(), stats_routes(), disk_routes()})
+  for (const auto part : {exec_routes(), copy_routes(), process_routes(), stats_routes(),
+                          disk_routes(), layer_routes()})
     routes.insert(routes.end(), part.begin(), part.end());
 }
 

@@ -61,5 +61,6 @@ std::span<const api::Route> copy_routes();
 std::span<const api::Route> process_routes();
 std::span<const api::Route> stats_routes();
 std::span<const api::Route> disk_routes();
+std::span<const api::Route> layer_routes();
 
 }  // namespace es::container_api

@@ -13,8 +13,10 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/values.h"
+#include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
 #include "services/cli/client/document.h"
@@ -164,7 +166,9 @@ Status Installer::run() {
   // Serializes concurrent installations, which could otherwise both pass the sequence check.
   ES_TRY(const os::FileHandle lock,
          os::open_file(text_at(info, "/DockerRootDir"), O_RDONLY | O_DIRECTORY));
-  flock(lock.get(), LOCK_EX);
+  while (flock(lock.get(), LOCK_EX) != 0) {
+    if (errno != EINTR) return os::os_error("cannot lock " + text_at(info, "/DockerRootDir"));
+  }
   const std::string directory = text_at(info, "/DockerRootDir") + "/bundles";
   const std::string record_file = directory + "/" + manifest_.name;
   const auto last_record = os::read_small_file(record_file);
@@ -178,6 +182,8 @@ Status Installer::run() {
     ES_TRY(cluster_needs_apply,
            needs_apply(text_at(cluster, ("/Spec/Labels/" + label()).c_str()), "the cluster"));
   }
+  if (node_needs_apply || cluster_needs_apply)
+    ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
   ES_CHECK(bundle_.verify());
 
   if (node_needs_apply) ES_CHECK(load_all(archives));
@@ -187,8 +193,7 @@ Status Installer::run() {
     ES_CHECK(os::make_directories(directory, 0700));
     ES_CHECK(os::write_file_atomically(record_file, record(), 0600));
   }
-  const std::string title =
-      manifest_.name + " (sequence " + std::to_string(manifest_.sequence) + ")";
+  const std::string title = manifest_.title();
   console_.out(node_needs_apply || cluster_needs_apply
                    ? "Applied bundle " + title + ".\n"
                    : "Bundle " + title + " is already applied.\n");

@@ -15,8 +15,8 @@ struct InstallOptions {
 };
 
 // Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than the
-// last one (kPrecondition), or for other processors (kInvalid). Other errors: kIo, those of the
-// daemon.
+// last one or without its base (kPrecondition), or for other processors (kInvalid). Other errors:
+// kIo, those of the daemon.
 Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
                InstallOptions options);
 

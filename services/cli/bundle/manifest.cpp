@@ -14,9 +14,15 @@ namespace {
 
 constexpr std::string_view kMagic = "edgeswarm bundle ";
 constexpr std::string_view kFirstLine = "edgeswarm bundle 1\n";
+// Versions that do not know delta bundles refuse this line.
+constexpr std::string_view kFirstLineOfDelta = "edgeswarm bundle 2\n";
 constexpr size_t kMaxBundleNameBytes = 63;  // as for the name of a service
 
 }  // namespace
+
+bool Manifest::is_delta() const {
+  return std::ranges::any_of(parts, [](const Part& part) { return !part.base_layers.empty(); });
+}
 
 Status check_bundle_name(std::string_view name) {
   const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
@@ -29,14 +35,15 @@ std::string signer_of(const crypto::PrivateKey& key) { return layers::digest_of(
 
 std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey& key) {
   const std::string signed_lines =
-      std::string(kFirstLine) + json::print(json::write(manifest)) + "\n";
+      std::string(manifest.is_delta() ? kFirstLineOfDelta : kFirstLine) +
+      json::print(json::write(manifest)) + "\n";
   return signed_lines + base64(key.public_key()) + " " + base64(key.sign(signed_lines)) + "\n";
 }
 
 Result<Header> parse_header(std::string_view start, const std::vector<std::string>* trusted) {
   if (!start.starts_with(kMagic))
     return invalid("is not a bundle; `edgeswarm bundle create` makes one");
-  if (!start.starts_with(kFirstLine))
+  if (!start.starts_with(kFirstLine) && !start.starts_with(kFirstLineOfDelta))
     return Error{Errc::kUnsupported, "has a newer format; update edgeswarm first"};
   const auto [text, rest] = cut_at(start.substr(kFirstLine.size()), '\n');
   const std::string_view signed_lines = start.substr(0, kFirstLine.size() + text.size() + 1);

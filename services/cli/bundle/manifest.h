@@ -33,12 +33,15 @@ struct Part {
   std::string digest;
   std::vector<Platform> platforms;  // empty for a stack
   WallTime commit_time;             // of a program; 0: unknown
+  // Not empty if the part is a delta archive: the diff IDs of the layers that a node must have.
+  std::vector<std::string> base_layers = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
                       field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
                       field(5, "Platforms", &Part::platforms),
-                      field(6, "CommitTime", &Part::commit_time));
+                      field(6, "CommitTime", &Part::commit_time),
+                      field(7, "BaseLayers", &Part::base_layers));
   }
   bool operator==(const Part&) const = default;
 };
@@ -48,10 +51,15 @@ struct Manifest {
   std::string name;
   uint64_t sequence = 0;
   std::vector<Part> parts;  // in the order of the file
+  std::string base = {};    // of a delta bundle, for messages: "NAME (sequence N)"
+
+  bool is_delta() const;
+  // "NAME (sequence N)"
+  std::string title() const { return name + " (sequence " + std::to_string(sequence) + ")"; }
 
   static constexpr auto fields() {
     return field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
-                      field(3, "Parts", &Manifest::parts));
+                      field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base));
   }
   bool operator==(const Manifest&) const = default;
 };

@@ -8,6 +8,7 @@
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
+#include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/installer.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/commands/all.h"
@@ -51,6 +52,9 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
              0, "Name",
              header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
              kColumn) +
+         (header.manifest.is_delta()
+              ? pretty_line(0, "Base", one_line(header.manifest.base), kColumn)
+              : "") +
          pretty_line(0, "Digest", header.digest, kColumn) +
          pretty_line(0, "Key", header.signer, kColumn) + "\n" + table.render(columns);
 }
@@ -80,6 +84,7 @@ Result<int> bundle_create(Call& call) {
   bundle::Manifest manifest{
       "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
   std::string key_file;
+  std::string base_file;
   std::vector<std::string> archives;
   std::vector<std::string> programs;
   std::map<std::string, std::vector<std::string>> stacks;
@@ -98,6 +103,7 @@ Result<int> bundle_create(Call& call) {
                  stacks[stack.key].push_back(stack.value);
                  return {};
                });
+  syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
                [&manifest](const std::string& text) {
                  manifest.name = text;
@@ -114,6 +120,8 @@ Result<int> bundle_create(Call& call) {
   if (key_file.empty()) return syntax.usage_error("missing key; use --key FILE");
   if (archives.empty() && programs.empty() && stacks.empty())
     return syntax.usage_error("the bundle would be empty; use --images, --stack or --program");
+  if (!base_file.empty() && archives.empty())
+    return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
   std::vector<bundle::Content> contents;
@@ -125,6 +133,12 @@ Result<int> bundle_create(Call& call) {
   }
   for (const std::string& path : archives) {
     ES_TRY(contents.emplace_back(), bundle::pack_images(path));
+  }
+  std::vector<os::FileHandle> deltas;
+  if (!base_file.empty()) {
+    ES_TRY(const auto base, bundle::BundleFile::open(base_file));
+    ES_TRY(deltas, bundle::make_deltas(base, contents));
+    manifest.base = base.header().manifest.title();
   }
   ES_CHECK(bundle::write_bundle(paths[0], std::move(manifest), contents, key));
   ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));

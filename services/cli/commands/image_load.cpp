@@ -3,7 +3,7 @@
 
 #include "platform/linux/os/file.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/engine_client.h"
+#include "services/cli/client/archive_upload.h"
 #include "services/cli/client/image_loading.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
@@ -41,16 +41,14 @@ Result<int> image_load(Call& call) {
     return syntax.usage_error(
         "standard input is a terminal; use -i FILE, or pipe an archive to this command");
 
-  EngineClient engine(call.socket_path);
   std::string shown;
   http::ClientRequest request = load_request(quiet);
-  request.upload_fd = archive;
   if (call.console.is_terminal && !quiet) {
     request.on_upload_progress = [&](uint64_t sent_bytes) {
       show_upload(call.console, sent_bytes, shown);
     };
   }
-  const auto response = engine.request(std::move(request));
+  const auto response = upload_archive(call.socket_path, archive, std::move(request));
   if (!shown.empty()) call.console.out("\r\033[K");
   if (!response.ok()) return response.error();
   ES_CHECK(print_load_response(call.console, response->body, quiet));

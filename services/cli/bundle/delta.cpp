@@ -1,0 +1,124 @@
+#include "services/cli/bundle/delta.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+
+#include "platform/linux/layers/delta_writer.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/cli/client/archive_upload.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/image_loading.h"
+#include "services/images/image_config.h"
+
+namespace es::cli::bundle {
+
+namespace {
+
+// True if each node that loads `part` has also loaded `base_part`.
+bool is_base_of(const Part& base_part, const Part& part) {
+  return base_part.kind == PartKind::kImages &&
+         std::ranges::all_of(part.platforms, [&](const Platform& platform) {
+           return std::ranges::count(base_part.platforms, platform) > 0;
+         });
+}
+
+// A node keeps only the layers of images, not those of attestations.
+Status add_layers(const BundleFile& bundle, const Part& part, layers::DeltaBase& base) {
+  std::vector<std::string> kept;
+  ES_TRY(auto archive, bundle.read(part));
+  ES_CHECK(layers::scan_archive(*archive, images::kMaxConfigBytes, [&](const std::string& text) {
+    const ports::Image image = images::read_image_config(text).value_or({});
+    if (image.platform.os == "linux")
+      kept.insert(kept.end(), image.layers.begin(), image.layers.end());
+  }));
+  ES_TRY(archive, bundle.read(part));
+  ES_TRY(const auto summaries, layers::summarize_layers(*archive));
+  for (const layers::LayerSummary& layer : summaries) {
+    if (std::ranges::count(kept, layer.diff_id) > 0)
+      base.add_layer(layer.diff_id, layer.chunk_list);
+  }
+  return {};
+}
+
+Status reopen(const Content& content, std::optional<layers::VerifiedSource>& archive) {
+  ES_TRY(os::FileHandle file, os::open_file(content.path, O_RDONLY));
+  archive.emplace(std::make_unique<layers::FilePart>(std::move(file)), content.part.digest,
+                  corrupt("it changed while it was read"));
+  return {};
+}
+
+Status write_delta(const layers::DeltaBase& base, int file, Content& content) {
+  std::optional<layers::VerifiedSource> archive;
+  ES_CHECK(reopen(content, archive));
+  ES_TRY(auto summaries, layers::summarize_layers(*archive));
+  ES_CHECK(reopen(content, archive));
+  layers::DeltaWriter writer(*archive, std::move(summaries), base);
+  layers::HashedSource delta(writer);
+  for (;;) {
+    ES_TRY(const std::string_view bytes, delta.next());
+    if (bytes.empty()) break;
+    if (!os::write_all(file, bytes)) return os::os_error("cannot write its delta (see TMPDIR)");
+  }
+  content.part.base_layers = base.used_layers();
+  if (content.part.base_layers.empty()) return {};
+  content.part.size_bytes = delta.bytes();
+  content.part.digest = delta.digest();
+  content.path = "/proc/self/fd/" + std::to_string(file);
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<os::FileHandle>> make_deltas(const BundleFile& base,
+                                                std::vector<Content>& contents) {
+  if (base.header().manifest.is_delta())
+    return invalid(base.path() +
+                   " is a delta bundle, which cannot be a base; create it again without --base, "
+                   "and use that file");
+  std::vector<os::FileHandle> files;
+  for (Content& content : contents) {
+    if (content.part.kind != PartKind::kImages) continue;
+    layers::DeltaBase known;
+    bool has_base = false;
+    for (const Part& part : base.parts()) {
+      if (!is_base_of(part, content.part)) continue;
+      has_base = true;
+      ES_CHECK(add_layers(base, part, known));
+    }
+    if (!has_base) continue;
+    ES_TRY(files.emplace_back(), open_temporary_file());
+    if (const Status written = write_delta(known, files.back().get(), content); !written.ok())
+      return Error{written.error().code, content.part.name + ": " + written.error().message};
+  }
+  if (!files.empty()) return files;
+  return invalid(base.path() +
+                 " has no images for the platforms of the new ones; leave out --base");
+}
+
+Status check_base(EngineClient& engine, const BundleFile& bundle,
+                  const std::vector<const Part*>* parts) {
+  const Manifest& manifest = bundle.header().manifest;
+  if (!manifest.is_delta()) return {};
+  const auto inventory = engine.post(kLayersTarget);
+  if (!inventory.ok() && inventory.error().code != Errc::kNotFound) return inventory.error();
+  if (!inventory.ok())
+    return Error{Errc::kPrecondition, bundle.path() +
+                                          " is a delta bundle, which the running "
+                                          "daemon cannot load; update edgeswarm first"};
+  std::vector<std::string> stored;
+  for (const Json& diff_id : value_at(*inventory, "/Layers")) stored.push_back(text_of(diff_id));
+  for (const Part& part : bundle.parts()) {
+    if (parts != nullptr && std::ranges::count(*parts, &part) == 0) continue;
+    for (const std::string& diff_id : part.base_layers) {
+      if (std::ranges::count(stored, diff_id) > 0) continue;
+      return Error{Errc::kPrecondition,
+                   bundle.path() + " is a delta bundle, and this node lacks images of its base, " +
+                       manifest.base + "; apply that first, or a bundle made without --base"};
+    }
+  }
+  return {};
+}
+
+}  // namespace es::cli::bundle
