@@ -74,6 +74,9 @@ bool LayerStore::has_layer(std::string_view diff_id) const {
 }
 
 Status LayerStore::add_layer(const UnpackedLayer& layer) {
+  if (layer.directory.empty() && !has_layer(layer.diff_id))
+    return not_found("the layer " + layer.diff_id.substr(7, 12) + " was removed during the load");
+  if (layer.directory.empty()) return {};
   if (!has_layer(layer.diff_id))
     ES_CHECK(os::rename_durably(layer.directory, layers_dir() + "/" + layer_name(layer.diff_id)));
   if (exists(tar_split_path(layer.diff_id))) return {};

@@ -43,7 +43,7 @@ class LayerStore {
 
   bool has_layer(std::string_view diff_id) const;
   // Moves a synced layer to its final name. If that exists, the new one stays where it is. Errors:
-  // kIo.
+  // kIo; kNotFound if `layer` has no directory (delta_archive.h), and is no longer stored.
   Status add_layer(const UnpackedLayer& layer);
   // Opens the layer as a tar archive. This and blob() may be called from any thread. Errors:
   // kNotFound, kIo.
