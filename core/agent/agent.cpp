@@ -75,6 +75,7 @@ void Agent::session_opened(uint64_t session) {
   has_complete_set_ = false;
   drop_partial_set();
   volumes_.mark_unreported();
+  images_.mark_unreported();
   for (auto& [id, local] : tasks_) {
     local.reported = local.is_restored;
     local.report_sequence = 0;

@@ -20,6 +20,7 @@
 #include "core/agent/local_endpoints.h"
 #include "core/agent/local_task.h"
 #include "core/agent/network_cache.h"
+#include "core/agent/node_images.h"
 #include "core/agent/node_volumes.h"
 #include "core/agent/secret_store.h"
 #include "core/agent/spec_pool.h"
@@ -82,6 +83,10 @@ class Agent {
 
   // Takes all named volumes of this node.
   void set_volumes(std::vector<VolumeSummary> all) { volumes_.set_inventory(std::move(all)); }
+  // See NodeImages.
+  void set_images(std::vector<StoredImage> all) { images_.set_stored(std::move(all)); }
+  bool is_reporting_images() const { return session_ != 0 && images_.awaits_leader(); }
+  void image_copied(Instant now, const Status& status) { images_.copied(now, status, effects_); }
 
   // While the board shuts down, no container starts, and all stop once they get no more traffic.
   // This does not end their tasks: these start again after the boot, or after a call with false.
@@ -224,6 +229,7 @@ class Agent {
   NetworkCache network_;
   LocalEndpoints endpoints_;
   NodeVolumes volumes_;
+  NodeImages images_;
   uint64_t report_sequence_ = 0;
   Offline offline_;
   Shutdown shutdown_;

@@ -20,6 +20,7 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
       std::erase_if(partial_set_.tasks, [&](const Task& task) { return task.id == id; });
   }
   if (assignments.released) volumes_.set_released(*assignments.released);
+  if (assignments.images) images_.set_retention(*assignments.images, effects_);
   update_network(network_.apply(assignments));
   files_.apply(assignments, effects_);
   if (assignments.complete) return collect_set(wall, assignments);

@@ -15,7 +15,7 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
            local.status.state == local.task.desired_state;
   };
   bool any = false;
-  bool due = volumes_.has_unreported();
+  bool due = volumes_.has_unreported() || images_.has_unreported();
   for (auto one = tasks_.begin(); one != tasks_.end() && !due; ++one) {
     if (!unreported(one->second)) continue;
     any = true;
@@ -41,11 +41,13 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
     if (is_terminal(local.status.state) && !local.volumes.empty()) volumes_.mark_unreported();
   }
   report.inventory = volumes_.take_inventory();
+  report.images = images_.take_inventory(report.sequence);
   return report;
 }
 
 void Agent::acknowledged(const wire::StatusAck& ack) {
   if (ack.session != session_) return;
+  images_.acknowledged(ack.sequence);
   for (auto& [id, local] : tasks_) {
     if (local.report_sequence == 0 || local.report_sequence > ack.sequence) continue;
     local.report_sequence = 0;

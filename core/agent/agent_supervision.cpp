@@ -38,7 +38,7 @@ Instant Agent::tick(Instant now, WallTime wall) {
 
   const auto is_open = [this](const std::string& name) { return has_open(name, false); };
   next = std::min({next, volumes_.tick(now, is_open, effects_), health_.tick(now, effects_),
-                   network_.save_if_due(now, effects_)});
+                   network_.save_if_due(now, effects_), images_.advance(now, tasks_, effects_)});
   if (awaits_complete_set()) return next;
   return std::min(
       {next, offline_.network_at, has_work_offline && !offline_.is_active ? offline_.at : kNever});

@@ -34,6 +34,16 @@ struct CancelImagePull {
 struct UnmountImage {
   TaskId task;
 };
+// See ports::Images::retain(). No result.
+struct RetainImages {
+  ImageRetention retention;
+};
+// Fetch an image that no task waits for. CancelImagePull without a task cancels it. Result:
+// Agent::image_copied.
+struct CopyImage {
+  std::string reference;
+  Platform platform;
+};
 // The result of MountImage.
 struct Prepared {
   std::string rootfs;
@@ -100,6 +110,7 @@ struct MarkNode {
 
 using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
                             RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
-                            AnnounceHealth, CancelImagePull, LogRecord, SetVolumeAside>;
+                            AnnounceHealth, CancelImagePull, LogRecord, SetVolumeAside,
+                            RetainImages, CopyImage>;
 
 }  // namespace es::agent

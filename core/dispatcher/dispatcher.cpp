@@ -146,6 +146,11 @@ std::map<NodeId, uint64_t> Dispatcher::sessions() const {
 
 void Dispatcher::on_event(const state::Event& event) {
   std::visit([this](const auto& altered) { track(altered); }, event);
+  keepers_.on_event(event);
+}
+
+void Dispatcher::update_keepers(const state::Tables& tables, const state::Liveness& liveness) {
+  for (const NodeId node : keepers_.update(tables, liveness)) dirty_.insert(node);
 }
 
 void Dispatcher::track(const state::Altered<Network>& network) {
@@ -184,6 +189,9 @@ void Dispatcher::track(const state::Altered<Node>& node) {
   const auto paths_of = [](const state::Ref<Node>& one) {
     return one ? one->description.paths : PathReport();
   };
+  // Its session may have begun before the log had its new version.
+  if (node.before && node.after && node.before->feature_level != node.after->feature_level)
+    dirty_.insert(node.after->id);
   const bool has_new_report = paths_of(node.before) != paths_of(node.after);
   have_reports_changed_ = have_reports_changed_ || has_new_report;
   if (!same || has_new_report || node.before->feature_level != node.after->feature_level ||
@@ -372,6 +380,10 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   }
   const wire::ReleasedVolumes released = released_volumes(tables, node);
   if (session.released != released && !flush.put(released)) return;
+  if (const auto known = tables.node(node); known && known->feature_level >= kDeployLevel) {
+    const ImageRetention images = keepers_.retention_of(node);
+    if (session.images != images && !flush.put(images)) return;
+  }
   // Network state before tasks, so that a task can reach others as soon as it starts.
   update_subscriptions(tables, node, session);
   if (!send_network_state(tables, node, session, flush)) return;

@@ -11,6 +11,7 @@
 
 #include "core/base/id.h"
 #include "core/base/time.h"
+#include "core/dispatcher/image_keepers.h"
 #include "core/dispatcher/session.h"
 #include "core/state/event.h"
 #include "core/state/tables.h"
@@ -49,6 +50,8 @@ class Dispatcher {
   // Call this for each change of the tables. The next flush() sends it to the affected nodes.
   void on_event(const state::Event& event);
 
+  // Call this before flush(), to choose the nodes that keep loaded images.
+  void update_keepers(const state::Tables& tables, const state::Liveness& liveness);
   // Returns the messages to send now, as far as the window of each session allows.
   std::vector<Outgoing> flush(Instant now, const state::Tables& tables);
 
@@ -93,6 +96,7 @@ class Dispatcher {
   // PathReport::needs_tunnels() of any node, as of the last flush
   bool needs_tunnels_ = false;
   bool have_reports_changed_ = true;  // since the last flush
+  ImageKeepers keepers_;
   uint64_t last_session_;
 };
 

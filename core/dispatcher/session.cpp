@@ -93,6 +93,14 @@ bool SessionFlush::put(const wire::ReleasedVolumes& released) {
   return true;
 }
 
+bool SessionFlush::put(const ImageRetention& images) {
+  const size_t bytes = kItemOverheadBytes + wire::encoded_size(images);
+  if (!reserve(bytes)) return false;
+  session_.images = next_.images = images;
+  bytes_ += bytes;
+  return true;
+}
+
 void SessionFlush::finish() {
   if (!session_.is_complete || bytes_ > 0 || next_.released) send(true);
 }

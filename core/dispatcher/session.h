@@ -49,6 +49,7 @@ struct Session {
   std::map<TaskId, TaskState> sent;
   std::set<FileId> known_files;
   std::optional<wire::ReleasedVolumes> released;  // as last sent
+  std::optional<ImageRetention> images;           // as last sent
   // The networks of the node's tasks, the state that was sent, and the state that may have changed
   std::set<NetworkId> networks;
   std::set<wire::NetworkStateId> known_network_state;
@@ -83,6 +84,7 @@ class SessionFlush {
   [[nodiscard]] bool remove(FileId file);
   [[nodiscard]] bool put(const StoredFile& file);
   [[nodiscard]] bool put(const wire::ReleasedVolumes& released);
+  [[nodiscard]] bool put(const ImageRetention& images);
   // Call this when everything was added.
   void finish();
 

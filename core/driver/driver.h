@@ -143,6 +143,8 @@ class Driver final : public ports::Transport::Listener {
   void mount(TaskId task, const std::string& reference);
   void execute(agent::CancelImagePull& effect);
   void execute(agent::UnmountImage& effect);
+  void execute(agent::RetainImages& effect) { ports_.images.retain(std::move(effect.retention)); }
+  void execute(agent::CopyImage& effect);
   void execute(agent::StartContainer& effect);
   void execute(agent::StopContainer& effect);
   void execute(agent::RemoveContainer& effect);

@@ -184,6 +184,16 @@ void Driver::mount(TaskId task, const std::string& reference) {
       });
 }
 
+void Driver::execute(agent::CopyImage& effect) {
+  if (ports_.distribution == nullptr)
+    return handle(node::ImageCopied{unavailable("this node takes no images from others")});
+  ports::PullRequest request{std::move(effect.reference), {}, std::move(effect.platform)};
+  request.needs_platform = true;
+  ports_.distribution->ensure_image({}, std::move(request), [this, alive = alive_](Status ensured) {
+    if (*alive) handle(node::ImageCopied{std::move(ensured)});
+  });
+}
+
 void Driver::execute(agent::UnmountImage& effect) { ports_.images.unmount(effect.task); }
 
 void Driver::execute(agent::UpdateNetwork& effect) {

@@ -6,6 +6,7 @@
 
 #include "core/base/ascii.h"
 #include "core/identity/packed_address.h"
+#include "core/model/image_reference.h"
 #include "core/model/limits.h"
 
 namespace es::identity {
@@ -165,6 +166,18 @@ bool sanitize_observation(TaskStatus& status) {
   for (uint64_t* count : {&status.restarts.failure_streak, &status.restarts.local_count})
     *count = std::min<uint64_t>(*count, UINT32_MAX);
   return true;
+}
+
+void sanitize_images(std::vector<StoredImage>& images) {
+  std::erase_if(images, [](const StoredImage& one) {
+    const Platform& platform = one.platform;
+    const std::string text = platform_text(platform);
+    const bool has_valid_name = one.name.empty() || (one.state != ImageState::kFailed &&
+                                                     ImagePin::parse(one.name).name == one.name);
+    return !has_valid_name || !is_digest(one.digest) || one.state > ImageState::kFailed ||
+           !is_short_text(text) || platform.runs_32_bit;
+  });
+  if (images.size() > kMaxStoredImages) images.resize(kMaxStoredImages);
 }
 
 void sanitize_inventory(std::vector<VolumeSummary>& volumes) {

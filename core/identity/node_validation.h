@@ -45,6 +45,9 @@ void sanitize_text(std::string& text);
 // status.
 bool sanitize_observation(TaskStatus& status);
 
+// Drops the images that no honest node reports: invalid ones, and those above kMaxStoredImages.
+void sanitize_images(std::vector<StoredImage>& images);
+
 // Drops the volumes that no honest node reports: invalid names, duplicates, and those above
 // kMaxVolumesPerNode.
 void sanitize_inventory(std::vector<VolumeSummary>& volumes);

@@ -17,6 +17,7 @@
 #include "core/model/network.h"
 #include "core/model/platform.h"
 #include "core/model/resources.h"
+#include "core/model/stored_image.h"
 
 namespace es {
 
@@ -131,6 +132,7 @@ struct Node {
   uint64_t earlier_incarnation = 0;
   uint32_t feature_level = kFirstFeatureLevel;  // of the version that it runs
   NetworkAddress network_address;               // in the ingress network
+  std::vector<StoredImage> images = {};         // at most kMaxStoredImages
 
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;
@@ -144,7 +146,8 @@ struct Node {
                       field(8, "Incarnation", &Node::incarnation),
                       field(9, "EarlierIncarnation", &Node::earlier_incarnation),
                       field(10, "FeatureLevel", &Node::feature_level),
-                      field(11, "NetworkAddress", &Node::network_address, since(2)));
+                      field(11, "NetworkAddress", &Node::network_address, since(2)),
+                      field(12, "Images", &Node::images, since(kDeployLevel)));
   }
   bool operator==(const Node&) const = default;
 };

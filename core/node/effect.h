@@ -115,7 +115,8 @@ using Effect =
                  agent::MountImage, agent::CancelImagePull, agent::UnmountImage,
                  agent::StartContainer, agent::StopContainer, agent::RemoveContainer,
                  agent::ProbeContainer, agent::AnnounceHealth, ReopenStore, DiscoverManagers,
-                 DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths>;
+                 DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
+                 agent::CopyImage>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

@@ -148,6 +148,15 @@ struct VolumesChanged {
   std::vector<VolumeSummary> volumes;
 };
 
+// All images of this node, the oldest first. Sent after the start, and after each change.
+struct ImagesChanged {
+  std::vector<StoredImage> images;
+};
+// The result of CopyImage. If the image has arrived, ImagesChanged has said so before.
+struct ImageCopied {
+  Status status;
+};
+
 // The interface by which other nodes reach this one has lost its carrier or its address, or has
 // both again. A node has a link until it is told otherwise.
 struct LinkChanged {
@@ -178,7 +187,7 @@ using EventBody = std::variant<
     SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested, Tick,
     StoreReopened, ManagersFound, AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused,
     BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
-    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested>;
+    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested, ImagesChanged, ImageCopied>;
 
 struct Event {
   Instant now;

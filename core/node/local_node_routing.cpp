@@ -23,6 +23,7 @@ wire::StatusReport sanitized(wire::StatusReport report) {
     return !identity::sanitize_observation(seen.status);
   });
   if (report.inventory) identity::sanitize_inventory(report.inventory->volumes);
+  if (report.images) identity::sanitize_images(report.images->images);
   return report;
 }
 
@@ -53,6 +54,8 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
           [&](const PathsProbed& event) { paths_.probed(step, event.paths); },
           [&](const VolumesChanged& event) { agent_.set_volumes(event.volumes); },
+          [&](const ImagesChanged& event) { agent_.set_images(event.images); },
+          [&](const ImageCopied& event) { agent_.image_copied(step.now, event.status); },
           [&](const LinkChanged& event) { manager_.link_changed(step.now, event.has_link); },
           [&](const ShutdownChanged& event) {
             if (event.is_requested == agent_.is_shutting_down()) return;

@@ -19,6 +19,8 @@ struct PullRequest {
   std::string reference;
   RegistryLogin login;
   Platform platform;
+  // Fetch the image for `platform` even if this node has it for another one. Pre: it is pinned.
+  bool needs_platform = false;
 };
 
 struct LayerProgress {

@@ -13,6 +13,7 @@
 #include "core/model/health.h"
 #include "core/model/meta.h"
 #include "core/model/platform.h"
+#include "core/model/stored_image.h"
 
 namespace es::ports {
 
@@ -45,6 +46,11 @@ struct Image {
   // The platforms for which the image's archive has an image of this name; empty: unknown.
   std::vector<Platform> platforms;
   ImageConfig config;
+  // "app:1@sha256:…": the index of each of `tags` that was loaded with several platforms.
+  std::vector<std::string> indexed_tags = {};
+  // It was loaded only as another platform of an index, for other nodes. It has no tags, and is
+  // removed with the image that had them.
+  bool is_variant = false;
 };
 
 class Images {
@@ -67,8 +73,17 @@ class Images {
   // kLimit, kIo.
   virtual void tag(const std::string& reference, const std::string& name,
                    std::function<void(Status)> done) = 0;
+  // Gives `name` to a new index over loaded images. Each of `digests` is an ID or an index; of
+  // images for the same platform, the last one counts. Calls `done` like tag(). Errors: kNotFound,
+  // kInvalid, kLimit, kIo.
+  virtual void create_index(const std::string& /*name*/, std::vector<std::string> /*digests*/,
+                            std::function<void(Status)> done) {
+    done(Error{Errc::kUnsupported, "this node cannot create an index"});
+  }
+  // Replaces what the leader has said about this node's images.
+  virtual void retain(ImageRetention /*retention*/) {}
   // Calls `done` on the loop's thread, possibly at once. Errors: kNotFound, kConflict (in use by a
-  // task), kIo.
+  // task, or kept for a service), kIo.
   virtual void remove(const std::string& reference, bool force,
                       std::function<void(Status)> done) = 0;
 };

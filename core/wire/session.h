@@ -155,6 +155,7 @@ struct Assignments {
   std::vector<FileId> removed_files = {};
   // Replaces the earlier list. Set in the first message of a session, and after a change.
   std::optional<ReleasedVolumes> released = {};
+  std::optional<ImageRetention> images = {};  // like `released`; only for nodes of kDeployLevel
 
   static constexpr auto fields() {
     using A = Assignments;
@@ -164,7 +165,7 @@ struct Assignments {
                       field(7, "Facts", &A::network_state),
                       field(8, "RemovedFacts", &A::removed_network_state),
                       field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files),
-                      field(11, "Released", &A::released));
+                      field(11, "Released", &A::released), field(12, "Images", &A::images));
   }
   bool operator==(const Assignments&) const = default;
 };
@@ -209,18 +210,27 @@ struct VolumeInventory {
   bool operator==(const VolumeInventory&) const = default;
 };
 
+// The loaded images of a node, and the copies that it keeps; at most kMaxStoredImages.
+struct ImageInventory {
+  std::vector<StoredImage> images;
+
+  static constexpr auto fields() { return field_list(field(1, "Images", &ImageInventory::images)); }
+  bool operator==(const ImageInventory&) const = default;
+};
+
 // Agent to leader: the states of tasks. The agent repeats the report until it is acknowledged.
 struct StatusReport {
   uint64_t session = 0;
   uint64_t sequence = 0;
   std::vector<TaskObservation> observations;
   std::optional<VolumeInventory> inventory = {};  // once in each session, and after a change
+  std::optional<ImageInventory> images = {};      // the same, if a leader has sent a retention
 
   static constexpr auto fields() {
     using S = StatusReport;
     return field_list(field(1, "Session", &S::session), field(2, "Sequence", &S::sequence),
                       field(3, "Observations", &S::observations),
-                      field(4, "Inventory", &S::inventory));
+                      field(4, "Inventory", &S::inventory), field(5, "Images", &S::images));
   }
   bool operator==(const StatusReport&) const = default;
 };

@@ -42,6 +42,7 @@ Status Daemon::open_resources(loop::Loop& loop, std::string_view shim, const Log
   image_options.dir = settings_.data_dir + "/images";
   image_options.node = host_->info().platform;
   image_options.post = post_;
+  image_options.log = log.with_component("images");
   ES_TRY(images_, images::LocalImages::open(std::move(image_options)));
   for (const std::string& warning : images_->warnings()) host_->warn(warning);
   image_distribution_.emplace(

@@ -71,6 +71,10 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
     if (Member* running = current.get(); running != nullptr && !running->node().has_left())
       running->driver().handle(node::VolumesChanged{std::move(volumes)});
   });
+  node_.images.watch([&current = node_.member](std::vector<StoredImage> images) {
+    if (Member* running = current.get(); running != nullptr && !running->node().has_left())
+      running->driver().handle(node::ImagesChanged{std::move(images)});
+  });
   node_.log.info("this node is in a cluster",
                  {{"node", membership->node}, {"cluster", membership->cluster}});
   if (const Status watched = interface_watch_.restart(); !watched.ok())

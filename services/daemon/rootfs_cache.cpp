@@ -23,7 +23,10 @@ RootfsCache::RootfsCache(loop::Loop& loop, images::LocalImages& images, FindTask
       find_task_(std::move(find_task)),
       expiry_timer_(loop, [this] { evict(loop_.now()); }) {}
 
-RootfsCache::~RootfsCache() { evict(kNever); }
+RootfsCache::~RootfsCache() {
+  evict(kNever);
+  images_.retain({});
+}
 
 void RootfsCache::mount(TaskId task, const std::string& image_id,
                         std::function<void(Result<std::string>)> done) {

@@ -22,7 +22,7 @@ class RootfsCache final : public ports::Images {
 
   // `loop` and `images` outlive this object.
   RootfsCache(loop::Loop& loop, images::LocalImages& images, FindTask find_task);
-  // Unmounts what no task uses.
+  // Unmounts what no task uses, and releases the images that were kept for the cluster.
   ~RootfsCache() override;
 
   // Call these before the runtime starts or stops a container.
@@ -45,6 +45,7 @@ class RootfsCache final : public ports::Images {
            std::function<void(Status)> done) override {
     images_.tag(reference, name, std::move(done));
   }
+  void retain(ImageRetention retention) override { images_.retain(std::move(retention)); }
   void remove(const std::string& reference, bool force, std::function<void(Status)> done) override {
     images_.remove(reference, force, std::move(done));
   }

@@ -5,6 +5,7 @@
 #include "core/base/overloaded.h"
 #include "core/model/image_reference.h"
 #include "platform/linux/crypto/random.h"
+#include "services/images/image_digests.h"
 
 namespace es::distribution {
 
@@ -85,14 +86,14 @@ std::string Exchange::key_of(const std::string& reference) const {
 
 Offers Exchange::own_offers(const wire::ImageSearch& search) const {
   const std::optional<ports::Image> named = images_.find(search.key);
-  const ports::Image* image = is_digest(search.key)
-                                  ? images_.find_digest(search.key, search.platform)
-                              : named ? &*named
-                                      : nullptr;
+  // A name may stand for an index, with images for other platforms.
+  const bool is_name = named && !is_digest(search.key);
+  const ports::Image* image = images_.find_digest(
+      is_name ? images::digest_of_tag(*named, search.key) : search.key, search.platform);
   wire::ImageOffer offer;
   if (image != nullptr && suits(search.platform, image->platform, image->platforms)) {
     offer.image_id = image->id;
-    offer.is_original = has_own_tag(*image, search.key);
+    offer.is_original = is_name && has_own_tag(*named, search.key);
     offer.created_at = image->created_at;
     offer.is_compat = !runs_natively(search.platform, image->platform);
     return {offer};

@@ -31,7 +31,7 @@ ImageDistribution::ImageDistribution(loop::Loop& loop, const loop::Post& post, C
       options_(std::move(options)),
       log_(std::move(log)),
       exchange_(loop, post, link, images, options_.share_bytes_per_second, *this),
-      installer_(images, exchange_.blob_server(), log_),
+      installer_(images, exchange_.blob_server()),
       progress_timer_(loop, [this] { report_progress(); }),
       for_tasks_(post, kMaxThreads),
       for_registries_(post, kMaxThreads),
@@ -41,11 +41,13 @@ void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Do
   std::optional<ports::Image> here = images_.find(request.reference);
   if (here && here->is_copy && !suits(request.platform, here->platform, here->platforms))
     here.reset();  // from `pull --platform`
+  if (request.needs_platform) here.reset();
   const std::string name = images::familiar_reference(request.reference).value_or("");
   const bool is_final = here && std::ranges::count(here->copied_tags, name) == 0;
   if (is_final || !images::RemoteName::parse(request.reference).ok()) return done({});
   auto pending = std::ranges::find_if(pending_pulls_, [&](const PendingPull& one) {
-    return one.request.reference == request.reference && one.request.login == request.login;
+    return one.request.reference == request.reference && one.request.login == request.login &&
+           one.request.platform == request.platform;
   });
   if (pending == pending_pulls_.end()) {
     pending = pending_pulls_.insert(pending, {std::move(request), 0, {}});
@@ -131,7 +133,8 @@ ImageDistribution::PendingPull ImageDistribution::remove(std::list<PendingPull>:
 void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status fetched) {
   const PendingPull ended = remove(pending);
   const std::string& reference = ended.request.reference;
-  if (!fetched.ok() && images_.find(reference)) {  // as Docker does
+  if (!fetched.ok() && !ended.request.needs_platform &&
+      images_.find(reference)) {  // as Docker does
     log_.warn("cannot update image; using the local copy",
               {{"image", reference}, {"error", fetched.error()}});
     fetched = {};

@@ -37,7 +37,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   size_t job_count() const {
     return for_tasks_.count() + for_registries_.count() + for_clients_.count();
   }
-  uint64_t evictions() const { return installer_.evictions(); }
+  uint64_t evictions() const { return images_.evictions(); }
 
  private:
   struct PendingPull {

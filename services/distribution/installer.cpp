@@ -166,7 +166,7 @@ Status Installer::fetch(Installation& installation, const images::LayerBlob& blo
   const Request& request = installation.request;
   layers::LayerLimits limits;
   limits.reclaim_space = [&] {
-    return request.job.call<void>([this](const auto& done) { evict_oldest(done); }).ok();
+    return request.job.call<void>([this](const auto& done) { images_.evict_oldest(done); }).ok();
   };
   ES_TRY(layers::TemporaryDirectory temporary, images_.store().make_temporary());
   ES_TRY(const std::string directory, temporary.add_directory());
@@ -181,19 +181,6 @@ Status Installer::fetch(Installation& installation, const images::LayerBlob& blo
   ES_CHECK(images_.store().sync());
   return images_.change_and_wait(
       [&](images::ImageLibrary& library) { return library.add_layer(layer); });
-}
-
-// Never removes an image that a user has loaded: there may be no other copy.
-void Installer::evict_oldest(const Done<void>& done) {
-  for (const ports::Image& image : images_.list()) {
-    if (!image.is_copy || images_.count_users(image.id) > 0) continue;
-    log_.info("removing an unused image",
-              {{"image", image.tags.empty() ? image.id : image.tags.front()},
-               {"reason", "the disk is almost full"}});
-    ++evictions_;
-    return images_.remove(image.id, true, done);
-  }
-  done(not_found("all images are needed"));
 }
 
 }  // namespace es::distribution

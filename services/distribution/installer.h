@@ -8,7 +8,6 @@
 #include <set>
 #include <string>
 
-#include "core/base/log.h"
 #include "core/ports/image_distribution.h"
 #include "platform/linux/loop/jobs.h"
 #include "services/distribution/blob_server.h"
@@ -26,8 +25,8 @@ class Installer {
   static constexpr size_t kMaxConcurrentPeerLayers = 2;
 
   // `server` passes on what is being installed.
-  Installer(images::LocalImages& images, BlobServer& server, Logger log)
-      : images_(images), server_(server), log_(std::move(log)) {}
+  Installer(images::LocalImages& images, BlobServer& server)
+      : images_(images), server_(server) {}
 
   struct Request {
     const loop::Job& job;
@@ -49,7 +48,6 @@ class Installer {
   // called from any thread.
   std::optional<Progress> progress(const std::string& reference) const;
   const layers::LayerStore& store() const { return images_.store(); }
-  uint64_t evictions() const { return evictions_; }
 
  private:
   struct Installation {
@@ -63,12 +61,9 @@ class Installer {
   Status fetch_exclusively(Installation& installation, const images::LayerBlob& blob);
   Status fetch(Installation& installation, const images::LayerBlob& blob);
   void set_done_bytes(Installation& installation, uint64_t bytes);
-  void evict_oldest(const Done<void>& done);
 
   images::LocalImages& images_;
   BlobServer& server_;
-  const Logger log_;
-  uint64_t evictions_ = 0;  // on the loop's thread
   mutable std::mutex mutex_;
   std::list<const Installation*> installations_;  // guarded by mutex_
   std::set<std::string> fetching_;                // diff IDs; guarded by mutex_

@@ -1,6 +1,7 @@
 #include "services/images/archive_plan.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/layer_store.h"
@@ -8,6 +9,7 @@
 #include "services/images/image_config.h"
 #include "services/images/manifest.h"
 #include "services/images/reference.h"
+#include "services/images/variants.h"
 #include "services/json/json.h"
 #include "services/json/lenient.h"
 
@@ -29,6 +31,7 @@ constexpr size_t kMaxVisitedBytes = 64 << 20;
 struct NamedCandidates {
   std::string name;  // "busybox:latest"; empty: none
   std::vector<Candidate> candidates;
+  std::string index = {};  // the digest of an index with this name; empty: none
 };
 
 class Planner {
@@ -46,7 +49,8 @@ class Planner {
   Result<Platform> configured_platform(const std::string& manifest_digest);
   Result<PlannedImage> oci_image(const Candidate& candidate);
   Status collect(const json::Json& descriptor, int depth, std::vector<Candidate>& candidates);
-  Result<Candidate> choose(std::vector<Candidate> candidates) const;
+  bool has_blobs(const Candidate& candidate);
+  Result<std::vector<Candidate>> choose(std::vector<Candidate> candidates);
   Result<std::string> document(const std::string& digest);
   Status attach_layers(PlannedImage& planned, const std::vector<std::string>& paths,
                        const std::vector<std::string>& digests) const;
@@ -143,11 +147,23 @@ Result<std::vector<PlannedImage>> Planner::from_docker_manifest(const std::strin
   if (!manifest.is_array() || manifest.empty())
     return invalid("manifest.json is not a list of images");
   if (manifest.size() > kMaxImages) return too_many_images();
+  // Consecutive images with the same names are one image, if their platforms differ.
   std::vector<PlannedImage> images;
+  std::vector<Variant> variants;
+  std::vector<std::string> tags;
   for (const json::Json& entry : manifest) {
     ES_TRY(PlannedImage planned, docker_image(entry));
-    images.push_back(std::move(planned));
+    const Platform platform = planned.image.platform;
+    const bool is_variant = !tags.empty() && planned.image.tags == tags &&
+                            std::ranges::none_of(variants, [&](const Variant& one) {
+                              return one.listed.platform == platform;
+                            });
+    if (!is_variant && !variants.empty())
+      ES_CHECK(add_variants(std::exchange(variants, {}), tags, {}, *node_, images));
+    tags = planned.image.tags;
+    variants.push_back({std::move(planned), {{}, platform}});
   }
+  ES_CHECK(add_variants(std::move(variants), tags, {}, *node_, images));
   return images;
 }
 
@@ -208,15 +224,39 @@ Status Planner::collect(const json::Json& descriptor, int depth,
   return {};
 }
 
-Result<Candidate> Planner::choose(std::vector<Candidate> candidates) const {
-  // `docker save` writes the whole index, but only the images that it had.
+// `docker save` writes the whole index, but only the images that it had, and of some only their
+// manifests.
+bool Planner::has_blobs(const Candidate& candidate) {
+  const json::Json manifest = json_document(candidate.digest).value_or({});
+  const auto is_there = [&](const json::Json& descriptor) {
+    const std::string path = blob_path(json::text_member(descriptor, "digest").value_or(""));
+    return contents_->documents.contains(path) || contents_->layers.contains(path) ||
+           contents_->links.contains(path);
+  };
+  const json::Json& layers = json::member(manifest, "layers");
+  return is_there(json::member(manifest, "config")) &&
+         std::all_of(layers.begin(), layers.end(), is_there);
+}
+
+// Returns one candidate for each platform. That of this node is among them even if it is
+// incomplete, so that the error says what is missing.
+Result<std::vector<Candidate>> Planner::choose(std::vector<Candidate> candidates) {
   std::erase_if(candidates, [&](const Candidate& one) {
     return !contents_->documents.contains(blob_path(one.digest));
   });
   if (candidates.empty())
     return invalid("the archive contains none of the manifests that its index lists");
-  if (candidates.size() == 1) return candidates.front();  // the user chose it by loading the file
-  return best_candidate(candidates, *node_, "the archive");
+  if (candidates.size() == 1) return candidates;  // the user chose it by loading the file
+  const Result<Candidate> best = best_candidate(candidates, *node_, "the archive");
+  std::vector<Candidate> chosen;
+  for (const Candidate& one : candidates) {
+    const bool is_own = best.ok() && best->digest == one.digest;
+    if (std::ranges::count(chosen, one.platform, &Candidate::platform) == 0 &&
+        (is_own || (one.platform.os == node_->os && has_blobs(one))))
+      chosen.push_back(one);
+  }
+  if (chosen.empty()) return best.error();
+  return chosen;
 }
 
 Result<PlannedImage> Planner::oci_image(const Candidate& candidate) {
@@ -262,18 +302,28 @@ Result<std::vector<PlannedImage>> Planner::from_oci_index(const std::string& tex
     if (group == groups.end()) group = groups.insert(group, NamedCandidates{name, {}});
     if (groups.size() > kMaxImages) return too_many_images();
     ES_CHECK(collect(*descriptor, 0, group->candidates));
+    if (is_index(json::text_member(*descriptor, "mediaType").value_or("")))
+      group->index = json::text_member(*descriptor, "digest").value_or("");
   }
   std::erase_if(groups, [](const NamedCandidates& group) { return group.candidates.empty(); });
   if (groups.empty()) return invalid("the archive contains no image");
   std::vector<PlannedImage> images;
   for (const NamedCandidates& group : groups) {
-    ES_TRY(const Candidate chosen, choose(group.candidates));
-    ES_TRY(PlannedImage planned, oci_image(chosen));
-    if (!group.name.empty()) planned.image.tags = {group.name};
-    planned.image.platforms = platforms_of(group.candidates);
-    // Other nodes may have an image with this name for another platform.
-    if (planned.image.platforms.size() == 1) planned.image.platforms.clear();
-    images.push_back(std::move(planned));
+    ES_TRY(const std::vector<Candidate> chosen, choose(group.candidates));
+    std::vector<Variant> variants;
+    for (const Candidate& one : chosen) {
+      ES_TRY(PlannedImage planned, oci_image(one));
+      ES_TRY(planned.manifests.emplace_back(), document(one.digest));
+      planned.image.platforms = platforms_of(group.candidates);
+      // Other nodes may have an image with this name for another platform.
+      if (planned.image.platforms.size() == 1) planned.image.platforms.clear();
+      variants.push_back({std::move(planned), one});
+    }
+    std::vector<std::string> tags;
+    if (!group.name.empty()) tags = {group.name};
+    std::string listing;
+    if (variants.size() > 1) listing = document(group.index).value_or(text);
+    ES_CHECK(add_variants(std::move(variants), tags, std::move(listing), *node_, images));
   }
   return images;
 }

@@ -1,6 +1,6 @@
 #pragma once
 // Finds the images in an archive with manifest.json (`docker save`) or index.json (OCI layout). If
-// an image supports several platforms, it chooses the one for this node. It compares every digest
+// an image has several platforms, it takes all of them (variants.h). It compares every digest
 // in the archive with the data that was read.
 
 #include <string>
@@ -21,7 +21,7 @@ struct PlannedImage {
   std::vector<const layers::UnpackedLayer*> layers;  // lowest first; point into `contents`
 };
 
-// Returns the images for the platform `node`. `contents` must outlive the result. Errors: kInvalid,
+// The variants for the platform `node` get the tags. `contents` must outlive the result. Errors: kInvalid,
 // kLimit.
 Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& contents,
                                               const Platform& node);

@@ -19,10 +19,12 @@ struct IndexEntry {
   int64_t size_bytes = 0;
   std::vector<std::string> blobs;  // its manifests and indexes
   std::vector<Platform> platforms;
-  // These three are the members of ports::Image with the same names.
+  // These are the members of ports::Image with the same names.
   std::vector<std::string> copied_tags;
   std::vector<std::string> digests;
   bool is_copy = false;
+  std::vector<std::string> indexed_tags = {};
+  bool is_variant = false;
 
   static constexpr auto fields() {
     return field_list(
@@ -30,7 +32,9 @@ struct IndexEntry {
         field(3, "Layers", &IndexEntry::layers), field(4, "SizeBytes", &IndexEntry::size_bytes),
         field(5, "Blobs", &IndexEntry::blobs), field(6, "Platforms", &IndexEntry::platforms),
         field(7, "CopiedTags", &IndexEntry::copied_tags), field(8, "Digests", &IndexEntry::digests),
-        field(9, "IsCopy", &IndexEntry::is_copy));
+        field(9, "IsCopy", &IndexEntry::is_copy),
+        field(10, "IndexedTags", &IndexEntry::indexed_tags),
+        field(11, "IsVariant", &IndexEntry::is_variant));
   }
   bool operator==(const IndexEntry&) const = default;
 };

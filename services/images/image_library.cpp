@@ -6,6 +6,8 @@
 
 #include "core/model/image_reference.h"
 #include "services/images/image_config.h"
+#include "services/images/image_digests.h"
+#include "services/images/variants.h"
 
 namespace es::images {
 
@@ -15,8 +17,10 @@ constexpr size_t kMaxTags = 1024;  // of one image; the index is rewritten for e
 
 IndexEntry entry_of(const PlannedImage& planned) {
   const ports::Image& image = planned.image;
-  IndexEntry entry{image.id,        image.tags,        image.layers,  image.size_bytes, {},
-                   image.platforms, image.copied_tags, image.digests, image.is_copy};
+  IndexEntry entry{
+      image.id,        image.tags,        image.layers,  image.size_bytes, {},
+      image.platforms, image.copied_tags, image.digests, image.is_copy,    image.indexed_tags,
+      image.is_variant};
   for (const std::string& text : planned.manifests) entry.blobs.push_back(layers::digest_of(text));
   return entry;
 }
@@ -29,7 +33,22 @@ void remove_tags(Index& index, const std::set<std::string>& tags) {
   for (IndexEntry& entry : index.images) {
     for (auto* names : {&entry.tags, &entry.copied_tags, &entry.digests})
       std::erase_if(*names, [&](const std::string& tag) { return tags.contains(tag); });
+    std::erase_if(entry.indexed_tags, [&](const std::string& one) {
+      return tags.contains(one.substr(0, one.find('@')));
+    });
   }
+}
+
+void remove_orphaned_variants(Index& index) {
+  std::set<std::string> indexes;
+  for (const IndexEntry& entry : index.images) {
+    if (!entry.is_variant) indexes.insert(entry.digests.begin(), entry.digests.end());
+  }
+  std::erase_if(index.images, [&](const IndexEntry& entry) {
+    return entry.is_variant && std::ranges::none_of(entry.digests, [&](const std::string& one) {
+             return indexes.contains(one);
+           });
+  });
 }
 
 void add_missing(const std::vector<std::string>& from, std::vector<std::string>& to) {
@@ -60,7 +79,9 @@ Status insert(Index& index, IndexEntry entry) {
     old.tags.insert(old.tags.end(), entry.tags.begin(), entry.tags.end());
     add_missing(entry.copied_tags, old.copied_tags);
     add_missing(entry.digests, old.digests);
+    add_missing(entry.indexed_tags, old.indexed_tags);
     add_missing(entry.blobs, old.blobs);
+    old.is_variant = old.is_variant && old.tags.empty() && (entry.is_variant || entry.is_copy);
     if (old.digests.size() > kMaxTags) return too_many_names();
     if (!entry.is_copy) old.platforms = std::move(entry.platforms);
     old.is_copy = old.is_copy && entry.is_copy;
@@ -119,6 +140,8 @@ Status ImageLibrary::read_images() {
     image->copied_tags = entry.copied_tags;
     image->digests = entry.digests;
     image->is_copy = entry.is_copy;
+    image->indexed_tags = entry.indexed_tags;
+    image->is_variant = entry.is_variant;
     image->size_bytes = entry.size_bytes;
     image->platforms = entry.platforms;
     images_.push_back(std::move(image).value());
@@ -146,7 +169,7 @@ Result<std::vector<std::string>> ImageLibrary::try_add_images(
     ES_CHECK(store_.put_blob(one.image.id, one.config_text));
     ES_CHECK(insert(index, entry_of(one)));
     names.insert(names.end(), one.image.tags.begin(), one.image.tags.end());
-    if (one.image.tags.empty()) names.push_back(one.image.id);
+    if (one.image.tags.empty() && !one.image.is_variant) names.push_back(one.image.id);
   }
   ES_CHECK(commit(std::move(index)));
   return names;
@@ -156,7 +179,7 @@ void ImageLibrary::release(const std::vector<std::string>& diff_ids) {
   for (const std::string& one : diff_ids) held_.erase(held_.find(one));
 }
 
-Status ImageLibrary::tag(const std::string& id, const std::string& tag) {
+Status ImageLibrary::tag(const std::string& id, const std::string& tag, const std::string& digest) {
   Index index = index_;
   remove_tags(index, {tag});
   const auto entry = std::find_if(index.images.begin(), index.images.end(),
@@ -164,8 +187,35 @@ Status ImageLibrary::tag(const std::string& id, const std::string& tag) {
   if (entry == index.images.end()) return not_found("No such image: " + id);
   if (entry->tags.size() >= kMaxTags) return too_many_names();
   entry->tags.push_back(tag);
+  if (!digest.empty() && digest != id) entry->indexed_tags.push_back(tag + "@" + digest);
   entry->is_copy = false;  // no registry has it under this name
+  entry->is_variant = false;
   return commit(std::move(index));
+}
+
+Status ImageLibrary::create_index(const std::string& tag, const std::vector<std::string>& digests,
+                                  const Platform& node) {
+  std::vector<Variant> variants;
+  for (const std::string& digest : digests) {
+    if (!is_digest(digest)) return invalid("an image of the index is not given by its digest");
+    bool is_found = false;
+    for (const ports::Image& image : images_) {
+      if (image.is_copy || !is_known_by(image, digest)) continue;
+      is_found = true;
+      Variant variant{{}, {{}, image.platform}};
+      ES_TRY(variant.planned.config_text, store_.blob(image.id, kMaxConfigBytes));
+      ES_TRY(variant.planned.image, read_image_config(variant.planned.config_text));
+      std::erase_if(variants,
+                    [&](const Variant& one) { return one.listed.platform == image.platform; });
+      variants.push_back(std::move(variant));
+    }
+    if (!is_found) return not_found("No such image: " + digest);
+  }
+  if (variants.empty()) return invalid("an index needs an image");
+  std::vector<PlannedImage> planned;
+  ES_CHECK(add_variants(std::move(variants), {tag}, {}, node, planned));
+  ES_CHECK(add_images(planned));
+  return {};
 }
 
 Status ImageLibrary::untag(const std::string& tag) {
@@ -178,6 +228,7 @@ Status ImageLibrary::remove(const std::string& id) {
   Index index = index_;
   std::erase_if(index.images, [&](const IndexEntry& entry) { return entry.id == id; });
   if (index == index_) return {};
+  remove_orphaned_variants(index);
   const bool written = commit(index).ok();
   const Status collected = collect_garbage(index);
   // If the disk was full, the new index may fit now. If it does not, the old one is good enough:

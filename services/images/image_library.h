@@ -33,12 +33,16 @@ class ImageLibrary {
   void release(const std::vector<std::string>& diff_ids);
   Status collect_garbage() { return collect_garbage(index_); }
 
-  // Gives the image another name, and removes this name from the image that had it. Errors:
-  // kNotFound, kLimit, kIo.
-  Status tag(const std::string& id, const std::string& tag);
+  // Gives the image another name, and removes this name from the image that had it. `digest`: of
+  // the index that the name stands for; empty or `id`: none. Errors: kNotFound, kLimit, kIo.
+  Status tag(const std::string& id, const std::string& tag, const std::string& digest = {});
+  // See ports::Images::create_index(). The variant for `node` gets the tag.
+  Status create_index(const std::string& tag, const std::vector<std::string>& digests,
+                      const Platform& node);
   // Removes the name from its image. Succeeds if no image has it. Errors (also of remove()): kIo.
   Status untag(const std::string& tag);
-  // Removes the image and all its data that no other image needs. Works on a full disk, too.
+  // Removes the image, with its other platforms and all its data that no other image needs. Works
+  // on a full disk, too.
   Status remove(const std::string& id);
 
   const std::vector<ports::Image>& images() const { return images_; }

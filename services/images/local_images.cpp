@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "services/images/image_digests.h"
+#include "services/images/platform_match.h"
 #include "services/images/reference.h"
 
 namespace es::images {
@@ -63,7 +65,10 @@ LocalImages::LocalImages(LocalImagesOptions options, ImageLibrary library, layer
 }
 
 LocalImages::~LocalImages() {
-  for (const auto& pipe : loads_) pipe->abort({Errc::kUnavailable, "the daemon is stopping"});
+  for (const auto& [pipe, job] : loads_) {
+    pipe->abort({Errc::kUnavailable, "the daemon is stopping"});
+    loaders_.cancel(job);  // it may wait for the loop to free space
+  }
   for (loop::Jobs* jobs : {&loaders_, &disk_, &mounter_}) jobs->wait_until_idle();
 }
 
@@ -77,10 +82,10 @@ const ports::Image* LocalImages::find_digest(std::string_view digest,
                                              const Platform& platform) const {
   const ports::Image* found = nullptr;
   for (const ports::Image& image : images_) {
-    const auto has_it = [&](const std::string& name) { return name.ends_with(digest); };
-    if (image.id != digest && std::ranges::none_of(image.digests, has_it)) continue;
-    if (runs_natively(platform, image.platform)) return &image;
-    if (found == nullptr || !runs(platform, found->platform)) found = &image;
+    if (!is_known_by(image, digest)) continue;
+    if (found == nullptr ||
+        match_platform(platform, image.platform) > match_platform(platform, found->platform))
+      found = &image;
   }
   return found;
 }
@@ -185,8 +190,39 @@ void LocalImages::tag(const std::string& reference, const std::string& name,
   if (!tag.ok()) return done(tag.error());
   if (tag->find('@') != tag->npos)
     return done(invalid("refusing to create a tag with a digest reference"));
-  change([id = image->id, tag = *tag](ImageLibrary& library) { return library.tag(id, tag); },
+  // The new name stands for all platforms that the old one has.
+  const std::string digest =
+      image->is_copy ? "" : digest_of_tag(*image, familiar_reference(reference).value_or(""));
+  change([id = image->id, tag = *tag,
+          digest](ImageLibrary& library) { return library.tag(id, tag, digest); },
          done);
+}
+
+void LocalImages::create_index(const std::string& name, std::vector<std::string> digests,
+                               std::function<void(Status)> done) {
+  const auto tag = familiar_reference(name);
+  if (!tag.ok()) return done(tag.error());
+  if (tag->find('@') != tag->npos) return done(invalid("the name of an index has no digest"));
+  change([this, tag = *tag, digests = std::move(digests)](
+             ImageLibrary& library) { return library.create_index(tag, digests, options_.node); },
+         done);
+}
+
+void LocalImages::watch(std::function<void(std::vector<StoredImage>)> on_change) {
+  on_change_ = std::move(on_change);
+  on_change_(stored_images_of(stored_images_));
+}
+
+void LocalImages::evict_oldest(const Done<void>& done) {
+  for (const ports::Image& image : images_) {
+    if (!is_collectable(image, retention_) || count_users(image.id) > 0) continue;
+    options_.log.info("removing an unused image",
+                      {{"image", image.tags.empty() ? image.id : image.tags.front()},
+                       {"reason", "the disk is almost full"}});
+    ++evictions_;
+    return remove(std::string(image.id), true, done);
+  }
+  done(not_found("all images are needed"));
 }
 
 // Follows Docker's rules: removing a name removes only this name if the image has others; removing
@@ -208,6 +244,12 @@ void LocalImages::remove(const std::string& reference, bool force,
     if (use.image_id != image.id) continue;
     return done(Error{Errc::kConflict, "conflict: unable to remove \"" + reference +
                                            "\": image is being used by task " + task.to_string()});
+  }
+  if (is_kept(image, retention_)) {
+    return done(Error{Errc::kConflict,
+                      "conflict: unable to remove \"" + reference +
+                          "\": a service or its rollback uses this loaded image; update or remove "
+                          "the service first"});
   }
   if (!by_name && image.tags.size() > 1 && !force) {
     return done(Error{Errc::kConflict,
@@ -239,7 +281,10 @@ Status LocalImages::change_and_wait(const std::function<Status(ImageLibrary&)>& 
 // Runs on the library's thread. After the change, even a failed one, copies the list of images.
 Status LocalImages::apply(const std::function<Status(ImageLibrary&)>& change) {
   Status changed = change(library_);
-  options_.post(on_loop([this, images = library_.images()] { images_ = stored_images_ = images; }));
+  options_.post(on_loop([this, images = library_.images()] {
+    images_ = stored_images_ = images;
+    if (on_change_) on_change_(stored_images_of(images));
+  }));
   return changed;
 }
 
@@ -266,10 +311,9 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
     return fail({Errc::kLimit, "this node is already loading " + std::to_string(kMaxLoads) +
                                    " archives; try again when one of them has finished"});
   }
-  loads_.insert(pipe);
-  loaders_.start<std::vector<std::string>>(
-      [this, pipe](const loop::Job&) {
-        auto loaded = read_load(*pipe);
+  loads_[pipe] = loaders_.start<std::vector<std::string>>(
+      [this, pipe](const loop::Job& job) {
+        auto loaded = read_load(job, *pipe);
         pipe->close_reader();
         return loaded;
       },
@@ -281,9 +325,14 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
 }
 
 // Runs on the load's own thread. That thread also deletes the temporary files, which can take long.
-Result<std::vector<std::string>> LocalImages::read_load(layers::ByteSource& source) {
+Result<std::vector<std::string>> LocalImages::read_load(const loop::Job& job,
+                                                        layers::ByteSource& source) {
+  layers::ArchiveLimits limits = options_.limits;
+  limits.layer.reclaim_space = [&] {
+    return job.call<void>([this](const Done<void>& done) { evict_oldest(done); }).ok();
+  };
   ES_TRY(const UnpackedArchive archive,
-         unpack_archive(source, library_.layers(), options_.node, options_.limits));
+         unpack_archive(source, library_.layers(), options_.node, limits));
   std::vector<std::string> names;
   ES_CHECK(change_and_wait([&](ImageLibrary& library) -> Status {
     ES_TRY(names, library.add_images(archive.images));

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/ports/images.h"
 #include "platform/linux/layers/archive_reader.h"
 #include "platform/linux/layers/chunk_pipe.h"
@@ -28,6 +29,7 @@ struct LocalImagesOptions {
   Platform node;
   loop::Post post;
   layers::ArchiveLimits limits = {};
+  Logger log = {};
 };
 
 class LocalImages;
@@ -75,6 +77,18 @@ class LocalImages final : public ports::Images {
            std::function<void(Status)> done) override;
   void remove(const std::string& reference, bool force, std::function<void(Status)> done) override;
 
+  void create_index(const std::string& name, std::vector<std::string> digests,
+                    std::function<void(Status)> done) override;
+  void retain(ImageRetention retention) override { retention_ = std::move(retention); }
+
+  // Calls `on_change` now, and after each change of the library, before the `done` of that change.
+  // Replaces an earlier function.
+  void watch(std::function<void(std::vector<StoredImage>)> on_change);
+  // For a disk that is almost full. Removes the oldest image that no task uses and that
+  // is_collectable(). Errors: kNotFound if there is none; kIo.
+  void evict_oldest(const Done<void>& done);
+  uint64_t evictions() const { return evictions_; }
+
   // Like unmount(from), but if its container has not changed the root file system, the next mount()
   // of `to` returns it. Pre: that call follows at once, for the same image; see Overlay::reuse().
   void reuse_if_unchanged(TaskId from, TaskId to, std::vector<std::string> mount_points);
@@ -112,7 +126,7 @@ class LocalImages final : public ports::Images {
   Status apply(const std::function<Status(ImageLibrary&)>& change);
   void start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
                   const std::shared_ptr<ImageUpload::Listener>& listener);
-  Result<std::vector<std::string>> read_load(layers::ByteSource& source);
+  Result<std::vector<std::string>> read_load(const loop::Job& job, layers::ByteSource& source);
   std::function<void()> on_loop(std::function<void()> function);
 
   // Mounts are numbered: a task can be mounted again while its last root is still being removed.
@@ -127,7 +141,10 @@ class LocalImages final : public ports::Images {
   std::multiset<std::string> removing_;      // ids of images that are being removed
   std::map<TaskId, Use> used_;
   uint64_t mounts_ = 0;
-  std::set<std::shared_ptr<layers::ChunkPipe>> loads_;
+  std::map<std::shared_ptr<layers::ChunkPipe>, uint64_t> loads_;  // with the IDs of their jobs
+  ImageRetention retention_;
+  std::function<void(std::vector<StoredImage>)> on_change_;
+  uint64_t evictions_ = 0;
   std::vector<std::string> warnings_;
   // Posted functions do nothing once this is destroyed.
   std::shared_ptr<int> alive_ = std::make_shared<int>();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/orchestrator/enforcer.h"
+#include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/volume_inventory.h"
 #include "core/wire/codec.h"
 
@@ -55,7 +56,7 @@ bool SessionServer::report(Step& step, NodeId from, const wire::StatusReport& re
     step.send(from, {}, dispatcher_.state(step.now, from, {report.session, report.sequence}));
     return true;
   }
-  Report received{report.session, report.sequence, {}, report.inventory};
+  Report received{report.session, report.sequence, {}, report.inventory, report.images};
   for (const wire::TaskObservation& seen : report.observations) {
     // Deleted in the meantime, or not a task of this node.
     const auto task = replica_.tables().task(seen.task);
@@ -86,6 +87,7 @@ void SessionServer::queue_report(NodeId from, Report&& report) {
   // An earlier inventory may not show the volumes of the tasks in a later report. The agent sends
   // a new one with each end of such a task.
   if (report.inventory && (newer || !kept.inventory)) kept.inventory = std::move(report.inventory);
+  if (report.images && (newer || !kept.images)) kept.images = std::move(report.images);
   kept.sequence = std::max(kept.sequence, report.sequence);
 }
 
@@ -113,6 +115,7 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       orchestrator::record_inventory(draft, from, report.inventory->volumes, step.prng);
       liveness_.record_inventory(from);
     }
+    if (report.images) orchestrator::record_images(draft, from, report.images->images);
     auto done = [this, to = from, kept = std::move(report)](Step& later,
                                                             const Status& written) mutable {
       if (written.ok())
@@ -192,6 +195,7 @@ void SessionServer::force_reregistration(Step& step) {
 }
 
 void SessionServer::flush(Step& step) {
+  dispatcher_.update_keepers(replica_.tables(), liveness_.states());
   for (dispatcher::Outgoing& out : dispatcher_.flush(step.now, replica_.tables())) {
     const auto node = replica_.tables().node(out.to);
     step.send(out.to, node ? node->address : SocketAddress{}, std::move(out.assignments));

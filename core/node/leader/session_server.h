@@ -73,6 +73,7 @@ class SessionServer {
     uint64_t sequence = 0;  // of the last report in `seen`
     std::map<TaskId, TaskStatus> seen;
     std::optional<wire::VolumeInventory> inventory = {};
+    std::optional<wire::ImageInventory> images = {};
   };
 
   void queue_report(NodeId from, Report&& report);

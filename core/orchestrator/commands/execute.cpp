@@ -13,6 +13,7 @@
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_release.h"
 #include "core/orchestrator/commands/warnings.h"
+#include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/bounds.h"
 #include "core/state/growth.h"
@@ -257,6 +258,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   ES_CHECK(reserve_for_service(context, draft, *before, after,
                                scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
   CommandResult result{command.id.to_string(), warnings_about(*after.spec.task, draft)};
+  mark_superseded_images(draft, *before, after);
   draft.put_update(std::move(after));
   return result;
 }

@@ -24,10 +24,8 @@ void resolve_image(const ports::Images& images, std::string& reference) {
   const size_t at = reference.find('@');
   std::string name = reference.substr(0, at);
   expand_image_id(images, name);
-  const auto image = images.find(name);
-  const bool has_own_digest =
-      at != std::string::npos && image && image->id == reference.substr(at + 1);
-  if (has_own_digest || at == std::string::npos) reference = std::move(name);
+  // An ID needs no pin.
+  if (at == std::string::npos || name == reference.substr(at + 1)) reference = std::move(name);
 }
 
 // If this node does not have the image, an update keeps the known platforms.

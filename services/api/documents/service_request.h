@@ -12,9 +12,6 @@
 namespace es::api {
 
 // Completes the specification:
-// - Removes the digest with which the client pinned an image after a request to /distribution.
-//   edgeswarm identifies an image by the digest of its configuration, which differs between the
-//   architectures of one image name.
 // - Replaces the beginning of an image's ID by the whole ID, which every node understands, unless
 //   an image on this node has this name.
 // - Stores the image's platforms in addition to the client's, if this node has the image and its

@@ -81,7 +81,8 @@ void list_images(const CallPtr& call) {
   Json list = Json::array();
   for (ports::Image& image : images) {
     const WallTime created = image.created_at;
-    if (dangling.value_or(image.tags.empty()) == image.tags.empty() && created < until &&
+    if (!image.is_variant && dangling.value_or(image.tags.empty()) == image.tags.empty() &&
+        created < until &&
         std::ranges::all_of(
             before, [&](WallTime time) { return created < time; }) &&
         std::ranges::all_of(
@@ -141,7 +142,8 @@ void remove_image(const CallPtr& call) {
                 }));
 }
 
-// One after the other. Skips an image that a task has begun to use meanwhile.
+// One after the other. Skips an image that is kept for a service, or that a task has begun to use
+// meanwhile.
 void remove_each(const CallPtr& call, std::vector<ports::Image> images, Json deleted,
                  int64_t freed_bytes) {
   if (images.empty())
@@ -171,12 +173,16 @@ void prune_images(const CallPtr& call) {
   };
   for (const Task& task : call->tasks.local_tasks()) keep(*task.spec);
   if (const state::Tables* tables = call->cluster.tables()) {
-    for (const auto& [id, service] : tables->rows<Service>()) keep(*service->spec.task);
+    for (const auto& [id, service] : tables->rows<Service>()) {
+      keep(*service->spec.task);
+      if (service->previous_spec) keep(*service->previous_spec->task);
+    }
   }
   std::vector<ports::Image> images = call->storage.images().list();
   std::erase_if(images, [&](const ports::Image& image) {
-    return used.contains(image.id) || (only_dangling != false && !image.tags.empty()) ||
-           image.created_at >= until || !filters.matches_labels("label", image.config.labels) ||
+    return used.contains(image.id) || image.is_variant ||
+           (only_dangling != false && !image.tags.empty()) || image.created_at >= until ||
+           !filters.matches_labels("label", image.config.labels) ||
            filters.excludes(image.config.labels);
   });
   remove_each(call, std::move(images), {}, 0);

@@ -7,6 +7,7 @@
 #include "core/model/image_reference.h"
 #include "services/api/documents/documents.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/routes/loaded_images.h"
 #include "services/api/routes/routes.h"
 #include "services/images/reference.h"
 
@@ -126,24 +127,15 @@ void pull_image(const CallPtr& call) {
       [response](const Result<std::string>& digest) { response->finish(digest); }));
 }
 
-// Clients ask this before they create a service. They pin the digest, and take the platforms. An
-// image that a user has loaded here has priority over the registry; its "digest" is removed again
-// (service_request.h).
-void inspect_distribution(const CallPtr& call) {
+void resolve_name(const CallPtr& call) {
+  ES_REPLY_TRY(const auto loaded, call, find_loaded_image(*call, call->argument(0)));
+  if (loaded) return call->reply(distribution_document(*loaded));
   const auto reply_from_local = [call](const Error& error) {
-    const auto image = call->storage.images().find(call->argument(0));
-    if (!image) return call->fail(error);
-    const std::string digest = image->is_copy && !image->digests.empty()
-                                   ? std::string(cut_at(image->digests.back(), '@').second)
-                                   : image->id;
-    call->reply(
-        distribution_document({digest, "application/vnd.oci.image.manifest.v1+json",
-                               static_cast<uint64_t>(image->size_bytes), image->platforms}));
+    const auto found = find_last_resort(*call, call->argument(0));
+    if (!found) return call->fail(error);
+    call->reply(distribution_document(*found));
   };
-  const auto local = call->storage.images().find(call->argument(0));
-  if (call->storage.image_distribution() == nullptr ||
-      (local && (!local->is_copy || local->digests.empty())))
-    return reply_from_local(no_registries());
+  if (call->storage.image_distribution() == nullptr) return reply_from_local(no_registries());
   ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, call->argument(0)));
   const std::shared_ptr<Subscription> deadline = call->system.after(
       kLookUpTimeout,
@@ -154,6 +146,20 @@ void inspect_distribution(const CallPtr& call) {
         if (!entry.ok()) return reply_from_local(entry.error());
         call->reply(distribution_document(*entry));
       });
+}
+
+// Clients ask this before they create a service. They pin the digest, and take the platforms. With
+// ?loaded=1, only an image that a user has loaded on this node counts.
+void inspect_distribution(const CallPtr& call) {
+  const auto own = find_own_image(*call, call->argument(0));
+  if (call->flag("loaded")) {
+    if (!own) return call->fail(not_found("this node has no such loaded image"));
+    return call->reply(distribution_document(*own));
+  }
+  if (own || call->cluster.tables() == nullptr || !call->membership.status().leader)
+    return resolve_name(call);
+  // A build may just have been loaded on another node. Without a leader, no service can change.
+  call->cluster.barrier([call](const Status&) { resolve_name(call); });
 }
 
 // The client stores the login itself.

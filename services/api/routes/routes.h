@@ -20,6 +20,7 @@ std::span<const Route> volume_routes();
 std::span<const Route> container_routes();
 std::span<const Route> image_routes();
 std::span<const Route> registry_routes();
+std::span<const Route> loaded_image_routes();
 std::span<const Route> edgeswarm_routes();
 std::span<const Route> unsupported_routes();
 

@@ -9,6 +9,7 @@
 #include "services/api/filters.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/files.h"
+#include "services/api/routes/loaded_images.h"
 #include "services/api/routes/networks.h"
 #include "services/api/routes/registries.h"
 #include "services/api/routes/routes.h"
@@ -69,12 +70,14 @@ Json warnings_document(std::vector<std::string> warnings, const CommandResult& r
 }
 
 // `previous` is null for a new service.
-std::vector<std::string> warnings_of(const json::UnknownNames& unknown, const ServiceSpec* previous,
-                                     const ServiceSpec& spec) {
+std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames& unknown,
+                                     const ServiceSpec* previous, const ServiceSpec& spec) {
   std::vector<std::string> warnings;
   for (const std::string& name : unknown)
     warnings.push_back("the unknown field \"" + name + "\" is ignored");
   std::ranges::move(setting_warnings(previous, spec), std::back_inserter(warnings));
+  if (auto later = later_build_warning(call, spec.task->container.image))
+    warnings.push_back(std::move(*later));
   return warnings;
 }
 
@@ -91,7 +94,7 @@ void create_service(const CallPtr& call) {
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  auto warnings = warnings_of(unknown, nullptr, spec);
+  auto warnings = warnings_of(*call, unknown, nullptr, spec);
   call->cluster.submit(
       orchestrator::CreateService{std::move(spec)},
       Call::then<CommandResult>(call, [call, warnings =
@@ -151,7 +154,7 @@ void update_service(const CallPtr& call) {
   if (!resolved.ok()) return call->fail(resolved.error());
   const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  auto warnings = warnings_of(unknown, &service->spec, spec);
+  auto warnings = warnings_of(*call, unknown, &service->spec, spec);
   call->cluster.submit(
       orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
       Call::then<CommandResult>(

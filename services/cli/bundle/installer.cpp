@@ -17,6 +17,7 @@
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/values.h"
 #include "services/cli/bundle/delta.h"
+#include "services/cli/bundle/image_pins.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
 #include "services/cli/client/document.h"
@@ -51,7 +52,7 @@ class Installer {
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
   Result<std::string> read_part(const Part& part, size_t max_bytes) const;
   Status load_images(const Part& part);
-  Status load_all(const std::vector<const Part*>& archives);
+  Status load_all(const std::vector<const Part*>& archives, bool is_manager);
   Status deploy(const Part& part);
   Status deploy_all(const std::vector<const Part*>& stacks);
   Status replace_program(const Part& part, const std::string& path);
@@ -61,6 +62,7 @@ class Installer {
   const BundleFile& bundle_;
   const Manifest& manifest_;
   const InstallOptions options_;
+  ImagePins pins_{engine_};
   const Platform platform_ = board::make_board()->host_info().platform;
 };
 
@@ -111,17 +113,22 @@ Status Installer::load_images(const Part& part) {
   http::ClientRequest request = load_request(true);
   request.upload = [&source] { return source->next(); };
   ES_TRY(const http::Response response, engine_.request(std::move(request)));
-  return print_load_response(console_, response.body, false);
+  ES_CHECK(print_load_response(console_, response.body, false));
+  return pins_.note_load(response.body);
 }
 
-Status Installer::load_all(const std::vector<const Part*>& archives) {
+// A manager also loads the archives for other platforms, because it supplies the other nodes.
+Status Installer::load_all(const std::vector<const Part*>& archives, bool is_manager) {
   for (const Part& part : bundle_.parts()) {
-    if (part.kind == PartKind::kImages && std::ranges::count(archives, &part) == 0)
+    if (part.kind != PartKind::kImages || std::ranges::count(archives, &part) > 0) continue;
+    if (is_manager)
+      ES_CHECK(load_images(part));
+    else
       console_.out("Skipping " + one_line(part.name) + ", which has no image for " +
                    platform_text(platform_) + "\n");
   }
   for (const Part* part : archives) ES_CHECK(load_images(*part));
-  return {};
+  return is_manager ? pins_.join_platforms() : Status();
 }
 
 Status Installer::deploy(const Part& part) {
@@ -132,6 +139,7 @@ Status Installer::deploy(const Part& part) {
     const std::string kind = text_at(one, "/Kind");
     const std::string name = text_at(one, "/Name");
     objects.push_back({kind, name, kind + " " + name + ": ", value_at(one, "/Spec")});
+    if (kind == "service") pins_.pin(objects.back().spec);
   }
   return deploy_stack(console_, engine_, part.name, objects, {true, false, "never"});
 }
@@ -186,7 +194,8 @@ Status Installer::run() {
     ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
   ES_CHECK(bundle_.verify());
 
-  if (node_needs_apply) ES_CHECK(load_all(archives));
+  // The stacks need the bundle's images, whatever has their names by now.
+  if (node_needs_apply || cluster_needs_apply) ES_CHECK(load_all(archives, is_manager));
   if (cluster_needs_apply) ES_CHECK(deploy_all(stacks));
   if (node_needs_apply) {
     if (!programs.empty()) ES_CHECK(replace_program(*programs.back(), text_at(info, "/Program")));

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 
-#include "core/base/printable.h"
 #include "platform/linux/layers/archive_reader.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
@@ -122,12 +121,6 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
       return invalid(one.location +
                      "a bundle is not encrypted, so it cannot contain secrets; "
                      "mark this one as external, and create it with `edgeswarm secret create`");
-    if (const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
-        image.ends_with(":latest"))
-      console.err(one_line(one.location +
-                           "tasks keep their image until its name changes, so give " + image +
-                           " a version as its tag") +
-                  "\n");
     Json& packed = list.emplace_back();
     packed["Kind"] = one.kind;
     packed["Name"] = one.name;

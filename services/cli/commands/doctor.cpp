@@ -140,6 +140,7 @@ Result<int> doctor(Call& call) {
   check_system(report);
   check_storage(report);
   check_network(report);
+  check_image_copies(report);
   add_daemon_warnings(report);
   bool is_healthy = true;
   for (Finding& finding : report.findings)

@@ -54,6 +54,9 @@ void check_system(Report& report);   // cmdline, cgroups, kernel, runtime, clock
 void check_storage(Report& report);  // disk, card, sync latency
 void check_network(Report& report);  // ports, firewall, addresses, managers, other nodes
 
+// On a manager: whether each loaded image of a service is on two nodes.
+void check_image_copies(Report& report);
+
 // A part of check_network(). With Report::fixes, it repairs Docker's firewall, ufw and firewalld.
 void check_firewall(Report& report);
 // The ports at which other nodes reach this one, as a part of a sentence.

@@ -153,8 +153,21 @@ std::optional<TaskStatus> LocalTasks::observed_status(TaskId task) const {
 }
 
 std::unique_ptr<api::ImageLoad> LocalStorage::load_image(api::ImageLoad::Events events) {
-  return std::make_unique<Load>(
-      node_.images.load({std::move(events.flow), std::move(events.done)}));
+  static constexpr Duration kReportTimeout = seconds(3);
+  auto on_loaded = [this, done = std::move(events.done)](Result<std::vector<std::string>> names) {
+    if (loaded_.empty()) deadline_ = node_.loop.now() + kReportTimeout;
+    loaded_.emplace_back([done, names = std::move(names)] { done(names); });
+    finish_loads();
+  };
+  return std::make_unique<Load>(node_.images.load({std::move(events.flow), std::move(on_loaded)}));
+}
+
+void LocalStorage::finish_loads() {
+  const Member* const member = node_.member.get();
+  if (member != nullptr && member->node().agent().is_reporting_images() &&
+      node_.loop.now() < deadline_)
+    return timer_.after(milliseconds(5));
+  for (const auto& done : std::exchange(loaded_, {})) done();
 }
 
 ports::Volumes* LocalStorage::volumes() {

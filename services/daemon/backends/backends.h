@@ -66,7 +66,14 @@ class LocalStorage final : public api::StorageBackend {
   ports::Volumes* volumes() override;
 
  private:
+  void finish_loads();
+
   const Resources& node_;
+  // Loads that are answered when the log has their images, so that a deploy through any manager
+  // finds them; or at the deadline.
+  std::vector<std::function<void()>> loaded_;
+  Instant deadline_;
+  loop::Timer timer_{node_.loop, [this] { finish_loads(); }};
 };
 
 }  // namespace es::daemon

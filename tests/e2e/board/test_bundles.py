@@ -84,8 +84,8 @@ def expect_refused(board, path, reason):
 
 def wait_for_version(lab, version):
     def runs(board):
-        images = [one["Image"] for one in board.get("/containers/json")]
-        return images == [f"app:{version}"] and len(board.shims()) == 1
+        images = [one["Image"].split(":")[:2] for one in board.get("/containers/json")]
+        return images == [["app", f"{version}@sha256"]] and len(board.shims()) == 1
     wait_for(f"app:{version} on all boards", lambda: all(map(runs, lab.boards.values())), 40)
 
 

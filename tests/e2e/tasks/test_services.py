@@ -89,7 +89,7 @@ def test_update_image(lab):
     lab["m1"].es("service", "update", "--image", "busybox:next", "--update-parallelism", "2",
                  "--update-monitor", "200ms", "web")
     images = {task["Spec"]["ContainerSpec"]["Image"] for task in lab["m1"].wait_running("web", 4)}
-    assert images == {"busybox:next"}, sorted(images)
+    assert images == {"busybox:next@" + lab["m1"].get("/images/busybox:next/json")["Id"]}, sorted(images)
 
 
 def test_force(lab):

@@ -140,7 +140,7 @@ TEST_CASE("docker: services") {
   check_ok(server, "service ls", "3/3");
   check_ok(server, "service ps web", "web.3");
   check_ok(server, "service inspect web --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}'",
-           "busybox:latest\n");
+           "busybox:latest@sha256:aaaaaaaaaaaa");
   check_ok(server, "service inspect --pretty web", "Networks: host");
   check_ok(server, "service scale -d web=5", "web scaled to 5");
   // Wait until the update is done: it changes the service, so the CLI's rollback could be out of

@@ -136,7 +136,7 @@ std::optional<ports::Image> FakeImages::find(const std::string& reference) const
     for (const std::string& tag : image.tags) {
       if (tag == reference || tag == reference + ":latest") return image;
     }
-    if (image.id == reference || image.id.starts_with("sha256:" + reference)) return image;
+    if (reference.ends_with(image.id) || image.id.starts_with("sha256:" + reference)) return image;
   }
   return std::nullopt;
 }

@@ -230,11 +230,11 @@ TEST_CASE("an image and its platforms") {
     complete_service_spec(images, nullptr, spec);
     CHECK(spec.task->placement.image_platforms.empty());
   }
-  SUBCASE("a digest that this node reported is removed, another stays") {
+  SUBCASE("a digest stays, whether this node has the image or not") {
     ServiceSpec spec =
         spec_with("busybox:latest@" + arm.id, {seen_by_docker, {"amd64", "linux", ""}});
     complete_service_spec(images, nullptr, spec);
-    CHECK(spec.task->container.image == "busybox:latest");
+    CHECK(spec.task->container.image == "busybox:latest@" + arm.id);
     CHECK(spec.task->placement.platforms ==
           std::vector{seen_by_docker, Platform{"amd64", "linux", ""}});
     CHECK(spec.task->placement.image_platforms == arm.platforms);

@@ -3,7 +3,9 @@
 #include <doctest.h>
 #include <sys/mount.h>
 
+#include "services/images/image_digests.h"
 #include "services/images/image_library.h"
+#include "services/images/image_source.h"
 #include "tests/unit/images/archives.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
@@ -186,7 +188,7 @@ TEST_CASE("an OCI layout whose image names are only tags") {
   Library arm({}, {"arm64", "linux", "v8"});
   CHECK(arm.load(skopeo_archive({named("first", "amd64"), for_arm})).value_or({}) ==
         std::vector<std::string>{"first:latest"});
-  REQUIRE(arm.library.images().size() == 1);
+  REQUIRE(arm.library.images().size() == 2);
   CHECK(arm.library.images()[0].id == layers::digest_of(for_arm.config()));
 }
 
@@ -253,17 +255,17 @@ TEST_CASE("a layer that docker save wrote once and linked twice") {
   }
 }
 
-TEST_CASE("from an image for several platforms the node's variant is loaded") {
+TEST_CASE("all platforms of an image are loaded, and the node's variant gets the name") {
   if (!is_root()) return;
   struct Case {
     Platform node;
-    const char* expected;  // the content of the layer; empty: no image
+    const char* expected;  // the content of the layer; empty: the archive is refused
   };
   const Case cases[] = {
       {{"amd64", "linux", ""}, "amd64"},       {{"arm64", "linux", ""}, "arm64"},
       {{"arm64", "linux", "v8"}, "arm64"},     {{"arm", "linux", "v7"}, "armv7"},
-      {{"arm", "linux", "v6"}, "armv6"},       {{"arm", "linux", "v5"}, ""},
-      {{"riscv64", "linux", ""}, ""},          {{"amd64", "windows", ""}, ""},
+      {{"arm", "linux", "v6"}, "armv6"},       {{"arm", "linux", "v5"}, "arm64"},
+      {{"riscv64", "linux", ""}, "arm64"},     {{"amd64", "windows", ""}, ""},
       {{"arm64", "linux", "", true}, "arm64"},
   };
   std::vector<TestImage> platforms;
@@ -291,7 +293,8 @@ TEST_CASE("from an image for several platforms the node's variant is loaded") {
       continue;
     }
     const auto& layers = store.library.layers();
-    CHECK(entries_in(layers.layers_dir()) == 1);
+    CHECK(entries_in(layers.layers_dir()) == platforms.size());
+    CHECK(store.library.images()[0].tags == *loaded);
     CHECK(read_file(layers.layers_dir() + "/" +
                     layers::LayerStore::layer_name(store.library.images()[0].layers[0]) +
                     "/which") == one.expected);
@@ -325,6 +328,62 @@ TEST_CASE("an image that docker save wrote for several platforms, or with one of
           std::vector<Platform>{kNode, {"arm64", "linux", ""}});
   }
   CHECK(contains(cannot_load(containerd_archive(images, 0)), "none of the manifests"));
+}
+
+TEST_CASE("another node follows the digest of a name to its own platform") {
+  if (!is_root()) return;
+  struct Peer final : ImageSource {
+    const layers::LayerStore* store = nullptr;
+    Result<std::string> manifest(const std::string& digest) override { return config(digest); }
+    Result<std::string> config(const std::string& digest) override {
+      return store->blob(digest, kMaxDocumentBytes);
+    }
+    std::unique_ptr<layers::ByteSource> layer(const LayerBlob&) override { return nullptr; }
+  };
+  std::vector<TestImage> images(2);
+  images[1].architecture = "arm64";
+  const std::string ids[] = {layers::digest_of(images[0].config()),
+                             layers::digest_of(images[1].config())};
+  Library store;
+  SUBCASE("an OCI layout") { REQUIRE(store.load(oci_archive(images)).ok()); }
+  SUBCASE("a nested index") { REQUIRE(store.load(containerd_archive(images, 2)).ok()); }
+  SUBCASE("an index without platforms") { REQUIRE(store.load(skopeo_archive(images)).ok()); }
+  SUBCASE("two archives without manifests") {
+    for (const TestImage& one : images) REQUIRE(store.load(docker_archive(one)).ok());
+    REQUIRE(store.library.create_index("busybox:latest", {ids[1], ids[0]}, kNode).ok());
+  }
+  store.reopen();
+  const std::string digest = digest_of_tag(store.library.images().at(0), "busybox:latest");
+  Peer peer;
+  peer.store = &store.library.layers();
+  for (size_t i = 0; i < images.size(); ++i) {
+    const auto remote = describe_image(peer, digest, {images[i].architecture, "linux", ""});
+    REQUIRE_MESSAGE(remote.ok(), remote.error().message);
+    CHECK(remote->planned.image.id == ids[i]);
+  }
+}
+
+TEST_CASE("releases that share one platform keep their own indexes, and go with their variants") {
+  if (!is_root()) return;
+  Library store;
+  for (const char* name : {"app:1", "app:2"}) {
+    std::vector<TestImage> images(2);
+    images[0].name = images[1].name = std::string("docker.io/library/") + name;
+    images[1].architecture = "arm64";
+    images[1].layers = {TarBuilder().file("name", name).finish()};
+    REQUIRE(store.load(skopeo_archive(images)).ok());
+  }
+  REQUIRE(store.library.images().size() == 3);
+  const ports::Image shared = store.library.images()[0];
+  const std::string first = digest_of_tag(shared, "app:1");
+  CHECK(first != digest_of_tag(shared, "app:2"));
+  const ImageRetention retention{{}, {first}};
+  CHECK_FALSE(is_collectable(shared, retention));
+  CHECK(is_collectable(store.library.images()[1], retention));
+  CHECK_FALSE(is_collectable(store.library.images()[2], retention));
+  CHECK_FALSE(is_collectable(store.library.images()[1], {{{first, {}, {}}}, {first}}));
+  REQUIRE(store.library.remove(shared.id).ok());
+  CHECK(store.library.images().empty());
 }
 
 TEST_CASE("names move, images without names stay, and unused layers are removed") {

@@ -1,0 +1,126 @@
+#include "core/dispatcher/image_keepers.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "core/state/constraint.h"
+
+namespace es::dispatcher {
+
+struct ImageKeepers::Candidate {
+  NodeId node;
+  std::optional<ImageState> state;  // empty: it has reported nothing about the image
+  bool is_down = false;
+  bool has_task = false;  // of a service that uses the image; then it probably has the image
+  int score = 0;
+
+  bool has_image() const { return state && *state != ImageState::kFailed; }
+};
+
+namespace {
+
+bool could_run(const Node& node, const state::ImageCatalog::Use& use) {
+  return node.spec.availability != NodeAvailability::kDrain &&
+         runs(node.description.platform, use.platform) &&
+         std::ranges::any_of(use.services, [&](const Service* service) {
+           return state::meets_constraints(service->spec.task->placement.constraints, node);
+         });
+}
+
+bool has_task_of(const state::Tables& tables, NodeId node, const state::ImageCatalog::Use& use) {
+  return std::ranges::any_of(tables.tasks_of_node(node), [&](const auto& task) {
+    return std::ranges::any_of(
+        use.services, [&](const Service* service) { return service->id == task->service_id; });
+  });
+}
+
+}  // namespace
+
+void ImageKeepers::on_event(const state::Event& event) {
+  const auto* service = std::get_if<state::Altered<Service>>(&event);
+  is_dirty_ =
+      is_dirty_ || std::holds_alternative<state::Altered<Node>>(event) ||
+      (service != nullptr && (!service->before || !service->after ||
+                              service->before->spec_version != service->after->spec_version));
+}
+
+ImageRetention ImageKeepers::retention_of(NodeId node) const {
+  const auto found = plan_.find(node);
+  return found == plan_.end() ? ImageRetention() : found->second;
+}
+
+// The best node comes first. Among those that could run the image, the order avoids transfers.
+std::vector<ImageKeepers::Candidate> ImageKeepers::rank(const state::Tables& tables,
+                                                        const state::Liveness& liveness,
+                                                        const state::ImageCatalog::Use& use) const {
+  std::vector<Candidate> ranked;
+  auto entry = use.entries.begin();  // in the order of the table
+  for (const auto& [id, node] : tables.rows<Node>()) {
+    Candidate one{id, {}, liveness.of(id) == NodeState::kDown};
+    if (entry != use.entries.end() && entry->node->id == id) one.state = (entry++)->image->state;
+    if (node->feature_level < kDeployLevel) continue;
+    const auto planned = plan_.find(id);
+    const bool was_chosen =
+        one.state || (planned != plan_.end() && planned->second.keeps(use.digest));
+    one.has_task = !one.has_image() && has_task_of(tables, id, use);
+    for (const bool criterion :
+         {!one.is_down, could_run(*node, use), one.has_image(), one.state == ImageState::kLoaded,
+          was_chosen, liveness.of(id) == NodeState::kReady, one.has_task})
+      one.score = 2 * one.score + criterion;
+    ranked.insert(
+        std::ranges::upper_bound(ranked, one.score, std::ranges::greater(), &Candidate::score),
+        one);
+  }
+  return ranked;
+}
+
+// A node that has failed stays chosen but does not count. Otherwise, it would stop reporting the
+// failure, and be chosen again.
+void ImageKeepers::choose(const std::vector<Candidate>& ranked, const state::ImageCatalog::Use& use,
+                          Plan& plan) {
+  const bool has_source = std::ranges::any_of(ranked, [](const Candidate& one) {
+    return !one.is_down && (one.has_image() || one.has_task);
+  });
+  size_t chosen = 0;
+  size_t expected = 0;  // of the chosen nodes, those that have not failed
+  size_t complete = 0;  // and those that have the image
+  for (const Candidate& one : ranked) {
+    const bool is_chosen = expected < state::kImageCopies && chosen < kMaxKeepers && !one.is_down &&
+                           has_source && !use.reference.empty();
+    if (is_chosen) {
+      ++chosen;
+      expected += one.state != ImageState::kFailed;
+      complete += one.has_image();
+    }
+    const bool is_needed =
+        one.state == ImageState::kLoaded || (one.has_image() && complete < state::kImageCopies);
+    if (!is_chosen && !is_needed) continue;
+    std::vector<KeptImage>& kept = plan[one.node].kept;
+    if (kept.size() < kMaxStoredImages)
+      kept.push_back({use.digest, use.platform, is_chosen ? use.reference : ""});
+  }
+}
+
+std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
+                                         const state::Liveness& liveness) {
+  const bool has_other_liveness =
+      std::exchange(liveness_changes_, liveness.changes()) != liveness.changes();
+  if (!std::exchange(is_dirty_, false) && !has_other_liveness) return {};
+  Plan plan;
+  const state::ImageCatalog catalog(tables);
+  for (const auto& use : catalog.uses()) choose(rank(tables, liveness, use), use, plan);
+  std::vector<NodeId> changed;
+  for (const auto& [id, node] : tables.rows<Node>()) {
+    for (const StoredImage& image : node->images) {
+      if (image.is_superseded) plan[id].superseded.push_back(image.digest);
+    }
+    const auto planned = plan.find(id);
+    if (planned == plan.end() ? plan_.contains(id) : planned->second != retention_of(id))
+      changed.push_back(id);
+  }
+  plan_ = std::move(plan);
+  return changed;
+}
+
+}  // namespace es::dispatcher

@@ -1,0 +1,87 @@
+#pragma once
+// What the cluster knows about loaded images, which no registry can supply again
+// (docs/decisions/0041-pinned-and-replicated-images.md).
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/model/platform.h"
+
+namespace es {
+
+// Of one node. Beyond this, it reports the images that are in use, and the newest.
+constexpr size_t kMaxStoredImages = 256;
+
+enum class ImageState : uint8_t {
+  kLoaded = 0,  // by a user, on this node
+  kCopied = 1,  // from another node; reported only while the leader wants the node to keep it
+  kFailed = 2,  // the node was told to copy it, and has not succeeded so far
+};
+constexpr auto enum_names(ImageState) {
+  return std::array{EnumName{ImageState::kLoaded, "loaded"},
+                    EnumName{ImageState::kCopied, "copied"},
+                    EnumName{ImageState::kFailed, "failed"}};
+}
+
+// One platform of an image on a node, under one of its names.
+struct StoredImage {
+  std::string name;    // "app:1"; empty: none
+  std::string digest;  // of its index if it has several platforms, or else its ID
+  Platform platform;
+  ImageState state = ImageState::kLoaded;
+  // The leader sets these two.
+  uint64_t sequence = 0;       // higher for an image that got the same name later, on any node
+  bool is_superseded = false;  // a service has used it, and has moved on beyond its rollback
+
+  static constexpr auto fields() {
+    using S = StoredImage;
+    return field_list(field(1, "Name", &S::name), field(2, "Digest", &S::digest),
+                      field(3, "Platform", &S::platform), field(4, "State", &S::state),
+                      field(5, "Sequence", &S::sequence),
+                      field(6, "Superseded", &S::is_superseded));
+  }
+  bool operator==(const StoredImage&) const = default;
+};
+
+struct KeptImage {
+  std::string digest;
+  Platform platform;
+  std::string reference;  // by which the node copies it if it lacks it; empty: it must not
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Digest", &KeptImage::digest),
+                      field(2, "Platform", &KeptImage::platform),
+                      field(3, "Reference", &KeptImage::reference));
+  }
+  bool operator==(const KeptImage&) const = default;
+};
+
+// What the leader tells a node about its images.
+struct ImageRetention {
+  std::vector<KeptImage> kept;          // at most kMaxStoredImages; nothing removes them
+  std::vector<std::string> superseded;  // digests; removed when the disk is almost full
+
+  bool keeps(std::string_view digest) const;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Kept", &ImageRetention::kept),
+                      field(2, "Superseded", &ImageRetention::superseded));
+  }
+  bool operator==(const ImageRetention&) const = default;
+};
+
+// The image of a service, in the terms of StoredImage.
+struct ImagePin {
+  std::string name;    // in Docker's short form, with a tag; empty: only a digest or an ID is given
+  std::string digest;  // empty: not pinned
+
+  // Both parts are empty if `reference` is not valid.
+  static ImagePin parse(std::string_view reference);
+};
+
+}  // namespace es

@@ -1,0 +1,82 @@
+#include "core/orchestrator/image_inventory.h"
+
+#include <algorithm>
+
+namespace es::orchestrator {
+
+namespace {
+
+uint64_t last_sequence_of(const state::Draft& draft, const std::string& name) {
+  uint64_t last = 0;
+  for (const auto& node : draft.nodes()) {
+    for (const StoredImage& image : node->images) {
+      if (image.name == name) last = std::max(last, image.sequence);
+    }
+  }
+  return last;
+}
+
+const std::string& rollback_image_of(const Service& service) {
+  return (service.previous_spec ? *service.previous_spec : service.spec).task->container.image;
+}
+
+void mark_image(state::Draft& draft, const ImagePin& pin) {
+  for (const auto& known : draft.nodes()) {
+    std::string digest = pin.digest;
+    for (const StoredImage& image : known->images) {
+      if (digest.empty() && image.name == pin.name) digest = image.digest;
+    }
+    const auto needs_mark = [&](const StoredImage& image) {
+      return image.digest == digest && image.state == ImageState::kLoaded && !image.is_superseded;
+    };
+    if (std::ranges::none_of(known->images, needs_mark)) continue;
+    Node node = *known;
+    for (StoredImage& image : node.images)
+      image.is_superseded = image.is_superseded || needs_mark(image);
+    draft.put(std::move(node));
+  }
+}
+
+}  // namespace
+
+void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> reported) {
+  const auto known = draft.node(id);
+  if (!known || !draft.has_feature_level(kDeployLevel)) return;
+  // An image that a user has just given a name is meant to be deployed, even if it is an old one.
+  std::vector<std::string> newly_named;
+  for (StoredImage& image : reported) {
+    image.sequence = 0;
+    image.is_superseded = false;
+    for (const StoredImage& old : known->images) {
+      if (old.digest != image.digest || old.state != image.state) continue;
+      image.is_superseded = image.is_superseded || old.is_superseded;
+      if (old.name == image.name) image.sequence = old.sequence;
+    }
+    if (image.name.empty() || image.sequence != 0) continue;
+    image.sequence = last_sequence_of(draft, image.name) + 1;
+    newly_named.push_back(image.digest);
+  }
+  for (StoredImage& image : reported) {
+    if (std::ranges::count(newly_named, image.digest) > 0) image.is_superseded = false;
+  }
+  if (reported == known->images) return;
+  Node node = *known;
+  node.images = std::move(reported);
+  draft.put(std::move(node));
+}
+
+void mark_superseded_images(state::Draft& draft, const Service& before, const Service& after) {
+  const std::string& current = after.spec.task->container.image;
+  const std::string& rollback = rollback_image_of(after);
+  for (const std::string* image :
+       {&before.spec.task->container.image, &rollback_image_of(before)}) {
+    if (*image == current || *image == rollback) continue;
+    const ImagePin pin = ImagePin::parse(*image);
+    // Without a digest, a name that is still in use means a later build by now.
+    if (!pin.digest.empty() ||
+        (pin.name != ImagePin::parse(current).name && pin.name != ImagePin::parse(rollback).name))
+      mark_image(draft, pin);
+  }
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,16 @@
+#pragma once
+// Maintains Node::images. Neither function writes if nothing has changed.
+
+#include <vector>
+
+#include "core/state/draft.h"
+
+namespace es::orchestrator {
+
+// Records what a node has reported, and keeps what the leader has added to its earlier report.
+void record_images(state::Draft& draft, NodeId node, std::vector<StoredImage> reported);
+
+// Marks the loaded images that an update leaves neither in use nor as the target of a rollback.
+void mark_superseded_images(state::Draft& draft, const Service& before, const Service& after);
+
+}  // namespace es::orchestrator

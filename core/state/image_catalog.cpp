@@ -1,0 +1,90 @@
+#include "core/state/image_catalog.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace es::state {
+
+namespace {
+
+// "app:1" is "app".
+std::string without_tag(const std::string& name) { return name.substr(0, name.rfind(':')); }
+
+}  // namespace
+
+ImageCatalog::ImageCatalog(const Tables& tables) : tables_(tables) {
+  for (const auto& [id, node] : tables.rows<Node>()) {
+    for (const StoredImage& image : node->images) {
+      entries_[image.digest].push_back({&*node, &image});
+      if (!image.name.empty()) entries_[image.name].push_back({&*node, &image});
+    }
+  }
+}
+
+const std::vector<ImageCatalog::Entry>& ImageCatalog::find(const std::string& key) const {
+  static const std::vector<Entry> kNone;
+  const auto found = entries_.find(key);
+  return found == entries_.end() ? kNone : found->second;
+}
+
+const ImageCatalog::Entry* ImageCatalog::resolve(const std::string& name) const {
+  const auto rank = [](const Entry& one) {
+    return std::tuple(one.is_on_manager(), one.image->state == ImageState::kLoaded,
+                      one.image->sequence);
+  };
+  const Entry* best = nullptr;
+  bool all_agree = true;
+  for (const Entry& one : find(name)) {
+    all_agree = all_agree && (best == nullptr || best->image->digest == one.image->digest);
+    if (best == nullptr || rank(one) > rank(*best)) best = &one;
+  }
+  return all_agree || best->is_on_manager() ? best : nullptr;
+}
+
+std::vector<Platform> ImageCatalog::platforms_of(const std::string& digest) const {
+  std::vector<Platform> platforms;
+  for (const Entry& one : find(digest)) {
+    if (one.image->state != ImageState::kFailed &&
+        std::ranges::count(platforms, one.image->platform) == 0)
+      platforms.push_back(one.image->platform);
+  }
+  return platforms;
+}
+
+std::vector<ImageCatalog::Use> ImageCatalog::uses() const {
+  if (entries_.empty()) return {};
+  std::map<std::string, Use> by_digest;
+  const auto add = [&](const Service& service, const std::string& image, bool is_rollback) {
+    const ImagePin pin = ImagePin::parse(image);
+    const Entry* const named = pin.digest.empty() ? resolve(pin.name) : nullptr;
+    const std::string& digest = named != nullptr ? named->image->digest : pin.digest;
+    if (!entries_.contains(digest)) return;
+    Use& use = by_digest[digest];
+    if (use.services.empty() || use.services.back() != &service) use.services.push_back(&service);
+    if (!use.reference.empty() || (named != nullptr && !named->is_on_manager())) return;
+    use.reference = named != nullptr ? pin.name + "@" + digest : image;
+    // A copy gets the tag of its reference, which must stay with the current build.
+    if (is_rollback && !pin.name.empty() &&
+        pin.name == ImagePin::parse(service.spec.task->container.image).name)
+      use.reference = without_tag(pin.name) + "@" + digest;
+  };
+  for (const auto& [id, service] : tables_.rows<Service>()) {
+    add(*service, service->spec.task->container.image, false);
+    if (service->previous_spec) add(*service, service->previous_spec->task->container.image, true);
+  }
+  std::vector<Use> all;
+  for (const auto& [digest, users] : by_digest) {
+    for (const Platform& platform : platforms_of(digest)) {
+      Use use{digest, platform, users.reference, users.services, {}};
+      for (const Entry& one : find(digest)) {
+        if (one.image->platform == platform &&
+            (use.entries.empty() || use.entries.back().node != one.node))
+          use.entries.push_back(one);
+      }
+      all.push_back(std::move(use));
+    }
+  }
+  return all;
+}
+
+}  // namespace es::state

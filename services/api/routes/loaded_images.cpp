@@ -1,0 +1,178 @@
+#include "services/api/routes/loaded_images.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "core/state/image_catalog.h"
+#include "services/api/routes/routes.h"
+#include "services/images/image_digests.h"
+
+namespace es::api {
+
+namespace {
+
+using state::ImageCatalog;
+
+ports::RegistryEntry entry_for(std::string digest, std::vector<Platform> platforms,
+                               int64_t size_bytes = 0) {
+  return {std::move(digest), "application/vnd.oci.image.manifest.v1+json",
+          static_cast<uint64_t>(size_bytes), std::move(platforms)};
+}
+
+ports::RegistryEntry local_entry(const ports::Image& image, const ImagePin& pin) {
+  return entry_for(pin.digest.empty() ? images::digest_of_tag(image, pin.name) : pin.digest,
+                   image.platforms, image.size_bytes);
+}
+
+// Like an archive without an index, an image for one platform does not restrict its service.
+ports::RegistryEntry cluster_entry(const ImageCatalog& catalog, const std::string& digest) {
+  std::vector<Platform> platforms = catalog.platforms_of(digest);
+  if (platforms.size() == 1) platforms.clear();
+  return entry_for(digest, std::move(platforms));
+}
+
+// A pin would take the service from a node that has loaded an archive for its own processor.
+Status check_covers_nodes(const ImageCatalog& catalog, const std::string& name,
+                          const std::string& digest) {
+  const std::vector<Platform> platforms = catalog.platforms_of(digest);
+  for (const ImageCatalog::Entry& one : catalog.find(name)) {
+    const Platform& node = one.node->description.platform;
+    if (one.image->state == ImageState::kLoaded && runs(node, one.image->platform) &&
+        !runs_any(node, platforms)) {
+      return Error{Errc::kConflict, "node " + one.node->description.hostname +
+                                        " has another image with this name, for " +
+                                        platform_text(one.image->platform) +
+                                        "; to pin it, load one archive with all platforms"};
+    }
+  }
+  return {};
+}
+
+std::string shortage_text(const ImageCatalog::Use& use, const std::string& holders) {
+  const std::string& service = use.services.front()->spec.name;
+  std::string failed;
+  for (const ImageCatalog::Entry& one : use.entries) {
+    if (one.image->state == ImageState::kFailed) failed = one.node->description.hostname;
+  }
+  const char* remedy = "load it on another node, unless a copy is under way";
+  if (holders.empty())
+    remedy = "start a node that has it, or load it again";
+  else if (use.reference.empty())
+    remedy = "pin the service with `edgeswarm service update --image`, so that it is copied";
+  return "image " + (use.reference.empty() ? use.digest : use.reference) + " (" +
+         platform_text(use.platform) + ") of service " + service + " is " +
+         (holders.empty() ? "on no node that is up" : "only on node " + holders) +
+         (failed.empty() ? "" : ", and node " + failed + " cannot copy it (see its log)") + "; " +
+         remedy;
+}
+
+// For `edgeswarm doctor`.
+void show_image_copies(const CallPtr& call) {
+  const state::Tables& tables = *call->cluster.tables();
+  const size_t wanted = std::min(state::kImageCopies, tables.rows<Node>().size());
+  const ImageCatalog catalog(tables);
+  const std::vector<ImageCatalog::Use> uses = catalog.uses();
+  Json errors = Json::array();
+  for (const ImageCatalog::Use& use : uses) {
+    size_t count = 0;
+    std::string holder;
+    for (const ImageCatalog::Entry& one : use.entries) {
+      if (one.image->state == ImageState::kFailed ||
+          call->cluster.liveness(one.node->id) == NodeState::kDown)
+        continue;
+      ++count;
+      holder = one.node->description.hostname;
+    }
+    if (count < wanted) errors.push_back(shortage_text(use, holder));
+  }
+  call->reply({{"Images", uses.size()}, {"Copies", wanted}, {"Errors", std::move(errors)}});
+}
+
+// For a bundle with one archive for each platform. ?digests= is a list with commas.
+void create_index(const CallPtr& call) {
+  std::vector<std::string> digests;
+  for (const std::string_view one : split_nonempty(call->query("digests"), ','))
+    digests.emplace_back(one);
+  call->storage.images().create_index(std::string(call->query("name")), std::move(digests),
+                                      Call::then<void>(call, [call] { call->reply_empty(201); }));
+}
+
+constexpr std::array kLoadedImageRoutes{
+    Route{"GET", "/edgeswarm/v1/image-copies", Access::kManager, show_image_copies},
+    Route{"POST", "/edgeswarm/v1/image-indexes", Access::kAnyNode, create_index},
+};
+
+}  // namespace
+
+std::optional<ports::RegistryEntry> find_own_image(const Call& call, const std::string& reference) {
+  const auto image = call.storage.images().find(reference);
+  const ImagePin pin = ImagePin::parse(reference);
+  if (!image || image->is_copy ||
+      (pin.digest.empty() && std::ranges::count(image->copied_tags, pin.name) > 0))
+    return std::nullopt;
+  return local_entry(*image, pin);
+}
+
+Result<std::optional<ports::RegistryEntry>> find_loaded_image(const Call& call,
+                                                              const std::string& reference) {
+  const ImagePin pin = ImagePin::parse(reference);
+  const auto local = call.storage.images().find(reference);
+  std::optional<ports::RegistryEntry> found = find_own_image(call, reference);
+  const bool is_pulled_here =
+      local && local->is_copy && !local->digests.empty() &&
+      std::ranges::count(local->tags, pin.name) > std::ranges::count(local->copied_tags, pin.name);
+  if (const state::Tables* tables = call.cluster.tables(); tables != nullptr && !is_pulled_here) {
+    const ImageCatalog catalog(*tables);
+    if (!pin.digest.empty()) {
+      if (!found && !catalog.find(pin.digest).empty()) found = cluster_entry(catalog, pin.digest);
+      if (found) return found;
+    } else {
+      const ImageCatalog::Entry* const named = catalog.resolve(pin.name);
+      if (!found && named != nullptr && named->is_on_manager())
+        found = cluster_entry(catalog, named->image->digest);
+      if (found) ES_CHECK(check_covers_nodes(catalog, pin.name, found->digest));
+    }
+  }
+  // A copy without digests did not come from a registry.
+  if (!found && local && local->digests.empty()) found = local_entry(*local, pin);
+  return found;
+}
+
+std::optional<ports::RegistryEntry> find_last_resort(const Call& call,
+                                                     const std::string& reference) {
+  const ImagePin pin = ImagePin::parse(reference);
+  if (const auto local = call.storage.images().find(reference)) return local_entry(*local, pin);
+  const state::Tables* const tables = call.cluster.tables();
+  if (tables == nullptr || !pin.digest.empty()) return std::nullopt;
+  for (const auto& [id, node] : tables->rows<Node>()) {
+    if (state::is_manager(*node) && call.cluster.liveness(id) != NodeState::kReady)
+      return std::nullopt;
+  }
+  const ImageCatalog catalog(*tables);
+  const ImageCatalog::Entry* const named = catalog.resolve(pin.name);
+  if (named == nullptr) return std::nullopt;
+  return cluster_entry(catalog, named->image->digest);
+}
+
+std::optional<std::string> later_build_warning(const Call& call, const std::string& image) {
+  const ImagePin pin = ImagePin::parse(image);
+  if (pin.name.empty() || pin.digest.empty()) return std::nullopt;
+  const auto resolved = find_loaded_image(call, pin.name).value_or({});
+  if (!resolved || resolved->digest != pin.digest) return std::nullopt;
+  const ImageCatalog catalog(*call.cluster.tables());
+  const ImageCatalog::Entry* last = nullptr;
+  for (const ImageCatalog::Entry& one : catalog.find(pin.name)) {
+    if (one.image->state == ImageState::kLoaded &&
+        (last == nullptr || one.image->sequence > last->image->sequence))
+      last = &one;
+  }
+  if (last == nullptr || last->image->digest == pin.digest) return std::nullopt;
+  const auto part = call.storage.images().find(last->image->digest);
+  if (part && images::is_known_by(*part, pin.digest)) return std::nullopt;  // one of its platforms
+  return "node " + last->node->description.hostname + " has a later image named " + pin.name +
+         ", which is not used; to deploy it, load it on this manager";
+}
+
+std::span<const Route> loaded_image_routes() { return kLoadedImageRoutes; }
+
+}  // namespace es::api

@@ -1,0 +1,30 @@
+#pragma once
+// Resolves names to the digests of loaded images, on this node or on others
+// (docs/decisions/0041-pinned-and-replicated-images.md).
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "services/api/call.h"
+
+namespace es::api {
+
+// Returns what a user has loaded under this name on this node, if anything.
+std::optional<ports::RegistryEntry> find_own_image(const Call& call, const std::string& reference);
+
+// Returns the image that has priority over a registry's, if any: one that this node or a manager
+// has from a user. Errors: kConflict if nodes have separate images for their platforms.
+Result<std::optional<ports::RegistryEntry>> find_loaded_image(const Call& call,
+                                                              const std::string& reference);
+
+// For a name that no registry has resolved. Returns this node's copy; or else, if all managers are
+// ready, the image on which the workers agree.
+std::optional<ports::RegistryEntry> find_last_resort(const Call& call,
+                                                     const std::string& reference);
+
+// Returns a warning if another node has a later build than the one to which this node pins `image`.
+// Pre: this node is a manager.
+std::optional<std::string> later_build_warning(const Call& call, const std::string& image);
+
+}  // namespace es::api

@@ -1,0 +1,34 @@
+// Asks a manager whether the loaded images of services would outlive a node (decision 0041).
+
+#include <poll.h>
+
+#include "services/cli/client/document.h"
+#include "services/cli/doctor/report.h"
+
+namespace es::cli {
+
+namespace {
+
+// Right after a deploy, a small image is copied within this time.
+constexpr int kCopyPollIntervalMs = 100;
+constexpr int kMaxCopyPolls = 20;
+
+}  // namespace
+
+void check_image_copies(Report& report) {
+  constexpr const char* kTopic = "images";
+  if (!flag_at(report.info, "/Swarm/ControlAvailable")) return;
+  Json copies;
+  for (int i = 0; i < kMaxCopyPolls && (i == 0 || !value_at(copies, "/Errors").empty()); ++i) {
+    if (i > 0) poll(nullptr, 0, kCopyPollIntervalMs);
+    auto result = report.engine.get("/edgeswarm/v1/image-copies");
+    if (!result.ok()) return report.add_note(kTopic, "not checked: " + result.error().message);
+    copies = std::move(result).value();
+  }
+  if (number_at(copies, "/Images") == 0 || number_at(copies, "/Copies") < 2) return;
+  std::vector<std::string> errors;
+  for (const Json& error : value_at(copies, "/Errors")) errors.push_back(text_of(error));
+  report.add_results(kTopic, errors, "each loaded image of a service is on two nodes");
+}
+
+}  // namespace es::cli
