@@ -39,6 +39,7 @@ bool has_image(const Filters& filters, const DockerEvent& event) {
   const std::string name = attribute(event, event.type == "image" ? "name" : "image");
   if (filters.matches_exactly("image", event.id) || filters.matches_exactly("image", name))
     return true;
+  if (filters.matches_exactly("image", name.substr(0, name.find('@')))) return true;
   const auto parts = ImageReference::parse(name);
   if (!parts || parts->tag.empty()) return false;
   const auto tag_begins = static_cast<size_t>(parts->tag.data() - name.data());

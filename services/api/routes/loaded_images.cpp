@@ -154,12 +154,20 @@ std::optional<ports::RegistryEntry> find_last_resort(const Call& call,
   return cluster_entry(catalog, named->image->digest);
 }
 
-std::optional<std::string> later_build_warning(const Call& call, const std::string& image) {
+std::optional<std::string> loaded_image_warning(const Call& call, const std::string& image) {
   const ImagePin pin = ImagePin::parse(image);
   if (pin.name.empty() || pin.digest.empty()) return std::nullopt;
+  const ImageCatalog catalog(*call.cluster.tables());
+  const std::vector<ImageCatalog::Entry>& holders = catalog.find(pin.digest);
+  if (holders.empty()) return std::nullopt;
+  if (std::ranges::all_of(holders, [&](const ImageCatalog::Entry& one) {
+        return call.cluster.liveness(one.node->id) == NodeState::kDown;
+      })) {
+    return "image " + pin.name + " is on node " + holders.front().node->description.hostname +
+           ", which is down; start it, or load the image on this manager";
+  }
   const auto resolved = find_loaded_image(call, pin.name).value_or({});
   if (!resolved || resolved->digest != pin.digest) return std::nullopt;
-  const ImageCatalog catalog(*call.cluster.tables());
   const ImageCatalog::Entry* last = nullptr;
   for (const ImageCatalog::Entry& one : catalog.find(pin.name)) {
     if (one.image->state == ImageState::kLoaded &&

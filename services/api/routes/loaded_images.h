@@ -23,8 +23,8 @@ Result<std::optional<ports::RegistryEntry>> find_loaded_image(const Call& call,
 std::optional<ports::RegistryEntry> find_last_resort(const Call& call,
                                                      const std::string& reference);
 
-// Returns a warning if another node has a later build than the one to which this node pins `image`.
-// Pre: this node is a manager.
-std::optional<std::string> later_build_warning(const Call& call, const std::string& image);
+// Returns a warning if all nodes that have the pinned `image` are down, or if another node has a
+// later build that this one does not choose. Pre: this node is a manager.
+std::optional<std::string> loaded_image_warning(const Call& call, const std::string& image);
 
 }  // namespace es::api

@@ -76,8 +76,8 @@ std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames&
   for (const std::string& name : unknown)
     warnings.push_back("the unknown field \"" + name + "\" is ignored");
   std::ranges::move(setting_warnings(previous, spec), std::back_inserter(warnings));
-  if (auto later = later_build_warning(call, spec.task->container.image))
-    warnings.push_back(std::move(*later));
+  if (auto warning = loaded_image_warning(call, spec.task->container.image))
+    warnings.push_back(std::move(*warning));
   return warnings;
 }
 

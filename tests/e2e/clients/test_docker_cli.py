@@ -210,7 +210,8 @@ def test_events(lab):
         wait_for_event("node update w1 ready")
     images = lab["m2"].docker("events", "--since", "1", "--until", "0s", "--filter", "image=busybox", "--filter", "event=start",
                               "--format", "{{.Actor.Attributes.image}}").split()
-    assert images and set(images) == {"busybox:latest"}, "expected starts of busybox"
+    pinned = "busybox:latest@" + lab["m2"].get("/images/busybox/json")["Id"]
+    assert images and set(images) <= {"busybox:latest", pinned}, "expected starts of busybox"
 
 
 def test_global_and_pending(lab):

@@ -342,6 +342,7 @@ TEST_CASE("another node follows the digest of a name to its own platform") {
   };
   std::vector<TestImage> images(2);
   images[1].architecture = "arm64";
+  images[1].layers = {TarBuilder().file("bin/sh", "arm").finish()};
   const std::string ids[] = {layers::digest_of(images[0].config()),
                              layers::digest_of(images[1].config())};
   Library store;

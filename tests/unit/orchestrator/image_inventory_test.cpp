@@ -8,12 +8,12 @@ namespace es::orchestrator {
 namespace {
 
 TEST_CASE("an image is superseded when it leaves the rollback, until it gets a name again") {
-  const state::Tables tables;
-  state::Draft draft(tables);
+  state::Tables tables;
   Cluster cluster;
   cluster.id = ClusterId{{1, 1}};
   cluster.feature_level = kDeployLevel;
-  draft.put(cluster);
+  REQUIRE_FALSE(tables.apply(1, {{}, WallTime{5}, {cluster}}).refused);
+  state::Draft draft(tables);
   Node node;
   node.id = NodeId{{2, 1}};
   draft.put(node);
