@@ -90,9 +90,11 @@ def test_docker_save_format(lab):
     load_whole(lab["m2"], release(lab, "saved", 2))
     path = os.path.join(lab.directory, "saved.tar")
     lab["m2"].docker("save", "-o", path, "saved:2")
+    expected = identity(lab["m2"], "saved:2")
+    lab["m2"].es("image", "rm", "saved:2")
     load_whole(lab["m1"], release(lab, "saved", 1))
     assert load_forwarded(lab["m1"], path) < 0.05
-    assert identity(lab["m1"], "saved:2") == identity(lab["m2"], "saved:2")
+    assert identity(lab["m1"], "saved:2") == expected
 
 
 def test_base_on_another_node(lab):
