@@ -47,7 +47,8 @@ struct VolumeDriver {
   bool operator==(const VolumeDriver&) const = default;
 };
 
-// Labels and driver count only on a node that does not have the volume yet.
+// Labels and driver count only on a node that does not have the volume yet, except for the volumes
+// of a stack (docs/decisions/0042).
 struct VolumeOptions {
   bool no_copy = false;  // an empty volume does not get the files that the image has at the target
   Labels labels;

@@ -1,6 +1,6 @@
 #pragma once
 // StoredFile: a secret or a config. The cluster stores its content, and gives it to the tasks whose
-// specifications refer to it. Only its labels can change (docs/decisions/0015).
+// specifications refer to it. Its content never changes (docs/decisions/0015 and 0042).
 
 #include <array>
 #include <cstdint>

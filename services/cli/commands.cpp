@@ -64,6 +64,8 @@ constexpr std::array kCommands{
     Command{"stack ls", "stack list", "[OPTIONS]", "List stacks", stack_ls},
     Command{"stack services", "", "[OPTIONS] STACK", "List the services of a stack", service_ls},
     Command{"stack ps", "", "[OPTIONS] STACK", "List the tasks of a stack", stack_ps},
+    Command{"stack logs", "", "[OPTIONS] STACK", "Show the output of all services of a stack",
+            service_logs},
     Command{"stack rm", "stack remove,stack down", "[OPTIONS] STACK [STACK...]",
             "Remove stacks, except their volumes", stack_rm},
     Command{"bundle key", "", "FILE", "Create a key for signing bundles, or show its digest",

@@ -127,6 +127,23 @@ struct LabelFile {
   bool operator==(const LabelFile&) const = default;
 };
 
+// Gives a secret or config another name and other labels. Its users keep it by its ID.
+struct RenameFile {
+  static constexpr uint32_t kSince = kDeployLevel;
+
+  FileId id;
+  Version version;
+  std::string name;
+  Labels labels;
+
+  static constexpr auto fields() {
+    using R = RenameFile;
+    return field_list(field(1, "ID", &R::id), field(2, "Version", &R::version),
+                      field(3, "Name", &R::name), field(4, "Labels", &R::labels));
+  }
+  bool operator==(const RenameFile&) const = default;
+};
+
 struct RemoveFile {
   static constexpr uint32_t kSince = StoredFile::kSince;
 
@@ -164,10 +181,10 @@ struct RebalanceService {
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, CreateSample>;
+                                   ReleaseVolume, RebalanceService, RenameFile, CreateSample>;
 #else
 using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService>;
+                                   ReleaseVolume, RebalanceService, RenameFile>;
 #endif
 
 using Command =

@@ -260,6 +260,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   CommandResult result{command.id.to_string(), warnings_about(*after.spec.task, draft)};
   mark_superseded_images(draft, *before, after);
   draft.put_update(std::move(after));
+  remove_unused_versions(draft);
   return result;
 }
 
@@ -429,6 +430,21 @@ Outcome run(const LabelFile& command, Draft& draft, const CommandContext& contex
   ES_CHECK(validate(after.spec));
   ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   // Each `stack deploy` sends the same labels again. That must not write the content to all disks.
+  draft.put(std::move(after));
+  return CommandResult{command.id.to_string(), {}};
+}
+
+Outcome run(const RenameFile& command, Draft& draft, const CommandContext& context) {
+  const Ref<StoredFile> before = draft.find<StoredFile>(command.id);
+  if (!before) return not_found("secret or config " + command.id.to_string() + " not found");
+  if (!is_current(draft, before, command.version)) return out_of_sequence();
+  StoredFile after = *before;
+  after.spec.name = command.name;
+  after.spec.labels = command.labels;
+  ES_CHECK(validate(after.spec));
+  // This also checks the limit of files, so that the next version will fit.
+  ES_CHECK(check_new_file(draft, after.spec));
+  ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   draft.put(std::move(after));
   return CommandResult{command.id.to_string(), {}};
 }

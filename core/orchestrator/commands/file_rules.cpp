@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "core/model/limits.h"
 #include "core/model/placeholders.h"
+#include "core/model/stack.h"
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/slot.h"
 
@@ -14,18 +15,23 @@ namespace es::orchestrator {
 
 namespace {
 
+bool refers_to_file(const TaskSpec& spec, FileId file) {
+  return std::ranges::count(files_of(spec.container), file, &FileUse::id) > 0;
+}
+
+bool has_or_had_name(const FileSpec& file, const std::string& name) {
+  return file.name == name || (!name.empty() && label_value(file.labels, kFormerNameLabel) == name);
+}
+
 // Swarm looks only at the present specification. Then a rollback fails, and so does an old task
 // that its node starts again after a reboot.
 bool needs_file(const state::Draft& draft, const Service& service, FileId file) {
-  const auto refers = [&](const TaskSpec& spec) {
-    return std::ranges::count(files_of(spec.container), file, &FileUse::id) > 0;
-  };
-  if (refers(*service.spec.task) ||
-      (may_roll_back(service) && refers(*service.previous_spec->task)))
+  if (refers_to_file(*service.spec.task, file) ||
+      (may_roll_back(service) && refers_to_file(*service.previous_spec->task, file)))
     return true;
   return std::ranges::any_of(draft.tasks_of_service(service.id), [&](const auto& task) {
     return task->desired_state <= TaskState::kComplete && !is_terminal(task->status.state) &&
-           refers(*task->spec);
+           refers_to_file(*task->spec, file);
   });
 }
 
@@ -47,7 +53,7 @@ Status check_files(const state::Draft& draft, const ServiceSpec& spec) {
   size_t bytes = 0;
   for (const FileUse& use : files_of(spec.task->container)) {
     const auto file = draft.find<StoredFile>(use.id);
-    if (!file || file->spec.kind != use.kind || file->spec.name != use.name)
+    if (!file || file->spec.kind != use.kind || !has_or_had_name(file->spec, use.name))
       return invalid(std::string(to_string(use.kind)) + " not found: " + shortened(use.name));
     if (reads_service_labels(file->spec)) ES_CHECK(check_template_labels(spec.labels));
     bytes += file->spec.data.size();
@@ -55,6 +61,17 @@ Status check_files(const state::Draft& draft, const ServiceSpec& spec) {
   if (bytes <= kMaxFileBytesPerTask) return {};
   return invalid("the secrets and configs of a task would have " + std::to_string(bytes) +
                  " bytes; the limit is " + std::to_string(kMaxFileBytesPerTask));
+}
+
+void remove_unused_versions(state::Draft& draft) {
+  for (const auto& file : draft.all<StoredFile>()) {
+    if (!file->spec.labels.contains(kFormerNameLabel)) continue;
+    const auto needs = [&](const auto& service) {
+      return (service->previous_spec && refers_to_file(*service->previous_spec->task, file->id)) ||
+             needs_file(draft, *service, file->id);
+    };
+    if (std::ranges::none_of(draft.services(), needs)) draft.remove<StoredFile>(file->id);
+  }
 }
 
 Status check_unused(const state::Draft& draft, const StoredFile& file) {

@@ -11,6 +11,7 @@
 #include <cstdio>
 
 #include "core/base/utf8.h"
+#include "core/model/stack.h"
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
@@ -61,6 +62,24 @@ Status make_data_directory(const std::string& directory) {
 
 Status save_volume(const std::string& directory, const Volume& volume) {
   return os::write_file_atomically(directory + "/volume", wire::encode(volume), 0600);
+}
+
+// The mounts of a stack carry its definition of the volume. Options say where the data is, so they
+// must match; labels are applied. A volume that was made by hand satisfies a definition without
+// options, and keeps its labels.
+Status apply_definition(const std::string& directory, const VolumeOptions& wanted, Volume& volume) {
+  const std::string stack = label_value(wanted.labels, kStackLabel);
+  const std::string owner = label_value(volume.labels, kStackLabel);
+  if (stack.empty() || (owner.empty() && wanted.driver.options.empty())) return {};
+  if (wanted.driver.options != volume.options) {
+    return Error{Errc::kConflict,
+                 "it exists with other driver_opts than stack " + stack +
+                     " defines; give it another name, or remove it with `edgeswarm volume rm " +
+                     volume.name + "` on this node"};
+  }
+  if (owner != stack || volume.labels == wanted.labels || !released_name(volume).empty()) return {};
+  volume.labels = wanted.labels;
+  return save_volume(directory, volume);
 }
 
 uint64_t free_bytes(const std::string& path) {
@@ -262,6 +281,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const 
     return Error{Errc::kConflict, "this copy was released; to use it all the same, remove " +
                                       directory_of(volume.name) + "/volume"};
   }
+  ES_CHECK(apply_definition(directory_of(volume.name), mount.volume, volume));
   // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)
     ES_CHECK(save_volume(directory_of(volume.name), volume));

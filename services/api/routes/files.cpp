@@ -6,6 +6,7 @@
 
 #include "core/base/base64.h"
 #include "core/identity/constant_time.h"
+#include "core/model/stack.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/filters.h"
 #include "services/api/lookup.h"
@@ -87,22 +88,70 @@ void create_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
   if (const Status valid = orchestrator::validate(spec); !valid.ok())
     return call->fail(valid.error());
+  if (call->is_dry_run) return call->reply_empty();
   call->cluster.submit(orchestrator::CreateFile{std::move(spec)},
                        Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
                          call->reply({{"ID", result.id}}, 201);
                        }));
 }
 
+bool has_same_content(const FileSpec& a, const FileSpec& b) {
+  return identity::constant_time_equal(a.data, b.data) && a.is_template == b.is_template;
+}
+
+// Returns the command that frees the name of `file`. The new name ends in a part of the ID, which
+// is random, and so says nothing about the content.
+orchestrator::RenameFile set_version_aside(const StoredFile& file, Version version) {
+  constexpr size_t kMaxPrefixBytes = 55;  // of the 64 of a name
+  constexpr size_t kSuffixDigits = 8;
+  Labels labels = file.spec.labels;
+  labels[kFormerNameLabel] = file.spec.name;
+  return {file.id, version,
+          file.spec.name.substr(0, kMaxPrefixBytes) + "." +
+              file.id.to_string().substr(kIdLength - kSuffixDigits),
+          std::move(labels)};
+}
+
+// Returns the command that gives the name of `spec` to its content. An earlier version with this
+// content gets its name back, so that a service that was rolled back to it keeps its tasks.
+orchestrator::Command add_version(const state::Tables& tables, FileSpec spec) {
+  for (const auto& [id, file] : tables.rows<StoredFile>()) {
+    if (file->spec.kind == spec.kind &&
+        label_value(file->spec.labels, kFormerNameLabel) == spec.name &&
+        has_same_content(file->spec, spec))
+      return orchestrator::RenameFile{id, file->meta.version, spec.name, spec.labels};
+  }
+  return orchestrator::CreateFile{std::move(spec)};
+}
+
+// Two commands, because two large files do not fit into one change of the log. If the second one is
+// lost, services keep their version, and the next deploy creates the file.
+void replace_file(const CallPtr& call, const StoredFile& file, Version version, FileSpec spec) {
+  if (const Status valid = orchestrator::validate(spec); !valid.ok())
+    return call->fail(valid.error());
+  const auto reply = Call::then<orchestrator::CommandResult>(
+      call, [call](const auto&) { call->reply({{"Replaced", true}}); });
+  if (call->is_dry_run) return reply(orchestrator::CommandResult());
+  call->cluster.submit(
+      set_version_aside(file, version),
+      Call::then<orchestrator::CommandResult>(
+          call, [call, reply, next = add_version(*call->cluster.tables(), std::move(spec))](
+                    const auto&) { call->cluster.submit(next, reply); }));
+}
+
 void update_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(const Version version, call, call->version(to_string(kind)));
   ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
   ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
-  const bool keeps_content =
-      spec.data.empty() || (identity::constant_time_equal(spec.data, file->spec.data) &&
-                            spec.is_template == file->spec.is_template);
+  const bool keeps_content = spec.data.empty() || has_same_content(spec, file->spec);
+  const std::string stack = label_value(file->spec.labels, kStackLabel);
+  if (spec.name == file->spec.name && !keeps_content && !stack.empty() &&
+      stack == label_value(spec.labels, kStackLabel))
+    return replace_file(call, *file, version, std::move(spec));
   if (spec.name != file->spec.name || !keeps_content)
     return call->fail(invalid("only updates to Labels are allowed; create a " +
                               std::string(to_string(kind)) + " with another name"));
+  if (call->is_dry_run) return call->reply_empty();
   call->cluster.submit(
       orchestrator::LabelFile{file->id, version, std::move(spec.labels)},
       Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
@@ -135,6 +184,10 @@ constexpr std::array kFileRoutes{
     Route{"GET", "/configs/{}", Access::kLinearizable, of_configs<inspect_file>},
     Route{"POST", "/configs/{}/update", Access::kLinearizable, of_configs<update_file>},
     Route{"DELETE", "/configs/{}", Access::kLinearizable, of_configs<remove_file>},
+    Route{"POST", "/edgeswarm/v1/dry-run/secrets/create", Access::kManager, as_dry_run<of_secrets<create_file>>},
+    Route{"POST", "/edgeswarm/v1/dry-run/secrets/{}/update", Access::kLinearizable, as_dry_run<of_secrets<update_file>>},
+    Route{"POST", "/edgeswarm/v1/dry-run/configs/create", Access::kManager, as_dry_run<of_configs<create_file>>},
+    Route{"POST", "/edgeswarm/v1/dry-run/configs/{}/update", Access::kLinearizable, as_dry_run<of_configs<update_file>>},
 };
 
 template <FileKind Kind>

@@ -1,6 +1,7 @@
 // The logs of services, tasks and containers
 
 #include "core/base/amount.h"
+#include "core/base/utf8.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/containers.h"
 #include "services/api/routes/routes.h"
@@ -47,6 +48,14 @@ void service_logs(const CallPtr& call) {
   stream_logs(call, service->id, service->spec.task->container.tty);
 }
 
+// Always with frames, because only some of the services may have a terminal.
+void stack_logs(const CallPtr& call) {
+  const LogFollow::Stack stack{call->argument(0)};
+  if (stack.services(*call->cluster.tables()).empty())
+    return call->fail(not_found("nothing found in stack: " + shortened(stack.name)));
+  stream_logs(call, stack, false);
+}
+
 void task_logs(const CallPtr& call) {
   ES_REPLY_TRY(const auto task, call, find_task(*call->cluster.tables(), call->argument(0)));
   const Status kept = check_log(*task->spec);
@@ -65,6 +74,7 @@ constexpr std::array kLogRoutes{
     Route{"GET", "/services/{}/logs", Access::kLinearizable, service_logs},
     Route{"GET", "/tasks/{}/logs", Access::kLinearizable, task_logs},
     Route{"GET", "/containers/{}/logs", Access::kAnyNode, container_logs},
+    Route{"GET", "/edgeswarm/v1/stacks/{}/logs", Access::kLinearizable, stack_logs},
 };
 
 }  // namespace

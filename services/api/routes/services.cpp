@@ -81,6 +81,13 @@ std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames&
   return warnings;
 }
 
+// The response to a dry run: the specification as it would be stored.
+void reply_with_spec(const Call& call, ServiceSpec spec) {
+  Service service;
+  service.spec = std::move(spec);
+  call.reply({{"Spec", service_document(service)["Spec"]}});
+}
+
 void create_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
@@ -94,6 +101,7 @@ void create_service(const CallPtr& call) {
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
+  if (call->is_dry_run) return reply_with_spec(*call, std::move(spec));
   auto warnings = warnings_of(*call, unknown, nullptr, spec);
   call->cluster.submit(
       orchestrator::CreateService{std::move(spec)},
@@ -154,6 +162,7 @@ void update_service(const CallPtr& call) {
   if (!resolved.ok()) return call->fail(resolved.error());
   const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
+  if (call->is_dry_run) return reply_with_spec(*call, std::move(spec));
   auto warnings = warnings_of(*call, unknown, &service->spec, spec);
   call->cluster.submit(
       orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
@@ -176,6 +185,8 @@ constexpr std::array kServiceRoutes{
     Route{"GET", "/services/{}", Access::kLinearizable, inspect_service},
     Route{"POST", "/services/{}/update", Access::kLinearizable, update_service},
     Route{"DELETE", "/services/{}", Access::kLinearizable, remove_service},
+    Route{"POST", "/edgeswarm/v1/dry-run/services/create", Access::kLinearizable, as_dry_run<create_service>},
+    Route{"POST", "/edgeswarm/v1/dry-run/services/{}/update", Access::kLinearizable, as_dry_run<update_service>},
 };
 
 }  // namespace

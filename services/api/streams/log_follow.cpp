@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "core/identity/node_validation.h"
+#include "core/model/log_driver.h"
+#include "core/model/stack.h"
 
 namespace es::api {
 
@@ -34,8 +36,21 @@ bool starts(const state::Altered<Task>& change) {
          !(change.before && has_started(*change.before));
 }
 
+bool keeps_output(const Task& task) {
+  return !task.spec->log_driver || task.spec->log_driver->name != kNoLog;
+}
+
 std::vector<state::Ref<Task>> tasks_of(const state::Tables* tables,
                                        const LogFollow::Subject& subject) {
+  if (const auto* stack = std::get_if<LogFollow::Stack>(&subject)) {
+    std::vector<state::Ref<Task>> tasks;
+    for (const ServiceId service : stack->services(*tables)) {
+      for (const state::Ref<Task>& task : tables->tasks_of_service(service)) {
+        if (keeps_output(*task)) tasks.push_back(task);
+      }
+    }
+    return tasks;
+  }
   if (const auto* service = std::get_if<ServiceId>(&subject))
     return tables->tasks_of_service(*service);
   if (const auto* task = std::get_if<TaskId>(&subject)) return {tables->task(*task)};
@@ -43,6 +58,14 @@ std::vector<state::Ref<Task>> tasks_of(const state::Tables* tables,
 }
 
 }  // namespace
+
+std::vector<ServiceId> LogFollow::Stack::services(const state::Tables& tables) const {
+  std::vector<ServiceId> ids;
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    if (label_value(service->spec.labels, kStackLabel) == name) ids.push_back(id);
+  }
+  return ids;
+}
 
 LogFollow::LogFollow(CallPtr call, Subject subject, wire::LogRequest request,
                      logs::DockerFormat format, bool with_details)
@@ -83,6 +106,11 @@ void LogFollow::start() {
 }
 
 bool LogFollow::is_wanted(const Task& task) const {
+  if (const auto* stack = std::get_if<Stack>(&subject_)) {
+    const state::Tables* tables = call_->cluster.tables();
+    return tables != nullptr && keeps_output(task) &&
+           std::ranges::count(stack->services(*tables), task.service_id) > 0;
+  }
   const auto* service = std::get_if<ServiceId>(&subject_);
   return service != nullptr ? task.service_id == *service : task.id == std::get<TaskId>(subject_);
 }
@@ -91,6 +119,7 @@ bool LogFollow::is_wanted(const Task& task) const {
 bool LogFollow::awaits_more() const {
   const state::Tables* tables = call_->cluster.tables();  // null: this node is no longer a manager
   if (!subscription_ || request_.until.ns > 0 || tables == nullptr) return false;
+  if (const auto* stack = std::get_if<Stack>(&subject_)) return !stack->services(*tables).empty();
   if (const auto* service = std::get_if<ServiceId>(&subject_))
     return tables->service(*service) != nullptr;
   const auto task = tables->task(std::get<TaskId>(subject_));

@@ -1,5 +1,5 @@
 #pragma once
-// LogFollow: combines the logs of a service's tasks, or of one task, into one streamed response. If
+// LogFollow: combines the logs of a stack, a service or one task into one streamed response. If
 // the client follows, tasks that start later join, and the response ends when no more can come:
 // when the service is removed, or the one task has ended. If the connection to a node breaks, its
 // tasks continue when the node is back. If the client is slow, the sources wait. The lines that
@@ -8,7 +8,9 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <string>
 #include <variant>
+#include <vector>
 
 #include "services/api/call.h"
 #include "services/logs/docker_stream.h"
@@ -18,13 +20,17 @@ namespace es::api {
 
 class LogFollow : public std::enable_shared_from_this<LogFollow> {
  public:
+  struct Stack {
+    std::string name;
+    std::vector<ServiceId> services(const state::Tables& tables) const;
+  };
   // A state::Ref<Task> stands for a container of this node, which need not be a manager.
-  using Subject = std::variant<ServiceId, TaskId, state::Ref<Task>>;
+  using Subject = std::variant<ServiceId, TaskId, state::Ref<Task>, Stack>;
 
   LogFollow(CallPtr call, Subject subject, wire::LogRequest request, logs::DockerFormat format,
             bool with_details);
 
-  // Starts the response. Pre: this node is a manager, if the subject is an ID.
+  // Starts the response. Pre: this node is a manager, if the subject is not a container.
   void start();
 
  private:

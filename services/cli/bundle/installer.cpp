@@ -22,6 +22,7 @@
 #include "services/cli/bundle/program_update.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/image_loading.h"
+#include "services/cli/stack/definitions.h"
 #include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
@@ -53,6 +54,8 @@ class Installer {
   Result<std::string> read_part(const Part& part, size_t max_bytes) const;
   Status load_images(const Part& part);
   Status load_all(const std::vector<const Part*>& archives, bool is_manager);
+  Result<std::vector<compose::StackObject>> read_stack(const Part& part) const;
+  Status check_stacks(const std::vector<const Part*>& stacks);
   Status deploy(const Part& part);
   Status deploy_all(const std::vector<const Part*>& stacks);
   Status replace_program(const Part& part, const std::string& path);
@@ -131,7 +134,7 @@ Status Installer::load_all(const std::vector<const Part*>& archives, bool is_man
   return is_manager ? pins_.join_platforms() : Status();
 }
 
-Status Installer::deploy(const Part& part) {
+Result<std::vector<compose::StackObject>> Installer::read_stack(const Part& part) const {
   ES_TRY(const std::string text, read_part(part, kMaxStackBytes));
   ES_TRY(const Json list, json::parse(text));
   std::vector<compose::StackObject> objects;
@@ -139,7 +142,22 @@ Status Installer::deploy(const Part& part) {
     const std::string kind = text_at(one, "/Kind");
     const std::string name = text_at(one, "/Name");
     objects.push_back({kind, name, kind + " " + name + ": ", value_at(one, "/Spec")});
-    if (kind == "service") pins_.pin(objects.back().spec);
+  }
+  return objects;
+}
+
+Status Installer::check_stacks(const std::vector<const Part*>& stacks) {
+  for (const Part* part : stacks) {
+    ES_TRY(const auto objects, read_stack(*part));
+    ES_CHECK(check_definitions(engine_, part->name, objects));
+  }
+  return {};
+}
+
+Status Installer::deploy(const Part& part) {
+  ES_TRY(auto objects, read_stack(part));
+  for (compose::StackObject& object : objects) {
+    if (object.kind == "service") pins_.pin(object.spec);
   }
   return deploy_stack(console_, engine_, part.name, objects, {true, false, "never"});
 }
@@ -193,6 +211,7 @@ Status Installer::run() {
   if (node_needs_apply || cluster_needs_apply)
     ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
   ES_CHECK(bundle_.verify());
+  if (cluster_needs_apply) ES_CHECK(check_stacks(stacks));
 
   // The stacks need the bundle's images, whatever has their names by now.
   if (node_needs_apply || cluster_needs_apply) ES_CHECK(load_all(archives, is_manager));

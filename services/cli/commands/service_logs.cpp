@@ -26,7 +26,7 @@ struct LogsOptions {
   PrefixOptions prefix;
 };
 
-// The service or task whose logs are requested.
+// The stack, service or task whose logs are requested.
 struct LogSource {
   std::string path;  // "/services/ID"
   bool has_terminal = false;
@@ -48,6 +48,10 @@ Result<LogSource> find_source(EngineClient& engine, const std::string& name) {
   if (!task.ok()) return task.error();
   return LogSource{"/tasks/" + text_at(*task, "/ID"), flag_at(*task, "/Spec/ContainerSpec/TTY"),
                    std::to_string(number_at(*task, "/Slot")).size()};
+}
+
+Result<LogSource> stack_source(EngineClient&, const std::string& name) {
+  return LogSource{"/edgeswarm/v1/stacks/" + path_escape(name)};
 }
 
 Result<LogSource> find_container(EngineClient& engine, const std::string& name) {
@@ -122,7 +126,8 @@ Result<int> service_logs(Call& call) {
   std::vector<std::string> names;
   const bool is_container = call.command.group() == "container";
   const std::string command(call.command.name);
-  const std::string name = is_container ? " 3kx9" : " web";
+  const bool is_stack = call.command.group() == "stack";
+  const std::string name = is_container ? " 3kx9" : is_stack ? " shop" : " web";
   Syntax syntax(call, {command + name, command + " -f --tail 20" + name,
                        command + " --since 10m --timestamps" + name});
   options.raw = is_container;
@@ -154,7 +159,7 @@ Result<int> service_logs(Call& call) {
   EngineClient engine(call.socket_path);
   EngineClient for_names(call.socket_path);  // for requests while the stream is open
   ES_TRY(const LogSource source,
-         (is_container ? find_container : find_source)(engine, names.front()));
+         (is_container ? find_container : is_stack ? stack_source : find_source)(engine, names.front()));
   ES_CHECK(stream_logs(call.console, engine, for_names, source, options));
   return kExitSuccess;
 }

@@ -1,9 +1,5 @@
-#include <algorithm>
-#include <map>
-
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/progress/wait.h"
@@ -19,23 +15,6 @@ using compose::StackObject;
 constexpr const char* kComposeHelp =
     "Compose file, or \"-\" for standard input; later files override earlier ones";
 
-// Stacks often have a service that runs once, for example to migrate a database.
-bool has_completed(EngineClient& engine, const std::string& service) {
-  std::map<std::string, const Json*> newest;  // by slot, or by node
-  const Json tasks =
-      engine.get("/tasks" + query({{"filters", filters_document({"service=" + service})}}))
-          .value_or({});
-  for (const Json& task : tasks) {
-    const Json*& known =
-        newest[task.contains("Slot") ? task["Slot"].dump() : text_at(task, "/NodeID")];
-    if (known == nullptr || text_at(*known, "/CreatedAt") < text_at(task, "/CreatedAt"))
-      known = &task;
-  }
-  return !newest.empty() && std::ranges::all_of(newest, [](const auto& one) {
-    return text_at(*one.second, "/Status/State") == "complete";
-  });
-}
-
 }  // namespace
 
 Result<int> stack_deploy(Call& call) {
@@ -43,7 +22,6 @@ Result<int> stack_deploy(Call& call) {
   std::vector<std::string> names;
   DeployOptions options;
   WaitOptions wait;
-  wait.detach = !call.console.is_terminal;
   Syntax syntax(call, {"stack deploy -c compose.yaml shop",
                        "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
   syntax.texts(files, "c,compose-file", "FILE", kComposeHelp);
@@ -52,8 +30,8 @@ Result<int> stack_deploy(Call& call) {
               "Send registry credentials to the nodes that run the tasks");
   syntax.text(options.resolve, "resolve-image", "WHEN",
               "When to resolve image digests: always, changed or never (default always)");
-  syntax.flag(wait.detach, "d,detach",
-              "Do not wait for the services; without a terminal, only --detach=false waits");
+  syntax.flag(wait.detach, "d,detach", "Do not wait for the services to converge");
+  syntax.flag(options.is_dry_run, "dry-run", "Show what would change, and change nothing");
   syntax.flag(wait.quiet, "q,quiet", "Do not show progress");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
@@ -66,14 +44,12 @@ Result<int> stack_deploy(Call& call) {
   ES_TRY(const auto objects, plan_with_warnings(call.console, project));
   EngineClient engine(call.socket_path);
   ES_CHECK(deploy_stack(call.console, engine, names[0], objects, options));
+  if (wait.detach || options.is_dry_run) return kExitSuccess;
+  std::vector<std::string> services;
   for (const StackObject& one : objects) {
-    if (one.kind != "service" || wait.detach) continue;
-    if (!wait.quiet) call.console.out("\n" + one.name + "\n");
-    const Status converged = wait_until_converged(call.console, engine, one.name, wait.quiet);
-    if (!converged.ok() && !has_completed(engine, one.name))
-      return Error{converged.error().code, one.name + ": " + converged.error().message};
-    wait.detach = was_wait_interrupted();
+    if (one.kind == "service") services.push_back(one.name);
   }
+  ES_CHECK(wait_for_stack(call.console, engine, names[0], services, wait.quiet));
   return kExitSuccess;
 }
 

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 
+#include "core/model/stack.h"
 #include "services/cli/compose/project.h"
 #include "services/json/json.h"
 
@@ -12,7 +13,6 @@ namespace es::cli::compose {
 
 using json::Json;
 
-constexpr const char* kStackLabel = "com.docker.stack.namespace";
 constexpr const char* kImageLabel = "com.docker.stack.image";  // as the file names it
 
 // Converts a mapping of scalars to a JSON object of strings. Errors: kInvalid.

@@ -3,7 +3,7 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
-#include "services/cli/compose/service_builder.h"
+#include "core/model/stack.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -59,7 +59,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
 }
 
 std::string stack_filter(const std::string& stack) {
-  return std::string("label=") + compose::kStackLabel + "=" + stack;
+  return std::string("label=") + kStackLabel + "=" + stack;
 }
 
 }  // namespace es::cli

@@ -6,6 +6,8 @@
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/registry_auth.h"
+#include "services/cli/stack/changes.h"
+#include "services/cli/stack/definitions.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
 
@@ -15,6 +17,26 @@ namespace {
 
 using compose::StackObject;
 
+// Where a service refers to objects of a kind.
+struct ReferenceList {
+  const char* kind;
+  const char* list;  // member of the task template, or of its container
+  const char* name;  // pointer into an element
+};
+constexpr ReferenceList kReferenceLists[] = {{"network", "Networks", "/Target"},
+                                             {"secret", "Secrets", "/SecretName"},
+                                             {"config", "Configs", "/ConfigName"}};
+
+Error located(const StackObject& one, const Error& error) {
+  return {error.code, one.location + error.message};
+}
+
+// Returns the only member of Mode: "Replicated", "GlobalJob".
+std::string mode_member(const Json& spec) {
+  const Json& mode = value_at(spec, "/Mode");
+  return mode.is_object() && !mode.empty() ? mode.begin().key() : "";
+}
+
 struct Deployment {
   const Console& console;
   EngineClient& engine;
@@ -22,6 +44,8 @@ struct Deployment {
   bool with_registry_auth;
   std::string resolve;                                // "always", "changed" or "never"
   std::map<std::string, StackObjects> existing = {};  // by kind
+  // By kind: the networks, secrets and configs that are created, or get a new version
+  std::map<std::string, StackObjects> fresh = {};
 
   // Fills `existing`. Fails, before anything is changed, if an external object is missing.
   Status find_existing(const std::vector<StackObject>& objects) {
@@ -60,7 +84,99 @@ struct Deployment {
     return spec;
   }
 
-  // As with Docker, a network stays as it is, and only the labels of a secret or config can change.
+  // Sends a request as a dry run. `old`: the object to update; null to create one.
+  Result<Json> try_request(const std::string& kind, const Json& old, const Json& spec) {
+    const std::string action =
+        old.is_null() ? "create"
+                      : text_at(old, "/ID") + "/update?version=" +
+                            std::to_string(number_at(old, "/Version/Index"));
+    return engine.post(kDryRunPath + ("/" + kind + "s/") + action, spec);
+  }
+
+  // Returns the object in the cluster; null if there is none.
+  Result<Json> current(const StackObject& one) {
+    const auto known = existing[one.kind].find(one.name);
+    if (known == existing[one.kind].end()) return Json();
+    return engine.get("/" + one.kind + "s/" + known->second);
+  }
+
+  // Finds what the daemon would refuse only after other objects have changed, and fills `fresh`.
+  Status check(const StackObject& one) {
+    ES_TRY(const Json old, current(one));
+    if (one.kind == "service") {
+      if (old.is_null() || mode_member(value_at(old, "/Spec")) == mode_member(one.spec)) return {};
+      return invalid("the mode of a service cannot change; run `edgeswarm service rm " + one.name +
+                     "` first");
+    }
+    if (old.is_null()) fresh[one.kind][one.name];
+    if (one.kind == "network") return {};
+    // An update without data would change only the labels.
+    if (text_at(one.spec, "/Data").empty()) return invalid("a " + one.kind + " cannot be empty");
+    ES_TRY(const Json response, try_request(one.kind, old, one.spec));
+    if (flag_at(response, "/Replaced")) fresh[one.kind][one.name];
+    return {};
+  }
+
+  // The daemon cannot resolve what does not exist yet, so lists with such references are left out
+  // of the comparison.
+  Result<std::vector<std::string>> service_changes(const StackObject& one, const Json& old) {
+    Json spec = complete_service(one.spec, value_at(old, "/Spec"));
+    Json before = value_at(old, "/Spec");
+    std::vector<std::string> changes;
+    for (const ReferenceList& references : kReferenceLists) {
+      const auto holder = [&](Json& of) -> Json& {
+        Json& task = of["TaskTemplate"];
+        return &references == kReferenceLists ? task : task["ContainerSpec"];
+      };
+      const size_t count = changes.size();
+      for (const Json& reference : json::member(holder(spec), references.list)) {
+        const std::string name = text_at(reference, references.name);
+        if (fresh[references.kind].contains(name))
+          changes.push_back(references.kind + (" " + name));
+      }
+      if (changes.size() == count) continue;
+      holder(spec).erase(references.list);
+      if (!old.is_null()) holder(before).erase(references.list);
+    }
+    ES_TRY(const Json response, try_request(one.kind, old, spec));
+    for (std::string& change : changes_between(before, value_at(response, "/Spec")))
+      changes.push_back(std::move(change));
+    if (mode_member(spec).ends_with("Job")) changes.emplace_back("the job runs again");
+    return changes;
+  }
+
+  // Returns what a deploy would do with the object, as lines; empty: nothing.
+  Result<std::string> preview(const StackObject& one) {
+    ES_TRY(const Json old, current(one));
+    std::vector<std::string> changes;
+    if (one.kind == "service") {
+      ES_TRY(changes, service_changes(one, old));
+    } else if (one.kind != "network") {
+      changes = changes_between({{"Labels", value_at(old, "/Spec/Labels")}},
+                                {{"Labels", value_at(one.spec, "/Labels")}});
+      if (fresh[one.kind].contains(one.name)) changes.emplace_back("new content");
+    }
+    const std::string subject = one.kind + " " + one_line(one.name) + "\n";
+    if (old.is_null()) return "Would create " + subject;
+    std::string lines = changes.empty() ? "" : "Would update " + subject;
+    for (const std::string& change : changes) lines += "  " + one_line(change) + "\n";
+    return lines;
+  }
+
+  Status preview_all(const std::vector<StackObject>& objects, const StackObjects& to_prune) {
+    std::string lines;
+    for (const StackObject& one : objects) {
+      if (one.spec.is_null()) continue;
+      const auto more = preview(one);
+      if (!more.ok()) return located(one, more.error());
+      lines += *more;
+    }
+    for (const auto& [name, id] : to_prune) lines += "Would remove service " + name + "\n";
+    console.out(lines.empty() ? "Nothing would change.\n" : lines);
+    return {};
+  }
+
+  // The daemon makes a new version of a secret or config whose content has changed.
   Result<UpdateResult> create_or_update(const StackObject& one) {
     const bool is_service = one.kind == "service";
     const auto known = existing[one.kind].find(one.name);
@@ -72,19 +188,26 @@ struct Deployment {
       return parse_update_result(response, text_at(response, "/ID"));
     }
     if (one.kind == "network") return UpdateResult();
-    if (is_service) console.out("Updating service " + one.name + "\n");
+    if (is_service || fresh[one.kind].contains(one.name))
+      console.out("Updating " + one.kind + " " + one.name + "\n");
     return update_object(engine, "/" + one.kind + "s/" + known->second, [&](Json& object) {
       object["Spec"] = is_service ? complete_service(one.spec, object["Spec"]) : one.spec;
       return Status();
     });
   }
 
-  Status run(const std::vector<StackObject>& objects, bool prunes) {
+  Status run(const std::vector<StackObject>& objects, bool prunes, bool is_dry_run) {
     ES_CHECK(find_existing(objects));
+    ES_CHECK(check_definitions(engine, stack, objects));
+    for (const StackObject& one : objects) {
+      const Status checked = one.spec.is_null() ? Status() : check(one);
+      if (!checked.ok()) return located(one, checked.error());
+    }
     StackObjects to_prune = prunes ? existing["service"] : StackObjects();
     for (const StackObject& one : objects) {
       if (one.kind == "service") to_prune.erase(one.name);
     }
+    if (is_dry_run) return preview_all(objects, to_prune);
     for (const StackObject& one : objects) {
       if (one.spec.is_null()) continue;
       auto changed = create_or_update(one);
@@ -94,7 +217,7 @@ struct Deployment {
         ES_CHECK(remove_objects(console, engine, "service", std::exchange(to_prune, {})));
         changed = create_or_update(one);
       }
-      if (!changed.ok()) return Error{changed.error().code, one.location + changed.error().message};
+      if (!changed.ok()) return located(one, changed.error());
       for (const std::string& warning : changed->warnings)
         console.err(one_line(one.location + warning) + "\n");
     }
@@ -114,7 +237,7 @@ Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
 Status deploy_stack(const Console& console, EngineClient& engine, const std::string& stack,
                     const std::vector<StackObject>& objects, const DeployOptions& options) {
   Deployment deployment{console, engine, stack, options.with_registry_auth, options.resolve};
-  return deployment.run(objects, options.prunes);
+  return deployment.run(objects, options.prunes, options.is_dry_run);
 }
 
 }  // namespace es::cli
