@@ -65,12 +65,12 @@ Status save_volume(const std::string& directory, const Volume& volume) {
 }
 
 // The mounts of a stack carry its definition of the volume. Options say where the data is, so they
-// must match; labels are applied. A volume that was made by hand satisfies a definition without
+// must match; labels are applied. A volume that the stack has not made satisfies a definition without
 // options, and keeps its labels.
 Status apply_definition(const std::string& directory, const VolumeOptions& wanted, Volume& volume) {
   const std::string stack = label_value(wanted.labels, kStackLabel);
   const std::string owner = label_value(volume.labels, kStackLabel);
-  if (stack.empty() || (owner.empty() && wanted.driver.options.empty())) return {};
+  if (stack.empty() || (owner != stack && wanted.driver.options.empty())) return {};
   if (wanted.driver.options != volume.options) {
     return Error{Errc::kConflict,
                  "it exists with other driver_opts than stack " + stack +

@@ -184,10 +184,14 @@ constexpr std::array kFileRoutes{
     Route{"GET", "/configs/{}", Access::kLinearizable, of_configs<inspect_file>},
     Route{"POST", "/configs/{}/update", Access::kLinearizable, of_configs<update_file>},
     Route{"DELETE", "/configs/{}", Access::kLinearizable, of_configs<remove_file>},
-    Route{"POST", "/edgeswarm/v1/dry-run/secrets/create", Access::kManager, as_dry_run<of_secrets<create_file>>},
-    Route{"POST", "/edgeswarm/v1/dry-run/secrets/{}/update", Access::kLinearizable, as_dry_run<of_secrets<update_file>>},
-    Route{"POST", "/edgeswarm/v1/dry-run/configs/create", Access::kManager, as_dry_run<of_configs<create_file>>},
-    Route{"POST", "/edgeswarm/v1/dry-run/configs/{}/update", Access::kLinearizable, as_dry_run<of_configs<update_file>>},
+    Route{"POST", "/edgeswarm/v1/dry-run/secrets/create", Access::kManager,
+          as_dry_run<of_secrets<create_file>>},
+    Route{"POST", "/edgeswarm/v1/dry-run/secrets/{}/update", Access::kLinearizable,
+          as_dry_run<of_secrets<update_file>>},
+    Route{"POST", "/edgeswarm/v1/dry-run/configs/create", Access::kManager,
+          as_dry_run<of_configs<create_file>>},
+    Route{"POST", "/edgeswarm/v1/dry-run/configs/{}/update", Access::kLinearizable,
+          as_dry_run<of_configs<update_file>>},
 };
 
 template <FileKind Kind>

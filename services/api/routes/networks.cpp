@@ -242,7 +242,7 @@ Json network_differences(const Network& network, const NetworkSpec& wanted) {
       {"labels", wanted.labels != spec.labels},
       {"attachable", wanted.attachable != spec.attachable},
       {"internal", wanted.internal != spec.internal},
-      {"enable_ipv6", (wanted.ipv6 || wanted.ipv6_prefix != 0) != (network.ipv6_prefix != 0)},
+      {"enable_ipv6", wanted.ipv6 != spec.ipv6},
       {"driver_opts", wanted.encrypted != spec.encrypted || wanted.mtu != spec.mtu},
       {"ipam", wanted.subnet.value_or(network.subnet) != network.subnet ||
                    wanted.ip_range != spec.ip_range || gateway_of(wanted) != gateway_of(spec) ||
@@ -337,7 +337,8 @@ constexpr std::array kNetworkRoutes{
     Route{"POST", "/networks/create", Access::kManager, create_network},
     Route{"POST", "/networks/prune", Access::kLinearizable, prune_networks},
     Route{"DELETE", "/networks/{}", Access::kLinearizable, remove_network},
-    Route{"POST", "/edgeswarm/v1/dry-run/networks/create", Access::kLinearizable, as_dry_run<create_network>},
+    Route{"POST", "/edgeswarm/v1/dry-run/networks/create", Access::kLinearizable,
+          as_dry_run<create_network>},
 };
 
 }  // namespace

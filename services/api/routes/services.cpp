@@ -185,8 +185,10 @@ constexpr std::array kServiceRoutes{
     Route{"GET", "/services/{}", Access::kLinearizable, inspect_service},
     Route{"POST", "/services/{}/update", Access::kLinearizable, update_service},
     Route{"DELETE", "/services/{}", Access::kLinearizable, remove_service},
-    Route{"POST", "/edgeswarm/v1/dry-run/services/create", Access::kLinearizable, as_dry_run<create_service>},
-    Route{"POST", "/edgeswarm/v1/dry-run/services/{}/update", Access::kLinearizable, as_dry_run<update_service>},
+    Route{"POST", "/edgeswarm/v1/dry-run/services/create", Access::kLinearizable,
+          as_dry_run<create_service>},
+    Route{"POST", "/edgeswarm/v1/dry-run/services/{}/update", Access::kLinearizable,
+          as_dry_run<update_service>},
 };
 
 }  // namespace

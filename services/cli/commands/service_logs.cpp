@@ -158,8 +158,9 @@ Result<int> service_logs(Call& call) {
 
   EngineClient engine(call.socket_path);
   EngineClient for_names(call.socket_path);  // for requests while the stream is open
-  ES_TRY(const LogSource source,
-         (is_container ? find_container : is_stack ? stack_source : find_source)(engine, names.front()));
+  ES_TRY(const LogSource source, (is_container ? find_container
+                                  : is_stack   ? stack_source
+                                               : find_source)(engine, names.front()));
   ES_CHECK(stream_logs(call.console, engine, for_names, source, options));
   return kExitSuccess;
 }

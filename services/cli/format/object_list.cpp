@@ -1,9 +1,9 @@
 #include "services/cli/format/object_list.h"
 
+#include "core/model/stack.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
-#include "core/model/stack.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -36,6 +36,7 @@ void ProgressDisplay::show(std::vector<ProgressLine> lines) {
   const auto rows = static_cast<size_t>(std::max(console_.rows - 1, 1));
   if (console_.is_terminal && lines.size() > rows)
     std::erase_if(lines, [](const ProgressLine& line) { return line.is_detail; });
+  if (console_.is_terminal && lines.size() > rows) lines.resize(rows);
   if (lines == shown_) return;
   if (console_.is_terminal)
     redraw(lines);

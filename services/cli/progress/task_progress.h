@@ -23,11 +23,24 @@ struct ProgressLine {
   bool operator==(const ProgressLine&) const = default;
 };
 
+// A slot, or a node of a global service.
+struct SlotProgress {
+  std::string key;
+  uint64_t end_count = 0;  // how often its tasks of the current specification have ended
+  // Why it has no running task, if its last one has ended or no node can take it; otherwise empty.
+  std::string cause;
+  bool is_pending = false;    // no node can take it
+  bool was_rejected = false;  // its last task ended before it had a container
+};
+
 struct TaskProgress {
   std::vector<ProgressLine> lines;
+  std::string summary;  // all of them as one line: "1/2 running; preparing"
+  std::vector<SlotProgress> slots;
   bool is_converged = false;
   bool is_job = false;
-  bool is_idle = false;  // converged, and there is no task that could fail
+  bool is_complete = false;  // there are tasks, and the last one of each slot has exited with 0
+  bool is_idle = false;      // converged, and there is no task that could fail
   // Why the service appears to make no more progress; empty if it is converged or progressing.
   std::string stall_reason;
   bool has_failed = false;  // with `stall_reason`: the stall is a failure
@@ -35,5 +48,9 @@ struct TaskProgress {
 
 // Returns the progress of `service`. `tasks` are its up-to-date tasks; `nodes` are all nodes.
 TaskProgress measure_progress(const Json& service, const Json& tasks, const Json& nodes);
+
+// Returns why a task has ended or is pending, with its node: "task: non-zero exit (1) (on pi-2)".
+// Empty if it does neither, or was stopped.
+std::string cause_of(const Json& task, const Json& nodes);
 
 }  // namespace es::cli

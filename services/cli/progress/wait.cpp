@@ -1,9 +1,12 @@
 #include "services/cli/progress/wait.h"
 
+#include <algorithm>
 #include <csignal>
 #include <ctime>
 
+#include "core/base/printable.h"
 #include "platform/linux/os/cancellation.h"
+#include "services/cli/client/document.h"
 #include "services/cli/progress/convergence.h"
 #include "services/cli/progress/display.h"
 #include "services/json/json.h"
@@ -12,10 +15,13 @@ namespace es::cli {
 
 namespace {
 
-// Short enough for smooth progress bars. Each poll costs the daemon three requests.
+// Short enough for smooth progress bars. Each poll costs the daemon two requests per service.
 constexpr Duration kPollInterval = milliseconds(150);
 // How long kUnavailable is retried. Must exceed a leader election.
 constexpr Duration kUnavailableTimeout = seconds(15);
+// How long the tasks of a stack may crash after another of its services has converged. Stacks have
+// no start order, and a database without a health check runs before it accepts connections.
+constexpr Duration kDependencyTimeout = seconds(20);
 
 volatile std::sig_atomic_t was_interrupted = 0;
 
@@ -38,52 +44,144 @@ class InterruptScope {
   struct sigaction before_{};
 };
 
-// Gets a list, but removes `member` from each object: it is large and not needed to show progress.
+// Gets a list, but keeps of `member` only the host name: it is large and not needed to show progress.
 Result<Json> list_without(const char* member, EngineClient& engine, const std::string& target) {
   Json list = Json::array();
   ES_CHECK(engine.for_each(target, [&](Json& object) -> Status {
-    if (object.is_object()) object.erase(member);
+    if (object.contains(member))
+      object[member] = Json{{"Hostname", text_at(object[member], "/Hostname")}};
     list.push_back(std::move(object));
     return {};
   }));
   return list;
 }
 
-Result<Convergence::Step> poll_progress(EngineClient& engine, const std::string& service_id,
-                                        Convergence& convergence) {
-  ES_TRY(const Json service, engine.get("/services/" + path_escape(service_id)));
-  const std::string filters = filters_document({"service=" + service_id, "_up-to-date=true"});
-  ES_TRY(const Json tasks, list_without("Spec", engine, "/tasks" + query({{"filters", filters}})));
+// `filter`: "_up-to-date=true", or empty for all tasks.
+Result<Json> tasks_of_service(EngineClient& engine, const std::string& service,
+                              const char* filter) {
+  std::vector<std::string> filters{"service=" + service};
+  if (*filter != '\0') filters.emplace_back(filter);
+  return list_without("Spec", engine, "/tasks" + query({{"filters", filters_document(filters)}}));
+}
+
+// Stacks often have a service that runs once, for example to migrate a database. `tasks` are
+// up to date.
+bool has_run_once(const Json& service, const Json& tasks, const Json& nodes) {
+  const std::string condition = text_at(service, "/Spec/TaskTemplate/RestartPolicy/Condition");
+  if (condition != "none" && condition != "on-failure") return false;
+  return !text_at(service, "/UpdateStatus/State").starts_with("rollback_") &&
+         measure_progress(service, tasks, nodes).is_complete;
+}
+
+struct WatchedService {
+  std::string name;  // or ID
+  Convergence convergence = {};
+  Convergence::Step last = {};
+
+  bool has(Convergence::Outcome outcome) const { return last.outcome == outcome; }
+};
+
+Status poll_service(EngineClient& engine, const Json& nodes, bool is_in_stack,
+                    WatchedService& watched) {
+  ES_TRY(const Json service, engine.get("/services/" + path_escape(watched.name)));
+  ES_TRY(const Json tasks, tasks_of_service(engine, watched.name, "_up-to-date=true"));
+  Convergence::Step step = watched.convergence.step(service, tasks, nodes, os::steady_now());
+  if (is_in_stack && step.outcome == Convergence::Outcome::kFailure &&
+      has_run_once(service, tasks, nodes)) {
+    step = {Convergence::Outcome::kConverged, {}, "complete", ""};
+  } else if (step.has_update_failed) {
+    ES_TRY(const Json all, tasks_of_service(engine, watched.name, ""));
+    const std::string cause = watched.convergence.update_cause(all, nodes);
+    if (!cause.empty()) step.error += ": " + cause;
+  }
+  watched.last = std::move(step);
+  return {};
+}
+
+// A service that has failed is still polled, because it may recover when the others have started.
+Status poll_services(EngineClient& engine, bool is_stack, std::vector<WatchedService>& services) {
   ES_TRY(const Json nodes, list_without("Description", engine, "/nodes"));
-  return convergence.step(service, tasks, nodes, os::steady_now());
+  for (WatchedService& one : services) {
+    if (one.has(Convergence::Outcome::kConverged)) continue;
+    ES_CHECK(poll_service(engine, nodes, is_stack, one));
+    if (!one.has(Convergence::Outcome::kConverged)) continue;
+    for (WatchedService& other : services) {
+      other.convergence.tolerate_crashes_until(os::steady_now() + kDependencyTimeout);
+      if (other.has(Convergence::Outcome::kFailure))
+        other.last.outcome = Convergence::Outcome::kWait;
+    }
+  }
+  return {};
+}
+
+// One line for each service. A terminal that is too low omits those that have converged.
+std::vector<ProgressLine> stack_lines(const Console& console,
+                                      const std::vector<WatchedService>& services) {
+  std::vector<ProgressLine> lines;
+  for (const WatchedService& one : services) {
+    lines.push_back({one.name,
+                     one.last.error.empty() ? one.last.summary : "failed: " + one.last.error, 0,
+                     console.is_terminal && one.has(Convergence::Outcome::kConverged)});
+  }
+  return lines;
+}
+
+// Polls until each service has converged or failed. Returns false after Ctrl-C. `stack`: empty for
+// a single service.
+Result<bool> watch_services(const Console& console, EngineClient& engine, const std::string& stack,
+                            std::vector<WatchedService>& services, bool quiet) {
+  const InterruptScope scope;
+  engine.set_cancelled([] { return was_interrupted != 0; });
+  ProgressDisplay display(console);
+  Instant last_response = os::steady_now();
+  while (was_interrupted == 0) {
+    const Status polled = poll_services(engine, !stack.empty(), services);
+    if (polled.ok()) {
+      last_response = os::steady_now();
+      if (!quiet)
+        display.show(stack.empty() ? services[0].last.lines : stack_lines(console, services));
+      const auto waits = [](const WatchedService& one) {
+        return one.has(Convergence::Outcome::kWait);
+      };
+      if (std::ranges::none_of(services, waits)) return true;
+    } else if (was_interrupted == 0 && (polled.error().code != Errc::kUnavailable ||
+                                        os::steady_now() - last_response > kUnavailableTimeout)) {
+      return polled.error();
+    }
+    sleep_for(kPollInterval);
+  }
+  console.out("Operation continuing in background.\nUse `edgeswarm " +
+              (stack.empty() ? "service ps " + services[0].name : "stack ps " + stack) +
+              "` to check progress.\n");
+  return false;
 }
 
 }  // namespace
 
 Status wait_until_converged(const Console& console, EngineClient& engine,
                             const std::string& service_id, bool quiet) {
-  const InterruptScope scope;
-  engine.set_cancelled([] { return was_interrupted != 0; });
-  Convergence convergence;
-  ProgressDisplay display(console);
-  Instant last_response = os::steady_now();
-  while (was_interrupted == 0) {
-    auto step = poll_progress(engine, service_id, convergence);
-    if (step.ok()) {
-      last_response = os::steady_now();
-      if (!quiet) display.show(step->lines);
-      if (step->outcome == Convergence::Outcome::kConverged) return {};
-      if (step->outcome == Convergence::Outcome::kFailure)
-        return Error{Errc::kPrecondition, step->error};
-    } else if (was_interrupted == 0 && (step.error().code != Errc::kUnavailable ||
-                                        os::steady_now() - last_response > kUnavailableTimeout)) {
-      return std::move(step).error();
-    }
-    sleep_for(kPollInterval);
+  std::vector<WatchedService> services(1);
+  services[0].name = service_id;
+  ES_TRY(const bool has_ended, watch_services(console, engine, "", services, quiet));
+  if (!has_ended || services[0].has(Convergence::Outcome::kConverged)) return {};
+  return Error{Errc::kPrecondition, services[0].last.error};
+}
+
+Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,
+                      const std::vector<std::string>& names, bool quiet) {
+  std::vector<WatchedService> services;
+  for (const std::string& name : names) services.push_back({name});
+  ES_TRY(const bool has_ended, watch_services(console, engine, stack, services, quiet));
+  size_t failure_count = 0;
+  for (const WatchedService& one : services) {
+    if (!has_ended || !one.has(Convergence::Outcome::kFailure)) continue;
+    console.err("edgeswarm: " + one_line(one.name + ": " + one.last.error) + "\n");
+    ++failure_count;
   }
-  console.out("Operation continuing in background.\nUse `edgeswarm service ps " + service_id +
-              "` to check progress.\n");
-  return {};
+  if (failure_count == 0) return {};
+  return Error{Errc::kPrecondition, std::to_string(failure_count) + " of " +
+                                        std::to_string(services.size()) +
+                                        " services failed; see `edgeswarm stack ps " + stack + "`"};
 }
 
 void sleep_for(Duration duration) {
@@ -91,7 +189,5 @@ void sleep_for(Duration duration) {
                       static_cast<long>(duration.ns % 1'000'000'000)};
   ::nanosleep(&time, nullptr);  // Ctrl-C ends it early
 }
-
-bool was_wait_interrupted() { return was_interrupted != 0; }
 
 }  // namespace es::cli

@@ -1,8 +1,9 @@
 #pragma once
-// Waits for a service to converge, at the end of `service create`, `scale`, `update` and
-// `rollback`, unless --detach is set.
+// Waits for services to converge, at the end of `stack deploy`, and of `service create`, `scale`,
+// `update` and `rollback`, unless --detach is set.
 
 #include <string>
+#include <vector>
 
 #include "services/cli/client/engine_client.h"
 #include "services/cli/console.h"
@@ -10,13 +11,15 @@
 namespace es::cli {
 
 // Waits until the service has converged, and shows the progress unless `quiet` is set. Ctrl-C ends
-// the wait with success, and leaves the service unchanged. Errors: kPrecondition if an update has
-// paused, or if tasks have ended and cannot be restarted; those of the daemon.
+// the wait with success, and leaves the service unchanged. Errors: kPrecondition, with the cause,
+// if an update has paused or was rolled back, or if tasks cannot start; those of the daemon.
 Status wait_until_converged(const Console& console, EngineClient& engine,
                             const std::string& service_id, bool quiet);
 
-// True if Ctrl-C ended the last wait_until_converged().
-bool was_wait_interrupted();
+// Does the same for the services `names` of a stack at once, with one line for each. Prints the
+// cause of each failure on standard error. A service may also run once and exit with code 0.
+Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,
+                      const std::vector<std::string>& names, bool quiet);
 
 // Sleeps for `duration`, or until a signal is handled.
 void sleep_for(Duration duration);

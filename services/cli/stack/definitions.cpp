@@ -20,30 +20,31 @@ bool is_stack_volume(const Json& mount) {
 // Returns the driver options of the volumes that tasks of the stack have mounted, by name.
 Result<Json> mounted_volumes(EngineClient& engine, const std::string& stack) {
   Json options = Json::object();
-  ES_CHECK(engine.for_each(
-      "/tasks" + query({{"filters", filters_document({stack_filter(stack)})}}),
-      [&](const Json& task) {
-        const std::string state = text_at(task, "/Status/State");
-        if (state != "running" && state != "complete") return Status();
-        for (const Json& mount : value_at(task, "/Spec/ContainerSpec/Mounts")) {
-          if (is_stack_volume(mount))
-            options[text_at(mount, "/Source")] = value_at(mount, kMountOptions);
-        }
-        return Status();
-      }));
+  ES_CHECK(
+      engine.for_each("/tasks" + query({{"filters", filters_document({stack_filter(stack)})}}),
+                      [&](const Json& task) {
+                        const std::string state = text_at(task, "/Status/State");
+                        if (state != "running" && state != "complete") return Status();
+                        for (const Json& mount : value_at(task, "/Spec/ContainerSpec/Mounts")) {
+                          if (is_stack_volume(mount))
+                            options[text_at(mount, "/Source")] = value_at(mount, kMountOptions);
+                        }
+                        return Status();
+                      }));
   return options;
 }
 
 // Returns how the driver options of `mount` differ from those of its volume.
-std::vector<std::string> volume_changes(EngineClient& engine, const Json& mount,
-                                        const Json& mounted) {
+std::vector<std::string> volume_changes(EngineClient& engine, const std::string& stack,
+                                        const Json& mount, const Json& mounted) {
   const std::string name = text_at(mount, "/Source");
   const Json& wanted = value_at(mount, kMountOptions);
   // Only a node can replace placeholders.
   if (json::print(wanted).find("{{") == std::string::npos) {
     const auto here = engine.get("/volumes/" + path_escape(name));
-    // A volume that was made by hand satisfies a definition without options.
-    if (here.ok() && wanted.empty() && text_at(*here, "/Labels/com.docker.stack.namespace").empty())
+    // A volume that the stack has not made satisfies a definition without options.
+    if (here.ok() && wanted.empty() &&
+        text_at(*here, "/Labels/com.docker.stack.namespace") != stack)
       return {};
     if (here.ok()) return changes_between(value_at(*here, "/Options"), wanted);
   }
@@ -85,7 +86,7 @@ Status check_definitions(EngineClient& engine, const std::string& stack,
       const std::string name = text_at(mount, "/Source");
       if (!is_stack_volume(mount) || std::ranges::count(seen, name) > 0) continue;
       seen.push_back(name);
-      const std::vector<std::string> changes = volume_changes(engine, mount, mounted);
+      const std::vector<std::string> changes = volume_changes(engine, stack, mount, mounted);
       if (changes.empty()) continue;
       refusals.push_back(one.location + "volume " + name + " exists with other driver_opts (" +
                          joined_with(changes, ", ") +

@@ -86,10 +86,9 @@ struct Deployment {
 
   // Sends a request as a dry run. `old`: the object to update; null to create one.
   Result<Json> try_request(const std::string& kind, const Json& old, const Json& spec) {
-    const std::string action =
-        old.is_null() ? "create"
-                      : text_at(old, "/ID") + "/update?version=" +
-                            std::to_string(number_at(old, "/Version/Index"));
+    const std::string action = old.is_null() ? "create"
+                                             : text_at(old, "/ID") + "/update?version=" +
+                                                   std::to_string(number_at(old, "/Version/Index"));
     return engine.post(kDryRunPath + ("/" + kind + "s/") + action, spec);
   }
 

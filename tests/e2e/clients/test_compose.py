@@ -32,7 +32,7 @@ def test_same_specs_as_docker(lab):
     wanted, tasks = specifications(board), board.wait_running("s_small", 1)
     for path in (lab.file, lab.write("ours.yaml", board.es("stack", "config", "-c", lab.file)),
                  lab.write("theirs.yaml", board.docker("stack", "config", "--skip-interpolation", "-c", lab.file))):
-        result = board.call("stack", "deploy", "-c", path, "s")
+        result = board.call("stack", "deploy", "-d", "-c", path, "s")
         assert result.returncode == 0 and "depends_on: stacks ignore this key" in result.stderr, result.stderr
         seen = specifications(board)
         assert seen == wanted, (f"{sorted(wanted - seen)} from {path}", sorted(seen - wanted))

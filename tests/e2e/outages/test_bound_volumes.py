@@ -42,7 +42,7 @@ def start_on(lab, name, volume, *options):
 
 def test_successors(lab):
     """After a crash, an update and `stack rm; stack deploy`, the next task opens the same copy when it is closed."""
-    manager, deploy = lab["m1"], ("stack", "deploy", "-c", lab.write("shop.yaml", STACK), "shop")
+    manager, deploy = lab["m1"], ("stack", "deploy", "-d", "-c", lab.write("shop.yaml", STACK), "shop")
     with placing_on(lab, "w1"):
         manager.es(*deploy)
         (task,) = manager.wait_running("shop_db", 1)

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 #include <sstream>
@@ -146,6 +147,77 @@ TEST_CASE("the progress of a task that cannot run shows why") {
             .has("\"task: non-zero exit (137): out of memory\""));
   CHECK(cluster.run({"service", "ps", "bad"}, 80)
             .has("\n    Error: task: non-zero exit (137): out of memory\n"));
+}
+
+// Deploys the compose file `text` as the stack "s".
+Cluster::Output deploy_text(const Cluster& cluster, const std::string& text, const char* flag) {
+  const std::string path = cluster.directory() + "/stack.yaml";
+  std::ofstream(path) << text;
+  return cluster.run({"stack", "deploy", "--resolve-image", "never", flag, "-c", path, "s"});
+}
+
+TEST_CASE("a changed secret gets a new version, and the one before it stays for the rollback") {
+  const Cluster cluster(
+      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
+  const auto deploy = [&](const std::string& content, const char* flag = "-q") {
+    const auto output = deploy_text(
+        cluster,
+        "services: {a: {image: a, secrets: [k], deploy: {update_config: {monitor: 1ms}}}}\n"
+        "secrets: {k: {content: " +
+            content + "}}",
+        flag);
+    CHECK(output.err == "");
+    return output.out;
+  };
+  const auto versions = [&] {
+    return std::ranges::count(cluster.run({"secret", "ls", "-q"}).out, '\n');
+  };
+  const auto used = [&] {
+    return cluster
+        .run({"service", "inspect", "--format", "{{json .Spec.TaskTemplate.ContainerSpec.Secrets}}",
+              "s_a"})
+        .out;
+  };
+  CHECK(deploy("one", "--dry-run") ==
+        "Would create network s_default\nWould create secret s_k\nWould create service s_a\n");
+  deploy("one");
+  CHECK(deploy("one", "--dry-run") == "Nothing would change.\n");
+  CHECK(deploy("two", "--dry-run") ==
+        "Would update secret s_k\n  new content\nWould update service s_a\n  secret s_k\n");
+  CHECK(versions() == 1);
+  deploy("two");
+  const std::string second = used();
+  deploy("three");
+  CHECK(used() != second);
+  CHECK(versions() == 2);
+  CHECK(cluster.run({"service", "rollback", "s_a"}).code == kExitSuccess);
+  CHECK(used() == second);
+  deploy("two");
+  CHECK(used() == second);
+  CHECK(cluster.run({"stack", "rm", "s"}).code == kExitSuccess);
+  CHECK(versions() == 0);
+}
+
+TEST_CASE("a changed network or mode is refused before anything changes") {
+  const Cluster cluster(
+      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
+  REQUIRE(deploy_text(cluster, "services: {a: {image: a}}", "-d").code == kExitSuccess);
+  const std::pair<const char*, const char*> cases[] = {
+      {"services: {a: {image: b}}\nnetworks: {default: {internal: true, labels: [a=b]}}",
+       "network s_default exists, and differs in labels, internal;"},
+      {"services: {a: {image: b}}\nnetworks: {default: {ipam: {config: [{subnet: 10.99.0.0/24}]}}}",
+       "differs in ipam;"},
+      {"services: {b: {image: b}, a: {image: a, deploy: {mode: global}}}", "mode of a service"}};
+  for (const auto& [text, refusal] : cases) {
+    const auto output = deploy_text(cluster, text, "-d");
+    CAPTURE(output.err);
+    CHECK(output.err.find(refusal) != std::string::npos);
+    CHECK(output.out == "");
+  }
+  CHECK(deploy_text(cluster, "services: {a: {image: a, deploy: {replicas: 2}}}", "--dry-run").out ==
+        "Would update service s_a\n  Mode.Replicated.Replicas: 1 -> 2\n");
+  CHECK(cluster.run({"stack", "logs", "other"}).err ==
+        "edgeswarm: nothing found in stack: other\n");
 }
 
 TEST_CASE("failover settings") {

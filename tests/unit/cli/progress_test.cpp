@@ -177,8 +177,7 @@ TEST_CASE("the wait ends when progress stalls") {
   const Json ended = Json::array({task(1, "shutdown", "failed", "n1", "task: non-zero exit (1)")});
   const Json replaced = Json::array({ended[0], task(1, "ready", "ready")});
   const char* const one = R"({"Replicated":{"Replicas":1}})";
-  const char* const no_new_ones =
-      "tasks have ended, and the restart policy does not allow new ones";
+  const char* const cause = "task: non-zero exit (1)";
   struct Case {
     const char* name;
     Json of_service;
@@ -187,9 +186,9 @@ TEST_CASE("the wait ends when progress stalls") {
     std::string error;
   };
   const Case cases[] = {
-      {"no restart", service(one), ended, Outcome::kFailure, no_new_ones},
+      {"no restart", service(one), ended, Outcome::kFailure, cause},
       {"a job", service(R"({"ReplicatedJob":{"TotalCompletions":1}})"), ended, Outcome::kFailure,
-       no_new_ones},
+       cause},
       {"a restart", service(one), replaced, Outcome::kWait, ""},
       {"an update", service(one, "updating"), ended, Outcome::kWait, ""},
       {"no node", service(R"({"Global":{}})"), Json::array(), Outcome::kConverged, ""},
@@ -203,6 +202,72 @@ TEST_CASE("the wait ends when progress stalls") {
     CHECK(step.outcome == test.outcome);
     CHECK(step.error == test.error);
   }
+}
+
+Json restarted(Json of_task, int count) {
+  of_task["Status"]["Restarts"]["Count"] = count;
+  return of_task;
+}
+
+TEST_CASE("a slot whose tasks keep ending fails the wait, but not with its history alone") {
+  using Outcome = Convergence::Outcome;
+  const Json one = service(R"({"Replicated":{"Replicas":1}})");
+  const auto after = [](int count) {
+    return Json::array({task(1, "shutdown", "failed", "n1", "exit 1"),
+                        restarted(task(1, "ready", "ready"), count)});
+  };
+  Convergence created;
+  CHECK(created.step(one, after(1), kNodes, Instant{}).outcome == Outcome::kWait);
+  CHECK(created.step(one, after(2), kNodes, Instant{}).outcome == Outcome::kWait);
+  CHECK(created.step(one, after(3), kNodes, Instant{}).error == "exit 1");
+
+  Convergence repeated;
+  CHECK(repeated.step(one, after(7), kNodes, Instant{}).outcome == Outcome::kWait);
+  repeated.tolerate_crashes_until(Instant{} + seconds(20));
+  CHECK(repeated.step(one, after(8), kNodes, Instant{} + seconds(19)).outcome == Outcome::kWait);
+  CHECK(repeated.step(one, after(8), kNodes, Instant{} + seconds(21)).outcome == Outcome::kWait);
+  CHECK(repeated.step(one, after(9), kNodes, Instant{} + seconds(22)).error == "exit 1");
+}
+
+TEST_CASE("a task that finds no node fails the wait after the stop grace period") {
+  const Json one = service(R"({"Replicated":{"Replicas":1}})");
+  const Json tasks = Json::array({task(1, "running", "pending", "", "no suitable node")});
+  Convergence convergence;
+  CHECK(convergence.step(one, tasks, kNodes, Instant{}).summary == "0/1 running; no suitable node");
+  CHECK(convergence.step(one, tasks, kNodes, Instant{} + seconds(19)).error.empty());
+  CHECK(convergence.step(one, tasks, kNodes, Instant{} + seconds(20)).error == "no suitable node");
+}
+
+TEST_CASE("only an automatic rollback fails the wait, with the cause of the task that it names") {
+  const char* const mode = R"({"Replicated":{"Replicas":1}})";
+  const Json running = Json::array({task(1, "running", "running")});
+  Json started = service(mode, "rollback_started");
+  started["UpdateStatus"]["Message"] = "update rolled back due to task t1";
+  Json ended = service(mode, "rollback_completed");
+  Convergence automatic;
+  CHECK(automatic.step(started, running, kNodes, Instant{}).outcome == Convergence::Outcome::kWait);
+  CHECK(automatic.step(ended, running, kNodes, Instant{}).has_update_failed);
+  Json all{task(1, "shutdown", "rejected", "n1", "No such image"),
+           task(1, "shutdown", "failed", "n1", "exit 1")};
+  all[0]["ID"] = "t1";
+  all[1]["ID"] = "t2";
+  const Json nodes = Json::parse(R"([{"ID":"n1","Description":{"Hostname":"pi"}}])");
+  CHECK(automatic.update_cause(all, nodes) == "No such image (on pi)");
+
+  ended["PreviousSpec"] = Json::object();
+  Convergence manual;
+  CHECK(manual.step(ended, running, kNodes, Instant{}).error.empty());
+  CHECK(manual.step(ended, running, kNodes, Instant{} + seconds(5)).outcome ==
+        Convergence::Outcome::kConverged);
+}
+
+TEST_CASE("a task says what it waits for") {
+  Json preparing = task(1, "running", "preparing");
+  preparing["Status"]["Message"] = "receiving the image from pi";
+  const TaskProgress progress = measure_progress(service(R"({"Replicated":{"Replicas":1}})"),
+                                                 Json::array({preparing}), kNodes);
+  CHECK(progress.lines.at(1) == ProgressLine{"1/1", "receiving the image from pi", 0, false});
+  CHECK(progress.summary == "0/1 running; receiving the image from pi");
 }
 
 TEST_CASE("lines fit the terminal") {

@@ -1,0 +1,79 @@
+"""A deploy brings the cluster to what the files say, or fails and names the cause."""
+import json
+
+import pytest
+
+from lib.waiting import wait_for
+
+pytestmark = pytest.mark.docker(26)
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form(("m1",), ())
+    return lab
+
+
+def service(command="sleep 1d", **keys):
+    return {"image": "busybox", "command": command, "stop_grace_period": "0s", **keys,
+            "deploy": {"restart_policy": {"delay": "100ms"}, "rollback_config": {"monitor": "1ms"},
+                       "update_config": {"monitor": "1s", "failure_action": "rollback"}}}
+
+
+def deploy_args(lab, name, services, **sections):
+    return "stack", "deploy", "-c", lab.write("stack.yaml", json.dumps({"services": services, **sections})), name
+
+
+def test_versions(lab):
+    """Both clients roll out a changed secret and config. One earlier version stays, for the rollback."""
+    board = lab["m1"]
+    files = {"file": {"file": lab.write("content", "1")}}
+    args = deploy_args(lab, "v", {"app": service(configs=["file"], secrets=["file"])}, configs=files, secrets=files)
+
+    def wait_for_content(content):
+        def has_it():
+            state = board.get("/services/v_app").get("UpdateStatus", {}).get("State", "completed")
+            return state.endswith("completed") and [content * 2] == [
+                board.es("exec", task["ID"], "cat", "/file", "/run/secrets/file", check=False) for task in board.running("v_app")]
+        wait_for(f"version {content}", has_it, 30)
+
+    for client, content in ((board.es, "1"), (board.docker, "2"), (board.es, "3")):
+        lab.write("content", content)
+        client(*args, "-d")
+        wait_for_content(content)
+    assert [len(board.get(path)) for path in ("/secrets", "/configs")] == [2, 2]
+    assert board.es(*args, "--dry-run") == "Nothing would change."
+    board.es("service", "rollback", "v_app")
+    wait_for_content("2")
+    board.docker("stack", "rm", "v")
+    assert board.get("/secrets") + board.get("/configs") == []
+
+
+def test_changed_volume(lab):
+    """Our client refuses other options; with Docker's, the node does. Labels are applied."""
+    board = lab["m1"]
+    services = {"app": service(volumes=["data:/data"])}
+    board.es(*deploy_args(lab, "d", services, volumes={"data": {}}))
+    board.es(*deploy_args(lab, "d", services, volumes={"data": {"labels": {"a": "b"}}}))
+    assert board.get("/volumes/d_data")["Labels"]["a"] == "b"
+    changed = deploy_args(lab, "d", services, volumes={"data": {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}})
+    board.expect_refusal("volume d_data exists with other driver_opts", *changed)
+    board.docker(*changed, "-d")
+    wait_for("the node's refusal", lambda: any("other driver_opts" in task["Status"].get("Err", "") for task in board.tasks("d_app")))
+    board.es("stack", "rm", "d")
+
+
+def test_causes(lab):
+    """Each service that fails is named with its cause, and `stack logs` has the output of all."""
+    board = lab["m1"]
+    board.es(*deploy_args(lab, "c", {"good": service("sh -c 'echo fine; sleep 1d'"), "worse": service()}))
+    result = board.call(*deploy_args(lab, "c", {
+        "good": service("sh -c 'echo fine; sleep 1d'"), "worse": service("sh -c 'echo broken; exit 3'"),
+        "mount": service(volumes=["/no/such/path:/x"])}), timeout=120)
+    assert result.returncode == 1 and "c_good: 1/1 running; converged" in result.stdout, result
+    for text in ("c_worse: the update was rolled back: task: non-zero exit (3)", "c_mount: ", "/no/such/path", "2 of 3"):
+        assert text in result.stderr
+    lines = [line.split() for line in board.es("stack", "logs", "c").splitlines()]
+    assert {(line[0].split(".")[0], line[-1]) for line in lines} >= {("c_good", "fine"), ("c_worse", "broken")}
+    board.es("stack", "rm", "c")
+    board.expect_refusal("No such image", "service", "create", "--no-resolve-image", "--name", "typo", "busybx", timeout=120)
