@@ -52,8 +52,10 @@ class Decompressor::Plain final : public Method {
 
 class Decompressor::Gzip final : public Method {
  public:
-  Gzip(std::string start, ByteSource& from) : Method(std::move(start), from), out_(kMaxChunkBytes) {
+  Gzip(std::string start, ByteSource& from, Crc crc)
+      : Method(std::move(start), from), out_(kMaxChunkBytes) {
     ES_ASSERT(inflateInit2(&stream_, 15 + 16) == Z_OK);  // a gzip header, the largest window
+    ES_ASSERT(inflateValidate(&stream_, crc == Crc::kChecked) == Z_OK);
   }
   ~Gzip() override { inflateEnd(&stream_); }
 
@@ -146,7 +148,7 @@ class Decompressor::Zstd final : public Method {
   bool flushing_ = false;
 };
 
-Decompressor::Decompressor(ByteSource& from) : from_(&from) {}
+Decompressor::Decompressor(ByteSource& from, Crc crc) : from_(&from), crc_(crc) {}
 Decompressor::~Decompressor() = default;
 
 Status Decompressor::choose_method() {
@@ -157,7 +159,7 @@ Status Decompressor::choose_method() {
   }
   const std::string_view start = start_;
   if (start.starts_with("\x1f\x8b"))
-    method_ = std::make_unique<Gzip>(std::move(start_), *from_);
+    method_ = std::make_unique<Gzip>(std::move(start_), *from_, crc_);
   else if (start.starts_with("\x28\xb5\x2f\xfd"))
     method_ = std::make_unique<Zstd>(std::move(start_), *from_);
   else if (start.starts_with("BZh"))
@@ -166,8 +168,14 @@ Status Decompressor::choose_method() {
                              "7zXZ"))
     return invalid("xz is not supported; use gzip, zstd or no compression");
   else
-    method_ = std::make_unique<Plain>(std::move(start_), *from_);
+    is_compressed_ = false;
+  if (!is_compressed_) method_ = std::make_unique<Plain>(std::move(start_), *from_);
   return {};
+}
+
+Result<bool> Decompressor::is_compressed() {
+  if (!method_) ES_CHECK(choose_method());
+  return is_compressed_;
 }
 
 Result<std::string_view> Decompressor::next() {

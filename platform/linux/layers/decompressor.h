@@ -20,8 +20,14 @@ class Decompressor final : public ByteSource {
   // largest window of one decoder, 128 MiB.
   static constexpr size_t kMaxZstdBytes = 192 << 20;
 
-  explicit Decompressor(ByteSource& from);
+  // The CRC of gzip takes a sixth of its time. A caller that checks a digest does not need it.
+  enum class Crc : uint8_t { kChecked, kIgnored };
+
+  explicit Decompressor(ByteSource& from, Crc crc = Crc::kChecked);
   ~Decompressor() override;
+
+  // Reads the first bytes, unless next() has done so. Errors: those of next().
+  Result<bool> is_compressed();
 
   // Errors: kInvalid for damaged or incomplete data and for unsupported compressions; kLimit for a
   // decompression bomb, and if zstd needs more than kMaxZstdBytes; those of the source.
@@ -36,6 +42,8 @@ class Decompressor final : public ByteSource {
   Status choose_method();
 
   ByteSource* from_;
+  Crc crc_;
+  bool is_compressed_ = true;
   std::string start_;  // read to detect the method
   std::unique_ptr<Method> method_;
 };

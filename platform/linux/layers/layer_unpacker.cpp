@@ -341,12 +341,14 @@ Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& directory
   layer.directory = directory;
   ES_TRY(os::FileHandle file, os::create_file(layer.tar_split_path(), "", 0600));
   HashedSource packed(blob);
-  Decompressor decompressor(packed);
-  HashedSource tar(decompressor);
+  Decompressor decompressor(packed, Decompressor::Crc::kIgnored);
+  ES_TRY(const bool is_compressed, decompressor.is_compressed());
+  HashedSource unpacked(decompressor);
+  ByteSource& tar = is_compressed ? static_cast<ByteSource&>(unpacked) : decompressor;
   TarSplitWriter tar_split(tar, std::move(file));
   ES_TRY(layer.stats, unpack_layer(tar_split, directory, limits, &tar_split));
   layer.blob_digest = packed.digest();
-  layer.diff_id = tar.digest();
+  layer.diff_id = is_compressed ? unpacked.digest() : layer.blob_digest;
   return layer;
 }
 

@@ -46,7 +46,8 @@ struct UnpackedLayer {
   std::string tar_split_path() const { return directory + ".recipe"; }
 };
 
-// Unpacks a layer that may be compressed, hashes it, and writes its tar-split metadata.
+// Unpacks a layer that may be compressed, hashes it, and writes its tar-split metadata. The caller
+// must compare the diff ID: the CRC of gzip is not checked.
 // Preconditions and errors are those of unpack_layer().
 Result<UnpackedLayer> unpack_blob(ByteSource& blob, const std::string& directory,
                                   const LayerLimits& limits);

@@ -63,6 +63,16 @@ TEST_CASE("damaged, cut off and unsupported compression is an error") {
             .message.find("xz") != std::string::npos);
 }
 
+TEST_CASE("a wrong CRC is an error, unless the caller checks a digest instead") {
+  std::string member = gzip("text");
+  member[member.size() - 8] = static_cast<char>(member[member.size() - 8] ^ 1);
+  CHECK_FALSE(decompress(member).ok());
+  TextSource source(member + member);
+  Decompressor decompressor(source, Decompressor::Crc::kIgnored);
+  CHECK(decompressor.is_compressed().value());
+  CHECK(read_all(decompressor, 100).value_or("") == "texttext");
+}
+
 TEST_CASE("a bomb stops early") {
   for (const Pack pack : {gzip, zstd}) {
     std::string bomb;

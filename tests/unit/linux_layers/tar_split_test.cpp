@@ -21,6 +21,8 @@ TEST_CASE("tar-split metadata restores the archive of its layer, from any offset
                           "bytes after the end";
   TextSource source(tar);
   const UnpackedLayer layer = unpack_blob(source, dir.make("layer"), {}).value();
+  CHECK(layer.diff_id == "sha256:" + crypto::to_hex(crypto::sha256(tar)));
+  CHECK(layer.blob_digest == layer.diff_id);
   CHECK(read_file(layer.tar_split_path()).size() < 2'000);
   for (const size_t offset : {size_t{0}, size_t{513}, size_t{70'000}, tar.size()}) {
     CAPTURE(offset);
