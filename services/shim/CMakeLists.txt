@@ -1,6 +1,7 @@
 # The shim, which monitors one task: its own tiny static executable in every preset, without a C library, sanitizers or coverage,
 # since one runs for each task. docs/formats/shim.md has the figures.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+unset(ES_OWN_LINK_FLAGS) # it has no relocations to pack
 es_executable(edgeswarm-shim services/shim ${sources})
 target_compile_options(edgeswarm-shim PRIVATE
   -Os -ffreestanding -ffunction-sections -fdata-sections -fno-pie -fno-exceptions -fno-rtti -fno-stack-protector

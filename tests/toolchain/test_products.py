@@ -47,6 +47,14 @@ def test_large_pages(preset, program):
     assert min(int(alignment, 16) for alignment in segments) >= (4096 if preset == "x86_64" else 16384)
 
 
+def test_hardening(preset):
+    """Relocated data becomes read-only up to its last page, and nothing is both writable and executable."""
+    headers = readelf("--program-headers", "--wide", built(preset, "edgeswarm"))
+    start, size = (int(number, 16) for number in re.search(r"GNU_RELRO +\w+ (\w+) \w+ \w+ (\w+)", headers).groups())
+    assert (start + size) % (4096 if preset == "x86_64" else 16384) == 0
+    assert "GNU_STACK" in headers and "RWE" not in headers
+
+
 def test_runs(preset):
     """Not crun: it executes a copy of itself, which needs a whole emulated machine (tests/qemu)."""
     assert "edgeswarm" in subprocess.check_output([PRODUCTS[preset][2], built(preset, "edgeswarm"), "--help"], text=True, timeout=60)

@@ -43,6 +43,25 @@ else()
   add_compile_options(-O${ES_OPTIMIZE} -g${ES_DEBUG_INFO})
 endif()
 
+# lld makes our 64-bit programs smaller: it packs the relocations of a PIE, and keeps one copy of identical functions
+# (decision 0043). So two functions may have the same address.
+if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
+  find_program(ES_LLD ld.lld-19)
+  if(NOT ES_LLD)
+    message(FATAL_ERROR "ld.lld-19 is not installed; run ./dev setup")
+  endif()
+  # GCC takes no path for the linker, but searches the directories of -B.
+  file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lld)
+  file(CREATE_LINK ${ES_LLD} ${CMAKE_BINARY_DIR}/lld/ld.lld SYMBOLIC)
+  set(ES_OWN_LINK_FLAGS -B${CMAKE_BINARY_DIR}/lld -fuse-ld=lld -Wl,--pack-dyn-relocs=relr,--icf=all,-O2)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+    # RELRO must end on a page border, also with the 16 KiB of a Raspberry Pi 5.
+    list(APPEND ES_OWN_LINK_FLAGS -Wl,-z,common-page-size=16384)
+  else()
+    list(APPEND ES_OWN_LINK_FLAGS -Wl,-z,separate-code) # as GNU ld does: no data in executable pages
+  endif()
+endif()
+
 # es_split_debug_symbols(TARGET): strips a program of a product, and keeps its symbols in <program>.debug, where gdb and
 # addr2line find them.
 function(es_split_debug_symbols target)

@@ -72,6 +72,7 @@ endfunction()
 function(es_executable name output_dir)
   add_executable(${name} ${ARGN})
   es_own_target(${name})
+  target_link_options(${name} PRIVATE ${ES_OWN_LINK_FLAGS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/${output_dir})
 endfunction()
 

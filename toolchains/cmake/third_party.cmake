@@ -38,6 +38,10 @@ function(tp_library name)
     target_include_directories(tp_${name} BEFORE PRIVATE ${arg_PRIVATE_INCLUDE})
     target_compile_definitions(tp_${name} PUBLIC ${arg_PUBLIC_DEFINES} PRIVATE ${arg_DEFINES})
     target_compile_options(tp_${name} PRIVATE -w)
+    # No exception may pass through C code. Debuggers find these tables in the file with the symbols.
+    if(ES_PRODUCT)
+      target_compile_options(tp_${name} PRIVATE -fno-asynchronous-unwind-tables -fno-unwind-tables)
+    endif()
     target_link_libraries(tp_${name} PUBLIC ${arg_LIBS})
     # These libraries are written in GNU C.
     set_target_properties(tp_${name} PROPERTIES C_EXTENSIONS ON EXPORT_COMPILE_COMMANDS OFF)
@@ -77,6 +81,12 @@ file(GLOB cares_archive ${cares}/usr/lib/*/libcares.a)
 file(GLOB cares_include ${cares}/usr/include ${cares}/usr/include/*-linux-*)
 tp_library(trixie_libc SOURCES ${ES_THIRD_PARTY_CONFIG}/trixie_libc.c)
 tp_library(cares INCLUDE ${cares_include} LIBS ${cares_archive} tp_trixie_libc)
+
+# Only for the assembler code of SHA-256, ChaCha20 and Poly1305, which Debian has generated and compiled.
+tp_directory(openssl openssl-${debian_architecture})
+file(GLOB openssl_archive ${openssl}/usr/lib/*/libcrypto.a)
+file(GLOB openssl_include ${openssl}/usr/include ${openssl}/usr/include/*-linux-*)
+tp_library(openssl INCLUDE ${openssl_include} LIBS ${openssl_archive})
 
 tp_directory(yaml yaml)
 string(REGEX MATCH "^([0-9]+)\\.([0-9]+)\\.([0-9]+)" yaml_version ${yaml_version})

@@ -12,7 +12,7 @@ esac
 
 packages=(
   gcc g++ g++-aarch64-linux-gnu g++-arm-linux-gnueabihf clang-19 libclang-rt-19-dev clang-format-19 clang-tidy-19
-  cmake ninja-build ccache make tcl dpkg-dev python3 git
+  lld-19 cmake ninja-build ccache make tcl dpkg-dev python3 git
   crun runc iproute2 nftables busybox-static qemu-user-static jq tmux zstd xz-utils bzip2 psmisc procps curl ca-certificates
   mount systemd python3-docker bind9-dnsutils python3-pytest flake8 shellcheck "$@"
 )

@@ -1,26 +1,24 @@
 #include "platform/linux/crypto/sha256.h"
 
-#include <mbedtls/sha256.h>
+// The replacement of these functions, EVP, would link most of the library.
+#define OPENSSL_SUPPRESS_DEPRECATED
+#include <openssl/sha.h>
 
 #include <algorithm>
+#include <cstring>
 
 #include "core/base/assert.h"
-#include "platform/linux/crypto/mbedtls.h"
 
 namespace es::crypto {
 
-struct Sha256::State : Owned<mbedtls_sha256_context, mbedtls_sha256_init, mbedtls_sha256_free> {};
-
-namespace {
-
-const unsigned char* bytes_of(std::string_view bytes) {
-  return reinterpret_cast<const unsigned char*>(bytes.data());
-}
-
-}  // namespace
+// OpenSSL selects the fastest code for the processor when the program starts (decision 0043).
+struct Sha256::State {
+  SHA256_CTX native;
+  ~State() { explicit_bzero(&native, sizeof native); }  // it may hold the end of a secret
+};
 
 Sha256::Sha256() : state_(std::make_unique<State>()) {
-  ES_ASSERT(mbedtls_sha256_starts(&state_->native, 0) == 0);
+  ES_ASSERT(SHA256_Init(&state_->native) == 1);
 }
 
 Sha256::~Sha256() = default;
@@ -28,20 +26,19 @@ Sha256::Sha256(Sha256&&) noexcept = default;
 Sha256& Sha256::operator=(Sha256&&) noexcept = default;
 
 void Sha256::add(std::string_view bytes) {
-  if (bytes.empty()) return;
-  ES_ASSERT(mbedtls_sha256_update(&state_->native, bytes_of(bytes), bytes.size()) == 0);
+  ES_ASSERT(SHA256_Update(&state_->native, bytes.data(), bytes.size()) == 1);
 }
 
 Digest Sha256::finish() {
   Digest digest;
-  ES_ASSERT(mbedtls_sha256_finish(&state_->native, digest.data()) == 0);
+  ES_ASSERT(SHA256_Final(digest.data(), &state_->native) == 1);
   return digest;
 }
 
 Digest sha256(std::string_view bytes) {
-  Digest digest;
-  ES_ASSERT(mbedtls_sha256(bytes_of(bytes), bytes.size(), digest.data(), 0) == 0);
-  return digest;
+  Sha256 hash;
+  hash.add(bytes);
+  return hash.finish();
 }
 
 std::string to_hex(const Digest& digest) {

@@ -1,7 +1,6 @@
 #include "platform/linux/transport/tls_context.h"
 
 #include <mbedtls/ssl.h>
-#include <sys/auxv.h>
 
 #include <optional>
 
@@ -15,29 +14,9 @@ namespace {
 // Nodes use only P-256. The library knows more, for registries.
 constexpr uint16_t kGroups[] = {MBEDTLS_SSL_IANA_TLS_GROUP_SECP256R1, 0};
 constexpr uint16_t kSignatures[] = {MBEDTLS_TLS1_3_SIG_ECDSA_SECP256R1_SHA256, 0};
-
-bool has_aes_instructions() {
-#if defined(__x86_64__)
-  return __builtin_cpu_supports("aes") != 0;
-#elif defined(__aarch64__)
-  constexpr unsigned long kHwcapAes = 1 << 3;
-  return (getauxval(AT_HWCAP) & kHwcapAes) != 0;
-#else
-  return false;
-#endif
-}
-
-// Raspberry Pis before the 5 have no AES instructions; ChaCha20 is several times faster there. The
-// client's order decides, so a server without AES instructions offers only ChaCha20.
-const int* cipher_suites(bool server) {
-  static const int kFastAes[] = {MBEDTLS_TLS1_3_AES_128_GCM_SHA256,
-                                 MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256, 0};
-  static const int kSlowAes[] = {MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256,
-                                 MBEDTLS_TLS1_3_AES_128_GCM_SHA256, 0};
-  static const int kNoAes[] = {MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256, 0};
-  if (has_aes_instructions()) return kFastAes;
-  return server ? kNoAes : kSlowAes;
-}
+// ChaCha20 has vector code, and beats the AES-GCM of mbedTLS even with AES-NI (decision 0043).
+// Every earlier version offers and accepts it.
+constexpr int kCipherSuites[] = {MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256, 0};
 
 }  // namespace
 
@@ -53,7 +32,7 @@ struct TlsContext::State {
       mbedtls_ssl_conf_rng(&native, crypto::mbedtls_random, nullptr);
       mbedtls_ssl_conf_groups(&native, kGroups);
       mbedtls_ssl_conf_sig_algs(&native, kSignatures);
-      mbedtls_ssl_conf_ciphersuites(&native, cipher_suites(endpoint == MBEDTLS_SSL_IS_SERVER));
+      mbedtls_ssl_conf_ciphersuites(&native, kCipherSuites);
       // A joiner has no certificate. TlsSession verifies every certificate that a peer shows.
       mbedtls_ssl_conf_authmode(&native, MBEDTLS_SSL_VERIFY_OPTIONAL);
       return {};
