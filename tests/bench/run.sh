@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench create|failover|grow|idle|images|network|pull|store [COUNT]
+# usage: ./dev bench create|failover|grow|idle|images|network|per_byte|pull|store [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -15,6 +15,8 @@
 #              Swarm; time until a small image runs on COUNT nodes
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
+#   per_byte   processor time of hashing, decompression and encryption, and their instructions for
+#              ARM; builds its own programs, and ignores $EDGESWARM
 #   pull       time and disk writes of a pull, compared with `skopeo copy` and tar
 #   store      commits per second through the API, and their bytes on the disk, compared with etcd,
 #              and with the binary in $ES_OTHER if it is set
@@ -22,9 +24,9 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
-  create | failover | grow | idle | images | network | pull | store) ;;
+  create | failover | grow | idle | images | network | per_byte | pull | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose create, failover, grow, idle, images, network, pull or store; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose create, failover, grow, idle, images, network, per_byte, pull or store; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup

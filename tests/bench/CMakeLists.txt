@@ -1,0 +1,2 @@
+es_executable(bench_per_byte tests per_byte.cpp)
+target_link_libraries(bench_per_byte PRIVATE es_linux_layers)
