@@ -26,6 +26,7 @@ Driver::~Driver() {
     for (const auto& [id, local] : node_->agent().tasks()) {
       if (local.container == agent::ContainerPhase::kPreparing) ports_.distribution->cancel(id);
     }
+    ports_.distribution->cancel({});  // copies that this node keeps for the cluster
   }
   const Error gone = unavailable("this node left its cluster");
   for (auto& [request, done] : std::exchange(commands_, {})) done(gone);

@@ -181,13 +181,15 @@ struct PathsProbed {
 // Time has passed.
 struct Tick {};
 
-using EventBody = std::variant<
-    PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
-    Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
-    SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested, Tick,
-    StoreReopened, ManagersFound, AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused,
-    BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
-    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested, ImagesChanged, ImageCopied>;
+using EventBody =
+    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync,
+                 TaskPreparing, Persisted, TaskPrepared, ContainerChanged, ClientCommand,
+                 ClientRead, CertificateSigned, SigningRequestMade, CertificateRenewalDue,
+                 DescriptionChanged, LeaveRequested, Tick, StoreReopened, ManagersFound,
+                 AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused, BulkLost,
+                 AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
+                 ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
+                 RestartRequested, ImagesChanged, ImageCopied>;
 
 struct Event {
   Instant now;

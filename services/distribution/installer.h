@@ -25,8 +25,7 @@ class Installer {
   static constexpr size_t kMaxConcurrentPeerLayers = 2;
 
   // `server` passes on what is being installed.
-  Installer(images::LocalImages& images, BlobServer& server)
-      : images_(images), server_(server) {}
+  Installer(images::LocalImages& images, BlobServer& server) : images_(images), server_(server) {}
 
   struct Request {
     const loop::Job& job;
