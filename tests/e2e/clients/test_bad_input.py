@@ -90,6 +90,11 @@ def test_device_nodes(lab):
     assert output_of(board.es, "--constraint", "node.hostname==m1", "hostile", "sh", "-c",
                      "for d in /disk /log; do test -e $d && ! (true <$d) 2>/dev/null && echo closed; done") == ["closed"] * 2
     wait_for("the removal of the image", lambda: board.call("image", "rm", "hostile:latest").returncode == 0, 90)
+
+    def has_no_copy():  # the second copy of the service's image may stay as a cache
+        copies = set(lab["w1"].es("image", "ls", "-q", "--no-trunc").split()) - {lab.state["images"]["w1"]}
+        return all(lab["w1"].call("image", "rm", copy).returncode == 0 for copy in copies)
+    wait_for("the removal of its copy", has_no_copy, 90)
     expect_unchanged(lab)
 
 
