@@ -79,7 +79,8 @@ Status take_placement(Line& line, Placement& out) {
 }
 
 Status take_update(Line& line, const std::string& prefix, std::optional<UpdateConfig>& out) {
-  UpdateConfig config = out.value_or(UpdateConfig());
+  const UpdateConfig before = out ? *out : UpdateConfig();
+  UpdateConfig config = before;
   ES_CHECK(take(line, prefix + "parallelism", config.parallelism, parse_number));
   ES_CHECK(take(line, prefix + "delay", config.delay, parse_duration));
   ES_CHECK(take(line, prefix + "monitor", config.monitor, parse_duration));
@@ -87,7 +88,7 @@ Status take_update(Line& line, const std::string& prefix, std::optional<UpdateCo
       take(line, prefix + "max_failure_ratio", config.max_failure_ratio_millionths, as_millionths));
   ES_CHECK(take_enum(line, prefix + "failure_action", config.failure_action));
   ES_CHECK(take_enum(line, prefix + "order", config.order));
-  if (!(config == out.value_or(UpdateConfig()))) out = config;
+  if (!(config == before)) out = config;
   return {};
 }
 

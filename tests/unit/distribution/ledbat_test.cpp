@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <string_view>
 #include <vector>
 
 namespace es::distribution {
