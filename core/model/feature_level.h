@@ -14,10 +14,12 @@ namespace es {
 constexpr uint32_t kFirstFeatureLevel = 1;
 // Of this version. 2: networks; 3: health checks, secrets, configs and volumes; 4: registries,
 // images from other nodes, autolock and CA rotation; 5: boards; 6: volume bindings, and tasks that
-// outlast an outage; 7: data paths, and what tasks need on real boards
-constexpr uint32_t kFeatureLevel = 7;
+// outlast an outage; 7: data paths, pinned images and their copies; 8: devices, dependencies,
+// schedules and the floating address
+constexpr uint32_t kFeatureLevel = 8;
 constexpr uint32_t kFailoverLevel = 6;
 constexpr uint32_t kDataPathLevel = 7;
 constexpr uint32_t kDeployLevel = 7;
+constexpr uint32_t kHardwareLevel = 8;
 
 }  // namespace es
