@@ -12,6 +12,7 @@
 #include "core/base/time.h"
 #include "core/model/feature_level.h"
 #include "core/model/health.h"
+#include "core/model/label_registry.h"
 #include "core/model/meta.h"
 #include "core/model/mount.h"
 #include "core/model/registry_login.h"
@@ -117,7 +118,8 @@ inline bool has_files(const ContainerSpec& container) {
 inline uint32_t required_feature_level(const ContainerSpec& container) {
   const bool is_checked = container.health_check && container.health_check->has_command();
   const bool has_volumes = std::ranges::any_of(container.mounts, &Mount::is_volume);
-  return is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel;
+  return std::max(is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel,
+                  feature_level_of(LabelPlace::kContainer, container.labels));
 }
 
 }  // namespace es

@@ -15,6 +15,7 @@
 #include "core/model/log_driver.h"
 #include "core/model/platform.h"
 #include "core/model/resources.h"
+#include "core/model/task_settings.h"
 
 namespace es {
 
@@ -115,7 +116,12 @@ struct TaskSpec {
   bool operator==(const TaskSpec&) const = default;
 };
 
+// kNetworkModeLabel is another way to name a predefined network.
 inline bool is_attached_to(const TaskSpec& spec, std::string_view network) {
+  if (const Labels& labels = spec.container.labels; spec.networks.empty() && !labels.empty()) {
+    const auto mode = labels.find(kNetworkModeLabel);
+    return mode != labels.end() && mode->second == network;
+  }
   for (const NetworkAttachmentConfig& one : spec.networks) {
     if (one.target == network) return true;
   }

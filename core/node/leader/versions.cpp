@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/model/label_registry.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -24,11 +25,15 @@ Error needs_update(const Node& node, const char* what_for) {
                                    " runs an older version of edgeswarm; update it " + what_for};
 }
 
-// An older leader can read some settings of containers that it cannot place on the right nodes.
+// An older leader can read labels that it would ignore, and some settings of containers that it
+// cannot place on the right nodes.
 uint32_t level_of(const orchestrator::Command& command) {
   const auto level_of_tasks = [](const auto& one) {
     if constexpr (requires { one.spec.task; })
-      return required_feature_level(one.spec.task->container);
+      return std::max(required_feature_level(one.spec.task->container),
+                      feature_level_of(LabelPlace::kService, one.spec.labels));
+    else if constexpr (requires { one.spec.auto_lock; })
+      return feature_level_of(LabelPlace::kCluster, one.spec.labels);
     else
       return kFirstFeatureLevel;
   };

@@ -4,11 +4,13 @@
 #include "core/allocator/ports.h"
 #include "core/allocator/subnet.h"
 #include "core/base/ascii.h"
+#include "core/model/label_registry.h"
 #include "core/model/limits.h"
 #include "core/model/removed_nodes.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
+#include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_release.h"
@@ -150,6 +152,7 @@ Status check_networks(const Draft& draft, const ServiceSpec& spec) {
 
 Outcome run(const CreateService& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(validate(command.spec));
+  ES_CHECK(check_service_labels(draft, command.spec, nullptr));
   ES_CHECK(check_networks(draft, command.spec));
   ES_CHECK(check_files(draft, command.spec));
   if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
@@ -242,6 +245,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
     return unsupported("renaming services is not supported");
   if (!same_mode(command.spec.mode, before->spec.mode))
     return unsupported("service mode change is not allowed");
+  ES_CHECK(check_service_labels(draft, command.spec, &before->spec));
   ES_CHECK(check_networks(draft, command.spec));
   ES_CHECK(check_files(draft, command.spec));
   if (command.spec.endpoint)
@@ -283,6 +287,7 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
   if (!before) return not_found("node " + command.id.to_string() + " not found");
   ES_CHECK(validate(command.spec));
   if (!is_current(draft, before, command.version)) return out_of_sequence();
+  ES_CHECK(check_labels(LabelPlace::kNode, command.spec.labels, before->spec.labels));
   const bool demotes =
       before->spec.role == NodeRole::kManager && command.spec.role == NodeRole::kWorker;
   if (demotes && count_managers(draft) == 1)
@@ -360,6 +365,7 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
   if (!is_current(draft, before, command.version)) return out_of_sequence();
   if (command.spec.name != before->spec.name)
     return unsupported("renaming the cluster is not supported");
+  ES_CHECK(check_labels(LabelPlace::kCluster, command.spec.labels, before->spec.labels));
   Cluster after = *before;
   after.spec = command.spec;
   if (!fresh.worker.empty()) after.join_secrets.worker = fresh.worker;
@@ -377,6 +383,7 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
 
 Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(validate(command.spec));
+  ES_CHECK(check_labels(LabelPlace::kNetwork, command.spec.labels));
   if (draft.network_by_name(command.spec.name)) {
     return Error{Errc::kConflict, "network with name " + command.spec.name + " already exists"};
   }
@@ -414,6 +421,7 @@ Outcome run(const RemoveNetwork& command, Draft& draft, const CommandContext&) {
 
 Outcome run(const CreateFile& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(validate(command.spec));
+  ES_CHECK(check_labels(LabelPlace::kFile, command.spec.labels));
   ES_CHECK(check_new_file(draft, command.spec));
   ES_CHECK(reserve_state_bytes(context, FileSpec{}, command.spec));
   const FileId id = FileId::draw(context.prng);
@@ -427,6 +435,7 @@ Outcome run(const LabelFile& command, Draft& draft, const CommandContext& contex
   if (!is_current(draft, before, command.version)) return out_of_sequence();
   StoredFile after = *before;
   after.spec.labels = command.labels;
+  ES_CHECK(check_labels(LabelPlace::kFile, command.labels, before->spec.labels));
   ES_CHECK(validate(after.spec));
   ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   // Each `stack deploy` sends the same labels again. That must not write the content to all disks.
@@ -441,6 +450,7 @@ Outcome run(const RenameFile& command, Draft& draft, const CommandContext& conte
   StoredFile after = *before;
   after.spec.name = command.name;
   after.spec.labels = command.labels;
+  ES_CHECK(check_labels(LabelPlace::kFile, command.labels, before->spec.labels));
   ES_CHECK(validate(after.spec));
   // This also checks the limit of files, so that the next version will fit.
   ES_CHECK(check_new_file(draft, after.spec));

@@ -1,0 +1,137 @@
+#include "core/model/label_registry.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/closest_match.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "core/model/failover.h"
+#include "core/model/feature_level.h"
+#include "core/model/stack.h"
+#include "core/model/task_settings.h"
+#include "core/model/volume.h"
+
+namespace es {
+namespace {
+
+constexpr std::string_view kLabelPrefix = "edgeswarm.";
+
+struct KnownLabel {
+  std::string_view name;  // with a final '.': all labels that begin with it
+  LabelPlace place;
+  uint32_t level = kFirstFeatureLevel;  // older nodes would ignore the setting
+  // The error's message gives the fault and the remedy; the caller names the label. Null: the value
+  // is free, or is checked with the rest of the object.
+  Status (*check)(std::string_view name, std::string_view value) = nullptr;
+};
+
+constexpr KnownLabel kKnownLabels[] = {
+    {kDevicesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kSharedDevicesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kDeviceRulesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kGroupAddLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kPrivilegedLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kPidLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kIpcLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kShmSizeLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kSecurityOptLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kNetworkModeLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+
+    // Of services
+
+    // Of the cluster
+    {"edgeswarm.bundle.", LabelPlace::kCluster},
+    {kFailoverSettings[0].label, LabelPlace::kCluster},
+    {kFailoverSettings[1].label, LabelPlace::kCluster},
+    {kFailoverSettings[2].label, LabelPlace::kCluster},
+    {kFailoverSettings[3].label, LabelPlace::kCluster},
+
+    // Of secrets, configs and volumes
+    {kFormerNameLabel, LabelPlace::kFile},
+    {kDisposableLabel, LabelPlace::kVolume},
+    {kReleasedLabel, LabelPlace::kVolume},
+};
+
+// Prefers the row for `place`. Null: the label is unknown.
+const KnownLabel* find_known_label(LabelPlace place, std::string_view name) {
+  const KnownLabel* found = nullptr;
+  for (const KnownLabel& known : kKnownLabels) {
+    if (known.name.ends_with('.') ? !name.starts_with(known.name) : name != known.name) continue;
+    if (known.place == place) return &known;
+    found = &known;
+  }
+  return found;
+}
+
+const char* how_to_set_label(LabelPlace place) {
+  switch (place) {
+    case LabelPlace::kContainer:
+      return "a service's containers: set it with --container-label, or in a Compose file under "
+             "the service's `labels`, not `deploy.labels`";
+    case LabelPlace::kService:
+      return "a service: set it with --label, or in a Compose file under `deploy.labels`";
+    case LabelPlace::kCluster:
+      return "the cluster: set it with `edgeswarm swarm update`";
+    case LabelPlace::kNode:
+      return "a node: set it with `node update --label-add`";
+    case LabelPlace::kNetwork:
+      return "a network: set it with `network create --label`";
+    case LabelPlace::kFile:
+      return "a secret or config: remove it here";
+    case LabelPlace::kVolume:
+      return "a volume: set it with `volume create --label`";
+  }
+  return "";
+}
+
+Error unknown_label(LabelPlace place, std::string_view name) {
+  // The common prefix would make any two names look alike.
+  std::vector<std::string> all;
+  std::vector<std::string> here;
+  for (const KnownLabel& known : kKnownLabels) {
+    if (known.name.ends_with('.')) continue;
+    all.emplace_back(known.name.substr(kLabelPrefix.size()));
+    if (known.place == place) here.push_back(all.back());
+  }
+  const std::string fault = "unknown label " + shortened(name);
+  if (const auto match = closest_match(name.substr(kLabelPrefix.size()), all))
+    return invalid(fault + "; did you mean edgeswarm." + *match + "?");
+  return invalid(fault + ": the prefix \"edgeswarm.\" is reserved; use another one" +
+                 (here.empty() ? "" : ", or after it one of " + joined_with(here, ", ")));
+}
+
+}  // namespace
+
+Status check_labels(LabelPlace place, const Labels& labels, const Labels& stored) {
+  for (const auto& [name, value] : labels) {
+    if (!name.starts_with(kLabelPrefix)) continue;
+    const KnownLabel* known = find_known_label(place, name);
+    const bool is_setting = known != nullptr && known->place == place;
+    const auto before = stored.find(name);
+    if (before != stored.end() && (!is_setting || before->second == value)) continue;
+    if (known == nullptr) return unknown_label(place, name);
+    if (!is_setting)
+      return invalid(shortened(name) + " is a label of " + how_to_set_label(known->place));
+    if (known->check == nullptr) continue;
+    if (const Status checked = known->check(name, value); !checked.ok()) {
+      return invalid("invalid value \"" + shortened(value) + "\" of " + shortened(name) + ": " +
+                     checked.error().message);
+    }
+  }
+  return {};
+}
+
+uint32_t feature_level_of(LabelPlace place, const Labels& labels) {
+  uint32_t level = kFirstFeatureLevel;
+  for (auto label = labels.lower_bound(std::string(kLabelPrefix));
+       label != labels.end() && label->first.starts_with(kLabelPrefix); ++label) {
+    const KnownLabel* known = find_known_label(place, label->first);
+    if (known != nullptr && known->place == place) level = std::max(level, known->level);
+  }
+  return level;
+}
+
+}  // namespace es

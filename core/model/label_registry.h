@@ -1,0 +1,24 @@
+#pragma once
+// The labels that begin with "edgeswarm.": the settings for which Docker's API has no fields
+// (docs/decisions/0044). One table says where each may stand, which version knows it, and which
+// values it can have.
+
+#include <cstdint>
+
+#include "core/base/result.h"
+#include "core/model/meta.h"
+
+namespace es {
+
+// The object that has a label.
+enum class LabelPlace : uint8_t { kContainer, kService, kCluster, kNode, kNetwork, kFile, kVolume };
+
+// Checks the labels that begin with "edgeswarm.". `stored`: those that the object has now. They
+// stay valid, because earlier versions accepted any label. Errors: kInvalid for a label that is
+// unknown, belongs to another place, or has a malformed value.
+Status check_labels(LabelPlace place, const Labels& labels, const Labels& stored = {});
+
+// Returns the lowest feature level that knows all settings among the labels.
+uint32_t feature_level_of(LabelPlace place, const Labels& labels);
+
+}  // namespace es
