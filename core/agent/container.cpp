@@ -180,6 +180,7 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
     config.network = ports::NetworkMode::kNone;
   ES_CHECK(configure_log(task, config));
   config.labels = spec.labels;
+  config.settings = task_settings_of(spec.labels);
   config.health_check = effective_check(spec.health_check, image);
   return config;
 }

@@ -18,6 +18,7 @@
 #include "core/model/network.h"
 #include "core/model/resources.h"
 #include "core/model/task.h"
+#include "core/model/task_settings.h"
 #include "core/wire/network.h"
 
 namespace es::ports {
@@ -71,6 +72,7 @@ struct ContainerConfig {
   LogStorage log_storage = LogStorage::kMemory;
   std::string name;  // "SERVICE.SLOT.TASK"; only for the journal
   Labels labels;
+  TaskSettings settings;  // from the labels of the specification, never from those of the image
   std::optional<HealthCheck> health_check;  // its test begins with "CMD"
 };
 

@@ -8,8 +8,10 @@
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/task_settings.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/runtime/user_database.h"
 #include "services/api/routes/containers.h"
 #include "services/container_api/container_api.h"
 #include "services/container_api/exec_form.h"
@@ -136,8 +138,11 @@ struct ExecRun {
 
   Status run(const loop::Job& job) {
     const std::string config = plan.directory.substr(0, plan.directory.rfind('/')) + "/config.json";
+    const ContainerSpec& container = exec->task.spec->container;
+    const std::vector<std::string> groups =
+        runtime::with_host_groups(container.groups, task_settings_of(container.labels).host_groups);
     ES_TRY(const std::string described,
-           process_of(form, config, exec->task.spec->container.groups));
+           process_of(form, config, groups));
     using Streams = runtime::ExecProcess::Streams;
     const Streams plain = form.is_detached ? Streams::kNone : Streams::kPipes;
     ES_CHECK(process->start(plan, described, form.has_terminal ? Streams::kTerminal : plain));

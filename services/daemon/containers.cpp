@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "platform/linux/cgroup/self_protection.h"
+#include "services/cdi/specification.h"
 
 namespace es::daemon {
 
@@ -16,6 +17,7 @@ Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::
   options_.disk_log_directory = settings.disk_logs_dir();
   options_.api_socket = config::socket_in(settings.run_dir);
   options_.oci_runtime = settings.runtime;
+  options_.resolve_cdi = cdi::resolve;
   options_.shim = shim;
   options_.has_ipv6 = host.description().ipv6_networks;
   options_.cpu_count = host.info().cpu_count;

@@ -18,6 +18,8 @@ namespace es::shim {
 
 namespace {
 
+constexpr int kMaxFinalReads = 1024;  // more than it takes to empty a pipe of 1 MiB
+
 SegmentedLog log;
 LineStream task_output;
 LineStream task_errors;
@@ -38,7 +40,10 @@ int watch(int pid, int child_signals) {
     read_signal(child_signals);
     ended = reap_children(pid, status);
   }
-  while (task_output.pump(log) || task_errors.pump(log)) {
+  // In the node's PID namespace, other processes of the container may go on writing.
+  for (int reads = 0; reads < kMaxFinalReads; ++reads) {
+    const bool has_output = task_output.pump(log);
+    if (!task_errors.pump(log) && !has_output) break;
   }
   return status;
 }

@@ -60,6 +60,27 @@ BundleInfo bundle_info_of(const BundleContext& context, const TaskDirectory& dir
   return info;
 }
 
+// Adds the container's devices, user, capabilities and system call filter.
+Status resolve_permissions(const BundleContext& context, const ports::ContainerConfig& config,
+                           BundleInfo& info) {
+  const TaskSettings& settings = config.settings;
+  // crun would ignore the profile.
+  if (!settings.apparmor_profile.empty() &&
+      !host_file("/sys/module/apparmor/parameters/enabled").starts_with('Y'))
+    return invalid("AppArmor is off on this node; turn it on, or remove the option apparmor=" +
+                   settings.apparmor_profile);
+  ES_TRY(info.edits, resolve_devices(settings, context.options.resolve_cdi));
+  std::vector<std::string> groups = with_host_groups(config.groups, settings.host_groups);
+  groups.insert(groups.end(), info.edits.groups.begin(), info.edits.groups.end());
+  ES_TRY(info.user, resolve_user_in(config.rootfs, config.user, groups));
+  ES_TRY(info.capabilities, resolve_capabilities(config.capability_add, config.capability_drop,
+                                                 context.bounding_capabilities));
+  if (settings.privileged) info.capabilities = capability_names(context.bounding_capabilities);
+  if (settings.privileged || settings.seccomp_unconfined) info.seccomp = false;
+  if (info.seccomp) info.seccomp_program = context.seccomp_cache.find(info.capabilities);
+  return {};
+}
+
 // Only a map of all groups has this length.
 bool is_initial_user_namespace(const std::string& proc) {
   const auto gid_map = os::read_small_file(proc + "/self/gid_map");
@@ -125,10 +146,7 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
   BundleInfo info = bundle_info_of(context, directory);
   info.cgroup_path = context.cgroups.task_path(cgroup_name_of(config));
   info.network_namespace = std::move(network_namespace);
-  ES_TRY(info.user, resolve_user_in(config.rootfs, config.user, config.groups));
-  ES_TRY(info.capabilities, resolve_capabilities(config.capability_add, config.capability_drop,
-                                                 context.bounding_capabilities));
-  info.seccomp_program = context.seccomp_cache.find(info.capabilities);
+  ES_CHECK(resolve_permissions(context, config, info));
   ES_CHECK(check_sources(config));
   ES_TRY(OciConfig oci_config, write_oci_config(config, info));
 

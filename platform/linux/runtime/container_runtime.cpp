@@ -403,7 +403,8 @@ void ContainerRuntime::update_network(const std::vector<wire::NetworkState>& sta
     options_.log.error("cannot apply the network state", {{"error", updated.error()}});
 }
 
-// The kernel needs a moment to release the last process.
+// The kernel needs a moment to release the last process. This also ends the processes of a
+// container in the node's PID namespace, which outlive its first one.
 void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
   if (cgroups_.remove(name).ok()) return cgroups_.update_parents();
   cgroups_.kill(name);

@@ -4,7 +4,9 @@
 
 #include "core/base/ascii.h"
 #include "core/base/json_writer.h"
+#include "core/base/text.h"
 #include "platform/linux/cgroup/limits.h"
+#include "platform/linux/runtime/oci_devices.h"
 #include "platform/linux/runtime/oci_mounts.h"
 #include "platform/linux/runtime/seccomp_profile.h"
 
@@ -20,12 +22,18 @@ constexpr const char* kMaskedPaths[] = {
 constexpr const char* kReadonlyPaths[] = {"/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys",
                                           "/proc/sysrq-trigger"};
 
-// Adds HOME, which depends on the users in the image. core/agent composes the rest of the
-// environment.
-std::vector<std::string> with_home(std::vector<std::string> env, const std::string& home) {
+// Adds the variables of CDI devices, and HOME, which depends on the users in the image. core/agent
+// composes the rest of the environment.
+std::vector<std::string> complete_env(std::vector<std::string> env, const BundleInfo& info) {
+  for (const std::string& added : info.edits.env) {
+    std::erase_if(env, [&](const std::string& one) {
+      return cut_at(one, '=').first == cut_at(added, '=').first;
+    });
+    env.push_back(added);
+  }
   const bool has_home = std::any_of(
       env.begin(), env.end(), [](const std::string& one) { return one.starts_with("HOME="); });
-  if (!has_home) env.push_back("HOME=" + home);
+  if (!has_home) env.push_back("HOME=" + info.user.home);
   return env;
 }
 
@@ -71,7 +79,7 @@ void write_process(JsonWriter& out, const ports::ContainerConfig& config, const 
   out.member("terminal", has_terminal);
   write_user(out, info.user);
   out.member_texts("args", args);
-  out.member_texts("env", with_home(config.env, info.user.home));
+  out.member_texts("env", complete_env(config.env, info));
   out.member("cwd", config.dir.empty() ? "/" : config.dir);
   out.key("capabilities");
   out.begin_object();
@@ -81,33 +89,10 @@ void write_process(JsonWriter& out, const ports::ContainerConfig& config, const 
   write_rlimits(out, config.ulimits, info.default_ulimits);
   // Always set, because the shim has inherited the daemon's score.
   out.member("oomScoreAdj", config.oom_score_adj);
-  out.member("noNewPrivileges", false);
+  out.member("noNewPrivileges", config.settings.no_new_privileges);
+  if (!config.settings.apparmor_profile.empty())
+    out.member("apparmorProfile", config.settings.apparmor_profile);
   out.end_object();
-}
-
-// Docker's list, and /dev/net/tun, which only some versions of the runtimes add. They all add the
-// terminals, and allow mknod for all devices.
-void write_devices(JsonWriter& out) {
-  struct Device {
-    int64_t major, minor;
-  };
-  constexpr Device kDevices[] = {{1, 3}, {1, 5}, {1, 7}, {1, 8}, {1, 9}, {5, 0}, {5, 1}, {10, 200}};
-  out.key("devices");
-  out.begin_array();
-  out.begin_object();
-  out.member("allow", false);
-  out.member("access", "rwm");
-  out.end_object();
-  for (const Device& device : kDevices) {
-    out.begin_object();
-    out.member("allow", true);
-    out.member("type", "c");
-    out.member("major", device.major);
-    out.member("minor", device.minor);
-    out.member("access", "rwm");
-    out.end_object();
-  }
-  out.end_array();
 }
 
 void write_memory(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
@@ -158,11 +143,12 @@ void write_unified(JsonWriter& out, const ResourceRequirements& resources, const
 constexpr int64_t kMaxPids = sizeof(long) > 4 ? 4 << 20 : 32 << 10;
 constexpr int64_t kNoLimit = -1;
 
-void write_resources(JsonWriter& out, const ResourceRequirements& resources,
+void write_resources(JsonWriter& out, const ports::ContainerConfig& config,
                      const BundleInfo& info) {
+  const ResourceRequirements& resources = config.resources;
   out.key("resources");
   out.begin_object();
-  write_devices(out);
+  write_device_rules(out, config.settings, info);
   if (info.memory_controller) write_memory(out, resources, info);
   if (info.cpu_controller) write_cpu(out, resources, info);
   if (info.pids_controller) {
@@ -205,7 +191,9 @@ void write_namespaces(JsonWriter& out, const ports::ContainerConfig& config,
     if (!path.empty()) out.member("path", path);
     out.end_object();
   };
-  for (const char* type : {"mount", "uts", "pid", "ipc"}) add(type, "");
+  for (const char* type : {"mount", "uts"}) add(type, "");
+  if (!config.settings.host_pid) add("pid", "");
+  if (config.settings.ipc != IpcMode::kHost) add("ipc", "");
   if (info.cgroup_v2) add("cgroup", "");
   if (has_network_namespace(config, info)) add("network", info.network_namespace);
   out.end_array();
@@ -228,10 +216,13 @@ void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const Bu
   write_root_propagation(out, sources);
   write_namespaces(out, config, info);
   if (!info.cgroup_path.empty()) out.member("cgroupsPath", info.cgroup_path);
-  write_resources(out, config.resources, info);
+  write_device_nodes(out, config, info);
+  write_resources(out, config, info);
   write_sysctls(out, config, info);
-  out.member_texts("maskedPaths", kMaskedPaths);
-  out.member_texts("readonlyPaths", kReadonlyPaths);
+  if (!config.settings.privileged && !config.settings.system_paths_unconfined) {
+    out.member_texts("maskedPaths", kMaskedPaths);
+    out.member_texts("readonlyPaths", kReadonlyPaths);
+  }
   if (info.seccomp) {
     out.key("seccomp");
     write_seccomp(out, info.machine, info.capabilities);
@@ -271,6 +262,7 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
   OciConfig written;
   ES_TRY(written.bind_sources, write_mounts(out, config, info));
   write_linux(out, config, info, written.bind_sources);
+  write_hooks(out, info.edits);
   if (!info.seccomp_program.empty()) {
     out.key("annotations");
     out.begin_object();

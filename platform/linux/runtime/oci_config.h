@@ -7,6 +7,7 @@
 
 #include "core/base/result.h"
 #include "core/ports/runtime.h"
+#include "platform/linux/runtime/devices.h"
 #include "platform/linux/runtime/user_database.h"
 
 namespace es::runtime {
@@ -18,6 +19,7 @@ struct BundleInfo {
   ContainerUser user;
   std::vector<std::string> capabilities;  // resolved, "CAP_…"
   std::string network_namespace;          // path of a prepared one; empty: see config.network
+  ContainerEdits edits;
   std::string cgroup_path;
   bool cgroup_v2 = false;
   // The limits that the machine can enforce. Others are left out, because the runtimes fail if they

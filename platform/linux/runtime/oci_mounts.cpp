@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "core/model/volume.h"
+#include "platform/linux/runtime/oci_devices.h"
 #include "platform/linux/runtime/secret_mounts.h"
 
 namespace es::runtime {
@@ -46,11 +47,17 @@ void write_docker_mounts(JsonWriter& out, const ports::ContainerConfig& config,
   write_mount(
       out, "devpts", "devpts", "/dev/pts",
       {"nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620", "gid=5", "max=1024"});
-  write_mount(out, "sysfs", "sysfs", "/sys", {"nosuid", "noexec", "nodev", "ro"});
-  write_mount(out, "cgroup", "cgroup", "/sys/fs/cgroup", {"nosuid", "noexec", "nodev", "ro"});
+  const TaskSettings& settings = config.settings;
+  const Texts sysfs_options = {"nosuid", "noexec", "nodev", settings.privileged ? "rw" : "ro"};
+  write_mount(out, "sysfs", "sysfs", "/sys", sysfs_options);
+  write_mount(out, "cgroup", "cgroup", "/sys/fs/cgroup", sysfs_options);
   write_mount(out, "mqueue", "mqueue", "/dev/mqueue", {"nosuid", "noexec", "nodev"});
-  write_mount(out, "tmpfs", "shm", "/dev/shm",
-              {"nosuid", "noexec", "nodev", "mode=1777", "size=67108864"});
+  if (settings.ipc == IpcMode::kHost)
+    write_mount(out, "bind", "/dev/shm", "/dev/shm", {"rbind", "rprivate", "nosuid", "nodev"});
+  if (settings.ipc == IpcMode::kPrivate)
+    write_mount(
+        out, "tmpfs", "shm", "/dev/shm",
+        {"nosuid", "noexec", "nodev", "mode=1777", "size=" + std::to_string(settings.shm_bytes)});
   if (config.init)
     write_mount(out, "bind", info.directory + "/docker-init", kInitPath,
                 {"rbind", "rprivate", "ro", "exec"});
@@ -161,6 +168,12 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
       write_mount(out, "tmpfs", "tmpfs", mount.target, tmpfs_options(mount));
     else  // volumes have become bind mounts
       return invalid("unknown mount type");
+  }
+  for (const ContainerEdits::Mount& mount : info.edits.mounts)
+    write_mount(out, mount.type, mount.source, mount.target, mount.options);
+  for (const DeviceNode& node : info.edits.nodes) {
+    if (is_bind_mounted(node))
+      write_mount(out, "bind", node.host_path, node.path, {"bind", "private", "ro", "dev"});
   }
   out.end_array();
   return sources;

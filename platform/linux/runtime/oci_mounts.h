@@ -11,7 +11,7 @@ namespace es::runtime {
 bool has_recursive_read_only();
 
 // Writes Docker's own mounts, then three files in /etc, then the service's mounts, outer
-// directories first. Errors: kInvalid.
+// directories first, and last those of devices. Errors: kInvalid.
 Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::ContainerConfig& config,
                                              const BundleInfo& info);
 

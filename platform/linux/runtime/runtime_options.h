@@ -10,6 +10,7 @@
 #include "core/base/time.h"
 #include "core/model/log_driver.h"
 #include "platform/linux/loop/handle.h"
+#include "platform/linux/runtime/devices.h"
 
 namespace es::runtime {
 
@@ -26,6 +27,7 @@ struct RuntimeOptions {
   std::string api_socket;         // the daemon's; see is_api_mount()
   // A client waits at the API socket of a task. Call uv_accept(), or no further one is reported.
   std::function<void(const loop::Handle<uv_pipe_t>& listener)> on_api_client;
+  CdiResolver resolve_cdi = nullptr;  // null: no CDI name is known
   std::string cgroup_parent = "/edgeswarm";
   std::string_view shim;      // the executable of services/shim; must live as long as the runtime
   uint32_t log_segments = 2;  // 1..16

@@ -81,8 +81,10 @@ Result<size_t> stop_containers(const RuntimeOptions& options) {
     running.insert(name);
     RunningContainer& container = containers.emplace_back(
         loop, directory, read_stop(directory.path()), shim_pid, std::move(shim),
-        [&running, name](const ports::ContainerEvent& event) {
-          if (!std::holds_alternative<ports::ContainerStarted>(event)) running.erase(name);
+        [&running, &cgroups, name](const ports::ContainerEvent& event) {
+          if (std::holds_alternative<ports::ContainerStarted>(event)) return;
+          cgroups.kill(name);  // in the node's PID namespace, the others outlive the first process
+          running.erase(name);
         },
         [&cgroups, name] { cgroups.kill(name); });
     if (!container.resume()) container.expect_start({}, kLastStartTimeout);

@@ -76,8 +76,9 @@ bool has_member(std::string_view members, std::string_view name) {
 }
 
 Result<uint32_t> group_id(std::string_view wanted, std::string_view database) {
-  if (const auto entry = find_entry(database, wanted)) return entry->id;
+  // The number first: an image could otherwise give a host's number, as a name, to another group.
   if (const auto number = parse_id(wanted)) return *number;
+  if (const auto entry = find_entry(database, wanted)) return entry->id;
   return invalid("unable to find group " + std::string(wanted) +
                  ": no matching entries in group file");
 }
@@ -126,6 +127,17 @@ Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std:
   std::sort(gids.begin(), gids.end());
   gids.erase(std::unique(gids.begin(), gids.end()), gids.end());
   return result;
+}
+
+std::vector<std::string> with_host_groups(std::vector<std::string> groups,
+                                          const std::vector<std::string>& host_groups) {
+  if (host_groups.empty()) return groups;
+  const std::string database = os::read_small_file("/etc/group", kMaxDatabaseBytes).value_or("");
+  for (const std::string& name : host_groups) {
+    const auto entry = find_entry(database, name);
+    groups.push_back(entry ? std::to_string(entry->id) : name);
+  }
+  return groups;
 }
 
 Result<std::string> read_file_in_root(const std::string& rootfs, const char* path,

@@ -29,6 +29,11 @@ Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std:
 Result<ContainerUser> resolve_user_in(const std::string& rootfs, std::string_view user,
                                       const std::vector<std::string>& groups);
 
+// Appends the numbers that `host_groups` have in the node's /etc/group, which owns the devices. A
+// name that the node does not have is appended as it is, and is then looked up in the image.
+std::vector<std::string> with_host_groups(std::vector<std::string> groups,
+                                          const std::vector<std::string>& host_groups);
+
 // Reads at most 1 MiB of a regular file inside `rootfs`. Resolves links as if `rootfs` were /.
 // Returns "" if there is no such file. Errors: kIo.
 Result<std::string> read_file_in_root(const std::string& rootfs, const char* path,

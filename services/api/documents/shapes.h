@@ -225,7 +225,7 @@ struct Shape<ContainerSpec> {
   static constexpr std::array<std::string_view, 1> kHidden{"Login"};
   static constexpr std::array kRefused{
       Refused{"Privileges",
-              "credential specs, SELinux, seccomp and AppArmor profiles are not supported yet"}};
+              "not supported yet; use the container label edgeswarm.security-opt"}};
 };
 
 template <>

@@ -11,6 +11,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
+#include "services/api/documents/host_config.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/container_filters.h"
@@ -212,7 +213,10 @@ Json host_document(const TaskSpec& spec) {
   out["ReadonlyRootfs"] = spec.container.read_only;
   out["CapAdd"] = spec.container.capability_add;
   out["CapDrop"] = spec.container.capability_drop;
-  out["NetworkMode"] = is_attached_to(spec, kHostNetwork) ? kHostNetwork : "default";
+  out["NetworkMode"] = has_own_network(spec)                 ? "default"
+                       : is_attached_to(spec, kHostNetwork) ? kHostNetwork
+                                                            : kNoNetwork;
+  add_task_settings(spec, out);
   const bool has_driver = spec.log_driver && !spec.log_driver->name.empty();
   out["LogConfig"]["Type"] = has_driver ? spec.log_driver->name : std::string(kMemoryLog);
   return out;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/agent/container.h"
+#include "core/model/label_registry.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/filters.h"
 #include "services/api/routes/routes.h"
@@ -162,6 +163,7 @@ Result<Volume> read_volume(const Call& call) {
   json::UnknownNames unknown;
   ES_CHECK(json::read(body, form, json::Path(unknown)));
   ES_CHECK(check_volume_driver(form.driver));
+  ES_CHECK(check_labels(LabelPlace::kVolume, form.labels));
   if (const Json* spec = json::find_member(body, "ClusterVolumeSpec");
       spec != nullptr && !json::is_empty(*spec))
     return Error{Errc::kUnsupported, "cluster volumes are not supported yet"};

@@ -1,5 +1,6 @@
 #include "services/cli/format/service_text.h"
 
+#include "core/model/task_settings.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
@@ -103,6 +104,19 @@ std::string health_lines(const Json& check) {
   return lines.empty() ? "" : "Healthcheck:\n" + lines;
 }
 
+std::string task_setting_lines(const Json& labels) {
+  constexpr std::pair<const char*, const char*> kTitles[] = {
+      {kDevicesLabel, "Devices"},          {kSharedDevicesLabel, "Shared Devices"},
+      {kDeviceRulesLabel, "Device Rules"}, {kGroupAddLabel, "Host Groups"},
+      {kPrivilegedLabel, "Privileged"},    {kPidLabel, "PID Mode"},
+      {kIpcLabel, "IPC Mode"},             {kShmSizeLabel, "Shm Size"},
+      {kSecurityOptLabel, "Security Options"}, {kNetworkModeLabel, "Network Mode"}};
+  std::string lines;
+  for (const auto& [label, title] : kTitles)
+    lines += optional_line(1, title, text_of(json::member(labels, label)));
+  return lines;
+}
+
 std::string container_lines(const Json& container) {
   const Json& init = value_at(container, "/Init");
   return "ContainerSpec:\n" + pretty_line(1, "Image", text_at(container, "/Image")) +
@@ -114,6 +128,7 @@ std::string container_lines(const Json& container) {
          optional_line(1, "Hostname", text_at(container, "/Hostname")) +
          (init.is_boolean() ? pretty_line(1, "Init", init.get<bool>() ? "true" : "false") : "") +
          pretty_line(1, "Stop Grace Period", duration_at(container, "/StopGracePeriod")) +
+         task_setting_lines(value_at(container, "/Labels")) +
          mount_lines(value_at(container, "/Mounts")) +
          file_lines("Secrets", value_at(container, "/Secrets"), "/SecretName") +
          file_lines("Configs", value_at(container, "/Configs"), "/ConfigName") +

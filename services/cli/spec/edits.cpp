@@ -13,7 +13,15 @@ namespace {
 
 auto flag_tables() {
   return std::array{container_flags(), health_flags(), resource_flags(), scheduling_flags(),
-                    update_config_flags()};
+                    update_config_flags(), task_setting_flags()};
+}
+
+std::vector<SpecListFlag> all_list_flags() {
+  std::vector<SpecListFlag> flags;
+  for (const auto& table : {list_flags(), task_setting_list_flags()}) {
+    for (const SpecListFlag& flag : table) flags.push_back(flag);
+  }
+  return flags;
 }
 
 Status set_image(Json& spec, const std::string& text) {
@@ -79,7 +87,7 @@ void SpecEdits::declare_create(Syntax& syntax) {
           {"mode", "MODE", "replicated, global, replicated-job or global-job (default replicated)",
            set_mode});
   declare_common(syntax, false);
-  for (const SpecListFlag& flag : list_flags()) {
+  for (const SpecListFlag& flag : all_list_flags()) {
     const std::string names =
         (flag.letter == 0 ? "" : std::string(1, flag.letter) + ",") + std::string(flag.name);
     declare(syntax, {names, flag.metavar,
@@ -95,7 +103,7 @@ void SpecEdits::declare_update(Syntax& syntax) {
   declare(syntax, {"args", "COMMAND", "New arguments for the command, as one string", set_args});
   declare(syntax, {"force", "", "Replace all tasks even if nothing has changed", force_update});
   declare_common(syntax, true);
-  for (const SpecListFlag& flag : list_flags()) {
+  for (const SpecListFlag& flag : all_list_flags()) {
     if (flag.remove == nullptr) continue;
     const std::string name(flag.name);
     declare(syntax,
@@ -137,8 +145,9 @@ ApplyToSpec create_flag(std::string_view name) {
       if (flag.names.substr(flag.names.find(',') + 1) == name) return flag.apply;
     }
   }
-  const auto flag = std::ranges::find(list_flags(), name, &SpecListFlag::name);
-  ES_ASSERT(flag != list_flags().end());
+  const std::vector<SpecListFlag> flags = all_list_flags();
+  const auto flag = std::ranges::find(flags, name, &SpecListFlag::name);
+  ES_ASSERT(flag != flags.end());
   return flag->add;
 }
 

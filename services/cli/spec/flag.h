@@ -42,7 +42,9 @@ std::span<const SpecFlag> health_flags();
 std::span<const SpecFlag> resource_flags();
 std::span<const SpecFlag> scheduling_flags();  // replicas, placement, restarts
 std::span<const SpecFlag> update_config_flags();
+std::span<const SpecFlag> task_setting_flags();  // privileges and namespaces
 std::span<const SpecListFlag> list_flags();
+std::span<const SpecListFlag> task_setting_list_flags();  // devices, groups, security options
 
 Status set_mode(Json& spec, const std::string& text);  // --mode
 // Returns the function of the `service create` flag with this long name. Pre: the flag exists.
