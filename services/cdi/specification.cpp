@@ -114,8 +114,10 @@ Result<runtime::DeviceNode> read_cdi_node(const Json& given) {
 }
 
 Result<ContainerEdits::Mount> read_cdi_mount(const Json& given) {
-  ContainerEdits::Mount mount{json::text_at(given, "/type"), json::text_at(given, "/hostPath"),
-                              json::text_at(given, "/containerPath"), {}};
+  ContainerEdits::Mount mount{json::text_at(given, "/type"),
+                              json::text_at(given, "/hostPath"),
+                              json::text_at(given, "/containerPath"),
+                              {}};
   ES_TRY(mount.options, json::texts_member(given, "options"));
   if (mount.source.empty() || !mount.target.starts_with('/'))
     return invalid("a mount needs a hostPath and an absolute containerPath");
@@ -127,7 +129,7 @@ Result<ContainerEdits::Mount> read_cdi_mount(const Json& given) {
 }
 
 Result<ContainerEdits::Hook> read_cdi_hook(const Json& given) {
-  constexpr std::string_view kStages[] = {"prestart",       "createRuntime", "createContainer",
+  constexpr std::string_view kStages[] = {"prestart", "createRuntime", "createContainer",
                                           "startContainer", "poststart"};
   ContainerEdits::Hook hook;
   hook.stage = json::text_at(given, "/hookName");
@@ -149,7 +151,8 @@ std::set<std::string> cdi_files_in(const std::string& path) {
   os::DirectoryReader directory(path);
   while (const dirent* entry = directory.next()) {
     const std::string_view name = entry->d_name;
-    if (name.ends_with(".json") || name.ends_with(".yaml")) files.insert(path + "/" + entry->d_name);
+    if (name.ends_with(".json") || name.ends_with(".yaml"))
+      files.insert(path + "/" + entry->d_name);
     if (files.size() == kMaxCdiFiles) break;
   }
   return files;
@@ -197,7 +200,8 @@ Result<Json> parse_specification(std::string_view text) {
   if (yaml_parser_initialize(&parser) == 0) return invalid("out of memory");
   // libyaml asserts that the pointer is not null.
   yaml_parser_set_input_string(
-      &parser, reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data()), text.size());
+      &parser, reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data()),
+      text.size());
   CdiDocumentBuilder builder;
   Status status;
   for (bool has_ended = false; status.ok() && !has_ended;) {

@@ -141,8 +141,7 @@ struct ExecRun {
     const ContainerSpec& container = exec->task.spec->container;
     const std::vector<std::string> groups =
         runtime::with_host_groups(container.groups, task_settings_of(container.labels).host_groups);
-    ES_TRY(const std::string described,
-           process_of(form, config, groups));
+    ES_TRY(const std::string described, process_of(form, config, groups));
     using Streams = runtime::ExecProcess::Streams;
     const Streams plain = form.is_detached ? Streams::kNone : Streams::kPipes;
     ES_CHECK(process->start(plan, described, form.has_terminal ? Streams::kTerminal : plain));

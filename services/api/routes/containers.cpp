@@ -213,7 +213,7 @@ Json host_document(const TaskSpec& spec) {
   out["ReadonlyRootfs"] = spec.container.read_only;
   out["CapAdd"] = spec.container.capability_add;
   out["CapDrop"] = spec.container.capability_drop;
-  out["NetworkMode"] = has_own_network(spec)                 ? "default"
+  out["NetworkMode"] = has_own_network(spec)                ? "default"
                        : is_attached_to(spec, kHostNetwork) ? kHostNetwork
                                                             : kNoNetwork;
   add_task_settings(spec, out);

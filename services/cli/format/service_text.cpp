@@ -106,11 +106,16 @@ std::string health_lines(const Json& check) {
 
 std::string task_setting_lines(const Json& labels) {
   constexpr std::pair<const char*, const char*> kTitles[] = {
-      {kDevicesLabel, "Devices"},          {kSharedDevicesLabel, "Shared Devices"},
-      {kDeviceRulesLabel, "Device Rules"}, {kGroupAddLabel, "Host Groups"},
-      {kPrivilegedLabel, "Privileged"},    {kPidLabel, "PID Mode"},
-      {kIpcLabel, "IPC Mode"},             {kShmSizeLabel, "Shm Size"},
-      {kSecurityOptLabel, "Security Options"}, {kNetworkModeLabel, "Network Mode"}};
+      {kDevicesLabel, "Devices"},
+      {kSharedDevicesLabel, "Shared Devices"},
+      {kDeviceRulesLabel, "Device Rules"},
+      {kGroupAddLabel, "Host Groups"},
+      {kPrivilegedLabel, "Privileged"},
+      {kPidLabel, "PID Mode"},
+      {kIpcLabel, "IPC Mode"},
+      {kShmSizeLabel, "Shm Size"},
+      {kSecurityOptLabel, "Security Options"},
+      {kNetworkModeLabel, "Network Mode"}};
   std::string lines;
   for (const auto& [label, title] : kTitles)
     lines += optional_line(1, title, text_of(json::member(labels, label)));

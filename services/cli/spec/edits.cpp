@@ -12,8 +12,8 @@ namespace es::cli {
 namespace {
 
 auto flag_tables() {
-  return std::array{container_flags(), health_flags(), resource_flags(), scheduling_flags(),
-                    update_config_flags(), task_setting_flags()};
+  return std::array{container_flags(),  health_flags(),        resource_flags(),
+                    scheduling_flags(), update_config_flags(), task_setting_flags()};
 }
 
 std::vector<SpecListFlag> all_list_flags() {

@@ -131,14 +131,13 @@ constexpr std::array kTaskSettingListFlags{
                    return remove_setting(spec, kDeviceRulesLabel, text);
                  },
                  ", for example 'c 188:* rw'"},
-    SpecListFlag{"host-group", 0, "GROUP", "a supplementary group of the node", "GROUP",
-                 [](Json& spec, const std::string& text) {
-                   return add_setting(spec, kGroupAddLabel, text);
-                 },
-                 [](Json& spec, const std::string& text) {
-                   return remove_setting(spec, kGroupAddLabel, text);
-                 },
-                 ", for example dialout"},
+    SpecListFlag{
+        "host-group", 0, "GROUP", "a supplementary group of the node", "GROUP",
+        [](Json& spec, const std::string& text) { return add_setting(spec, kGroupAddLabel, text); },
+        [](Json& spec, const std::string& text) {
+          return remove_setting(spec, kGroupAddLabel, text);
+        },
+        ", for example dialout"},
     SpecListFlag{"security-opt", 0, "OPTION", "a security option", "NAME",
                  [](Json& spec, const std::string& text) {
                    return add_setting(spec, kSecurityOptLabel, text);

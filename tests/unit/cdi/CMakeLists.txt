@@ -1,0 +1,1 @@
+es_unit_test(cdi LIBS es_cdi)
