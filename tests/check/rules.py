@@ -41,6 +41,7 @@ SERVICES = {
     "config": {"registry"},
     "api": {"json", "http", "logs", "images"},
     "container_api": {"json", "http", "logs", "images", "api"},
+    "cdi": {"json"},
     "cli": {"json", "http", "version", "images", "registry", "config"},
 }
 SERVICES["daemon"] = set(SERVICES) - {"cli", "shim"}
