@@ -1,7 +1,8 @@
 // Compose files, with a form feed between them: read, merged, planned and printed, as by `stack
-// config`.
+// config`. Each is also read as `.env`.
 
 #include "core/base/text.h"
+#include "services/cli/compose/dotenv.h"
 #include "services/cli/compose/stack.h"
 #include "tests/fuzz/input.h"
 
@@ -9,6 +10,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace es::cli::compose;
   Project project{"stack", "/", {{"A", "a: 'b'"}, {"B", ""}}, {}, {}};
   for (const std::string_view text : es::split_nonempty(es::fuzz::Input(data, size).view(), '\f')) {
+    // The keys `include` and `extends.file` would read files of this machine.
+    if (text.find("include") != text.npos || text.find("file") != text.npos) return 0;
+    Variables parsed;
+    static_cast<void>(parse_dotenv(text, "file", project.variables, parsed, project.warnings).ok());
     if (!project.add_file(text, "file").ok()) return 0;
   }
   const std::string whole = write_yaml(project.document);

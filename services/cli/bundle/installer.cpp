@@ -22,6 +22,7 @@
 #include "services/cli/bundle/program_update.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/image_loading.h"
+#include "services/cli/stack/built_images.h"
 #include "services/cli/stack/definitions.h"
 #include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
@@ -156,6 +157,7 @@ Status Installer::check_stacks(const std::vector<const Part*>& stacks) {
 
 Status Installer::deploy(const Part& part) {
   ES_TRY(auto objects, read_stack(part));
+  ES_CHECK(choose_built_images(console_, engine_, objects));
   for (compose::StackObject& object : objects) {
     if (object.kind == "service") pins_.pin(object.spec);
   }

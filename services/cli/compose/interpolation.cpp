@@ -56,8 +56,11 @@ struct Interpolator {
       } else if (end != text.npos) {
         ES_CHECK(insert(text.substr(1, end - 1), value, depth));
         text.remove_prefix(end + 1);
+      } else if (const std::string_view name = take_name(text);
+                 !name.empty() || text.starts_with('{')) {
+        ES_CHECK(insert(name, value, depth));
       } else {
-        ES_CHECK(insert(take_name(text), value, depth));
+        value.text += '$';  // as in "$(date)" and "^a$"
       }
     }
     value.text += text;

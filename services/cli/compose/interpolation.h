@@ -1,7 +1,7 @@
 #pragma once
 // Replaces $NAME, ${NAME}, ${NAME:-default}, ${NAME:?error} and ${NAME:+other} in values (Compose
 // specification, "Interpolation"). Without the colon, an empty variable counts as set. $$ is a
-// dollar sign.
+// dollar sign, and so is a $ before anything but a name or a brace.
 
 #include <map>
 #include <string>

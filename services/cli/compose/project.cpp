@@ -12,6 +12,9 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/values.h"
+#include "services/cli/compose/dotenv.h"
+#include "services/cli/compose/imports.h"
+#include "services/cli/compose/keys.h"
 
 namespace es::cli::compose {
 
@@ -19,10 +22,19 @@ namespace {
 
 using enum Value::Kind;
 
-// Converts lists of KEY=VALUE to mappings, where Compose allows both, so that they can be merged.
+// Converts lists of KEY=VALUE to mappings, and single values to lists, where Compose allows both,
+// so that they can be merged.
 void lists_to_mappings(Value& value, int depth) {
   for (Value& child : value.children) lists_to_mappings(child, depth + 1);
   const std::string& key = value.key;
+  if (depth == 3 && value.kind == kScalar &&
+      (key == "dns" || key == "dns_search" || key == "tmpfs" || key.ends_with("_file"))) {
+    Value only = value;
+    only.key.clear();
+    value.kind = kSequence;
+    value.text.clear();
+    value.children.push_back(std::move(only));
+  }
   const bool has_pairs =
       key == "environment" || key == "labels" || key == "sysctls" || key == "networks";
   const auto is_scalar = [](const Value& one) { return one.kind == kScalar; };
@@ -41,6 +53,20 @@ void lists_to_mappings(Value& value, int depth) {
   }
 }
 
+// Converts the short syntax of depends_on to the long one.
+void names_to_conditions(Value& list) {
+  if (list.kind != kSequence) return;
+  list.kind = kMapping;
+  for (Value& one : list.children) {
+    Value condition = one;
+    condition.key = "condition";
+    condition.text = "service_started";
+    one.kind = kMapping;
+    one.key = std::exchange(one.text, {});
+    one.children.assign(1, condition);
+  }
+}
+
 // Returns "8080" or "53/udp"; empty if the cluster assigns the port.
 std::string published_port(const Value& port) {
   const auto [numbers, protocol] = cut_at(port.text, '/');
@@ -54,18 +80,31 @@ std::string published_port(const Value& port) {
 // Volumes with the same target override each other later, in the specification.
 std::string override_key(const Value& list, const Value& entry) {
   if (list.key == "ports") return published_port(entry);
+  if (list.key == "devices") {
+    if (entry.kind == kMapping) return entry[entry["target"] ? "target" : "source"].text;
+    const size_t colon = entry.text.find(":/");
+    return colon == entry.text.npos ? entry.text
+                                    : std::string(cut_at(entry.text.substr(colon + 1), ':').first);
+  }
   return entry.kind == kMapping && (list.key == "secrets" || list.key == "configs")
              ? entry["source"].text
              : entry.text;
 }
+
+}  // namespace
 
 void merge_into(Value& base, Value later) {
   const bool is_command = base.kind == kSequence &&
                           (base.key == "command" || base.key == "entrypoint" || base.key == "test");
   const bool is_other_log =
       base.key == "logging" && later["driver"] && later["driver"].text != base["driver"].text;
-  if (!later && base.kind > kScalar) return;
-  if (later.kind != base.kind || later.kind <= kScalar || is_command || is_other_log) {
+  if (!later && base.kind > kScalar && !later.overrides) return;
+  if (base.key == "depends_on" && later.kind != base.kind) {
+    names_to_conditions(base);
+    names_to_conditions(later);
+  }
+  if (later.kind != base.kind || later.kind <= kScalar || is_command || is_other_log ||
+      later.overrides) {
     base = std::move(later);
     return;
   }
@@ -74,7 +113,9 @@ void merge_into(Value& base, Value later) {
     const auto same = std::ranges::find_if(base.children, [&](const Value& one) {
       return identity == (base.kind == kMapping ? one.key : override_key(base, one));
     });
-    if (same == base.children.end() || identity.empty())
+    if (!child && child.overrides)  // !reset
+      base.erase(child.key);
+    else if (same == base.children.end() || identity.empty())
       base.children.push_back(std::move(child));
     else if (base.kind == kMapping)
       merge_into(*same, std::move(child));
@@ -83,38 +124,44 @@ void merge_into(Value& base, Value later) {
   }
 }
 
-// Unlike env_file, `.env` may have "export", quotes, and comments at the end of a line.
-void add_dotenv(std::string_view text, Variables& variables) {
-  for (std::string_view line : split_nonempty(text, '\n')) {
-    line = trimmed(line);
-    if (line.starts_with("export ")) line.remove_prefix(7);
-    if (line.starts_with('#') || line.find('=') == line.npos) continue;
-    const std::string_view value = trimmed(cut_at(line, '=').second);
-    const bool has_quotes = value.starts_with('"') || value.starts_with('\'');
-    variables[std::string(trimmed(cut_at(line, '=').first))] =
-        has_quotes ? cut_at(value.substr(1), value[0]).first
-                   : trimmed(value.substr(0, value.find(" #")));
-  }
-}
-
-}  // namespace
-
-Status Project::add_file(std::string_view text, const std::string& file) {
+Result<Value> Project::parse(std::string_view text, const std::string& file) {
   ES_TRY(Value added, read_yaml(text, file));
   if (added.kind != kMapping)
     return added.make_error("a compose file must be a mapping with the key services");
   std::erase_if(added.children, [](const Value& one) { return one.key.starts_with("x-"); });
   ES_CHECK(interpolate(added, variables, warnings));
-  ES_CHECK(check_keys(added, "version name services* networks* volumes* secrets* configs*"));
+  ES_CHECK(check_section(added, "", warnings));
   for (const Value& section : added.children) {
     if (section.key.ends_with('s') && section && section.kind != kMapping)
       return section.make_error("must be a mapping");
   }
-  if (const Value& version = added["version"]; version && cut_at(version.text, '.').first != "3")
-    return version.make_error("stacks need version 3.x of the format, or no version");
   lists_to_mappings(added, 0);
+  return added;
+}
+
+Status Project::add_file(std::string_view text, const std::string& file) {
+  ES_TRY(Value added, read_with_imports(*this, text, file));
   merge_into(document, std::move(added));
   return {};
+}
+
+Status Project::add_variables(std::vector<std::string> paths) {
+  if (const std::string dotenv = directory + "/.env";
+      paths.empty() && os::exists(dotenv) && !os::exists(dotenv + "/."))
+    paths.push_back(dotenv);
+  Variables parsed;
+  for (const std::string& path : paths) {
+    ES_TRY(const std::string text, os::read_file(path, kMaxFileBytes));
+    ES_CHECK(parse_dotenv(text, path, variables, parsed, warnings));
+  }
+  variables.merge(parsed);
+  return {};
+}
+
+bool Project::is_for_swarm() const {
+  const auto has_deploy = [](const Value& service) { return service.find("deploy") != nullptr; };
+  return cut_at(document["version"].text, '.').first == "3" &&
+         std::ranges::any_of(document["services"].children, has_deploy);
 }
 
 std::string Project::absolute(const std::string& path) const {
@@ -153,13 +200,10 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
     return os::os_error("cannot find the working directory");
   project.directory = here;
   project.directory = project.absolute(paths.front() + "/..");
-  if (const std::string dotenv = project.directory + "/.env";
-      os::exists(dotenv) && !os::exists(dotenv + "/.")) {
-    ES_TRY(const std::string text, os::read_file(dotenv, kMaxFileBytes));
-    add_dotenv(text, project.variables);
-  }
   for (char** one = environ; *one != nullptr; ++one)
     project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
+  ES_CHECK(project.add_variables({}));
+  project.variables.emplace("COMPOSE_PROJECT_NAME", project.name);
   for (const std::string& path : paths) {
     ES_TRY(const std::string text, read_input(path, kMaxFileBytes + 1));
     ES_CHECK(project.add_file(text, path == "-" ? "standard input" : path));

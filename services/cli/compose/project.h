@@ -19,6 +19,15 @@ struct Project {
   // Parses a file and merges it into `document`. It overrides scalars and commands, and extends
   // mappings and other lists. `file` is its name in messages. Errors: kInvalid.
   Status add_file(std::string_view text, const std::string& file);
+  // Returns the interpolated document of a file, without what it includes and extends. Errors:
+  // kInvalid.
+  Result<Value> parse(std::string_view text, const std::string& file);
+  // Adds the variables that are not set yet from these files; if there are none, from `.env` in
+  // `directory`, if it exists. Errors: kInvalid, kNotFound, kIo.
+  Status add_variables(std::vector<std::string> paths);
+  // True if the files were written for `docker stack deploy`: they have version 3.x, and a service
+  // with the key deploy. Docker's client takes the lines of an env_file literally; Compose does not.
+  bool is_for_swarm() const;
 
   // Returns `path` as an absolute path without "~", "." and "..".
   std::string absolute(const std::string& path) const;
@@ -34,6 +43,8 @@ struct Project {
 // kInvalid, kNotFound, kIo.
 Result<Project> load_project(const std::vector<std::string>& paths, std::string name);
 
+// Merges a value of a later file into that of an earlier one (Compose specification, "Merge").
+void merge_into(Value& base, Value later);
 // Parses a YAML 1.1 boolean: true, yes, on, false, no, off. Null is false. Errors: kInvalid.
 Result<bool> bool_of(const Value& value);
 // True if the stack uses the object, but does not own it.

@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"
 
 namespace es::cli::compose {
@@ -48,15 +49,13 @@ Result<std::string> short_options(const Value& volume, std::string_view options)
   return fields;
 }
 
-Result<std::string> long_options(const Value& volume) {
-  ES_CHECK(check_keys(volume, "type source target read_only consistency bind* volume* tmpfs*"));
-  ES_CHECK(check_keys(volume["bind"], "propagation"));
-  ES_CHECK(check_keys(volume["volume"], "nocopy subpath"));
-  ES_CHECK(check_keys(volume["tmpfs"], "size mode"));
+Result<std::string> long_options(const Value& volume, std::vector<std::string>& warnings) {
+  ES_CHECK(check_section(volume, "services.volumes", warnings));
+  for (const std::string type : {"bind", "volume", "tmpfs"})
+    ES_CHECK(check_section(volume[type], "services.volumes." + type, warnings));
   ES_TRY(const bool is_read_only, bool_of(volume["read_only"]));
   ES_TRY(const bool has_no_copy, bool_of(volume["volume.nocopy"]));
   return csv_field("bind-propagation", volume["bind.propagation"].text) +
-         csv_field("volume-subpath", volume["volume.subpath"].text) +
          csv_field("tmpfs-size", volume["tmpfs.size"].text) +
          csv_field("tmpfs-mode", octal(volume["tmpfs.mode"])) + (is_read_only ? ",readonly" : "") +
          (has_no_copy ? ",volume-nocopy" : "");
@@ -65,8 +64,10 @@ Result<std::string> long_options(const Value& volume) {
 }  // namespace
 
 Status ServiceBuilder::read_port(const Value& value, const char* flag) {
+  // A port without an address is published at all addresses of both families.
+  if (value.text.starts_with("[::]:")) return set(flag, value.text.substr(5), value);
   if (value.kind != Value::Kind::kMapping) return read_text(value, flag);
-  ES_CHECK(check_keys(value, "target published protocol mode host_ip name app_protocol"));
+  ES_CHECK(check_section(value, "services.ports", project_.warnings));
   std::string fields = "protocol=tcp" + csv_field("address", value["host_ip"].text) +
                        csv_field("source", value["x-edgeswarm.source"].text);
   for (const char* key : {"target", "published", "protocol", "mode"})
@@ -75,10 +76,7 @@ Status ServiceBuilder::read_port(const Value& value, const char* flag) {
 }
 
 Status ServiceBuilder::read_network(const Value& value, const char* flag) {
-  ES_CHECK(check_keys(value, "aliases* ipv4_address ipv6_address"));
-  for (const char* key : {"ipv4_address", "ipv6_address"}) {
-    if (value[key]) project_.warnings.push_back(value[key].diagnostic("stacks ignore this key"));
-  }
+  ES_CHECK(check_section(value, "services.networks", project_.warnings));
   const auto definition = project_.find("networks", value.key, value);
   if (!definition.ok() && value.key != "default") return definition.error();
   const std::string name =
@@ -87,14 +85,17 @@ Status ServiceBuilder::read_network(const Value& value, const char* flag) {
     return value["aliases"].make_error("must be a list");
   std::string fields = "name=" + csv_field("name", name);
   for (const Value& alias : value["aliases"].children) fields += csv_field("alias", alias.text);
-  if (name != "host" && name != "none" && name != "bridge")
+  if (name != "host" && name != "none" && name != "bridge") {
     fields += csv_field("alias", service_.key);
+    for (const std::string& alias : other_names()) fields += csv_field("alias", alias);
+  }
   return set(flag, fields, value);
 }
 
 Status ServiceBuilder::read_file_reference(const Value& value, const char* flag) {
   const bool is_short = value.kind == Value::Kind::kScalar;
-  if (!is_short) ES_CHECK(check_keys(value, "source target uid gid mode"));
+  if (!is_short)
+    ES_CHECK(check_section(value, "services." + (flag + std::string("s")), project_.warnings));
   const std::string& source = is_short ? value.text : value["source"].text;
   ES_TRY(const Value* const definition,
          project_.find((flag + std::string("s")).c_str(), source, value));
@@ -108,12 +109,30 @@ Status ServiceBuilder::read_file_reference(const Value& value, const char* flag)
 Status ServiceBuilder::read_tmpfs(const Value& value, const char* flag) {
   const auto [target, options] = cut_at(value.text, ':');
   std::string fields = "type=tmpfs" + csv_field("target", target);
+  std::string flags = "o=nosuid,nodev";
+  bool has_exec = false;
+  bool has_owner = false;
   for (const std::string_view option : split_nonempty(options, ',')) {
-    if (option.starts_with("size=") || option.starts_with("mode="))
+    const std::string_view name = cut_at(option, '=').first;
+    if (name == "exec" || name == "noexec") {
+      has_exec = name == "exec";
+    } else if (name == "size" || name == "mode") {
       fields.append(",tmpfs-").append(option);
-    else
+      flags.append(",").append(option);
+    } else if (name == "uid" || name == "gid") {
+      has_owner = true;
+      flags.append(",").append(option);
+    } else if (name != "rw" && name != "nosuid" && name != "nodev" && name != "relatime") {
       project_.warnings.push_back(
           value.diagnostic("stacks ignore the option " + shortened(option)));
+    }
+  }
+  // A tmpfs mount has neither setting, but an anonymous volume of that type has. Images with
+  // s6-overlay run programs in /run.
+  if (has_exec || has_owner) {
+    fields = "type=volume,volume-nocopy,volume-opt=type=tmpfs,volume-opt=device=tmpfs" +
+             csv_field("volume-opt", has_exec ? flags : flags + ",noexec") +
+             csv_field("target", target);
   }
   return set(flag, fields, value);
 }
@@ -128,8 +147,8 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   const std::string type = value["type"]                      ? value["type"].text
                            : source.find_first_of("./~") == 0 ? "bind"
                                                               : "volume";
-  ES_TRY(const std::string options,
-         is_short ? short_options(value, cut_at(rest, ':').second) : long_options(value));
+  ES_TRY(const std::string options, is_short ? short_options(value, cut_at(rest, ':').second)
+                                             : long_options(value, project_.warnings));
   ES_TRY(const std::string from, source_fields(type, source, value));
   return set(flag,
              "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,

@@ -3,37 +3,20 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/task_settings.h"
 #include "services/cli/client/document.h"
+#include "services/cli/compose/keys.h"
 #include "services/cli/spec/flag.h"
 
 namespace es::cli::compose {
 
-namespace {
-
-// Docker ignores these keys, too. The last three are from the Compose specification.
-constexpr std::string_view kIgnoredKeys =
-    "build cgroup_parent cgroupns_mode container_name depends_on devices domainname expose "
-    "external_links ipc links mac_address network_mode pid privileged security_opt shm_size "
-    "userns_mode isolation develop platform pull_policy";
-
-constexpr std::pair<std::string_view, std::string_view> kForbiddenKeys[] = {
-    {"cpu_quota cpu_shares cpus cpuset mem_limit mem_reservation memswap_limit pids_limit",
-     "use deploy.resources"},
-    {"extends", "use YAML anchors, or several files"},
-    {"volume_driver volumes_from", "define a volume below the top-level key volumes"},
-    {"credential_spec", "it applies only to Windows containers"}};
-
-bool has_word(std::string_view words, const std::string& word) {
-  return std::ranges::count(split_nonempty(words, ' '), word) > 0;
-}
-
-}  // namespace
-
 // The rules apply in this order.
 const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"image", &B::read_image},
+    {"build", &B::read_build},
     {"command", &B::read_words, "Args"},
     {"entrypoint", &B::read_words, "Command"},
+    {"uts", &B::read_uts, "hostname"},
     {"hostname", &B::read_text, "hostname"},
     {"user", &B::read_text, "user"},
     {"working_dir", &B::read_text, "workdir"},
@@ -46,10 +29,19 @@ const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"oom_score_adj", &B::read_text, "oom-score-adj"},
     {"cap_drop", &B::read_text, "cap-drop", kEachItem},
     {"cap_add", &B::read_text, "cap-add", kEachItem},
-    {"group_add", &B::read_text, "group", kEachItem},
-    {"env_file", &B::read_path, "env-file", kEachItem},
+    {"env_file", &B::read_variable_file, "env", kEachItem},
     {"environment", &B::read_variable, "env", kEachMember},
+    {"label_file", &B::read_variable_file, "container-label", kEachItem},
     {"labels", &B::read_pair, "container-label", kEachMember},
+    {"labels", &B::read_balena_label, "mount", kEachMember},
+    {"devices", &B::read_device, kDevicesLabel, kEachItem},
+    {"device_cgroup_rules", &B::read_setting, kDeviceRulesLabel, kEachItem},
+    {"group_add", &B::read_group, kGroupAddLabel, kEachItem},
+    {"security_opt", &B::read_setting, kSecurityOptLabel, kEachItem},
+    {"privileged", &B::read_privileged, kPrivilegedLabel},
+    {"pid", &B::read_setting, kPidLabel},
+    {"ipc", &B::read_setting, kIpcLabel},
+    {"shm_size", &B::read_setting, kShmSizeLabel},
     {"sysctls", &B::read_pair, "sysctl", kEachMember},
     {"ulimits", &B::read_ulimit, "ulimit", kEachMember},
     {"extra_hosts", &B::read_host, "host", kEachChild},
@@ -72,7 +64,13 @@ const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"tmpfs", &B::read_tmpfs, "mount", kEachItem},  // a volume at the same path replaces it
     {"volumes", &B::read_volume, "mount", kEachItem},
     {"restart", &B::read_restart},
+    {"cpu_quota", &B::read_cpu_quota},
+    {"cpus", &B::read_limit, "limit-cpu"},
+    {"mem_limit", &B::read_limit, "limit-memory"},
+    {"mem_reservation", &B::read_limit, "reserve-memory"},
+    {"pids_limit", &B::read_limit, "limit-pids"},
     {"deploy.mode", &B::read_text, "mode"},
+    {"scale", &B::read_text, "replicas"},
     {"deploy.replicas", &B::read_text, "replicas"},
     {"deploy.endpoint_mode", &B::read_text, "endpoint-mode"},
     {"deploy.labels", &B::read_pair, "label", kEachMember},
@@ -105,9 +103,9 @@ const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
 };
 
 Result<Json> ServiceBuilder::build() {
-  ES_CHECK(check(service_, ""));
-  if (!service_["image"])
-    return service_.make_error("the key image is missing; stacks do not build images");
+  ES_CHECK(check(service_, "services"));
+  if (!service_["image"] && !service_["build"])
+    return service_.make_error("the key image is missing");
   spec_["Name"] = project_.name + "_" + service_.key;
   spec_["Mode"]["Replicated"] = Json::object();
   spec_["EndpointSpec"] = Json::object();
@@ -122,38 +120,35 @@ Result<Json> ServiceBuilder::build() {
     for (const Value& one : is_one ? std::span(&value, 1) : value.children)
       ES_CHECK((this->*rule.read)(one, rule.flag));
   }
-  if (service_["networks"].children.empty()) {
+  ES_TRY(const std::string predefined, predefined_network());
+  if (!predefined.empty()) {
+    ES_CHECK(set("network", predefined, service_));
+    if (!service_["ports"].children.empty()) {
+      spec_["EndpointSpec"].erase("Ports");
+      project_.warnings.push_back(service_["ports"].diagnostic(
+          "as in Docker, nothing is published with network_mode " + predefined));
+    }
+  } else if (service_["networks"].children.empty()) {
     Value default_network;
     default_network.key = "default";
     ES_CHECK(read_network(default_network, "network"));
   }
-  spec_["Labels"][kImageLabel] = service_["image"].text;
+  escape_templates();
+  if (service_["image"]) spec_["Labels"][kImageLabel] = service_["image"].text;
   spec_["Labels"][kStackLabel] = project_.name;
   container()["Labels"][kStackLabel] = project_.name;
   sort_lists();
   return std::move(spec_);
 }
 
-Status ServiceBuilder::check(const Value& map, const std::string& prefix) {
-  if (map && map.kind != Value::Kind::kMapping) return map.make_error("must be a mapping");
-  std::vector<std::string> known;
-  for (const Rule& rule : kRules) {
-    if (rule.key.starts_with(prefix))
-      known.emplace_back(cut_at(rule.key.substr(prefix.size()), '.').first);
-  }
+Status ServiceBuilder::check(const Value& map, const std::string& section) {
+  ES_CHECK(check_section(map, section, project_.warnings));
   for (const Value& child : map.children) {
-    const std::string key = prefix + child.key;
-    for (const auto& [keys, advice] : kForbiddenKeys) {
-      if (has_word(keys, key))
-        return child.make_error("stacks do not allow this key; " + std::string(advice));
-    }
-    if (child.key.starts_with("x-")) continue;
-    if (has_word(kIgnoredKeys, key))
-      project_.warnings.push_back(child.diagnostic("stacks ignore this key"));
-    else if (std::ranges::count(known, child.key) == 0)
-      return unknown_key(child, known);
-    else if (std::ranges::count(kRules, key, &Rule::key) == 0)
-      ES_CHECK(check(child, key + "."));
+    // The reader of a rule checks the keys below that of the rule.
+    const std::string inner = section + "." + child.key;
+    const std::string prefix = std::string(cut_at(inner, '.').second) + ".";
+    const auto is_below = [&](const Rule& rule) { return rule.key.starts_with(prefix); };
+    if (std::ranges::any_of(kRules, is_below)) ES_CHECK(check(child, inner));
   }
   return {};
 }

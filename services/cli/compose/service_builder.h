@@ -14,6 +14,9 @@ namespace es::cli::compose {
 using json::Json;
 
 constexpr const char* kImageLabel = "com.docker.stack.image";  // as the file names it
+// The member of the specification of a service with the key `build`: the names that its image may
+// have, or none if the file names it. It is only for choose_built_images(), not for the daemon.
+constexpr const char* kBuiltImagesMember = "BuiltImages";
 
 // Converts a mapping of scalars to a JSON object of strings. Errors: kInvalid.
 Result<Json> object_of(const Value& map);
@@ -41,7 +44,7 @@ class ServiceBuilder {
   };
   static const Rule kRules[];
 
-  Status check(const Value& map, const std::string& prefix);
+  Status check(const Value& map, const std::string& section);
   void sort_lists();
   Json& container();
   Status set(std::string_view flag, const std::string& text, const Value& from);
@@ -61,6 +64,22 @@ class ServiceBuilder {
   Status read_ulimit(const Value& value, const char* flag);
   Status read_preference(const Value& value, const char* flag);
   Status read_resource(const Value& value, const char* flag);
+  // service_translations.cpp
+  Status read_setting(const Value& value, const char* label);
+  Status read_privileged(const Value& value, const char* label);
+  Status read_device(const Value& value, const char* label);
+  Status read_group(const Value& value, const char* label);
+  Status read_limit(const Value& value, const char* flag);
+  Status read_cpu_quota(const Value& value, const char* flag);
+  Status read_uts(const Value& value, const char* flag);
+  Status read_build(const Value& value, const char* flag);
+  Status read_variable_file(const Value& value, const char* flag);
+  Status read_balena_label(const Value& value, const char* flag);
+  Status add_setting(const char* label, const std::string& text, const Value& from);
+  // Returns "host" or "none" for the key network_mode; empty if the service is in other networks.
+  Result<std::string> predefined_network() const;
+  std::vector<std::string> other_names() const;  // by container_name, and by the links of others
+  void escape_templates();
   // service_attachments.cpp
   Status read_port(const Value& value, const char* flag);
   Status read_network(const Value& value, const char* flag);

@@ -3,6 +3,7 @@
 #include "core/base/text.h"
 #include "services/cli/args/image_name.h"
 #include "services/cli/args/values.h"
+#include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"
 
 namespace es::cli::compose {
@@ -94,15 +95,18 @@ Status ServiceBuilder::read_health_test(const Value& value, const char* flag) {
   return {};
 }
 
-// Docker reports this key as ignored, but applies it, except for "no".
+// Docker's client applies this key too, except for "no".
 Status ServiceBuilder::read_restart(const Value& value, const char*) {
   const auto [when, attempts] = cut_at(value.text, ':');
-  if (when == "always" || when == "unless-stopped") return {};
-  if (when != "on-failure" || service_["deploy.restart_policy"]) {
+  if (when.empty() || when == "always" || when == "unless-stopped") return {};
+  if (service_["deploy.restart_policy"]) {
     project_.warnings.push_back(
         value.diagnostic("stacks ignore this value; use deploy.restart_policy"));
     return {};
   }
+  if (when == "no" || when == "false") return set("restart-condition", "none", value);
+  if (when != "on-failure")
+    return value.make_error("must be no, always, unless-stopped or on-failure[:ATTEMPTS]");
   ES_CHECK(set("restart-condition", "on-failure", value));
   return attempts.empty() ? Status() : set("restart-max-attempts", std::string(attempts), value);
 }
@@ -119,18 +123,19 @@ Status ServiceBuilder::read_host(const Value& value, const char* flag) {
 
 Status ServiceBuilder::read_ulimit(const Value& value, const char* flag) {
   if (value.kind != Value::Kind::kMapping) return read_pair(value, flag);
-  ES_CHECK(check_keys(value, "soft hard"));
+  ES_CHECK(check_section(value, "services.ulimits", project_.warnings));
   return set(flag, value.key + "=" + value["soft"].text + ":" + value["hard"].text, value);
 }
 
 Status ServiceBuilder::read_preference(const Value& value, const char* flag) {
-  ES_CHECK(check_keys(value, "spread"));
+  ES_CHECK(check_section(value, "services.deploy.placement.preferences", project_.warnings));
   return set(flag, "spread=" + value["spread"].text, value);
 }
 
 Status ServiceBuilder::read_resource(const Value& value, const char* flag) {
   const Value& discrete = value["discrete_resource_spec"];
-  ES_CHECK(check_keys(value, "discrete_resource_spec*"));
+  ES_CHECK(check_section(value, "services.deploy.resources.reservations.generic_resources",
+                         project_.warnings));
   ES_CHECK(check_keys(discrete, "kind value"));
   return set(flag, discrete["kind"].text + "=" + discrete["value"].text, value);
 }

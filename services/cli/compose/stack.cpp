@@ -7,6 +7,8 @@
 #include "core/base/base64.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/client/document.h"
+#include "services/cli/compose/keys.h"
+#include "services/cli/compose/profiles.h"
 
 namespace es::cli::compose {
 
@@ -24,16 +26,22 @@ Status check_service_name(const Value& service, const std::string& name) {
       "the name of a service can have at most 63 letters, digits, '-' and '_'");
 }
 
-Result<Json> network_spec(const Project& project, const Value& network) {
-  ES_CHECK(check_keys(
-      network, "name external* labels* driver driver_opts* attachable internal enable_ipv6 ipam*"));
-  ES_CHECK(check_keys(network["ipam"], "driver config*"));
+Result<Json> network_spec(Project& project, const Value& network) {
+  ES_CHECK(check_section(network, "networks", project.warnings));
+  ES_CHECK(check_section(network["ipam"], "networks.ipam", project.warnings));
   Json spec;
   if (is_external(network)) return spec;
   spec["Name"] = project.name_of(network);
-  spec["Driver"] = network["driver"] ? network["driver"].text : "overlay";
+  const std::string& driver = network["driver"].text;
+  spec["Driver"] = driver.empty() || driver == "bridge" || driver == "default" ? "overlay" : driver;
   ES_TRY(spec["Labels"], labels_of(project, network));
   ES_TRY(spec["Options"], object_of(network["driver_opts"]));
+  for (const Value& option : network["driver_opts"].children) {
+    if (!option.key.starts_with("com.docker.network.bridge.")) continue;
+    spec["Options"].erase(option.key);
+    project.warnings.push_back(
+        option.diagnostic("stacks ignore this key; an overlay has no bridge"));
+  }
   for (const auto& [key, member] : {std::pair("attachable", "Attachable"),
                                     {"internal", "Internal"},
                                     {"enable_ipv6", "EnableIPv6"}}) {
@@ -41,7 +49,7 @@ Result<Json> network_spec(const Project& project, const Value& network) {
   }
   spec["IPAM"]["Driver"] = network["ipam.driver"].text;
   for (const Value& range : network["ipam.config"].children) {
-    ES_CHECK(check_keys(range, "subnet ip_range gateway"));
+    ES_CHECK(check_section(range, "networks.ipam.config", project.warnings));
     Json& out = spec["IPAM"]["Config"].emplace_back();
     for (const auto& [key, member] :
          {std::pair("subnet", "Subnet"), {"ip_range", "IPRange"}, {"gateway", "Gateway"}})
@@ -62,7 +70,6 @@ Result<std::string> content_of(const Project& project, const Value& file) {
 }
 
 Result<Json> file_spec(const Project& project, const Value& file) {
-  ES_CHECK(check_keys(file, "name external* labels* file environment content template_driver"));
   Json spec;
   if (is_external(file)) return spec;
   const auto content = content_of(project, file);
@@ -75,7 +82,7 @@ Result<Json> file_spec(const Project& project, const Value& file) {
 }
 
 // Adds only the networks that a service uses.
-Status add_networks(const Project& project, const std::vector<StackObject>& services,
+Status add_networks(Project& project, const std::vector<StackObject>& services,
                     std::vector<StackObject>& objects) {
   std::set<std::string> used;
   for (const StackObject& service : services) {
@@ -96,11 +103,12 @@ Status add_networks(const Project& project, const std::vector<StackObject>& serv
 }  // namespace
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
+  ES_CHECK(apply_profiles(project));
   const Value& document = project.document;
   if (document["services"].children.empty())
     return document.make_error("the stack has no services");
   for (const Value& volume : document["volumes"].children)
-    ES_CHECK(check_keys(volume, "name external* labels* driver driver_opts*"));
+    ES_CHECK(check_section(volume, "volumes", project.warnings));
   std::vector<StackObject> services;
   for (const Value& service : document["services"].children) {
     const std::string name = project.name + "_" + service.key;
@@ -112,6 +120,7 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
   ES_CHECK(add_networks(project, services, objects));
   for (const std::string kind : {"secret", "config"}) {
     for (const Value& file : document[kind + "s"].children) {
+      ES_CHECK(check_section(file, kind + "s", project.warnings));
       ES_TRY(Json spec, file_spec(project, file));
       objects.push_back({kind, project.name_of(file), file.diagnostic(""), std::move(spec)});
     }

@@ -96,12 +96,19 @@ class YamlReader {
       return {};
     }
     const std::string tag = text_from(event_.data.scalar.tag);
-    if (tag.starts_with('!')) return make_error("the tag " + shortened(tag) + " is not supported");
+    value.overrides = tag == "!override" || tag == "!reset";
+    if (tag.starts_with('!') && !value.overrides)
+      return make_error("the tag " + shortened(tag) + " is not supported");
     value.file = file_;
     value.line = static_cast<uint32_t>(event_.start_mark.line + 1);
     if (event_.type == YAML_SCALAR_EVENT) read_scalar(value, tag);
     ES_CHECK(charge_size(value, depth));
     if (event_.type != YAML_SCALAR_EVENT) ES_CHECK(read_children(value, depth + 1));
+    if (tag == "!reset") {
+      value.kind = kNull;
+      value.text.clear();
+      value.children.clear();
+    }
     if (anchor.empty()) return {};
     ES_CHECK(charge_size(value, depth));
     anchors_[anchor] = value;
@@ -204,6 +211,16 @@ void write_children(const Value& value, const std::string& indent, std::string& 
 const Value* Value::find(std::string_view name) const {
   const auto found = std::ranges::find(children, name, &Value::key);
   return kind == kMapping && found != children.end() ? &*found : nullptr;
+}
+
+Value* Value::find(std::string_view name) {
+  const auto found = std::ranges::find(children, name, &Value::key);
+  return kind == kMapping && found != children.end() ? &*found : nullptr;
+}
+
+void Value::erase(std::string_view name) {
+  if (const Value* const child = find(name))
+    children.erase(children.begin() + (child - children.data()));
 }
 
 const Value& Value::operator[](std::string_view names) const {

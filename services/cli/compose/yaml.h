@@ -21,6 +21,7 @@ struct Value {
 
   Kind kind = Kind::kNull;
   bool is_quoted = false;
+  bool overrides = false;  // it has the tag !override, or is null because of !reset
   uint32_t line = 0;
   std::shared_ptr<const std::string> file;
   std::string key;   // in the parent mapping
@@ -31,6 +32,9 @@ struct Value {
   explicit operator bool() const { return kind != Kind::kNull; }
   // Returns the child with this key, or null if there is none or this is not a mapping.
   const Value* find(std::string_view name) const;
+  Value* find(std::string_view name);
+  // Removes the child with this key, if this is a mapping that has one.
+  void erase(std::string_view name);
   // Looks up a dotted path such as "deploy.mode". A missing value has the kind kNull.
   const Value& operator[](std::string_view names) const;
 

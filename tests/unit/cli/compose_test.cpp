@@ -28,6 +28,7 @@ std::string web_with(const std::string& line) {
 TEST_CASE("variables have defaults, alternatives and errors") {
   for (const auto& [text, expected] : {std::pair("$SET${SET}$$SET", "11$SET"),
                                        {"${NONE}", ""},
+                                       {"$(date) $1 a$", "$(date) $1 a$"},
                                        {"${EMPTY:-a}${EMPTY-b}${NONE-c}", "ac"},
                                        {"${EMPTY:+a}${EMPTY+b}${NONE+c}", "b"},
                                        {"${NONE:-${ALSO:-${SET}}}", "1"},
@@ -59,8 +60,7 @@ TEST_CASE("an error names the file, the line and the key") {
        {std::pair(
             "enviroment: {}",
             "services.web.enviroment: stacks do not have this key; did you mean environment?"),
-        {"mem_limit: 1g",
-         "services.web.mem_limit: stacks do not allow this key; use deploy.resources"},
+        {"volumes_from: [a]", "services.web.volumes_from: stacks do not allow this key; define"},
         {"user: ${NONE:?ask Anna}", "services.web.user: the variable NONE must be set"},
         {"user: ${", "services.web.user: invalid use of $"},
         {"init: perhaps", "services.web.init: must be true or false"},

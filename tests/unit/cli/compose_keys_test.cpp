@@ -1,0 +1,209 @@
+// The keys of Compose that Swarm does not have. docs/compose-keys.md is made from the table of
+// keys; ES_REWRITE=1 updates it.
+
+#include <doctest.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+#include "core/base/text.h"
+#include "services/cli/client/document.h"
+#include "services/cli/compose/dotenv.h"
+#include "services/cli/compose/keys.h"
+#include "services/cli/compose/stack.h"
+
+namespace es::cli::compose {
+
+namespace {
+
+// The value at `pointer` in the last service, or the error.
+std::string last_service(Project& project, const std::string& text, const std::string& pointer) {
+  if (const Status added = project.add_file(text, "f"); !added.ok()) return added.error().message;
+  const auto objects = plan_stack(project);
+  if (!objects.ok()) return objects.error().message;
+  return value_at(objects->back().spec, pointer.c_str()).dump();
+}
+
+std::string translated(const std::string& keys, const std::string& pointer) {
+  Project project{"s", "/My Project", {}, {}, {}};
+  return last_service(project,
+                      "services:\n  db: {image: d, links: ['web:www'], network_mode: none}\n"
+                      "  web: {" +
+                          keys + "}",
+                      pointer);
+}
+
+std::string page_of_keys() {
+  std::string page =
+      "# Keys of Compose files\n\n"
+      "`tests/unit/cli/compose_keys_test.cpp` makes this page from the table that `stack deploy` "
+      "uses.\nA *translated* key becomes the nearest setting of a service. An *ignored* key causes "
+      "a warning.\nA *refused* key, like an unknown one, is an error. Keys that begin with `x-` "
+      "are free.\n[Compose files](compose-files.md) describes the translations.\n";
+  constexpr const char* kWords[] = {"supported", "translated", "ignored", "refused"};
+  std::string section = "?";
+  for (const KeyGroup& group : key_groups()) {
+    if (std::exchange(section, group.section) != group.section) {
+      page += "\n## " + (section.empty() ? "Top level" : "`" + section + "`") +
+              "\n\n| Keys | In a stack | Note |\n|---|---|---|\n";
+    }
+    std::vector<std::string> keys;
+    for (const std::string_view key : split_nonempty(group.keys, ' '))
+      keys.push_back("`" + std::string(cut_at(key, '*').first) + "`");
+    page += "| " + joined_with(keys, ", ") + " | " + kWords[static_cast<int>(group.support)] +
+            " | " + group.note + " |\n";
+  }
+  return page;
+}
+
+TEST_CASE("docs/compose-keys.md is current") {
+  constexpr const char* kPage = "docs/compose-keys.md";
+  if (std::getenv("ES_REWRITE") != nullptr) std::ofstream(kPage) << page_of_keys();
+  std::stringstream stored;
+  stored << std::ifstream(kPage).rdbuf();
+  CHECK_MESSAGE(stored.str() == page_of_keys(), "the page differs; ES_REWRITE=1 updates it");
+}
+
+TEST_CASE("an ignored key warns, a refused key fails, and no value of a key crashes") {
+  for (const KeyGroup& group : key_groups()) {
+    if (std::string_view(group.section) != "services") continue;
+    for (const std::string_view word : split_nonempty(group.keys, ' ')) {
+      const std::string key(cut_at(word, '*').first);
+      CAPTURE(key);
+      for (const char* shape : {"a", "''", "[a]", "[~]", "[[a]]", "[{}]", "{a: {b: []}}"}) {
+        Project project{"s", "/none", {}, {}, {}};
+        const std::string result =
+            last_service(project, "services: {web: {image: a, " + key + ": " + shape + "}}", "");
+        CHECK((result.find("do not allow") != result.npos) == (group.support == Support::kRefused));
+        if (group.support == Support::kIgnored) CHECK(project.warnings.size() == 1);
+      }
+    }
+  }
+}
+
+TEST_CASE("keys become container labels") {
+  struct Case {
+    const char* keys;
+    const char* label;
+    const char* expected;
+  };
+  for (const Case& one : {
+           Case{"devices: ['/dev/a:/dev/b:r', {source: /dev/c, permissions: rw}, v.com/c=n]",
+                "devices", R"("/dev/a:/dev/b:r,/dev/c:rw,v.com/c=n")"},
+           Case{"device_cgroup_rules: ['c 189:* rwm']", "device-cgroup-rules", R"("c 189:* rwm")"},
+           Case{"group_add: [dialout, 20, gpio]", "group-add", R"("dialout,gpio")"},
+           Case{"privileged: yes", "privileged", R"("true")"},
+           Case{"privileged: false", "privileged", "null"},
+           Case{"pid: host", "pid", R"("host")"},
+           Case{"ipc: host", "ipc", R"("host")"},
+           Case{"shm_size: 1gb", "shm-size", R"("1gb")"},
+           Case{"security_opt: ['seccomp:unconfined']", "security-opt", R"("seccomp:unconfined")"},
+       }) {
+    CHECK(translated("image: a, " + std::string(one.keys),
+                     "/TaskTemplate/ContainerSpec/Labels/edgeswarm." + std::string(one.label)) ==
+          one.expected);
+  }
+}
+
+TEST_CASE("keys become other settings of the task") {
+  struct Case {
+    const char* keys;
+    const char* pointer;
+    const char* expected;
+  };
+  for (const Case& one : {
+           Case{"mem_limit: 1k", "/Resources/Limits/MemoryBytes", "1024"},
+           Case{"mem_reservation: 2k", "/Resources/Reservations/MemoryBytes", "2048"},
+           Case{"cpus: 0.5", "/Resources/Limits/NanoCPUs", "500000000"},
+           Case{"cpu_quota: 25000", "/Resources/Limits/NanoCPUs", "250000000"},
+           Case{"pids_limit: -1", "/Resources", "null"},
+           Case{"restart: 'no'", "/RestartPolicy/Condition", R"("none")"},
+           Case{"container_name: site", "/Networks/0/Aliases", R"(["web","site","www"])"},
+           Case{"network_mode: host, ports: [80]", "/Networks", R"([{"Target":"host"}])"},
+           Case{"network_mode: 'service:db'", "/Networks/0/Target", R"("none")"},
+           Case{"network_mode: bridge", "/Networks/0/Target", R"("s_default")"},
+           Case{"tmpfs: '/run:exec,size=1m'",
+                "/ContainerSpec/Mounts/0/VolumeOptions/DriverConfig/Options/o",
+                R"("nosuid,nodev,size=1m")"},
+           Case{"labels: {io.balena.features.dbus: 1}", "/ContainerSpec/Mounts/0/Target",
+                R"("/host/run/dbus")"},
+           Case{"environment: ['A={{ value }} {{.Task.Slot}}']", "/ContainerSpec/Env/0",
+                R"("A={{\"{{\"}} value }} {{.Task.Slot}}")"},
+           Case{"env_file: [{path: none, required: false}]", "/ContainerSpec/Env", "null"},
+       }) {
+    CHECK(translated("image: a, " + std::string(one.keys),
+                     "/TaskTemplate" + std::string(one.pointer)) == one.expected);
+  }
+  CHECK(translated("build: .", "/BuiltImages") ==
+        R"(["s-web:latest","myproject-web:latest","s_web:latest","myproject_web:latest"])");
+}
+
+TEST_CASE("what cannot be translated is refused at its key") {
+  for (const auto& [keys, expected] :
+       {std::pair("devices: [ttyUSB0]", "services.web.devices: write a device as"),
+        {"pid: 'service:db'", "services.web.pid: use host"},
+        {"network_mode: 'container:x'", "cannot share a network namespace"},
+        {"network_mode: host, networks: [default]", "cannot also have the key networks"},
+        {"extends: web", "this is a cycle"},
+        {"extends: other", "no service \"other\""},
+        {"env_file: none", "services.web.env_file: "}}) {
+    const std::string error = translated("image: a, " + std::string(keys), "");
+    CHECK_MESSAGE(error.find(expected) != error.npos, error);
+  }
+}
+
+TEST_CASE("profiles select services") {
+  const std::string text = "services: {a: {image: a}, b: {image: b, profiles: [x, y]}}";
+  for (const auto& [enabled, last] :
+       {std::pair("", R"("s_a")"), {"z", R"("s_a")"}, {"z,y", R"("s_b")"}, {"*", R"("s_b")"}}) {
+    Project project{"s", "/", {{"COMPOSE_PROFILES", enabled}}, {}, {}};
+    CHECK(last_service(project, text, "/Name") == last);
+  }
+}
+
+TEST_CASE("a file of variables has quotes, comments and references") {
+  Variables parsed;
+  std::vector<std::string> warnings;
+  const char* const text =
+      "# a=1\nexport A=\"a b\" # c\r\nB=${V}x # c\nC='$V'\nD=\"x\\ny\\\"\\$V\"\nE: e\nF=a#b\n"
+      "G=$A\nH=\"1\n2\"\nI=\nV\nW";
+  REQUIRE(parse_dotenv(text, "f", {{"V", "v"}}, parsed, warnings).ok());
+  const Variables expected{{"A", "a b"}, {"B", "vx"},  {"C", "$V"},  {"D", "x\ny\"$V"},
+                           {"E", "e"},   {"F", "a#b"}, {"G", "a b"}, {"H", "1\n2"},
+                           {"I", ""},    {"V", "v"}};
+  CHECK(parsed == expected);
+  CHECK(parse_dotenv("\nA='b", "f", {}, parsed, warnings).error().message ==
+        "f:2: a closing quote is missing");
+}
+
+TEST_CASE("included and extended files have their own directories") {
+  std::string directory = std::filesystem::temp_directory_path() / "compose-XXXXXX";
+  REQUIRE(mkdtemp(directory.data()) != nullptr);
+  std::filesystem::create_directory(directory + "/sub");
+  std::ofstream(directory + "/sub/.env") << "V=inner\nW=w\n";
+  std::ofstream(directory + "/sub/in.yaml") << "services: {in: {image: $V$W, volumes: [./d:/d]}}";
+  std::ofstream(directory + "/sub/loop.yaml") << "include: [loop.yaml]";
+  std::ofstream(directory + "/sub/base.yaml")
+      << "services: {b: {image: b, env_file: .env, devices: ['/dev/a:/dev/x'], user: u, dns: a}}";
+  Project project{"s", directory, {{"V", "outer"}}, {}, {}};
+  REQUIRE(project
+              .add_file("include: [sub/in.yaml]\nservices: {web: {extends: {file: sub/base.yaml, "
+                        "service: b}, devices: ['/dev/b:/dev/x'], user: !reset ~, dns: [b]}}",
+                        "f")
+              .ok());
+  const Value& services = project.document["services"];
+  CHECK(services["in.image"].text == "outerw");
+  CHECK(services["in.volumes"].children.at(0).text == "./sub/./d:/d");
+  CHECK(services["web.env_file"].children.at(0).text == "./sub/.env");
+  CHECK(services["web.devices"].children.at(0).text == "/dev/b:/dev/x");
+  CHECK(services["web.dns"].children.size() == 2);
+  CHECK(services["web"].find("user") == nullptr);
+  CHECK(last_service(project, "include: [sub/loop.yaml]", "").ends_with("16 levels deep"));
+  std::filesystem::remove_all(directory);
+}
+
+}  // namespace
+
+}  // namespace es::cli::compose
