@@ -151,8 +151,8 @@ void resolve_name(const CallPtr& call) {
 }
 
 // Clients ask this before they create a service. They pin the digest, and take the platforms. With
-// ?loaded=1, only an image that a user has loaded on this node counts; with ?loaded=anywhere, one on
-// any node.
+// ?loaded=1, only an image that a user has loaded on this node counts; with ?loaded=anywhere, one
+// on any node.
 void inspect_distribution(const CallPtr& call) {
   const auto own = find_own_image(*call, call->argument(0));
   if (call->flag("loaded") && call->query("loaded") != "anywhere") {

@@ -26,7 +26,7 @@ struct Project {
   // `directory`, if it exists. Errors: kInvalid, kNotFound, kIo.
   Status add_variables(std::vector<std::string> paths);
   // True if the files were written for `docker stack deploy`: they have version 3.x, and a service
-  // with the key deploy. Docker's client takes the lines of an env_file literally; Compose does not.
+  // with the key deploy. Unlike Compose, Docker's client takes an env_file literally.
   bool is_for_swarm() const;
 
   // Returns `path` as an absolute path without "~", "." and "..".
