@@ -12,6 +12,7 @@
 #include "core/base/shared.h"
 #include "core/base/time.h"
 #include "core/model/endpoint.h"
+#include "core/model/feature_level.h"
 #include "core/model/meta.h"
 #include "core/model/task_spec.h"
 
@@ -129,14 +130,41 @@ struct UpdateStatus {
   bool operator==(const UpdateStatus&) const = default;
 };
 
-// A job runs once per iteration; every update of its service starts the next one.
+// Consecutive due times of a schedule, including both ends.
+struct DueTimes {
+  // If a clock shows this much less than `last`, the clock that recorded it was wrong, or this one
+  // is. Waiting for `last` could then stop the schedule for years. Vixie cron has the same limit.
+  static constexpr Duration kMaxClockLead = hours(3);
+
+  WallTime first;
+  WallTime last;
+
+  // Returns true if `due` is one of these times, and a clock that shows `now` should trust them.
+  bool covers(WallTime due, WallTime now) const {
+    return first <= due && due <= last && last - now <= kMaxClockLead;
+  }
+
+  static constexpr auto fields() {
+    return field_list(field(1, "First", &DueTimes::first), field(2, "Last", &DueTimes::last));
+  }
+  bool operator==(const DueTimes&) const = default;
+};
+
+// A job runs once per iteration. Without a schedule, every update of its service starts the next
+// one.
 struct JobStatus {
   Version iteration;
   WallTime last_execution;
+  bool is_idle = false;  // no slot begins before the next iteration
+  // The due times that were run or skipped. The last element follows the leader's clock; the others
+  // are from before a jump of the clock or an outage.
+  std::vector<DueTimes> handled = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "JobIteration", &JobStatus::iteration),
-                      field(2, "LastExecution", &JobStatus::last_execution));
+                      field(2, "LastExecution", &JobStatus::last_execution),
+                      field(3, "Idle", &JobStatus::is_idle, since(kHardwareLevel)),
+                      field(4, "Handled", &JobStatus::handled, since(kHardwareLevel)));
   }
   bool operator==(const JobStatus&) const = default;
 };

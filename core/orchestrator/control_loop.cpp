@@ -11,6 +11,7 @@
 #include "core/orchestrator/reconnect.h"
 #include "core/orchestrator/restart.h"
 #include "core/orchestrator/round.h"
+#include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/updater.h"
 #include "core/orchestrator/volume_inventory.h"
 #include "core/orchestrator/work_queue.h"
@@ -26,6 +27,7 @@ struct ControlLoop::Impl {
   WorkQueue<ServiceId> services;
   WorkQueue<NodeId> nodes;
   std::set<ServiceId> global_services;             // they depend on every node
+  std::set<ServiceId> scheduled_jobs;              // they depend on the wall clock
   std::vector<RestartDecision> restart_decisions;  // of the last run
   std::set<std::string> names_of_removed;  // a new service with such a name may wait for its tasks
   bool started = false;
@@ -85,6 +87,12 @@ struct ControlLoop::Impl {
       enforce_on_service(round, restarts, id);
       reconcile_mode(round, *service);
     }
+    if (const auto schedule = service ? schedule_of(service->spec) : std::nullopt) {
+      scheduled_jobs.insert(id);
+      if (start_due_run(round, id, *schedule)) reconcile_mode(round, *service);
+    } else {
+      scheduled_jobs.erase(id);
+    }
     if (service && is_global(*service))
       global_services.insert(id);
     else
@@ -124,6 +132,8 @@ std::vector<RestartDecision> ControlLoop::take_restart_decisions() {
 void ControlLoop::on_event(const state::Event& event) {
   std::visit([&](const auto& altered) { impl_->track(altered); }, event);
 }
+
+bool ControlLoop::has_scheduled_jobs() const { return !impl_->scheduled_jobs.empty(); }
 
 void ControlLoop::resync() { impl_->needs_resync = true; }
 

@@ -39,9 +39,11 @@ class ControlLoop {
   void on_event(const state::Event& event);
   // Makes the next run check everything, like the first one. Call this after a change was refused.
   void resync();
+  // If true, call resync() also when the wall clock has jumped.
+  bool has_scheduled_jobs() const;
 
   // Reconciles the objects that are due, and writes to `draft`. Returns when the next run is due if
-  // nothing changes before, or kNever. `wall` is only for timestamps.
+  // nothing changes before, or kNever. `wall` is only for timestamps and schedules.
   Instant run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall);
 
   // Tasks that an update created to replace others, and that have no node yet. They may use the

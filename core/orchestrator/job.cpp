@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/model/job_schedule.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
@@ -11,12 +12,15 @@ namespace {
 
 using state::Ref;
 
+// Of a scheduled job. The cluster's limit for the history of a slot applies, too.
+constexpr uint64_t kMaxKeptRuns = 10;
+
 uint64_t iteration_of(const Service& service) {
   return service.job_status ? service.job_status->iteration.index : 0;
 }
 
-bool may_still_complete(const Task& task) {
-  return task.desired_state <= TaskState::kComplete && task.status.state != TaskState::kComplete;
+bool is_idle_job(const Service& service) {
+  return service.job_status && service.job_status->is_idle;
 }
 
 bool has_completed(const Slot& slot) {
@@ -47,7 +51,7 @@ void reconcile_job_slot(Round& round, RestartSupervisor& restarts, const Service
   }
 }
 
-// Reconciles the slots of this iteration and returns them. Removes the tasks of earlier iterations.
+// Reconciles the slots of this iteration and returns them. Stops the tasks of earlier iterations.
 std::vector<Slot> reconcile_job_slots(Round& round, RestartSupervisor& restarts,
                                       const Service& service) {
   const auto slots_now = [&] {
@@ -57,9 +61,11 @@ std::vector<Slot> reconcile_job_slots(Round& round, RestartSupervisor& restarts,
     });
     return slots_of(service, std::move(tasks));
   };
+  const uint64_t kept_runs = service.spec.labels.contains(kScheduleLabel) ? kMaxKeptRuns : 1;
   for (const Ref<Task>& task : round.draft.tasks_of_service(service.id)) {
-    if (task->job_iteration.value_or(0) != iteration_of(service))
-      round.set_desired(*task, TaskState::kRemove);
+    const uint64_t age = iteration_of(service) - task->job_iteration.value_or(0);
+    if (age > 0)
+      round.set_desired(*task, age < kept_runs ? TaskState::kShutdown : TaskState::kRemove);
   }
   for (const Slot& slot : slots_now()) reconcile_job_slot(round, restarts, service, slot);
   return slots_now();
@@ -101,6 +107,7 @@ void reconcile_replicated_job(Round& round, RestartSupervisor& restarts, Service
     if (!is_free(round, restarts, *service, slot)) taken.insert(slot.key.number);
     if (is_in_progress(slot)) ++in_progress;
   }
+  if (is_idle_job(*service)) return;
   for (uint64_t number = 0; number < total && in_progress < max_concurrent; ++number) {
     if (taken.contains(number)) continue;
     begin_slot(round, *service, {id, number, NodeId()});
@@ -119,6 +126,7 @@ void reconcile_global_job(Round& round, RestartSupervisor& restarts, ServiceId i
     if (began == 0 || (index != 0 && index < began)) began = index;
     if (!is_free(round, restarts, *service, slot)) taken.insert(slot.key.node);
   }
+  if (is_idle_job(*service)) return;
   for (const Ref<Node>& node : round.draft.nodes()) {
     if (taken.contains(node->id) || !state::runs_tasks(*node)) continue;
     if (node->spec.availability != NodeAvailability::kActive) continue;

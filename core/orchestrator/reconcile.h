@@ -17,6 +17,11 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
 void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSupervisor& updates,
                       ServiceId id);
 
+// Returns true if this task of a job has not completed, and was not given up.
+inline bool may_still_complete(const Task& task) {
+  return task.desired_state <= TaskState::kComplete && task.status.state != TaskState::kComplete;
+}
+
 // Runs a task to completion in each slot. Slots are numbered from 0.
 void reconcile_replicated_job(Round& round, RestartSupervisor& restarts, ServiceId id);
 

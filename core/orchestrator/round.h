@@ -17,7 +17,7 @@ struct Round {
   state::Draft& draft;
   const state::Liveness& liveness;
   Instant now;
-  WallTime wall;  // only for timestamps
+  WallTime wall;  // only for timestamps and schedules
   Prng& prng;
   Instant wake = kNever;
   std::vector<RestartDecision> restart_decisions = {};

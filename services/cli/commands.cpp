@@ -55,6 +55,7 @@ constexpr std::array kCommands{
             "Revert a service to its previous specification", service_rollback},
     Command{"service rebalance", "", "[OPTIONS] [SERVICE]",
             "Spread stateless tasks evenly over the nodes", service_rebalance},
+    Command{"service run", "", "[OPTIONS] SERVICE", "Run a job now", service_run},
     Command{"service rm", "service remove", "SERVICE [SERVICE...]",
             "Remove services and their tasks", service_rm},
     Command{"stack deploy", "stack up", "[OPTIONS] STACK",

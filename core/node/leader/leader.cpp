@@ -71,6 +71,7 @@ void Leader::advance(Step& step) {
   announcer_.send_hellos(step);
   announcer_.send_state_hash(step);
   if (roles_.observe(step.now)) reconciler_.mark_dirty();
+  reconciler_.observe_clock(step);
   proposer_.tick(step.now);
   if (proposer_.can_begin() && has_work(step.now)) begin_batch(step);
   if (proposer_.advance(step, certificates_.last_issued())) reconciler_.resync();

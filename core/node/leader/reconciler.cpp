@@ -15,6 +15,17 @@ void Reconciler::on_event(const state::Event& event) {
   scheduler_.on_event(event);
 }
 
+void Reconciler::observe_clock(const Step& step) {
+  // No event announces a jump. A check only causes a step, not a batch, so Raft stays quiescent.
+  constexpr Duration kCheckInterval = seconds(5);
+  constexpr Duration kMinJump = seconds(1);
+  if (step.now >= clock_check_at_) clock_check_at_ = step.now + kCheckInterval;
+  const Duration offset{step.wall.ns - step.now.ns};
+  if (offset > clock_offset_ - kMinJump && offset < clock_offset_ + kMinJump) return;
+  clock_offset_ = offset;
+  if (loop_.has_scheduled_jobs()) resync();
+}
+
 void Reconciler::resync() {
   dirty_ = true;
   loop_.resync();

@@ -24,7 +24,11 @@ class Reconciler {
   // Makes a run due that checks everything. Call this after a change was refused.
   void resync();
   bool has_work(Instant now) const { return dirty_ || now >= loop_deadline_; }
-  Instant next_deadline() const { return loop_deadline_; }
+  Instant next_deadline() const {
+    return earlier(loop_deadline_, loop_.has_scheduled_jobs() ? clock_check_at_ : kNever);
+  }
+  // Makes a run due if the wall clock has jumped and a job depends on it. Call this in each step.
+  void observe_clock(const Step& step);
 
   // Adds the consequences of the draft and of earlier changes to `draft`. Returns what it decided
   // about tasks that ended or lost their node.
@@ -42,6 +46,8 @@ class Reconciler {
   allocator::Allocator allocator_;
   bool dirty_ = true;  // the tables or the node statuses changed since the loop ran
   Instant loop_deadline_ = kNever;
+  Instant clock_check_at_;
+  Duration clock_offset_;  // the wall clock minus the monotonic one, at the last jump
   bool at_task_limit_ = false;  // tasks were held back
 };
 

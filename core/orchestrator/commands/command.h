@@ -178,13 +178,23 @@ struct RebalanceService {
   bool operator==(const RebalanceService&) const = default;
 };
 
+// Starts the next iteration of a job. Errors: kPrecondition if the service is not a job, or if it is
+// still running.
+struct RunJob {
+  static constexpr uint32_t kSince = kHardwareLevel;
+  ServiceId id;
+
+  static constexpr auto fields() { return field_list(field(1, "ID", &RunJob::id)); }
+  bool operator==(const RunJob&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, RenameFile, CreateSample>;
+                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, CreateSample>;
 #else
 using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, RenameFile>;
+                                   ReleaseVolume, RebalanceService, RenameFile, RunJob>;
 #endif
 
 using Command =

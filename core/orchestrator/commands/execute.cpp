@@ -16,6 +16,7 @@
 #include "core/orchestrator/commands/volume_release.h"
 #include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/image_inventory.h"
+#include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/bounds.h"
 #include "core/state/growth.h"
@@ -168,16 +169,12 @@ Outcome run(const CreateService& command, Draft& draft, const CommandContext& co
   Service service;
   service.id = ServiceId::draw(context.prng);
   service.spec = command.spec;
-  if (is_job(service)) service.job_status = JobStatus{{}, context.wall};
+  if (is_job(service)) on_job_changed(draft, nullptr, service, context.wall);
   ES_TRY(const size_t bytes, checked_size(service));
   ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
   CommandResult result{service.id.to_string(), warnings_about(*service.spec.task, draft)};
   draft.put(std::move(service));
   return result;
-}
-
-void start_next_iteration(Service& job, const CommandContext& context) {
-  job.job_status = JobStatus{{job.job_status->iteration.index + 1}, context.wall};
 }
 
 Outcome roll_back(const Service& before, Draft& draft, const CommandContext& context) {
@@ -192,7 +189,7 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
   std::swap(after.spec_version, after.previous_spec_version);
   after.is_spec_repeated = false;
   if (after.job_status) {
-    start_next_iteration(after, context);
+    on_job_changed(draft, &before, after, context.wall);
   } else {
     after.update_status = UpdateStatus{.state = UpdateState::kRollbackStarted,
                                        .started_at = context.wall,
@@ -256,7 +253,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   apply_spec(after, command.spec);
   after.is_spec_repeated =
       command.spec == before->spec && draft.has_feature_level(Service::kSpecRepeatedLevel);
-  if (after.job_status) start_next_iteration(after, context);
+  if (after.job_status) on_job_changed(draft, before.get(), after, context.wall);
   const bool scales = after.spec.task == before->spec.task &&
                       unbounded_bytes(after.spec) <= unbounded_bytes(before->spec);
   ES_CHECK(reserve_for_service(context, draft, *before, after,
@@ -272,6 +269,11 @@ Outcome run(const RemoveService& command, Draft& draft, const CommandContext&) {
   if (!draft.service(command.id))
     return not_found("service " + command.id.to_string() + " not found");
   draft.remove(command.id);
+  return CommandResult{command.id.to_string(), {}};
+}
+
+Outcome run(const RunJob& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(start_run_now(draft, command.id, context.wall));
   return CommandResult{command.id.to_string(), {}};
 }
 

@@ -13,6 +13,7 @@
 #include "core/base/ascii.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
+#include "core/model/job_schedule.h"
 #include "core/model/limits.h"
 #include "core/model/placeholders.h"
 #include "core/orchestrator/commands/command.h"
@@ -387,6 +388,7 @@ Status validate(const ServiceSpec& spec) {
   ES_CHECK(validate_endpoint(spec));
   ES_CHECK(validate_log_driver(*spec.task));
   ES_CHECK(validate_mode(spec));
+  ES_CHECK(check_schedule_use(spec));
   ES_CHECK(validate_update(spec.update, "update"));
   ES_CHECK(validate_update(spec.rollback, "rollback"));
   const size_t bytes = wire::encoded_size(spec);

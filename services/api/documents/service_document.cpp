@@ -1,4 +1,5 @@
 #include "core/model/ipv6.h"
+#include "core/model/job_schedule.h"
 #include "services/api/documents/documents.h"
 #include "services/api/documents/shapes.h"
 
@@ -53,6 +54,16 @@ Status check_fixed_settings(const ServiceSpec& spec) {
   return {};
 }
 
+void add_schedule_status(const Service& service, Json& out) {
+  if (!service.job_status) return;
+  const auto schedule = schedule_of(service.spec);
+  if (const auto next = schedule ? next_run_of(*schedule, *service.job_status) : std::nullopt)
+    out["JobStatus"]["NextExecution"] = json::write(*next);
+  // Without this state, Docker's client waits until the job has run.
+  if (schedule || service.job_status->is_idle)
+    out["UpdateStatus"] = Json{{"State", "completed"}, {"Message", "applies from the next run"}};
+}
+
 }  // namespace
 
 // Docker's client needs the mode.
@@ -77,6 +88,7 @@ Json service_document(const Service& service) {
     Json spec = out["Spec"];  // adding a member invalidates references to the others
     out["PreviousSpec"] = std::move(spec);
   }
+  add_schedule_status(service, out);
   Json endpoint{{"Spec", endpoint_spec(service.spec)}};
   for (const PublishedPort& port : service.endpoint.ports)
     endpoint["Ports"].push_back(json::write(port));

@@ -254,6 +254,7 @@ struct Shape<TaskSpec> {
 template <>
 struct Shape<JobStatus> {
   static constexpr std::array<std::string_view, 1> kAlways{"JobIteration"};
+  static constexpr std::array<std::string_view, 2> kHidden{"Idle", "Handled"};
 };
 
 template <>

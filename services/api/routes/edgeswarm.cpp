@@ -63,6 +63,11 @@ void release_volume(const CallPtr& call) {
   submit_for_warnings(call, orchestrator::ReleaseVolume{name, std::string(call->query("node"))});
 }
 
+void run_job(const CallPtr& call) {
+  ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
+  submit_for_warnings(call, orchestrator::RunJob{service->id});
+}
+
 // A service has the member Rebalancing until its tasks have moved.
 void rebalance_service(const CallPtr& call) {
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
@@ -121,6 +126,7 @@ constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/join", Access::kAnyNode, join},
     Route{"POST", "/edgeswarm/v1/volumes/{}/release", Access::kManager, release_volume},
     Route{"POST", "/edgeswarm/v1/services/{}/rebalance", Access::kLinearizable, rebalance_service},
+    Route{"POST", "/edgeswarm/v1/services/{}/run", Access::kLinearizable, run_job},
     Route{"POST", "/edgeswarm/v1/services/rebalance", Access::kManager, rebalance_all_services},
     Route{"POST", "/edgeswarm/v1/shutdown", Access::kAnyNode, begin_shutdown},
     Route{"DELETE", "/edgeswarm/v1/shutdown", Access::kAnyNode, cancel_shutdown},

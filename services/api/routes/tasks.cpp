@@ -1,6 +1,7 @@
 // /tasks
 
 #include "core/base/utf8.h"
+#include "core/model/job_schedule.h"
 #include "core/orchestrator/dirty.h"
 #include "services/api/filters.h"
 #include "services/api/lookup.h"
@@ -42,6 +43,9 @@ Status resolve_names(const Backends& backends, Filters& filters) {
 }
 
 bool is_up_to_date(const state::Tables& tables, const Service* service, const Task& task) {
+  // A scheduled job keeps the tasks of earlier runs, and an update does not replace its tasks.
+  if (service != nullptr && service->job_status && service->spec.labels.contains(kScheduleLabel))
+    return task.job_iteration.value_or(0) == service->job_status->iteration.index;
   return service != nullptr &&
          !orchestrator::is_dirty(*service, task, tables.node(task.node_id).get());
 }

@@ -31,6 +31,7 @@ Result<int> service_scale(Call& call);
 Result<int> service_update(Call& call);
 Result<int> service_rollback(Call& call);
 Result<int> service_rebalance(Call& call);
+Result<int> service_run(Call& call);
 Result<int> service_rm(Call& call);
 
 Result<int> network_create(Call& call);

@@ -1,9 +1,11 @@
+#include "platform/linux/os/wall_clock.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
+#include "services/cli/format/schedule_text.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -62,7 +64,9 @@ Result<int> service_ls(Call& call) {
             mode_name(service),
             replicas(service) + crash_loop_suffix(service),
             image.substr(0, image.find('@')),
-            ports_text(ingress_ports(value_at(service, "/Endpoint/Ports")))};
+            ports_text(ingress_ports(value_at(service, "/Endpoint/Ports"))),
+            last_run_text(service, os::wall_now()),
+            next_run_text(service, os::wall_now())};
   };
   const std::string example =
       call.command.group() == "stack" ? "stack services shop" : "service ls";
@@ -74,8 +78,10 @@ Result<int> service_ls(Call& call) {
        {"Mode", "MODE"},
        {"Replicas", "REPLICAS"},
        {"Image", "IMAGE", true, 12, false, true},
-       {"Ports", "PORTS"}},
-      row_of, {.with_status = true, .path = "/services"});
+       {"Ports", "PORTS"},
+       {"LastRun", "LAST RUN", true, 0, true},
+       {"NextRun", "NEXT RUN", true, 0, true}},
+      row_of, {.with_status = true, .path = "/services", .extra_columns = 2});
 }
 
 }  // namespace es::cli

@@ -7,6 +7,7 @@
 #include "core/base/base64.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/client/document.h"
+#include "services/cli/compose/jobs.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/profiles.h"
 
@@ -103,6 +104,7 @@ Status add_networks(Project& project, const std::vector<StackObject>& services,
 }  // namespace
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
+  ES_CHECK(convert_jobs_to_services(project));
   ES_CHECK(apply_profiles(project));
   const Value& document = project.document;
   if (document["services"].children.empty())

@@ -1,5 +1,6 @@
 #include "services/cli/format/object_list.h"
 
+#include "core/base/ascii.h"
 #include "core/model/stack.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/values.h"
@@ -7,6 +8,27 @@
 #include "services/json/json.h"
 
 namespace es::cli {
+
+namespace {
+
+// Pre: the rows are sorted.
+void arrange_extra_columns(Listing& listing, size_t count, const std::string& format) {
+  const size_t first = listing.columns.size() - count;
+  bool is_used = false;
+  for (const auto& row : listing.rows) {
+    std::string& note = listing.notes.emplace_back();
+    for (size_t i = first; i < row.size(); ++i) {
+      if (!row[i].empty())
+        note += (note.empty() ? "" : "; ") + lowered(listing.columns[i].header) + ": " + row[i];
+    }
+    is_used = is_used || !note.empty();
+  }
+  for (size_t i = first; i < listing.columns.size(); ++i)
+    is_used = is_used || format.find(listing.columns[i].field) != format.npos;
+  if (!is_used) listing.columns.resize(first);
+}
+
+}  // namespace
 
 Result<int> list_objects(Call& call, std::initializer_list<std::string_view> examples,
                          std::vector<ListingColumn> columns,
@@ -51,6 +73,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
     ES_CHECK(engine.for_each(target, add));
   }
   if (last.empty()) listing.sort_by(source.sort_field);
+  if (source.extra_columns > 0) arrange_extra_columns(listing, source.extra_columns, options.format);
   if (options.quiet)
     call.console.out(listing.ids());
   else

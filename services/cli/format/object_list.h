@@ -22,6 +22,9 @@ struct ListSource {
   const char* sort_field = "Name";     // the column to sort by
   const char* all_help = nullptr;      // help text of --all; null: no such flag
   bool has_last = false;               // there is a flag --last
+  // So many columns at the end are not Docker's. They are left out if no row fills them, and become
+  // notes in a narrow terminal.
+  size_t extra_columns = 0;
 };
 
 // Runs an `ls` command; for example, "secret ls" lists /secrets. Returns the exit code. Errors:

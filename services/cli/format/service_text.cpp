@@ -1,10 +1,12 @@
 #include "services/cli/format/service_text.h"
 
 #include "core/model/task_settings.h"
+#include "platform/linux/os/wall_clock.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
+#include "services/cli/format/schedule_text.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -190,7 +192,7 @@ std::string service_text(const Json& service) {
   std::string networks;
   for (const Json& network : value_at(task, "/Networks"))
     networks += (networks.empty() ? "" : " ") + text_at(network, "/Target");
-  return out + mode_lines(service) + update_status_lines(service) + placement_lines(task) +
+  return out + mode_lines(service) + schedule_lines(service, os::wall_now()) + update_status_lines(service) + placement_lines(task) +
          config_lines("UpdateConfig", value_at(service, "/Spec/UpdateConfig")) +
          config_lines("RollbackConfig", value_at(service, "/Spec/RollbackConfig")) +
          restart_lines(value_at(task, "/RestartPolicy")) +

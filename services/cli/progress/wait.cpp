@@ -6,7 +6,9 @@
 
 #include "core/base/printable.h"
 #include "platform/linux/os/cancellation.h"
+#include "platform/linux/os/wall_clock.h"
 #include "services/cli/client/document.h"
+#include "services/cli/format/schedule_text.h"
 #include "services/cli/progress/convergence.h"
 #include "services/cli/progress/display.h"
 #include "services/json/json.h"
@@ -77,14 +79,33 @@ struct WatchedService {
   std::string name;  // or ID
   Convergence convergence = {};
   Convergence::Step last = {};
+  std::optional<int64_t> iteration = {};  // of the run of a job that the user has started
 
   bool has(Convergence::Outcome outcome) const { return last.outcome == outcome; }
 };
 
+Status keep_tasks_of_run(const Json& service, int64_t iteration, Json& tasks) {
+  for (size_t i = tasks.size(); i-- > 0;) {
+    if (number_at(tasks[i], "/JobIteration/Index") != iteration) tasks.erase(i);
+  }
+  if (!tasks.empty() || number_at(service, "/JobStatus/JobIteration/Index") == iteration) return {};
+  return Error{Errc::kPrecondition, "a later run has replaced this one"};
+}
+
 Status poll_service(EngineClient& engine, const Json& nodes, bool is_in_stack,
                     WatchedService& watched) {
   ES_TRY(const Json service, engine.get("/services/" + path_escape(watched.name)));
-  ES_TRY(const Json tasks, tasks_of_service(engine, watched.name, "_up-to-date=true"));
+  // Jobs have an UpdateStatus if a change does not run them.
+  if (!watched.iteration && service.contains("JobStatus") && service.contains("UpdateStatus")) {
+    const std::string text = has_schedule(service)
+                                 ? "scheduled; next run: " + next_run_text(service, os::wall_now())
+                                 : "not scheduled";
+    watched.last = {Convergence::Outcome::kConverged, {{"job", text, 0, false}}, text, ""};
+    return {};
+  }
+  ES_TRY(Json tasks,
+         tasks_of_service(engine, watched.name, watched.iteration ? "" : "_up-to-date=true"));
+  if (watched.iteration) ES_CHECK(keep_tasks_of_run(service, *watched.iteration, tasks));
   Convergence::Step step = watched.convergence.step(service, tasks, nodes, os::steady_now());
   if (is_in_stack && step.outcome == Convergence::Outcome::kFailure &&
       has_run_once(service, tasks, nodes)) {
@@ -156,15 +177,28 @@ Result<bool> watch_services(const Console& console, EngineClient& engine, const 
   return false;
 }
 
+Status wait_for_service(const Console& console, EngineClient& engine, const std::string& name,
+                        std::optional<int64_t> iteration, bool quiet) {
+  std::vector<WatchedService> services(1);
+  services[0].name = name;
+  services[0].iteration = iteration;
+  ES_TRY(const bool has_ended, watch_services(console, engine, "", services, quiet));
+  if (!has_ended || services[0].has(Convergence::Outcome::kConverged)) return {};
+  return Error{Errc::kPrecondition, services[0].last.error};
+}
+
 }  // namespace
 
 Status wait_until_converged(const Console& console, EngineClient& engine,
                             const std::string& service_id, bool quiet) {
-  std::vector<WatchedService> services(1);
-  services[0].name = service_id;
-  ES_TRY(const bool has_ended, watch_services(console, engine, "", services, quiet));
-  if (!has_ended || services[0].has(Convergence::Outcome::kConverged)) return {};
-  return Error{Errc::kPrecondition, services[0].last.error};
+  return wait_for_service(console, engine, service_id, std::nullopt, quiet);
+}
+
+Status wait_for_run(const Console& console, EngineClient& engine, const std::string& job,
+                    bool quiet) {
+  ES_TRY(const Json service, engine.get("/services/" + path_escape(job)));
+  return wait_for_service(console, engine, job, number_at(service, "/JobStatus/JobIteration/Index"),
+                          quiet);
 }
 
 Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,

@@ -16,6 +16,11 @@ namespace es::cli {
 Status wait_until_converged(const Console& console, EngineClient& engine,
                             const std::string& service_id, bool quiet);
 
+// Like wait_until_converged(), but waits for the end of the job's current run, even if the job has a
+// schedule.
+Status wait_for_run(const Console& console, EngineClient& engine, const std::string& job,
+                    bool quiet);
+
 // Does the same for the services `names` of a stack at once, with one line for each. Prints the
 // cause of each failure on standard error. A service may also run once and exit with code 0.
 Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,

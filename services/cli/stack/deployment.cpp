@@ -6,6 +6,7 @@
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/registry_auth.h"
+#include "services/cli/format/schedule_text.h"
 #include "services/cli/stack/changes.h"
 #include "services/cli/stack/definitions.h"
 #include "services/cli/stack/stack_objects.h"
@@ -140,7 +141,8 @@ struct Deployment {
     ES_TRY(const Json response, try_request(one.kind, old, spec));
     for (std::string& change : changes_between(before, value_at(response, "/Spec")))
       changes.push_back(std::move(change));
-    if (mode_member(spec).ends_with("Job")) changes.emplace_back("the job runs again");
+    if (mode_member(spec).ends_with("Job") && !has_schedule(spec) && !has_schedule(old))
+      changes.emplace_back("the job runs again");
     return changes;
   }
 
