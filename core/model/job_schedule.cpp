@@ -26,6 +26,20 @@ Status read_crons(std::string_view text, std::vector<Cron>& crons) {
   return {};
 }
 
+Status read_schedule_label(std::string_view name, std::string_view value, JobSchedule& schedule) {
+  if (name == kScheduleLabel) return read_crons(value, schedule.crons);
+  if (name == kScheduleTimeZoneLabel) {
+    ES_TRY(schedule.zone, parse_time_zone(value));
+  } else if (name == kScheduleConcurrencyLabel) {
+    if (!from_string(value, schedule.concurrency))
+      return invalid("must be queue, forbid or replace");
+  } else {
+    if (value != "one" && value != "skip") return invalid("must be one or skip");
+    schedule.catches_up = value == "one";
+  }
+  return {};
+}
+
 }  // namespace
 
 std::optional<WallTime> JobSchedule::next(WallTime after) const {
@@ -54,18 +68,9 @@ std::optional<WallTime> JobSchedule::latest(WallTime at) const {
   return found;
 }
 
-Status read_schedule_label(std::string_view name, std::string_view value, JobSchedule& schedule) {
-  if (name == kScheduleLabel) return read_crons(value, schedule.crons);
-  if (name == kScheduleTimeZoneLabel) {
-    ES_TRY(schedule.zone, parse_time_zone(value));
-  } else if (name == kScheduleConcurrencyLabel) {
-    if (!from_string(value, schedule.concurrency))
-      return invalid("must be queue, forbid or replace");
-  } else {
-    if (value != "one" && value != "skip") return invalid("must be one or skip");
-    schedule.catches_up = value == "one";
-  }
-  return {};
+Status check_schedule_label(std::string_view name, std::string_view value) {
+  JobSchedule schedule;
+  return read_schedule_label(name, value, schedule);
 }
 
 std::optional<JobSchedule> schedule_of(const ServiceSpec& spec) {

@@ -42,8 +42,8 @@ struct JobSchedule {
   std::optional<WallTime> latest(WallTime at) const;
 };
 
-// Parses the value of one of the labels above into `schedule`. Errors: kInvalid.
-Status read_schedule_label(std::string_view name, std::string_view value, JobSchedule& schedule);
+// Checks the value of one of the labels above. Errors: kInvalid.
+Status check_schedule_label(std::string_view name, std::string_view value);
 
 // Returns nothing if the service is not a job, or has no valid schedule.
 std::optional<JobSchedule> schedule_of(const ServiceSpec& spec);

@@ -10,6 +10,7 @@
 #include "core/base/utf8.h"
 #include "core/model/failover.h"
 #include "core/model/feature_level.h"
+#include "core/model/job_schedule.h"
 #include "core/model/stack.h"
 #include "core/model/task_settings.h"
 #include "core/model/volume.h"
@@ -41,6 +42,10 @@ constexpr KnownLabel kKnownLabels[] = {
     {kNetworkModeLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
 
     // Of services
+    {kScheduleLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
+    {kScheduleTimeZoneLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
+    {kScheduleConcurrencyLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
+    {kScheduleMissedLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
 
     // Of the cluster
     {"edgeswarm.bundle.", LabelPlace::kCluster},

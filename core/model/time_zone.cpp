@@ -124,7 +124,7 @@ TimeZone::Period TimeZone::period_at(int64_t at_s) const {
 
 Result<TimeZone> parse_time_zone(std::string_view text) {
   std::string_view rule;
-  std::vector<std::string> names;
+  std::vector<std::string_view> names;
   for (const std::string_view word : split_nonempty(kTimeZoneNames, ' ')) {
     if (word.starts_with('='))
       rule = word.substr(1);
@@ -137,7 +137,7 @@ Result<TimeZone> parse_time_zone(std::string_view text) {
   const bool is_ambiguous = lowered(text).starts_with("utc") || lowered(text).starts_with("gmt");
   if (const auto zone = TzReader(text).read(); zone && (zone->summer || !is_ambiguous))
     return *zone;
-  const auto suggestion = closest_match(shortened(text), names);
+  const auto suggestion = closest_match(shortened(text), {names.begin(), names.end()});
   return invalid("unknown time zone \"" + shortened(text) + "\"; " +
                  (suggestion ? "did you mean " + *suggestion + "?"
                              : "use a name such as Europe/Berlin, or a POSIX TZ rule such as "

@@ -33,8 +33,7 @@ void fill_member(Value& map, const std::string& key, const std::string& text) {
 }
 
 Status check_trigger(const char* label, const Value& value) {
-  JobSchedule schedule;
-  const Status valid = read_schedule_label(label, value.text, schedule);
+  const Status valid = check_schedule_label(label, value.text);
   return valid.ok() ? valid : value.make_error(valid.error().message);
 }
 

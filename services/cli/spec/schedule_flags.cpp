@@ -9,8 +9,7 @@ namespace es::cli {
 namespace {
 
 Status set_schedule_label(Json& spec, const char* label, const std::string& text) {
-  JobSchedule schedule;
-  ES_CHECK(read_schedule_label(label, text, schedule));
+  ES_CHECK(check_schedule_label(label, text));
   spec["Labels"][label] = text;
   return {};
 }
