@@ -1,6 +1,6 @@
 #pragma once
 // Time as values. The core never reads a clock; each event carries the time. Instant is monotonic
-// and valid only within one run of a process. WallTime is for display and certificates; consensus
+// and valid only within one run of a process. WallTime is for display, certificates and schedules; consensus
 // never relies on it (docs/principles.md).
 
 #include <compare>

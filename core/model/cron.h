@@ -16,7 +16,7 @@ struct Cron {
   uint64_t hours = 0;
   uint64_t days = 0;
   uint64_t months = 0;
-  uint64_t weekdays = 0;           // 0: Sunday
+  uint64_t weekdays = 0;            // 0: Sunday
   bool matches_either_day = false;  // neither field of days begins with '*'
   bool is_fixed_time = false;       // neither the minute nor the hour begins with '*'
 

@@ -159,6 +159,7 @@ struct JobStatus {
   // The due times that were run or skipped. The last element follows the leader's clock; the others
   // are from before a jump of the clock or an outage.
   std::vector<DueTimes> handled = {};
+  static constexpr size_t kMaxHandled = 8;
 
   static constexpr auto fields() {
     return field_list(field(1, "JobIteration", &JobStatus::iteration),

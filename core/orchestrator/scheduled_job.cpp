@@ -10,8 +10,6 @@ namespace es::orchestrator {
 
 namespace {
 
-// Each jump of the clock and each outage adds one.
-constexpr size_t kMaxHandledRanges = 8;
 // After a clock has run this long without a jump, what other clocks have recorded is forgotten.
 constexpr Duration kSteadyClockPeriod = hours(24);
 // How late a run may start without counting as missed. Must exceed the election of a leader.
@@ -30,7 +28,7 @@ void begin_iteration(JobStatus& status, WallTime wall) {
 }
 
 void begin_range(std::vector<DueTimes>& handled, WallTime due) {
-  if (handled.size() >= kMaxHandledRanges) handled.erase(handled.begin());
+  if (handled.size() >= JobStatus::kMaxHandled) handled.erase(handled.begin());
   handled.push_back({due, due});
 }
 
@@ -114,8 +112,9 @@ Status start_run_now(state::Draft& draft, ServiceId id, WallTime wall) {
                                           "update --force`"};
   }
   const state::Ref<Service> stored = draft.base().service(id);
-  const bool is_running = has_run_in_progress(draft, id) ||
-                          (stored && stored->job_status->iteration != before->job_status->iteration);
+  const bool is_running =
+      has_run_in_progress(draft, id) ||
+      (stored && stored->job_status->iteration != before->job_status->iteration);
   const auto schedule = schedule_of(before->spec);
   if (is_running && !(schedule && schedule->concurrency == Concurrency::kReplace)) {
     return Error{Errc::kPrecondition,

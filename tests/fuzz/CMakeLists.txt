@@ -24,6 +24,7 @@ es_fuzz(netlink
 es_fuzz(constraint LIBS es_state)
 es_fuzz(task_settings SOURCES services/cdi/specification.cpp platform/linux/runtime/devices.cpp
         LIBS es_json es_linux_os tp_yaml)
+es_fuzz(schedule LIBS es_model)
 es_fuzz(pattern SOURCES services/api/pattern.cpp LIBS es_base)
 es_fuzz(http_request SOURCES services/http/request_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
 es_fuzz(wire LIBS es_wire es_model)

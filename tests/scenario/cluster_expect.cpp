@@ -161,6 +161,8 @@ Status ClusterScenario::expect_service(Line& line) {
                            })));
     ES_CHECK(expect_number(line, "failed", in_state(TaskState::kFailed)));
     ES_CHECK(expect_number(line, "complete", in_state(TaskState::kComplete)));
+    ES_CHECK(expect_number(line, "iteration",
+                           service->job_status ? service->job_status->iteration.index : 0));
     ES_CHECK(expect_name(line, "update", update_name(*service)));
     ES_CHECK(expect_name(line, "addresses", addresses_of(*service)));
     ES_CHECK(expect_name(line, "ports", ports_text(service->endpoint.ports)));
@@ -356,6 +358,8 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_name(line, "up", yes(node != nullptr)));
   ES_CHECK(expect_name(line, "leads", yes(node != nullptr && node->leads())));
   ES_CHECK(expect_name(line, "manages", yes(node != nullptr && node->tables() != nullptr)));
+  const bool has_raft = node != nullptr && node->replica() != nullptr;
+  ES_CHECK(expect_name(line, "quiescent", yes(has_raft && node->replica()->raft().is_quiescent())));
   ES_CHECK(expect_number(line, "containers", board->runtime().running().size()));
   ES_CHECK(expect_sentence(line, "trouble", condition));
   std::vector<std::string> volumes;  // without the random end of a name

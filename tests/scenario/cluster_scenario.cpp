@@ -44,6 +44,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"volume", &ClusterScenario::volume},
       Handler{"release", &ClusterScenario::release},
       Handler{"rebalance", &ClusterScenario::rebalance},
+      Handler{"run-job", &ClusterScenario::run_job},
       Handler{"shutdown", &ClusterScenario::shutdown},
       Handler{"unplug", &ClusterScenario::unplug},
       Handler{"down", &ClusterScenario::down},
@@ -280,6 +281,14 @@ Status ClusterScenario::rebalance(Line& line) {
     if (!name) return Command(orchestrator::RebalanceService{});
     ES_TRY(const state::Ref<Service> current, world_.service(*name));
     return Command(orchestrator::RebalanceService{current->id});
+  });
+}
+
+Status ClusterScenario::run_job(Line& line) {
+  ES_TRY(const std::string name, line.word("a job"));
+  return submit_command(line, [&]() -> Result<Command> {
+    ES_TRY(const state::Ref<Service> current, world_.service(name));
+    return Command(orchestrator::RunJob{current->id});
   });
 }
 

@@ -35,6 +35,7 @@ class ClusterScenario {
   Status volume(Line& line);
   Status release(Line& line);
   Status rebalance(Line& line);
+  Status run_job(Line& line);
   Status runtime(Line& line);
   Status image(Line& line);
   Status sender(Line& line);

@@ -197,7 +197,9 @@ std::string divergence_of(Cluster& cluster, const state::Tables& tables, const S
     else if (has_given_up(slot))
       ++given_up;
   }
-  const size_t wants = wanted(service, cluster.size());
+  // A scheduled job that has not run yet needs no tasks.
+  const bool is_waiting = service.job_status && service.job_status->is_idle && tasks.empty();
+  const size_t wants = is_waiting ? 0 : wanted(service, cluster.size());
   // A board that was removed and joined again is a new node: jobs that ran before do not include
   // it.
   const bool may_be_fewer = service.spec.mode.global_job.has_value();

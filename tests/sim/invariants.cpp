@@ -63,6 +63,11 @@ void Invariants::check(Board& board) {
   }
   check_raft(board);
   check_tables(board, events);
+  if (std::string what = schedules_.check(events); !what.empty()) report_violation(std::move(what));
+  if (events.empty()) return;
+  if (const std::string job = job_with_overlapping_runs(board.node()->replica()->tables());
+      !job.empty())
+    report_violation("two runs of job " + job + " overlap");
 }
 
 void Invariants::check_raft(const Board& board) {

@@ -13,6 +13,7 @@
 
 #include "core/state/tables.h"
 #include "tests/sim/board.h"
+#include "tests/sim/schedule_invariants.h"
 #include "tests/sim/tables_hash.h"
 #include "tests/sim/volume_invariants.h"
 
@@ -88,6 +89,7 @@ class Invariants {
   Instant leader_since_;
   std::map<const Board*, Instant> without_leader_at_;  // when the board last had no leader
   VolumeInvariants volumes_;
+  ScheduleInvariants schedules_;
   std::string violation_;
 };
 

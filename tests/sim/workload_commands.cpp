@@ -3,6 +3,7 @@
 #include <iterator>
 #include <utility>
 
+#include "core/model/job_schedule.h"
 #include "tests/sim/workload.h"
 
 namespace es::sim {
@@ -126,6 +127,8 @@ ServiceSpec Workload::draw_spec(const std::string& name, size_t big_bytes) {
   } else if (prng_.chance(1, 8)) {
     spec.mode.replicated_job = ReplicatedJobMode{1 + prng_.below(3), 1 + prng_.below(4)};
     spec.task.own().container.image = "once";
+    if (*spec.mode.replicated_job->total_completions % 2 == 0)
+      spec.labels[kScheduleLabel] = "* * * * *";
   } else {
     spec.mode.replicated = ReplicatedMode{prng_.below(6)};
   }

@@ -47,7 +47,7 @@ class Reconciler {
   bool dirty_ = true;  // the tables or the node statuses changed since the loop ran
   Instant loop_deadline_ = kNever;
   Instant clock_check_at_;
-  Duration clock_offset_;  // the wall clock minus the monotonic one, at the last jump
+  Duration clock_offset_;       // the wall clock minus the monotonic one, at the last jump
   bool at_task_limit_ = false;  // tasks were held back
 };
 

@@ -190,8 +190,9 @@ struct RunJob {
 
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, CreateSample>;
+using LaterCommands =
+    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
+                 RebalanceService, RenameFile, RunJob, CreateSample>;
 #else
 using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
                                    ReleaseVolume, RebalanceService, RenameFile, RunJob>;

@@ -82,7 +82,8 @@ Status convert_job(Project& project, Value& job) {
   // In Compose, a job that fails has ended.
   const bool has_restart_policy = job["restart"] || job["deploy.restart_policy"];
   Value& deploy = member_to_fill(job, "deploy");
-  if (!has_restart_policy) fill_member(member_to_fill(deploy, "restart_policy"), "condition", "none");
+  if (!has_restart_policy)
+    fill_member(member_to_fill(deploy, "restart_policy"), "condition", "none");
   if (!deploy["mode"]) fill_member(deploy, "mode", "replicated-job");
   if (!deploy["mode"].text.ends_with("-job"))
     return deploy["mode"].make_error("must be replicated-job or global-job");

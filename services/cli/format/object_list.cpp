@@ -73,7 +73,8 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
     ES_CHECK(engine.for_each(target, add));
   }
   if (last.empty()) listing.sort_by(source.sort_field);
-  if (source.extra_columns > 0) arrange_extra_columns(listing, source.extra_columns, options.format);
+  if (source.extra_columns > 0)
+    arrange_extra_columns(listing, source.extra_columns, options.format);
   if (options.quiet)
     call.console.out(listing.ids());
   else

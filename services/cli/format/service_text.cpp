@@ -192,7 +192,8 @@ std::string service_text(const Json& service) {
   std::string networks;
   for (const Json& network : value_at(task, "/Networks"))
     networks += (networks.empty() ? "" : " ") + text_at(network, "/Target");
-  return out + mode_lines(service) + schedule_lines(service, os::wall_now()) + update_status_lines(service) + placement_lines(task) +
+  return out + mode_lines(service) + schedule_lines(service, os::wall_now()) +
+         update_status_lines(service) + placement_lines(task) +
          config_lines("UpdateConfig", value_at(service, "/Spec/UpdateConfig")) +
          config_lines("RollbackConfig", value_at(service, "/Spec/RollbackConfig")) +
          restart_lines(value_at(task, "/RestartPolicy")) +

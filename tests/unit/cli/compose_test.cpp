@@ -39,6 +39,22 @@ TEST_CASE("variables have defaults, alternatives and errors") {
   }
 }
 
+TEST_CASE("a job becomes a service with a job mode and a schedule") {
+  Project project{"s", "/project", {}, {}, {}};
+  REQUIRE(project
+              .add_file("jobs:\n a:\n  image: a\n  triggers:\n   schedule:\n"
+                        "    - {cron: '0 3 * * *', timezone: Europe/Berlin}\n",
+                        "f")
+              .ok());
+  const auto objects = plan_stack(project);
+  REQUIRE(objects.ok());
+  const Json& spec = objects->back().spec;
+  CHECK(value_at(spec, "/Mode").contains("ReplicatedJob"));
+  CHECK(text_at(spec, "/Labels/edgeswarm.schedule") == "0 3 * * *");
+  CHECK(text_at(spec, "/Labels/edgeswarm.schedule.timezone") == "Europe/Berlin");
+  CHECK(planned({"jobs:\n a:\n  image: a\n"}).find("needs triggers") != std::string::npos);
+}
+
 TEST_CASE("a later file replaces commands, and merges variables and mounts") {
   const std::vector files{
       web_with("command: [a, b]\n  environment: [A=1, B=1]\n  volumes: [./one:/x]"),
