@@ -25,7 +25,7 @@ def test_changes_do_not_run_it(lab):
     board.docker("service", "create", "--name", "all", "--mode", "global-job", "--label", "edgeswarm.schedule=manual", *JOB)
     path = lab.write("jobs.yaml", f"jobs:\n  a:\n    image: {JOB[0]}\n    triggers:\n      schedule: ['0 3 29 2 *']\n")
     for _ in range(2):
-        board.es("stack", "deploy", "--detach=false", "-c", path, "s")
+        board.es("stack", "deploy", "-c", path, "s")
     assert board.get("/tasks") == []
     assert row(board, "leap")["LastRun"] == "never"
     assert board.get("/services/leap")["JobStatus"]["NextExecution"].endswith("-02-29T02:00:00Z")

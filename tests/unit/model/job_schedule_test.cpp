@@ -1,9 +1,8 @@
 #include "core/model/job_schedule.h"
 
-#include <doctest/doctest.h>
-
 #include "core/base/text.h"
 #include "core/model/time_zone_names.h"
+#include "doctest.h"
 
 namespace es {
 
