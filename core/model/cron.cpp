@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/gregorian.h"
 
 namespace es {
 
@@ -70,12 +70,11 @@ Result<uint64_t> parse_cron_field(const CronField& field, std::string_view text)
   return bits;
 }
 
-bool matches_day(const Cron& cron, int64_t day_number) {
-  const std::chrono::sys_days day{std::chrono::days(day_number)};
-  const std::chrono::year_month_day date(day);
-  const bool in_month = has_bit(cron.days, static_cast<unsigned>(date.day()));
-  const bool in_week = has_bit(cron.weekdays, std::chrono::weekday(day).c_encoding());
-  return has_bit(cron.months, static_cast<unsigned>(date.month())) &&
+bool matches_day(const Cron& cron, int64_t day) {
+  const GregorianDate date = date_of_day(day);
+  const bool in_month = has_bit(cron.days, date.day);
+  const bool in_week = has_bit(cron.weekdays, weekday_of_day(day));
+  return has_bit(cron.months, date.month) &&
          (cron.matches_either_day ? in_month || in_week : in_month && in_week);
 }
 

@@ -1,7 +1,6 @@
 #include "core/model/time_zone.h"
 
 #include <algorithm>
-#include <chrono>
 #include <limits>
 #include <string>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "core/base/closest_match.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/gregorian.h"
 #include "core/model/time_zone_names.h"
 
 namespace es {
@@ -90,13 +90,12 @@ class TzReader {
 };
 
 // Returns the local time of the transition in this year.
-int64_t transition_time_s(const TimeZone::Transition& transition, std::chrono::year year) {
-  const std::chrono::year_month month = year / std::chrono::month(transition.month);
-  const std::chrono::weekday weekday(transition.weekday);
-  const std::chrono::sys_days day = transition.week == 5
-                                        ? std::chrono::sys_days(month / weekday[std::chrono::last])
-                                        : std::chrono::sys_days(month / weekday[transition.week]);
-  return day.time_since_epoch().count() * kSecondsPerDay + transition.time_s;
+int64_t transition_time_s(const TimeZone::Transition& transition, int64_t year) {
+  const int64_t first = first_day_of(year, transition.month);
+  int64_t day = first + (int64_t{transition.weekday} + 7 - weekday_of_day(first)) % 7 +
+                (int64_t{transition.week} - 1) * 7;
+  if (day >= first_day_of(year, transition.month + 1)) day -= 7;
+  return day * kSecondsPerDay + transition.time_s;
 }
 
 }  // namespace
@@ -105,8 +104,7 @@ TimeZone::Period TimeZone::period_at(int64_t at_s) const {
   Period period{std::numeric_limits<int32_t>::min(), std::numeric_limits<int64_t>::max(), offset_s,
                 offset_s};
   if (!summer) return period;
-  const std::chrono::year_month_day date{
-      std::chrono::sys_days(std::chrono::days(at_s / kSecondsPerDay))};
+  const int64_t this_year = date_of_day(at_s / kSecondsPerDay).year;
   const auto consider = [&](int64_t local_s, int64_t before_s, int64_t after_s) {
     const int64_t time_s = local_s - before_s;
     if (time_s > at_s)
@@ -114,8 +112,7 @@ TimeZone::Period TimeZone::period_at(int64_t at_s) const {
     else if (time_s > period.begin_s)
       period = {time_s, period.end_s, after_s, before_s};
   };
-  for (int distance = -1; distance <= 1; ++distance) {
-    const std::chrono::year year = date.year() + std::chrono::years(distance);
+  for (int64_t year = this_year - 1; year <= this_year + 1; ++year) {
     consider(transition_time_s(summer->start, year), offset_s, summer->offset_s);
     consider(transition_time_s(summer->end, year), summer->offset_s, offset_s);
   }
