@@ -104,6 +104,7 @@ void Agent::accept(WallTime wall, const Task& task) {
     const TaskState before = local.task.desired_state;
     // Until the leader has decided about a disconnected task, its container stays as it is.
     local.task.connectivity = task.connectivity;
+    local.task.waits_for = task.waits_for;
     if (!task.may_resume()) local.task.desired_state = task.desired_state;
     adopt_terminal_status(local, task.status);
     if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
@@ -180,7 +181,9 @@ void Agent::reconcile(WallTime wall, LocalTask& local) {
     case ContainerPhase::kPrepared:
       if (!is_desired_to_work(local.task) || is_shutting_down()) break;
       if (local.task.may_resume() && !offline_.is_active) break;  // it may have been replaced
-      if (auto wait = volume_to_wait_for(local))
+      if (auto dependency = dependency_to_wait_for(local))
+        update_status(wall, local, local.status.state, std::move(*dependency));
+      else if (auto wait = volume_to_wait_for(local))
         update_status(wall, local, local.status.state, std::move(*wait));
       else
         start(wall, local);
@@ -260,6 +263,8 @@ void Agent::start(WallTime wall, LocalTask& local) {
   auto config = make_container_config(local.task, prepared->second.image, prepared->second.rootfs,
                                       node_, files_);
   prepared_.erase(prepared);
+  if (is_interrupted(local.status))  // its message may say that it waits
+    update_status(wall, local, TaskState::kRunning, "restarting");
   update_status(wall, local, TaskState::kStarting, "starting");
   if (!config.ok()) {
     local.container = ContainerPhase::kExited;

@@ -206,6 +206,7 @@ class Agent {
   void apply_saved_network();
   bool has_open(const std::string& volume, bool only_if_stopping) const;
   std::optional<std::string> volume_to_wait_for(const LocalTask& local) const;
+  std::optional<std::string> dependency_to_wait_for(const LocalTask& local) const;
   std::optional<std::string> admission_error(const Task& task) const;
   void update_status(WallTime wall, LocalTask& local, TaskState state, std::string message,
                      std::string err = {});

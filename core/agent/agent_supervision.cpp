@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/agent/agent.h"
+#include "core/agent/local_dependencies.h"
 #include "core/agent/local_restart.h"
 #include "core/model/restart_policy.h"
 
@@ -165,6 +166,12 @@ bool Agent::has_open(const std::string& volume, bool only_if_stopping) const {
                   (only_if_stopping ? local.container == ContainerPhase::kStopping
                                     : owns_process(local.container));
          });
+}
+
+std::optional<std::string> Agent::dependency_to_wait_for(const LocalTask& local) const {
+  if (offline_.is_active) return local_dependency_to_wait_for(local.task, tasks_);
+  if (local.task.waits_for.empty()) return std::nullopt;
+  return local.task.waits_for;
 }
 
 // With start-first, and among replicas, the other task is not stopping when this one starts.

@@ -147,6 +147,16 @@ std::map<NodeId, uint64_t> Dispatcher::sessions() const {
 void Dispatcher::on_event(const state::Event& event) {
   std::visit([this](const auto& altered) { track(altered); }, event);
   keepers_.on_event(event);
+  dependencies_.on_event(event);
+}
+
+void Dispatcher::update_dependants(const state::Tables& tables, const state::Liveness& liveness) {
+  for (const state::Ref<Task>& task : dependencies_.outdated(tables, liveness)) {
+    const auto session = sessions_.find(task->node_id);
+    if (session == sessions_.end() || !session->second.sent.contains(task->id)) continue;
+    session->second.sent[task->id] = TaskState::kNew;
+    dirty_.insert(task->node_id);
+  }
 }
 
 void Dispatcher::update_keepers(const state::Tables& tables, const state::Liveness& liveness) {
@@ -405,7 +415,7 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
     // Send even ended tasks that the agent does not know in this session. Without them, the
     // complete set would make the agent delete their remains (logs) before the history does.
     if (!flush.put(is_terminal(task->status.state) ? without_large_fields(*task)
-                                                   : with_service_labels(tables, *task)))
+                                                   : dependencies_.annotated(tables, with_service_labels(tables, *task))))
       return;
   }
   flush.finish();

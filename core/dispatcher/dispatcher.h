@@ -11,6 +11,7 @@
 
 #include "core/base/id.h"
 #include "core/base/time.h"
+#include "core/dispatcher/dependency_watch.h"
 #include "core/dispatcher/image_keepers.h"
 #include "core/dispatcher/session.h"
 #include "core/state/event.h"
@@ -52,6 +53,9 @@ class Dispatcher {
 
   // Call this before flush(), to choose the nodes that keep loaded images.
   void update_keepers(const state::Tables& tables, const state::Liveness& liveness);
+  // Call this before flush(), to tell tasks whether they must wait for a dependency.
+  void update_dependants(const state::Tables& tables, const state::Liveness& liveness);
+  DependencyWatch& dependencies() { return dependencies_; }
   // Returns the messages to send now, as far as the window of each session allows.
   std::vector<Outgoing> flush(Instant now, const state::Tables& tables);
 
@@ -97,6 +101,7 @@ class Dispatcher {
   bool needs_tunnels_ = false;
   bool have_reports_changed_ = true;  // since the last flush
   ImageKeepers keepers_;
+  DependencyWatch dependencies_;
   uint64_t last_session_;
 };
 

@@ -8,6 +8,7 @@
 #include "core/base/closest_match.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/dependency.h"
 #include "core/model/failover.h"
 #include "core/model/feature_level.h"
 #include "core/model/job_schedule.h"
@@ -29,7 +30,13 @@ struct KnownLabel {
   Status (*check)(std::string_view name, std::string_view value) = nullptr;
 };
 
+Status check_depends_on(std::string_view, std::string_view value) {
+  ES_CHECK(parse_dependencies(value));
+  return {};
+}
+
 constexpr KnownLabel kKnownLabels[] = {
+    {kDependsOnLabel, LabelPlace::kContainer, kHardwareLevel, check_depends_on},
     {kDevicesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
     {kSharedDevicesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
     {kDeviceRulesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},

@@ -181,6 +181,8 @@ struct Task {
   NodeId home_node;
   // For a task that moves its slot to another node: the task that stops when this one serves
   TaskId replaces;
+  // Only in assignments: why no container may start yet (core/model/dependency.h); empty: it may
+  std::string waits_for = {};
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -201,7 +203,8 @@ struct Task {
         field(16, "HostPorts", &T::host_ports, since(2)),
         field(17, "Connectivity", &T::connectivity, since(6)),
         field(18, "HomeNodeID", &T::home_node, since(6)),
-        field(19, "Replaces", &T::replaces, since(6)));
+        field(19, "Replaces", &T::replaces, since(6)),
+        field(24, "WaitsFor", &T::waits_for, since(kHardwareLevel)));
   }
   bool operator==(const Task&) const = default;
 };

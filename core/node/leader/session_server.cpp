@@ -43,6 +43,7 @@ void SessionServer::open(Step& step, NodeId from, const wire::Register& registra
   liveness_.set_shutting_down(from, registration.is_shutting_down);
   if (!session_limiter_.allow(step.now, from)) return;  // it asks again
   const uint64_t session = dispatcher_.open(from);
+  dispatcher_.dependencies().session_opened(replica_.tables(), from);
   const wire::SessionInfo info = session_info(from, session);
   sent_infos_[from] = comparable_bytes(info);
   step.send(from, registration.address, info);
@@ -118,10 +119,10 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
     if (report.images) orchestrator::record_images(draft, from, report.images->images);
     auto done = [this, to = from, kept = std::move(report)](Step& later,
                                                             const Status& written) mutable {
-      if (written.ok())
-        later.send(to, {}, wire::StatusAck{kept.session, kept.sequence});
-      else
-        queue_report(to, std::move(kept));
+      if (!written.ok()) return queue_report(to, std::move(kept));
+      later.send(to, {}, wire::StatusAck{kept.session, kept.sequence});
+      if (!dispatcher_.is_current(to, kept.session)) return;
+      for (const auto& [id, status] : kept.seen) dispatcher_.dependencies().confirm(to, id);
     };
     completions.push_back({{}, std::move(done)});
   }
@@ -196,6 +197,7 @@ void SessionServer::force_reregistration(Step& step) {
 
 void SessionServer::flush(Step& step) {
   dispatcher_.update_keepers(replica_.tables(), liveness_.states());
+  dispatcher_.update_dependants(replica_.tables(), liveness_.states());
   for (dispatcher::Outgoing& out : dispatcher_.flush(step.now, replica_.tables())) {
     const auto node = replica_.tables().node(out.to);
     step.send(out.to, node ? node->address : SocketAddress{}, std::move(out.assignments));

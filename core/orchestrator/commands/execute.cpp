@@ -9,6 +9,7 @@
 #include "core/model/removed_nodes.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/command.h"
+#include "core/orchestrator/commands/dependency_rules.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/size.h"
@@ -156,6 +157,7 @@ Outcome run(const CreateService& command, Draft& draft, const CommandContext& co
   ES_CHECK(check_service_labels(draft, command.spec, nullptr));
   ES_CHECK(check_networks(draft, command.spec));
   ES_CHECK(check_files(draft, command.spec));
+  ES_CHECK(check_dependencies(draft, command.spec));
   if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
   for (const Ref<Service>& other : draft.services()) {
     const bool is_taken = equal_ignoring_case(other->spec.name, command.spec.name);
@@ -182,6 +184,7 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
     return precondition("service " + before.spec.name + " does not have a previous spec");
   ES_CHECK(check_replica_limit(draft, before.id, *before.previous_spec));
   ES_CHECK(check_files(draft, *before.previous_spec));
+  ES_CHECK(check_dependencies(draft, *before.previous_spec));
   if (before.previous_spec->endpoint)
     ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
   Service after = before;
@@ -245,6 +248,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   ES_CHECK(check_service_labels(draft, command.spec, &before->spec));
   ES_CHECK(check_networks(draft, command.spec));
   ES_CHECK(check_files(draft, command.spec));
+  ES_CHECK(check_dependencies(draft, command.spec));
   if (command.spec.endpoint)
     ES_CHECK(allocator::check_ports(draft, command.id, *command.spec.endpoint));
   ES_CHECK(check_replica_limit(draft, command.id, command.spec));

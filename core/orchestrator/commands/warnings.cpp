@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/dependency.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
 
@@ -56,6 +57,11 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
        "pids"},
   };
   std::vector<std::string> warnings;
+  for (const Dependency& one : dependencies_of(task.container.labels)) {
+    if (one.is_required && !draft.service_by_name(one.service))
+      warnings.push_back("the dependency " + one.service +
+                         " does not exist; no task starts until that service is created");
+  }
   for (const Use& use : uses) {
     if (!use.is_used) continue;
     const std::vector<std::string> names = nodes_without(use.controller, task, draft);

@@ -294,9 +294,9 @@ struct Shape<TaskStatus> {
 template <>
 struct Shape<Task> {
   static constexpr std::array<std::string_view, 3> kAlways{"Spec", "Status", "DesiredState"};
-  static constexpr std::array<std::string_view, 11> kHidden{
+  static constexpr std::array<std::string_view, 12> kHidden{
       "SpecVersion", "ServiceName", "JobIteration", "Attempt",    "StartDelay", "ServiceLabels",
-      "Addresses",   "HostPorts",   "Connectivity", "HomeNodeID", "Replaces"};
+      "Addresses",   "HostPorts",   "Connectivity", "HomeNodeID", "Replaces",   "WaitsFor"};
 };
 
 }  // namespace es::json

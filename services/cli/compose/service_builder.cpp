@@ -63,6 +63,7 @@ const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"configs", &B::read_file_reference, "config", kEachItem},
     {"tmpfs", &B::read_tmpfs, "mount", kEachItem},  // a volume at the same path replaces it
     {"volumes", &B::read_volume, "mount", kEachItem},
+    {"depends_on", &B::read_dependency, "depends-on", kEachChild},
     {"restart", &B::read_restart},
     {"cpu_quota", &B::read_cpu_quota},
     {"cpus", &B::read_limit, "limit-cpu"},

@@ -80,6 +80,8 @@ class ServiceBuilder {
   Result<std::string> predefined_network() const;
   std::vector<std::string> other_names() const;  // by container_name, and by the links of others
   void escape_templates();
+  // start_order.cpp
+  Status read_dependency(const Value& value, const char* flag);
   // service_attachments.cpp
   Status read_port(const Value& value, const char* flag);
   Status read_network(const Value& value, const char* flag);

@@ -10,6 +10,7 @@
 #include "services/cli/compose/jobs.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/profiles.h"
+#include "services/cli/compose/start_order.h"
 
 namespace es::cli::compose {
 
@@ -118,6 +119,7 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
     ES_TRY(Json spec, ServiceBuilder(project, service).build());
     services.push_back({"service", name, service.diagnostic(""), std::move(spec)});
   }
+  ES_CHECK(apply_start_order(services));
   std::vector<StackObject> objects;
   ES_CHECK(add_networks(project, services, objects));
   for (const std::string kind : {"secret", "config"}) {

@@ -5,6 +5,7 @@
 
 #include "core/base/printable.h"
 #include "services/cli/args/port_text.h"
+#include "core/model/dependency.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
@@ -64,7 +65,8 @@ bool has_remedy(const Json& task) {
 std::string preparation_obstacle(const Json& task) {
   const std::string message = text_at(task, "/Status/Message");
   const bool waits =
-      text_at(task, "/Status/State") == "preparing" && message.starts_with("waiting");
+      (text_at(task, "/Status/State") == "preparing" && message.starts_with("waiting")) ||
+      message.starts_with(kWaitPrefix);
   return waits ? message : "";
 }
 

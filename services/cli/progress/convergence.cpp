@@ -1,5 +1,6 @@
 #include "services/cli/progress/convergence.h"
 
+#include "core/model/dependency.h"
 #include "services/cli/client/document.h"
 #include "services/json/json.h"
 
@@ -81,9 +82,11 @@ void Convergence::check_slots(const Json& service, const TaskProgress& progress,
              slot.end_count > old_count)
       fail_step(step, slot.cause);
   }
-  if (pending == nullptr) return pending_since_.reset();
+  step.dependency_wait = progress.dependency_wait;
+  const bool is_blocked = progress.dependency_wait.find(kWaitObstacle) != std::string::npos;
+  if (pending == nullptr && !is_blocked) return pending_since_.reset();
   if (!pending_since_) pending_since_ = now;
-  if (now - *pending_since_ >= pending_timeout_of(service)) fail_step(step, pending->cause);
+  if (now - *pending_since_ >= pending_timeout_of(service)) fail_step(step, is_blocked ? progress.dependency_wait : pending->cause);
 }
 
 // Pre: all tasks run.

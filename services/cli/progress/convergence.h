@@ -21,6 +21,7 @@ class Convergence {
     std::string error;    // with kFailure
     // With kFailure: the update was paused or rolled back, and `error` lacks update_cause().
     bool has_update_failed = false;
+    std::string dependency_wait = {};  // see TaskProgress
   };
 
   // Evaluates one poll. A service has converged when its update has ended, and all its tasks have

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "core/base/printable.h"
+#include "core/model/dependency.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/json/json.h"
@@ -156,6 +157,7 @@ void summarize_slots(const std::vector<TaskView>& tasks, TaskProgress& progress)
     const bool has_ended = task.observed >= kStepOfComplete;
     progress.slots.push_back({task.key, task.restart_count + (has_ended ? 1 : 0),
                               is_done ? "" : task.cause, task.is_unschedulable, task.was_rejected});
+    if (task.message.starts_with(kWaitPrefix)) progress.dependency_wait = task.message;
     const int rank = !task.message.empty() ? 3 : !task.error.empty() ? 2 : 1;
     if (is_done || rank <= note_rank) continue;
     note_rank = rank;

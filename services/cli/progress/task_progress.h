@@ -37,6 +37,7 @@ struct TaskProgress {
   std::vector<ProgressLine> lines;
   std::string summary;  // all of them as one line: "1/2 running; preparing"
   std::vector<SlotProgress> slots;
+  std::string dependency_wait;  // the message of a task that waits for a dependency, if one does
   bool is_converged = false;
   bool is_job = false;
   bool is_complete = false;  // there are tasks, and the last one of each slot has exited with 0

@@ -5,6 +5,7 @@
 #include <ctime>
 
 #include "core/base/printable.h"
+#include "core/model/dependency.h"
 #include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/cli/client/document.h"
@@ -21,8 +22,8 @@ namespace {
 constexpr Duration kPollInterval = milliseconds(150);
 // How long kUnavailable is retried. Must exceed a leader election.
 constexpr Duration kUnavailableTimeout = seconds(15);
-// How long the tasks of a stack may crash after another of its services has converged. Stacks have
-// no start order, and a database without a health check runs before it accepts connections.
+// How long the tasks of a stack may crash after another of its services has converged. Many stacks
+// set no start order, and a database without a health check runs before it accepts connections.
 constexpr Duration kDependencyTimeout = seconds(20);
 
 volatile std::sig_atomic_t was_interrupted = 0;
@@ -119,6 +120,20 @@ Status poll_service(EngineClient& engine, const Json& nodes, bool is_in_stack,
   return {};
 }
 
+// A task may wait for any time, but not for a service that has failed. One pass reaches the end of
+// a chain, because a stack's services come after their dependencies.
+void fail_dependants(std::vector<WatchedService>& services) {
+  for (WatchedService& one : services) {
+    for (const WatchedService& other : services) {
+      if (!one.has(Convergence::Outcome::kWait) || !other.has(Convergence::Outcome::kFailure) ||
+          !one.last.dependency_wait.starts_with(std::string(kWaitPrefix) + other.name + " "))
+        continue;
+      one.last.outcome = Convergence::Outcome::kFailure;
+      one.last.error = "it waits for its dependency " + other.name + ", which has failed";
+    }
+  }
+}
+
 // A service that has failed is still polled, because it may recover when the others have started.
 Status poll_services(EngineClient& engine, bool is_stack, std::vector<WatchedService>& services) {
   ES_TRY(const Json nodes, list_without("Description", engine, "/nodes"));
@@ -132,6 +147,7 @@ Status poll_services(EngineClient& engine, bool is_stack, std::vector<WatchedSer
         other.last.outcome = Convergence::Outcome::kWait;
     }
   }
+  fail_dependants(services);
   return {};
 }
 

@@ -8,6 +8,7 @@
 #include "services/cli/args/mount_text.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/args/values.h"
+#include "services/cli/spec/dependency_flags.h"
 #include "services/cli/spec/flag.h"
 #include "services/json/json.h"
 
@@ -288,6 +289,8 @@ constexpr std::array kListFlags{
                  [](Json& spec, const std::string& key) {
                    return drop_member(container(spec)["Labels"], key);
                  }},
+    SpecListFlag{"depends-on", 0, "SERVICE", "a service to wait for", "SERVICE", add_dependency,
+                 remove_dependency, ", for example db or db:service_healthy"},
     SpecListFlag{"env-file", 0, "FILE", "environment variables from a file", "", add_env_file,
                  nullptr},
     SpecListFlag{"env", 'e', "KEY=VALUE", "an environment variable", "KEY", add_env,

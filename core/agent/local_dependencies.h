@@ -1,0 +1,17 @@
+#pragma once
+// Without a leader, a task waits only for the dependencies that its own node runs: nothing is known
+// about the others (docs/decisions/0049).
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/agent/local_task.h"
+
+namespace es::agent {
+
+// Returns the status message of `task` if it must wait for one of `tasks`, those of the node.
+std::optional<std::string> local_dependency_to_wait_for(const Task& task,
+                                                        const std::map<TaskId, LocalTask>& tasks);
+
+}  // namespace es::agent

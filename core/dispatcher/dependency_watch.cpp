@@ -1,0 +1,183 @@
+#include "core/dispatcher/dependency_watch.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "core/model/stack.h"
+
+namespace es::dispatcher {
+
+namespace {
+
+// What the tasks of a service show, apart from those that run.
+struct ServiceRuns {
+  bool has_one_completed = false;
+  bool has_completed = false;  // in all its slots
+  bool is_troubled = false;    // a task has failed, or finds no node
+  const char* obstacle = "";   // follows kWaitObstacle; empty: it may still get there
+};
+
+// The number of slots; 1 stands for those of a global service.
+uint64_t slot_count_of(const ServiceMode& mode) {
+  if (mode.replicated) return mode.replicated->replicas.value_or(1);
+  if (!mode.replicated_job) return 1;
+  return mode.replicated_job->total_completions.value_or(
+      mode.replicated_job->max_concurrent.value_or(1));
+}
+
+ServiceRuns runs_of(const Service& service, const std::vector<state::Ref<Task>>& tasks) {
+  // Such a service gets a new task whenever one completes.
+  const bool repeats =
+      !service.job_status && service.spec.task->restart.condition == RestartCondition::kAny;
+  ServiceRuns runs;
+  std::map<std::pair<uint64_t, NodeId>, const Task*> newest;  // of each slot
+  for (const state::Ref<Task>& task : tasks) {
+    if (task->desired_state == TaskState::kRemove) continue;
+    if (service.job_status &&
+        task->job_iteration.value_or(0) != service.job_status->iteration.index)
+      continue;
+    const bool is_complete = task->status.state == TaskState::kComplete;
+    if (is_complete && repeats) runs.has_one_completed = true;
+    const bool is_global = service.spec.mode.global || service.spec.mode.global_job;
+    const Task*& last = newest[{task->slot, is_global ? task->node_id : NodeId()}];
+    // A job's slot stays complete, even if a second task had been started for it.
+    if (last != nullptr && service.job_status && last->status.state == TaskState::kComplete)
+      continue;
+    if (last == nullptr || last->meta.created_index < task->meta.created_index ||
+        (is_complete && service.job_status))
+      last = task.get();
+  }
+  uint64_t complete_count = 0;
+  uint64_t failed_count = 0;
+  bool is_active = false;
+  for (const auto& [slot, task] : newest) {
+    const TaskStatus& status = task->status;
+    complete_count += status.state == TaskState::kComplete;
+    failed_count += status.state == TaskState::kFailed || status.state == TaskState::kRejected;
+    is_active = is_active || task->desired_state <= TaskState::kRunning ||
+                (task->desired_state == TaskState::kComplete && status.state != TaskState::kComplete);
+    runs.is_troubled =
+        runs.is_troubled || !status.err.empty() || status.restarts.failure_streak > 0;
+  }
+  const uint64_t wanted = slot_count_of(service.spec.mode);
+  runs.has_completed = runs.has_one_completed || (!is_active && failed_count == 0 &&
+                                                  complete_count >= std::max<uint64_t>(wanted, 1));
+  runs.has_one_completed = runs.has_one_completed || complete_count > 0;
+  if (wanted == 0 || (newest.empty() && service.spec.mode.global))
+    runs.obstacle = "has no tasks";
+  else if (!is_active && failed_count > 0)
+    runs.obstacle = "has failed";
+  else if (runs.has_completed && !repeats)
+    runs.obstacle = "has exited";
+  return runs;
+}
+
+}  // namespace
+
+void DependencyWatch::on_event(const state::Event& event) {
+  if (const auto* node = std::get_if<state::Altered<Node>>(&event); node && node->removed()) {
+    unconfirmed_.erase(node->before->id);
+    ready_.erase(node->before->id);
+    registered_.erase(node->before->id);
+  }
+  has_changed_ = has_changed_ || std::holds_alternative<state::Altered<Task>>(event) ||
+                 std::holds_alternative<state::Altered<Service>>(event);
+  reasons_.clear();
+}
+
+void DependencyWatch::session_opened(const state::Tables& tables, NodeId node) {
+  registered_.insert(node);
+  unconfirmed_.erase(node);
+  for (const state::Ref<Task>& task : tables.tasks_of_node(node)) {
+    if (container_runs(task->status)) unconfirmed_[node].insert(task->id);
+  }
+  has_changed_ = true;
+}
+
+void DependencyWatch::confirm(NodeId node, TaskId task) {
+  const auto tasks = unconfirmed_.find(node);
+  if (tasks == unconfirmed_.end() || tasks->second.erase(task) == 0) return;
+  if (tasks->second.empty()) unconfirmed_.erase(tasks);
+  has_changed_ = true;
+}
+
+bool DependencyWatch::is_known_to_run(const Task& task) const {
+  const auto tasks = unconfirmed_.find(task.node_id);
+  return container_runs(task.status) && task.desired_state <= TaskState::kComplete &&
+         ready_.contains(task.node_id) && registered_.contains(task.node_id) &&
+         (tasks == unconfirmed_.end() || !tasks->second.contains(task.id));
+}
+
+std::string DependencyWatch::unmet_reason(const state::Tables& tables,
+                                          const Dependency& dependency) const {
+  using enum DependencyCondition;
+  ServiceRuns runs{.obstacle = "does not exist"};
+  if (const state::Ref<Service> service = tables.service_by_name(dependency.service)) {
+    const std::vector<state::Ref<Task>> tasks = tables.tasks_of_service(service->id);
+    const auto meets_condition = [&](const state::Ref<Task>& task) {
+      return is_known_to_run(*task) && (dependency.condition == kStarted || is_serving(task->status));
+    };
+    if (dependency.condition != kCompleted && std::ranges::any_of(tasks, meets_condition))
+      return {};
+    runs = runs_of(*service, tasks);
+  }
+  if (dependency.condition == kStarted && runs.has_one_completed) return {};
+  if (dependency.condition == kCompleted && runs.has_completed) return {};
+  const bool has_obstacle = *runs.obstacle != '\0';
+  if (!dependency.is_required && (has_obstacle || runs.is_troubled)) return {};
+  std::string reason = wait_message(dependency);
+  if (has_obstacle) reason.append(kWaitObstacle).append(runs.obstacle);
+  return reason;
+}
+
+// A dependency with an obstacle is named first, because the user must act on it.
+const std::string& DependencyWatch::reason_for(const state::Tables& tables, const Task& task) {
+  const Labels& labels = task.spec->container.labels;
+  const auto [known, is_new] = reasons_.try_emplace(label_value(labels, kDependsOnLabel));
+  std::string& reason = known->second;
+  if (!is_new) return reason;
+  for (const Dependency& dependency : dependencies_of(labels)) {
+    std::string one = unmet_reason(tables, dependency);
+    const bool has_obstacle = one.find(kWaitObstacle) != std::string::npos;
+    if (reason.empty() || has_obstacle) reason = std::move(one);
+    if (has_obstacle) break;
+  }
+  return reason;
+}
+
+Task DependencyWatch::annotated(const state::Tables& tables, Task task) {
+  if (task.spec->container.labels.contains(kDependsOnLabel))
+    task.waits_for = sent_[task.id] = reason_for(tables, task);
+  return task;
+}
+
+std::vector<state::Ref<Task>> DependencyWatch::outdated(const state::Tables& tables,
+                                                        const state::Liveness& liveness) {
+  for (const NodeId node :
+       liveness.changed_since(std::exchange(seen_liveness_changes_, liveness.changes()))) {
+    if (liveness.of(node) == NodeState::kReady)
+      ready_.insert(node);
+    else
+      ready_.erase(node);
+    has_changed_ = true;
+  }
+  std::vector<state::Ref<Task>> tasks;
+  if (!std::exchange(has_changed_, false)) return tasks;
+  reasons_.clear();
+  for (auto sent = sent_.begin(); sent != sent_.end();) {
+    state::Ref<Task> task = tables.task(sent->first);
+    if (!task || is_terminal(task->status.state)) {
+      sent = sent_.erase(sent);
+      continue;
+    }
+    // A container that runs is never stopped for a dependency, so its node need not know.
+    const std::string& reason = reason_for(tables, *task);
+    if (reason != sent->second && (reason.empty() || !container_runs(task->status)))
+      tasks.push_back(std::move(task));
+    ++sent;
+  }
+  return tasks;
+}
+
+}  // namespace es::dispatcher

@@ -1,0 +1,47 @@
+#pragma once
+// DependencyWatch: decides which tasks must wait for a dependency (docs/decisions/0049). The answer
+// travels with the assignment, as Task::waits_for, and never enters the log.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/model/dependency.h"
+#include "core/state/event.h"
+#include "core/state/liveness.h"
+#include "core/state/tables.h"
+
+namespace es::dispatcher {
+
+class DependencyWatch {
+ public:
+  void on_event(const state::Event& event);
+  // The node may have rebooted, so what the tables say about its containers no longer counts.
+  void session_opened(const state::Tables& tables, NodeId node);
+  // The tables have a status of the task that its node has reported in the present session.
+  void confirm(NodeId node, TaskId task);
+
+  // Sets Task::waits_for of a task that is about to be sent, and watches it from now on.
+  Task annotated(const state::Tables& tables, Task task);
+  // Returns the watched tasks that must be sent again. Call this before annotated().
+  std::vector<state::Ref<Task>> outdated(const state::Tables& tables,
+                                         const state::Liveness& liveness);
+
+ private:
+  const std::string& reason_for(const state::Tables& tables, const Task& task);
+  std::string unmet_reason(const state::Tables& tables, const Dependency& dependency) const;
+  bool is_known_to_run(const Task& task) const;
+
+  std::map<TaskId, std::string> sent_;  // Task::waits_for of the watched tasks
+  // By the value of kDependsOnLabel; valid until the next change
+  std::map<std::string, std::string> reasons_;
+  std::map<NodeId, std::set<TaskId>> unconfirmed_;  // no set is empty
+  std::set<NodeId> ready_;
+  uint64_t seen_liveness_changes_ = 0;
+  std::set<NodeId> registered_;  // have had a session with this leader
+  bool has_changed_ = false;
+};
+
+}  // namespace es::dispatcher

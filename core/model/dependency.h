@@ -1,0 +1,54 @@
+#pragma once
+// Dependency: a service that must have reached a condition before a container of another one
+// starts, as with `depends_on` of Compose (docs/decisions/0049).
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/result.h"
+#include "core/model/meta.h"
+
+namespace es {
+
+// A container label: SERVICE[:CONDITION][:optional], separated by commas.
+constexpr const char* kDependsOnLabel = "edgeswarm.depends-on";
+// Of one service. Bounds the work of the leader for each change of a task.
+constexpr size_t kMaxDependencies = 64;
+
+enum class DependencyCondition : uint8_t { kStarted, kHealthy, kCompleted };
+constexpr auto enum_names(DependencyCondition) {
+  using enum DependencyCondition;
+  return std::array{EnumName{kStarted, "service_started"}, EnumName{kHealthy, "service_healthy"},
+                    EnumName{kCompleted, "service_completed_successfully"}};
+}
+
+struct Dependency {
+  std::string service;  // its name
+  DependencyCondition condition = DependencyCondition::kStarted;
+  bool is_required = true;  // false: not awaited if it is missing, has failed, or finds no node
+};
+
+// Parses the value of kDependsOnLabel. Errors: kInvalid.
+Result<std::vector<Dependency>> parse_dependencies(std::string_view text);
+// Returns none if the label is missing, or is a malformed one that an earlier version has stored.
+std::vector<Dependency> dependencies_of(const Labels& container_labels);
+
+// The status message of a task that waits: "waiting for service db to be healthy". kWaitObstacle
+// and a reason follow if that cannot happen unless a user acts.
+constexpr std::string_view kWaitPrefix = "waiting for service ";
+constexpr std::string_view kWaitObstacle = ", but it ";
+std::string wait_message(const Dependency& dependency);
+
+// The dependencies of services, by their names.
+using DependencyGraph = std::map<std::string, std::vector<Dependency>>;
+// Appends `service` and all that it needs to `order`, each after its own dependencies. Leaves out
+// the names that `order` has already, or that `graph` lacks. Errors: kInvalid, which names a cycle.
+Status append_in_start_order(const DependencyGraph& graph, const std::string& service,
+                             std::vector<std::string>& order);
+
+}  // namespace es
