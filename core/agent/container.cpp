@@ -1,7 +1,9 @@
 #include "core/agent/container.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
+#include <utility>
 
 #include "core/agent/health_checks.h"
 #include "core/model/placeholders.h"
@@ -82,8 +84,10 @@ std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
   std::vector<Mount> mounts = spec.mounts;
   std::set<std::string> targets{""};  // the root
   for (const Mount& mount : mounts) targets.insert(normalized_path(mount.target));
-  for (const FileUse& use : files_of(spec))
-    targets.insert(normalized_path(use.target.path_of(use.kind)));
+  for (const FileUse& use : files_of(spec)) {
+    const auto archive = parse_archive_target(use.target.name);
+    targets.insert(normalized_path(archive ? archive->path : use.target.path_of(use.kind)));
+  }
   for (const std::string& path : image.volumes) {
     if (const auto [target, is_new] = targets.insert(normalized_path(path)); is_new)
       mounts.push_back({MountType::kVolume, {}, *target});
@@ -95,6 +99,33 @@ std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
     mount.volume.labels[kAnonymousLabel] = "";
   }
   return mounts;
+}
+
+// Joins the parts of each archive among the files. Those for a volume that is not mounted any more
+// are dropped.
+void join_archives(ports::ContainerConfig& config) {
+  std::set<std::string> filled;  // volumes; each may be mounted twice
+  std::map<std::string, std::string> volume_at;
+  for (const Mount& mount : config.mounts) {
+    if (mount.is_volume() && filled.insert(mount.source).second)
+      volume_at[normalized_path(mount.target)] = mount.source;
+  }
+  for (ports::ContainerFile& file : std::exchange(config.files, {})) {
+    const std::optional<ArchiveTarget> archive = parse_archive_target(file.path);
+    if (!archive) {
+      config.files.push_back(std::move(file));
+    } else if (archive->use == ArchiveUse::kFill) {
+      if (const auto volume = volume_at.find(archive->path); volume != volume_at.end())
+        config.volume_archives[volume->second] += file.data;
+    } else if (const auto begun =
+                   std::ranges::find(config.files, archive->path, &ports::ContainerFile::path);
+               begun != config.files.end()) {
+      begun->data += file.data;
+    } else {
+      config.files.push_back(
+          {.path = archive->path, .data = std::move(file.data), .is_archive = true});
+    }
+  }
 }
 
 ports::NetworkMode network_mode_of(const TaskSpec& spec) {
@@ -161,6 +192,7 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
                    std::to_string(kMaxImageVolumes) + " volumes");
   config.mounts = mounts_of(task.id, spec, image);
   ES_TRY(config.files, files.mounts_for(spec, values));
+  join_archives(config);
   config.read_only = spec.read_only;
   config.tty = spec.tty;
   config.open_stdin = spec.open_stdin;

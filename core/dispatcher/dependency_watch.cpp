@@ -55,8 +55,9 @@ ServiceRuns runs_of(const Service& service, const std::vector<state::Ref<Task>>&
     const TaskStatus& status = task->status;
     complete_count += status.state == TaskState::kComplete;
     failed_count += status.state == TaskState::kFailed || status.state == TaskState::kRejected;
-    is_active = is_active || task->desired_state <= TaskState::kRunning ||
-                (task->desired_state == TaskState::kComplete && status.state != TaskState::kComplete);
+    is_active =
+        is_active || task->desired_state <= TaskState::kRunning ||
+        (task->desired_state == TaskState::kComplete && status.state != TaskState::kComplete);
     runs.is_troubled =
         runs.is_troubled || !status.err.empty() || status.restarts.failure_streak > 0;
   }
@@ -116,7 +117,8 @@ std::string DependencyWatch::unmet_reason(const state::Tables& tables,
   if (const state::Ref<Service> service = tables.service_by_name(dependency.service)) {
     const std::vector<state::Ref<Task>> tasks = tables.tasks_of_service(service->id);
     const auto meets_condition = [&](const state::Ref<Task>& task) {
-      return is_known_to_run(*task) && (dependency.condition == kStarted || is_serving(task->status));
+      return is_known_to_run(*task) &&
+             (dependency.condition == kStarted || is_serving(task->status));
     };
     if (dependency.condition != kCompleted && std::ranges::any_of(tasks, meets_condition))
       return {};

@@ -414,8 +414,9 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   for (const auto& task : changed) {
     // Send even ended tasks that the agent does not know in this session. Without them, the
     // complete set would make the agent delete their remains (logs) before the history does.
-    if (!flush.put(is_terminal(task->status.state) ? without_large_fields(*task)
-                                                   : dependencies_.annotated(tables, with_service_labels(tables, *task))))
+    if (!flush.put(is_terminal(task->status.state)
+                       ? without_large_fields(*task)
+                       : dependencies_.annotated(tables, with_service_labels(tables, *task))))
       return;
   }
   flush.finish();

@@ -10,6 +10,7 @@
 
 #include "core/base/fields.h"
 #include "core/base/time.h"
+#include "core/model/config_archive.h"
 #include "core/model/feature_level.h"
 #include "core/model/health.h"
 #include "core/model/label_registry.h"
@@ -116,6 +117,10 @@ inline bool has_files(const ContainerSpec& container) {
 // The feature level that a node needs to run the container. With a lower one, it would ignore some
 // settings.
 inline uint32_t required_feature_level(const ContainerSpec& container) {
+  for (const auto& config : container.configs) {
+    if (parse_archive_target(config.target.name))
+      return std::max(kHardwareLevel, feature_level_of(LabelPlace::kContainer, container.labels));
+  }
   const bool is_checked = container.health_check && container.health_check->has_command();
   const bool has_volumes = std::ranges::any_of(container.mounts, &Mount::is_volume);
   return std::max(is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel,

@@ -83,9 +83,8 @@ Status append_in_start_order(const DependencyGraph& graph, const std::string& se
     const std::string& name = needed[next_index.back()++].service;
     if (on_path.contains(name)) {
       path.erase(path.begin(), std::ranges::find(path, name));
-      return invalid(
-          "dependency cycle: " + shortened(joined_with(path, " -> "), kMaxShownBytes) + " -> " +
-          name + "; remove one of these dependencies");
+      return invalid("dependency cycle: " + shortened(joined_with(path, " -> "), kMaxShownBytes) +
+                     " -> " + name + "; remove one of these dependencies");
     }
     enter(name);
   }

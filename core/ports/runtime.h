@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -36,6 +37,7 @@ struct ContainerFile {
   uint32_t uid = 0;
   uint32_t gid = 0;
   uint32_t mode = 0;
+  bool is_archive = false;  // what it contains is mounted (core/model/config_archive.h)
 };
 
 // Everything that is needed to create one container. Defaults are already filled in.
@@ -52,6 +54,8 @@ struct ContainerConfig {
   DnsConfig dns;
   std::vector<Mount> mounts;
   std::vector<ContainerFile> files;
+  // By the name of a volume in `mounts`: the archive that fills it if it has to be created
+  std::map<std::string, std::string> volume_archives;
   bool read_only = false;
   bool tty = false;         // standard input, output and errors are a terminal
   bool open_stdin = false;  // standard input waits for ever; false: it is at its end

@@ -37,7 +37,6 @@ services:
       - /anonymous
       - {type: volume, source: memory, target: /memory, volume: {nocopy: true}}
       - {type: tmpfs, target: /scratch, tmpfs: {size: 4096}}
-    depends_on: [small]
     deploy:
       replicas: 2
       labels: {tier: web}

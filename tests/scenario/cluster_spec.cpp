@@ -1,5 +1,6 @@
 #include "tests/scenario/cluster_spec.h"
 
+#include "core/model/dependency.h"
 #include "tests/scenario/cluster_values.h"
 
 namespace es::scenario {

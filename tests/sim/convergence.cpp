@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/model/dependency.h"
 #include "core/orchestrator/slot.h"
 
 namespace es::sim {
@@ -182,6 +183,14 @@ std::string text_of(Cluster& cluster, const Task& task) {
 }
 
 std::string divergence_of(Cluster& cluster, const state::Tables& tables, const Service& service) {
+  // It may wait for ever for a dependency that does not keep running.
+  for (const Dependency& dependency : dependencies_of(service.spec.task->container.labels)) {
+    const auto other = tables.service_by_name(dependency.service);
+    if (!other || std::ranges::none_of(tables.tasks_of_service(other->id), [](const auto& task) {
+          return is_serving(task->status) && task->spec->container.image == "steady";
+        }))
+      return {};
+  }
   size_t served = 0;
   size_t given_up = 0;
   bool is_ambiguous = false;  // a slot has more than one task, or one that waits for a decision

@@ -55,6 +55,8 @@ void Invariants::check(Board& board) {
     report_violation(board.name() + ": " + board.disk().violation());
   check_reservations(board);
   check_queues(board);
+  if (std::string what = dependencies_.check(board); !what.empty())
+    report_violation(std::move(what));
   if (std::string what = volumes_.check(board, events); !what.empty())
     report_violation(std::move(what));
   if (!board.is_up() || board.node()->replica() == nullptr) {

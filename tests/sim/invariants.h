@@ -14,6 +14,7 @@
 #include "core/state/tables.h"
 #include "tests/sim/board.h"
 #include "tests/sim/schedule_invariants.h"
+#include "tests/sim/dependency_invariants.h"
 #include "tests/sim/tables_hash.h"
 #include "tests/sim/volume_invariants.h"
 
@@ -90,6 +91,7 @@ class Invariants {
   std::map<const Board*, Instant> without_leader_at_;  // when the board last had no leader
   VolumeInvariants volumes_;
   ScheduleInvariants schedules_;
+  DependencyInvariants dependencies_;
   std::string violation_;
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/model/job_schedule.h"
+#include "core/model/dependency.h"
 #include "tests/sim/workload.h"
 
 namespace es::sim {
@@ -139,6 +140,8 @@ ServiceSpec Workload::draw_spec(const std::string& name, size_t big_bytes) {
     spec.task.own().container.mounts = {
         {kind == 3 ? MountType::kBind : MountType::kVolume, sources[kind], "/data"}};
   }
+  // By name, so that there is no cycle: the checker does not model that refusal.
+  if (name == "s1" || name == "s3") spec.task.own().container.labels[kDependsOnLabel] = "s0";
   if (big_bytes > 0) spec.task.own().container.env.push_back("BIG=" + std::string(big_bytes, 'b'));
   return spec;
 }

@@ -24,6 +24,7 @@
 #include "platform/linux/runtime/etc_mount.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/running_container.h"
+#include "platform/linux/runtime/user_database.h"
 
 namespace es::runtime {
 
@@ -173,9 +174,16 @@ void ContainerRuntime::start(ports::ContainerConfig config) {
 void ContainerRuntime::attach_volumes(ports::ContainerConfig config) {
   const auto held = std::make_shared<ports::ContainerConfig>(std::move(config));
   const TaskId task = held->task;
+  volumes::InitialContents contents{std::exchange(held->volume_archives, {})};
+  // An unknown user is reported with the bundle. Root may become any user, so owners stay for it.
+  if (!contents.archives.empty()) {
+    const ContainerUser user = resolve_user_in(held->rootfs, held->user, {}).value_or({});
+    if (user.uid != 0) contents.owner = layers::FileOwner{user.uid, user.gid};
+  }
   attaching_[task] = false;
   volumes_.attach(
-      task, held->mounts, held->rootfs, [this, task, held](Result<std::vector<Mount>> mounts) {
+      task, held->mounts, held->rootfs,
+      [this, task, held](Result<std::vector<Mount>> mounts) {
         const auto waiting = attaching_.extract(task);
         if (!waiting) return;  // removed
         if (waiting.mapped() || !mounts.ok())
@@ -183,7 +191,8 @@ void ContainerRuntime::attach_volumes(ports::ContainerConfig config) {
                                       mounts.ok() ? kStoppedEarly : mounts.error().message});
         held->mounts = std::move(mounts).value();
         start(std::move(*held));
-      });
+      },
+      std::move(contents));
 }
 
 // Delivers the events of earlier calls, then starts waiting containers.

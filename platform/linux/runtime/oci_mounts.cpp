@@ -148,9 +148,9 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
     entries.push_back({{MountType::kBind, info.directory + path, path, config.read_only}, true});
   for (const Mount& mount : config.mounts) entries.push_back({mount});
   for (size_t i = 0; i < config.files.size(); ++i)
-    entries.push_back(
-        {{MountType::kBind, secret_mount_source(info.directory, i), config.files[i].path, true},
-         true});
+    entries.push_back({{MountType::kBind, secret_mount_source(info.directory, config.files, i),
+                        config.files[i].path, true},
+                       true});
   std::ranges::stable_sort(entries, {}, [](const Entry& entry) {
     return std::ranges::count(normalized_path(entry.mount.target), '/');
   });

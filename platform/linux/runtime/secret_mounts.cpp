@@ -3,6 +3,8 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "core/model/config_archive.h"
+#include "platform/linux/layers/packed_tree.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -33,16 +35,25 @@ Status write_secret_mounts(const std::string& task_directory,
   ES_CHECK(mount_memory(secrets_directory(task_directory)));
   for (size_t i = 0; i < files.size(); ++i) {
     const ports::ContainerFile& file = files[i];
-    ES_TRY(const os::FileHandle written,
-           os::create_file(secret_mount_source(task_directory, i), file.data, file.mode));
+    const std::string path = secrets_directory(task_directory) + "/" + std::to_string(i);
+    if (file.is_archive) {
+      ES_CHECK(os::make_directories(path, 0700));
+      const Status unpacked = layers::unpack_tree(file.data, path, kMaxMountedArchiveBytes);
+      if (unpacked.ok()) continue;
+      return Error{unpacked.error().code,
+                   "cannot unpack the files for " + file.path + ": " + unpacked.error().message};
+    }
+    ES_TRY(const os::FileHandle written, os::create_file(path, file.data, file.mode));
     if (fchown(written.get(), file.uid, file.gid) != 0)
       return os::os_error("cannot set the owner of " + file.path);
   }
   return {};
 }
 
-std::string secret_mount_source(const std::string& task_directory, size_t index) {
-  return secrets_directory(task_directory) + "/" + std::to_string(index);
+std::string secret_mount_source(const std::string& task_directory,
+                                const std::vector<ports::ContainerFile>& files, size_t index) {
+  const std::string path = secrets_directory(task_directory) + "/" + std::to_string(index);
+  return files[index].is_archive ? path + "/" + kArchiveRoot : path;
 }
 
 void remove_secret_mounts(const std::string& task_directory) {

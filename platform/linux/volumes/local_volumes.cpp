@@ -67,17 +67,17 @@ Result<uint64_t> LocalVolumes::remove_each(const std::vector<std::string>& names
 }
 
 void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
-                          Done<std::vector<Mount>> done) {
+                          Done<std::vector<Mount>> done, InitialContents contents) {
   uses_.erase(task);  // of an earlier container
   for (const Mount& mount : mounts) {
     if (mount.is_volume()) uses_[task].push_back(mount.source);
   }
   const bool has_named = std::ranges::any_of(mounts, is_named_volume);
-  auto attach_each = [this, mounts = std::move(mounts),
+  auto attach_each = [this, mounts = std::move(mounts), contents = std::move(contents),
                       rootfs = std::move(rootfs)]() -> Result<std::vector<Mount>> {
     std::vector<Mount> attached;
     for (const Mount& mount : mounts) {
-      Result<Mount> one = mount.is_volume() ? store_.attach(mount, rootfs) : mount;
+      Result<Mount> one = mount.is_volume() ? store_.attach(mount, rootfs, contents) : mount;
       if (!one.ok())
         return Error{one.error().code, "volume " + mount.source + ": " + one.error().message};
       attached.push_back(std::move(one).value());

@@ -35,7 +35,7 @@ class LocalVolumes final : public ports::Volumes {
   // Returns the mounts with a bind mount in place of each volume; see VolumeStore::attach(). Errors
   // of `done`: those of VolumeStore::attach() and loop::Jobs::start().
   void attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
-              Done<std::vector<Mount>> done);
+              Done<std::vector<Mount>> done, InitialContents contents = {});
   // Records that an earlier daemon has attached these volumes to the task.
   void adopt(TaskId task, std::vector<std::string> names);
   // Call it when the task's container is gone. Removes its anonymous volumes, unless another one

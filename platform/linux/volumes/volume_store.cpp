@@ -11,6 +11,7 @@
 #include <cstdio>
 
 #include "core/base/utf8.h"
+#include "core/model/config_archive.h"
 #include "core/model/stack.h"
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
@@ -58,6 +59,19 @@ Status make_data_directory(const std::string& directory) {
   if (os::exists(data) || (mkdir(data.c_str(), 0700) == 0 && chmod(data.c_str(), 0755) == 0))
     return {};
   return os::os_error("cannot create " + data);
+}
+
+// Creates "_data" in `directory` from the archive.
+Status unpack_data(const std::string& directory, const std::string& archive,
+                   std::optional<layers::FileOwner> owner) {
+  const std::string unpacked = directory + "/.unpacked";  // an archive may have any other name, too
+  ES_CHECK(os::make_directories(unpacked, 0700));
+  ES_CHECK(layers::unpack_tree(archive, unpacked, kMaxFillArchiveBytes, owner));
+  ES_TRY(const os::FileHandle data, open_directory(unpacked + "/" + kArchiveRoot));
+  if (rename((unpacked + "/" + kArchiveRoot).c_str(), (directory + "/_data").c_str()) != 0 ||
+      syncfs(data.get()) != 0)
+    return os::os_error("cannot fill " + directory);
+  return os::remove_tree(unpacked);
 }
 
 Status save_volume(const std::string& directory, const Volume& volume) {
@@ -195,7 +209,7 @@ Result<std::string> VolumeStore::empty_scratch() const {
   return scratch;
 }
 
-Result<Volume> VolumeStore::create(Volume volume) const {
+Result<Volume> VolumeStore::create(Volume volume, const InitialContents& contents) const {
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name))) {
     ES_CHECK(make_data_directory(directory_of(volume.name)));  // users remove it to start again
@@ -213,6 +227,13 @@ Result<Volume> VolumeStore::create(Volume volume) const {
   }
   volume.created_at = os::wall_now();
   ES_TRY(const std::string scratch, empty_scratch());
+  if (const auto archive = contents.archives.find(volume.name);
+      archive != contents.archives.end()) {
+    if (Status filled = unpack_data(scratch, archive->second, contents.owner); !filled.ok()) {
+      static_cast<void>(os::remove_tree(scratch).ok());  // the disk may be full
+      return filled.error();
+    }
+  }
   ES_CHECK(make_data_directory(scratch));
   ES_CHECK(save_volume(scratch, volume));
   ES_CHECK(os::rename_durably(scratch, directory_of(volume.name)));
@@ -275,8 +296,10 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
   return std::max(free_bytes(directory_), before) - before;
 }
 
-Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs) const {
-  ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
+Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
+                                  const InitialContents& contents) const {
+  ES_TRY(Volume volume,
+         create({mount.source, mount.volume.labels, mount.volume.driver.options}, contents));
   if (released_name(volume) == volume.name) {
     return Error{Errc::kConflict, "this copy was released; to use it all the same, remove " +
                                       directory_of(volume.name) + "/volume"};

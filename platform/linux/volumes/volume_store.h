@@ -10,6 +10,8 @@
 //   .trash-N/        what is being removed
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,8 +20,15 @@
 #include "core/model/mount.h"
 #include "core/model/volume.h"
 #include "core/model/volume_copy.h"
+#include "platform/linux/layers/packed_tree.h"
 
 namespace es::volumes {
+
+// What new volumes begin with.
+struct InitialContents {
+  std::map<std::string, std::string> archives;  // by volume; see core/model/config_archive.h
+  std::optional<layers::FileOwner> owner = {};  // of all files; not set: as in the archive
+};
 
 // For the errors, see core/ports/volumes.h.
 class VolumeStore {
@@ -32,7 +41,7 @@ class VolumeStore {
   Result<std::vector<VolumeSummary>> summarize() const;
   Result<Volume> find(const std::string& name) const;
   // Errors: also kConflict for a volume with o=bind whose directory holds its released copy.
-  Result<Volume> create(Volume volume) const;
+  Result<Volume> create(Volume volume, const InitialContents& contents = {}) const;
   // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
   Status set_aside(const std::string& name, const std::string& new_name) const;
   // Returns the number of bytes that were freed.
@@ -43,7 +52,8 @@ class VolumeStore {
   // Creates the volume of the mount if necessary, and fills an empty one from `rootfs`, in which
   // nothing may run yet. Returns the bind mount that gives it to a container, with the labels and
   // options that the volume really has.
-  Result<Mount> attach(Mount mount, const std::string& rootfs) const;
+  Result<Mount> attach(Mount mount, const std::string& rootfs,
+                       const InitialContents& contents = {}) const;
 
   // Any thread may call this.
   std::string data_path(const std::string& name) const { return directory_of(name) + "/_data"; }

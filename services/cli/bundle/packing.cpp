@@ -12,6 +12,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/client/document.h"
+#include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/deployment.h"
 #include "services/images/image_config.h"
 #include "services/json/json.h"
@@ -121,6 +122,8 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
       return invalid(one.location +
                      "a bundle is not encrypted, so it cannot contain secrets; "
                      "mark this one as external, and create it with `edgeswarm secret create`");
+    if (one.kind == kBindKind && one.spec.contains("Error"))
+      return invalid(one.location + text_at(one.spec, "/Error"));
     Json& packed = list.emplace_back();
     packed["Kind"] = one.kind;
     packed["Name"] = one.name;
@@ -128,7 +131,9 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
   }
   std::string text = json::print(list);
   if (text.size() > kMaxStackBytes)
-    return Error{Errc::kLimit, "stack " + name + " has more than 4 MiB with its configs"};
+    return Error{
+        Errc::kLimit,
+        "stack " + name + " has more than 4 MiB with its configs and the files that it mounts"};
   return in_memory(PartKind::kStack, name, std::move(text));
 }
 

@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"
+#include "services/json/lenient.h"
 
 namespace es::cli::compose {
 
@@ -150,9 +151,18 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   ES_TRY(const std::string options, is_short ? short_options(value, cut_at(rest, ':').second)
                                              : long_options(value, project_.warnings));
   ES_TRY(const std::string from, source_fields(type, source, value));
-  return set(flag,
-             "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
-             value);
+  ES_CHECK(set(
+      flag, "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
+      value));
+  if (type != "bind" || source.find_first_of("/~") == 0) return {};
+  for (Json& mount : container()["Mounts"]) {
+    if (mount["Target"] != target) continue;
+    const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");
+    if (!propagation.empty() && !propagation.ends_with("private"))
+      return value.make_error("mount propagation needs an absolute path of the node");
+    mount[kRelativeMember] = true;
+  }
+  return {};
 }
 
 Result<std::string> ServiceBuilder::source_fields(const std::string& type,

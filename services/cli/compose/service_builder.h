@@ -18,6 +18,10 @@ constexpr const char* kImageLabel = "com.docker.stack.image";  // as the file na
 // have, or none if the file names it. It is only for choose_built_images(), not for the daemon.
 constexpr const char* kBuiltImagesMember = "BuiltImages";
 
+// Marks a bind mount whose source was a relative path. A deploy replaces such mounts
+// (services/cli/stack/relative_binds.h), so the daemon never sees this member.
+constexpr const char* kRelativeMember = "Relative";
+
 // Converts a mapping of scalars to a JSON object of strings. Errors: kInvalid.
 Result<Json> object_of(const Value& map);
 // Returns the labels of a network, volume, secret or config, plus kStackLabel. Errors: kInvalid.

@@ -41,7 +41,8 @@ Status ServiceBuilder::read_dependency(const Value& value, const char* flag) {
     return {};
   }
   const std::string condition = value["condition"] ? ":" + value["condition"].text : "";
-  return set(flag, project_.name + "_" + name + condition + (is_required ? "" : ":optional"), value);
+  return set(flag, project_.name + "_" + name + condition + (is_required ? "" : ":optional"),
+             value);
 }
 
 Status apply_start_order(std::vector<StackObject>& services) {

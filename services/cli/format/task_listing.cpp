@@ -4,8 +4,8 @@
 #include <map>
 
 #include "core/base/printable.h"
-#include "services/cli/args/port_text.h"
 #include "core/model/dependency.h"
+#include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"

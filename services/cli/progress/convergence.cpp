@@ -86,7 +86,8 @@ void Convergence::check_slots(const Json& service, const TaskProgress& progress,
   const bool is_blocked = progress.dependency_wait.find(kWaitObstacle) != std::string::npos;
   if (pending == nullptr && !is_blocked) return pending_since_.reset();
   if (!pending_since_) pending_since_ = now;
-  if (now - *pending_since_ >= pending_timeout_of(service)) fail_step(step, is_blocked ? progress.dependency_wait : pending->cause);
+  if (now - *pending_since_ >= pending_timeout_of(service))
+    fail_step(step, is_blocked ? progress.dependency_wait : pending->cause);
 }
 
 // Pre: all tasks run.

@@ -7,8 +7,10 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/registry_auth.h"
 #include "services/cli/format/schedule_text.h"
+#include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/changes.h"
 #include "services/cli/stack/definitions.h"
+#include "services/cli/stack/relative_binds.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
 
@@ -231,6 +233,7 @@ struct Deployment {
 Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
                                                     compose::Project& project) {
   auto objects = compose::plan_stack(project);
+  if (objects.ok()) add_bind_sources(project, *objects);
   for (const std::string& warning : project.warnings) console.err(one_line(warning) + "\n");
   return objects;
 }
@@ -238,7 +241,9 @@ Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
 Status deploy_stack(const Console& console, EngineClient& engine, const std::string& stack,
                     const std::vector<StackObject>& objects, const DeployOptions& options) {
   Deployment deployment{console, engine, stack, options.with_registry_auth, options.resolve};
-  return deployment.run(objects, options.prunes, options.is_dry_run);
+  std::vector<StackObject> resolved = objects;
+  ES_CHECK(resolve_binds(console, engine, stack, resolved));
+  return deployment.run(resolved, options.prunes, options.is_dry_run);
 }
 
 }  // namespace es::cli

@@ -17,7 +17,7 @@ struct DeployOptions {
   bool is_dry_run = false;         // only prints what would change
 };
 
-// Returns the result of compose::plan_stack(), and prints the project's warnings.
+// Returns the result of compose::plan_stack() and add_bind_sources(), and prints the project's warnings.
 Result<std::vector<compose::StackObject>> plan_with_warnings(const Console& console,
                                                              compose::Project& project);
 

@@ -33,7 +33,8 @@ def test_same_specs_as_docker(lab):
     for path in (lab.file, lab.write("ours.yaml", board.es("stack", "config", "-c", lab.file)),
                  lab.write("theirs.yaml", board.docker("stack", "config", "--skip-interpolation", "-c", lab.file))):
         result = board.call("stack", "deploy", "-d", "-c", path, "s")
-        assert result.returncode == 0 and "depends_on: stacks ignore this key" in result.stderr, result.stderr
+        assert result.returncode == 0, result.stderr
+        assert path != lab.file or "which a deployed service keeps" in result.stdout, result.stdout
         seen = specifications(board)
         assert seen == wanted, (f"{sorted(wanted - seen)} from {path}", sorted(seen - wanted))
     # Not the version: a manager shows the status of its own tasks before it is committed.

@@ -248,6 +248,7 @@ TEST_CASE("update adds to each list as create does, and removes from it again") 
   const Case cases[] = {
       {"config", "source=site,target=/site", "site"},
       {"container-label", "tier=web", "tier"},
+      {"depends-on", "db:service_healthy", "db"},
       {"dns", "192.0.2.1", "192.0.2.1"},
       {"dns-option", "timeout:1", "timeout:1"},
       {"dns-search", "example.org", "example.org"},

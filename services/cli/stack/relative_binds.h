@@ -1,0 +1,19 @@
+#pragma once
+// Turns the relative bind mounts of a stack into configs and volumes (docs/decisions/0049).
+
+#include <string>
+#include <vector>
+
+#include "services/cli/client/engine_client.h"
+#include "services/cli/compose/stack.h"
+#include "services/cli/console.h"
+
+namespace es::cli {
+
+// Replaces the objects of kBindKind (bind_sources.h) by configs, and the mounts that refer to them.
+// Prints what each path has become. Changes nothing in the cluster. Errors: kInvalid if a path is
+// needed and cannot travel; kPrecondition if a new volume would hide data; those of the daemon.
+Status resolve_binds(const Console& console, EngineClient& engine, const std::string& stack,
+                     std::vector<compose::StackObject>& objects);
+
+}  // namespace es::cli
