@@ -223,6 +223,8 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
   ES_CHECK(take_restart(line, task.restart));
   ES_CHECK(take_update(line, "update.", spec.update));
   ES_CHECK(take_update(line, "rollback.", spec.rollback));
+  ES_TRY(const auto dependencies, line.option("depends_on"));
+  if (dependencies) task.container.labels[kDependsOnLabel] = *dependencies;
   for (auto& [key, value] : line.options_below("label.")) spec.labels[key] = std::move(value);
   ES_TRY(const auto padding, line.option("padding"));
   if (padding) {
