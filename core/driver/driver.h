@@ -17,6 +17,7 @@
 #include "core/ports/clock.h"
 #include "core/ports/image_distribution.h"
 #include "core/ports/images.h"
+#include "core/ports/lan.h"
 #include "core/ports/runtime.h"
 #include "core/ports/signer.h"
 #include "core/ports/store.h"
@@ -45,9 +46,10 @@ struct Ports {
   ports::Runtime& runtime;
   Host& host;
   ports::ImageDistribution* distribution = nullptr;  // null: only the images of this node
+  ports::Lan* lan = nullptr;  // null: this node never holds the floating address
 };
 
-class Driver final : public ports::Transport::Listener {
+class Driver final : public ports::Transport::Listener, public ports::Lan::Listener {
  public:
   using CommandCallback = std::function<void(Result<orchestrator::CommandResult>)>;
 
@@ -90,6 +92,8 @@ class Driver final : public ports::Transport::Listener {
   void on_datagram(const SocketAddress& from, std::string_view bytes) override;
   void on_sync(std::string_view bytes) override;
   void on_manager_found(NodeId node, const SocketAddress& address) override;
+  void on_lan_changed(const ports::LanLink& link) override { handle(node::LanChanged{link}); }
+  void on_arp(const ArpPacket& packet) override { handle(node::ArpReceived{packet}); }
 
   // Handles the event, and all events that follow from it at once. An event that arrives while
   // another one is handled waits, because the effects of one step must be executed before the next.
@@ -137,6 +141,9 @@ class Driver final : public ports::Transport::Listener {
   void execute(node::DrawSecret& effect);
   void execute(node::CloseTransport& effect);
   void execute(node::ProbePaths& effect);
+  void execute(node::WatchArp& effect);
+  void execute(node::BroadcastArp& effect) { ports_.lan->broadcast(effect.packet); }
+  void execute(node::AssignAddress& effect) { ports_.lan->assign(effect.lifetime); }
   void execute(agent::UpdateNetwork& effect);
   void execute(agent::MarkNode& effect);
   void execute(agent::MountImage& effect);

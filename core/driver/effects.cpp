@@ -211,6 +211,11 @@ void Driver::execute(node::ProbePaths& effect) {
                              });
 }
 
+// Without the port, the node never gets a link, and so has no other effects for it.
+void Driver::execute(node::WatchArp& effect) {
+  if (ports_.lan != nullptr) ports_.lan->watch(effect.floating_ip, *this);
+}
+
 void Driver::execute(agent::ProbeContainer& effect) {
   ports_.runtime.probe(effect.task, [this, alive = alive_, task = effect.task](Probe probe) {
     if (*alive) handle(node::ContainerProbed{task, std::move(probe)});

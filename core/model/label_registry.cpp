@@ -12,6 +12,7 @@
 #include "core/model/failover.h"
 #include "core/model/feature_level.h"
 #include "core/model/job_schedule.h"
+#include "core/model/floating_address.h"
 #include "core/model/stack.h"
 #include "core/model/task_settings.h"
 #include "core/model/volume.h"
@@ -60,6 +61,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kFailoverSettings[1].label, LabelPlace::kCluster},
     {kFailoverSettings[2].label, LabelPlace::kCluster},
     {kFailoverSettings[3].label, LabelPlace::kCluster},
+    {kFloatingAddressLabel, LabelPlace::kCluster, kHardwareLevel},
 
     // Of secrets, configs and volumes
     {kFormerNameLabel, LabelPlace::kFile},

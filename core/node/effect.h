@@ -12,6 +12,7 @@
 #include "core/base/log.h"
 #include "core/base/result.h"
 #include "core/identity/certificate_policy.h"
+#include "core/model/arp.h"
 #include "core/model/peer_identity.h"
 #include "core/node/message.h"
 #include "core/orchestrator/commands/command.h"
@@ -105,6 +106,17 @@ struct ProbePaths {
   bool all_have_tunnels = false;
 };
 
+// See ports::Lan for these three. Results: LanChanged and ArpReceived.
+struct WatchArp {
+  uint32_t floating_ip = 0;
+};
+struct BroadcastArp {
+  ArpPacket packet;
+};
+struct AssignAddress {
+  Duration lifetime;
+};
+
 // Close all connections and accept no new ones.
 struct CloseTransport {};
 
@@ -116,7 +128,7 @@ using Effect =
                  agent::StartContainer, agent::StopContainer, agent::RemoveContainer,
                  agent::ProbeContainer, agent::AnnounceHealth, ReopenStore, DiscoverManagers,
                  DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
-                 agent::CopyImage>;
+                 agent::CopyImage, WatchArp, BroadcastArp, AssignAddress>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

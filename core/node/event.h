@@ -14,6 +14,7 @@
 #include "core/model/peer_identity.h"
 #include "core/node/message.h"
 #include "core/orchestrator/commands/command.h"
+#include "core/ports/lan.h"
 #include "core/ports/runtime.h"
 #include "core/ports/store.h"
 
@@ -178,6 +179,14 @@ struct PathsProbed {
   ProbedPaths paths;
 };
 
+// See ports::Lan::Listener for these two.
+struct LanChanged {
+  ports::LanLink link;
+};
+struct ArpReceived {
+  ArpPacket packet;
+};
+
 // Time has passed.
 struct Tick {};
 
@@ -189,7 +198,7 @@ using EventBody =
                  AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused, BulkLost,
                  AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
                  ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
-                 RestartRequested, ImagesChanged, ImageCopied>;
+                 RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived>;
 
 struct Event {
   Instant now;

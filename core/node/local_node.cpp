@@ -47,7 +47,22 @@ void LocalNode::run_to_completion(Step& step) {
     agent_deadline_ = agent_.tick(step.now, step.wall);
     pump_agent(step);
   } while (!step.to_self.empty());
+  election_.configure(step, membership().cluster, membership().floating_address);
+  if (election_.is_configured()) election_.advance(step, holder_priority());
   disk_.advance(step);
+}
+
+// If only some paths have failed, the fault may be at their other end, so that does not count.
+HolderPriority LocalNode::holder_priority() const {
+  if (agent_.is_shutting_down()) return HolderPriority::kLeaving;
+  const bool has_peer = std::ranges::any_of(gossip_.members(), [this](const auto& one) {
+    return one.first != membership().node && one.second.record.live();
+  });
+  const NodeDescription& own = description();
+  const bool paths_work =
+      !own.paths.is_lan_dead && (own.paths.failed.empty() || own.paths.reaches_other_node);
+  const bool has_mesh = own.task_networks && own.overlay_networks && own.refused_ports.empty();
+  return has_peer && paths_work && has_mesh ? HolderPriority::kHealthy : HolderPriority::kDegraded;
 }
 
 void LocalNode::pump_agent(Step& step) {
@@ -58,6 +73,7 @@ void LocalNode::pump_agent(Step& step) {
     if (update != nullptr && !fence_reason()) {
       discovery_.add_unconfirmed_peers(step, *update);
       paths_.update(step, *update);
+      if (update->scope != wire::NetworkStateScope::kDnsOnly) election_.network_state_applied();
     }
     std::visit(
         [&]<class Kind>([[maybe_unused]] Kind& one) {
@@ -92,7 +108,7 @@ Instant LocalNode::next_deadline() const {
   return std::min({next, disk_.hang_deadline(), membership_.next_deadline(),
                    gossip_.next_deadline(), session_.next_deadline(), manager_.next_deadline(),
                    renewer_.next_deadline(), discovery_.next_deadline(), arbiter_.next_deadline(),
-                   router_.next_deadline(), paths_.next_deadline()});
+                   router_.next_deadline(), paths_.next_deadline(), election_.next_deadline()});
 }
 
 // A fenced board runs no tasks, casts no votes, sends no more messages or gossip, and waits for its
@@ -100,6 +116,7 @@ Instant LocalNode::next_deadline() const {
 void LocalNode::fence_self(Step& step) {
   if (fence_reason()) return;
   membership_.fence(step);
+  election_.configure(step, {}, {});
   agent_.stop_all(step.wall);
   manager_.fenced(step);
   renewer_.cancel();
@@ -113,6 +130,7 @@ void LocalNode::end_membership(Step& step, std::string reason) {
   agent_.stop_all(step.wall);
   pump_agent(step);
   if (!fence_reason()) gossip_.leave(step.now);  // the other board with this identity stays
+  election_.configure(step, {}, {});
   manager_.close(step, reason);
   left_ = true;
   step.out.add(ForgetCluster{std::move(reason)});
@@ -128,7 +146,7 @@ Instant LocalNode::announce_leave(Step& step) {
 }
 
 bool LocalNode::is_shut_down() const {
-  return agent_.is_shut_down() && !manager_.is_handing_over();
+  return agent_.is_shut_down() && !manager_.is_handing_over() && !election_.carries_traffic();
 }
 
 std::optional<NodeId> LocalNode::leader() const {

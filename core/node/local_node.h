@@ -16,6 +16,7 @@
 
 #include "core/node/fencing/clone_arbiter.h"
 #include "core/node/fencing/conflict_resolver.h"
+#include "core/node/membership/address_election.h"
 #include "core/node/membership/certificate_renewer.h"
 #include "core/node/membership/peer_authorizer.h"
 #include "core/node/membership/peer_discovery.h"
@@ -73,6 +74,7 @@ class LocalNode {
   const SessionRouter& router() const { return router_; }
   const gossip::Gossip& gossip() const { return gossip_; }
   const PathMonitor& paths() const { return paths_; }
+  const AddressElection& address_election() const { return election_; }
   // Why this node's disk accepts no writes; empty if it works.
   std::optional<std::string> disk_error() const { return disk_.error(); }
   // Why this manager is out of service: its disk fails, or its version is too old for the log.
@@ -85,8 +87,8 @@ class LocalNode {
   // not lead.
   size_t waiting_sessions() const { return leads() ? manager_.leader()->waiting_sessions() : 0; }
   bool has_left() const { return left_; }
-  // Returns true after ShutdownChanged, when all containers have stopped and leadership was handed
-  // over, if that is possible. It takes at most a few seconds more than the longest grace period.
+  // Returns true after ShutdownChanged, when all containers have stopped, and leadership and the
+  // floating address were handed over, if that is possible. It takes at most a few seconds more than the longest grace period.
   bool is_shut_down() const;
   std::optional<NodeId> leader() const;
   // Returns true if the cluster has other CA certificates than this node.
@@ -108,6 +110,7 @@ class LocalNode {
   void run_to_completion(Step& step);
   void pump_agent(Step& step);
   void describe(Step& step, NodeDescription description);
+  HolderPriority holder_priority() const;
   Instant next_deadline() const;
   void fence_self(Step& step);
   void end_membership(Step& step, std::string reason);
@@ -144,6 +147,7 @@ class LocalNode {
   CertificateRenewer renewer_;
   PeerAuthorizer authorizer_;
   PathMonitor paths_{gossip_};
+  AddressElection election_;
   PeerDiscovery discovery_;
   CloneArbiter arbiter_;
   ConflictResolver resolver_;

@@ -53,6 +53,8 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
           [&](const PathsProbed& event) { paths_.probed(step, event.paths); },
+          [&](const LanChanged& event) { election_.lan_changed(step, event.link); },
+          [&](const ArpReceived& event) { election_.receive(step, event.packet); },
           [&](const VolumesChanged& event) { agent_.set_volumes(event.volumes); },
           [&](const ImagesChanged& event) { agent_.set_images(event.images); },
           [&](const ImageCopied& event) { agent_.image_copied(step.now, event.status); },

@@ -65,6 +65,7 @@ struct Membership {
   // Only on the node's own disk: its first address in this cluster, to which it returns after a
   // fallback. Empty: the address has never changed.
   std::string initial_ip;
+  std::string floating_address = {};  // as last sent by the leader
 
   static constexpr auto fields() {
     using M = Membership;
@@ -75,7 +76,8 @@ struct Membership {
         field(8, "TimeFloor", &M::time_floor), field(9, "RemovedNodes", &M::removed_nodes),
         field(10, "FormerManagers", &M::former_managers), field(21, "Advertise", &M::advertise),
         field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path),
-        field(24, "LostRaftID", &M::lost_raft_id), field(25, "InitialIP", &M::initial_ip));
+        field(24, "LostRaftID", &M::lost_raft_id), field(25, "InitialIP", &M::initial_ip),
+        field(26, "FloatingAddr", &M::floating_address));
   }
   bool operator==(const Membership&) const = default;
 };

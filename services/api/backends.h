@@ -18,6 +18,7 @@
 #include "core/base/time.h"
 #include "core/model/address.h"
 #include "core/model/cluster.h"
+#include "core/model/floating_address.h"
 #include "core/model/node.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/ports/board.h"
@@ -53,6 +54,7 @@ struct LocalStatus {
   std::string error;                     // one sentence about the problem, if there is one
   std::optional<NodeId> leader;          // as far as this node knows
   std::vector<ManagerAddress> managers;  // as far as this node knows
+  FloatingStatus floating = {};
 };
 
 struct InitOptions {
@@ -137,6 +139,9 @@ class SystemBackend {
   virtual std::string random_bytes(size_t count) = 0;  // from the operating system
   // Generates the key and certificate of a new CA, for a rotation.
   virtual Result<RootCa> create_ca() = 0;
+  // Asks the LAN whether the address is free. Errors: kNotFound if this machine is not in its
+  // network; kInvalid if it is in use or has a wrong prefix length; kUnavailable; kIo.
+  virtual void probe_address(const FloatingAddress& address, Done<void> done) = 0;
 };
 
 // This machine and its daemon.

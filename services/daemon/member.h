@@ -11,6 +11,7 @@
 
 #include "core/driver/driver.h"
 #include "platform/linux/crypto/vault.h"
+#include "platform/linux/dataplane/floating_link.h"
 #include "services/api/notification.h"
 #include "services/daemon/certificate_signer.h"
 #include "services/daemon/log_relay.h"
@@ -39,6 +40,7 @@ struct MemberPorts {
   Logger log;
   std::function<void(const api::Notification&)> on_notification;  // for clients that watch events
   std::function<void(std::string reason)> on_end;                 // the membership has ended
+  std::function<void(uint32_t)> set_handed_over;  // see dataplane::TaskNetwork
 };
 
 struct MemberOptions {
@@ -70,6 +72,10 @@ class Member final : private driver::Host {
   const driver::Driver& driver() const { return *driver_; }
   const node::LocalNode& node() const { return driver_->node(); }
   const crypto::NodeIdentity& identity() const { return signer_.identity(); }
+  dataplane::FloatingLink& floating_link() { return floating_link_; }
+  FloatingStatus floating_status() const {
+    return node().address_election().status(ports_.loop.now());
+  }
   LogRelay& logs() { return logs_; }
   std::vector<SocketAddress> other_addresses() const {
     return transport_.other_addresses(node().membership().address);
@@ -114,6 +120,7 @@ class Member final : private driver::Host {
   SavedLogStore saved_logs_;
   LogRelay logs_;
   LogSaver log_saver_;
+  dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
   bool is_shutting_down_ = false;
   std::unique_ptr<driver::Driver> driver_;  // destroyed first: it uses all of the above
 };

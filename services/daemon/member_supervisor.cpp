@@ -55,7 +55,8 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
                              reconcile_lock();
                              node_.member.notify(notification);
                            },
-                           on_end_};
+                           on_end_,
+                           [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); }};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};
@@ -116,6 +117,7 @@ void MemberSupervisor::reconcile_lock() {
 void MemberSupervisor::check_link() {
   Member* const member = node_.member.get();
   if (member == nullptr) return;
+  member->floating_link().refresh();
   const wire::Membership& membership = member->node().membership();
   route_to_managers(membership.managers, membership.address.ip);
   std::vector<SocketAddress> peers;

@@ -60,6 +60,7 @@ std::vector<LocalAddress> local_addresses() {
   for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next) {
     if (one->ifa_addr == nullptr || (one->ifa_flags & IFF_UP) == 0) continue;
     if (dataplane::is_for_tasks(one->ifa_name)) continue;  // other nodes do not reach it
+    if (dataplane::is_floating_label(one->ifa_name)) continue;
     const std::string ip = transport::from_native(one->ifa_addr).ip;
     // A link-local address needs a zone, which differs on each node
     if (ip.empty() || ip.starts_with("fe80:")) continue;

@@ -17,6 +17,7 @@ es_fuzz(frame SOURCES platform/linux/transport/frame.cpp LIBS es_wire)
 es_fuzz(log_frame SOURCES platform/linux/runtime/log_frame.cpp LIBS es_base)
 es_fuzz(join_token LIBS es_identity)
 es_fuzz(dns LIBS es_dns)
+es_fuzz(arp LIBS es_model)
 es_fuzz(netlink
         SOURCES platform/linux/dataplane/netlink/kernel_messages.cpp platform/linux/dataplane/nftables/nft_contents.cpp
                 platform/linux/dataplane/nftables/nft_set.cpp

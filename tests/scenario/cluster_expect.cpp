@@ -133,6 +133,7 @@ Status ClusterScenario::expect(Line& line) {
       Handler{"moved", &ClusterScenario::expect_moved},
       Handler{"answers", &ClusterScenario::expect_answers},
       Handler{"board", &ClusterScenario::expect_board},
+      Handler{"floating", &ClusterScenario::expect_floating},
   };
   ES_TRY(const std::string what, line.word("what to look at"));
   for (const Handler& handler : kHandlers) {
@@ -347,6 +348,22 @@ std::vector<std::string> service_names(const node::LocalNode* node) {
 }
 
 }  // namespace
+
+Status ClusterScenario::expect_floating(Line& line) {
+  ES_TRY(const std::string ip, line.word("an address"));
+  std::vector<std::string> holders;
+  for (const sim::LanPort* port : world_.segment().ports) {
+    if (port->has(parse_ipv4(ip).value_or(0))) holders.push_back(world_.board_name(port->board()));
+  }
+  ES_CHECK(expect_name(line, "holders", list_text(holders)));
+  ES_TRY(const auto observer, line.option("at"));
+  if (!observer) return line.finish();
+  ES_TRY(const sim::Board* board, world_.board(*observer));
+  if (!board->is_up()) return invalid("the daemon of " + *observer + " does not run");
+  const Instant now = world_.segment().schedule.now();
+  ES_CHECK(expect_sentence(line, "error", board->node()->address_election().status(now).error));
+  return line.finish();
+}
 
 Status ClusterScenario::expect_board(Line& line) {
   ES_TRY(const std::string name, line.word("a board"));

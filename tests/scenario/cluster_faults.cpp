@@ -178,6 +178,13 @@ Status ClusterScenario::host_changed(Line& line) {
   return line.finish();
 }
 
+Status ClusterScenario::foreign_host(Line& line) {
+  ES_TRY(const std::string ip, line.word("an address, or none"));
+  if (ip != "none" && !parse_ipv4(ip)) return invalid("'" + ip + "' is not an address");
+  world_.segment().foreign_ip = parse_ipv4(ip).value_or(0);
+  return line.finish();
+}
+
 Status ClusterScenario::check_paths(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));

@@ -59,6 +59,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"gossip-blocked", &ClusterScenario::gossip_blocked},
       Handler{"data-path", &ClusterScenario::data_path},
       Handler{"host-changed", &ClusterScenario::host_changed},
+      Handler{"foreign-host", &ClusterScenario::foreign_host},
       Handler{"check-paths", &ClusterScenario::check_paths},
       Handler{"restart", &ClusterScenario::restart},
       Handler{"disk", &ClusterScenario::disk},

@@ -53,6 +53,7 @@ class ClusterScenario {
   Status gossip_blocked(Line& line);
   Status data_path(Line& line);
   Status host_changed(Line& line);
+  Status foreign_host(Line& line);
   Status check_paths(Line& line);
   Status restart(Line& line);
   Status disk(Line& line);
@@ -80,6 +81,7 @@ class ClusterScenario {
   Status expect_moved(Line& line);
   Status expect_answers(Line& line);
   Status expect_board(Line& line);
+  Status expect_floating(Line& line);
 
   // Whether the line says expect=refused.
   static Result<bool> take_refusal(Line& line);

@@ -208,7 +208,7 @@ bool Board::start_member() {
   fetcher_ = std::make_shared<ImageFetcher>(world_.schedule, world_.registry, stored_images_, host,
                                             ~options.seed);
   auto started = driver::Driver::start(
-      {*this, disk_, *this, signer_, images_, runtime_, *this, fetcher_.get()}, std::move(options),
+      {*this, disk_, *this, signer_, images_, runtime_, *this, fetcher_.get(), &lan_}, std::move(options),
       loaded, runtime_.adopt().value());
   if (!started.ok()) {
     violation_ = name_ + " does not start: " + started.error().message;
@@ -255,6 +255,7 @@ void Board::stop_member() {
   dialled_.clear();
   world_.network.daemon_died(index_);
   runtime_.set_listener(nullptr);
+  lan_.daemon_died();
   signer_.daemon_died();
   disk_.power_off();  // drops the pending writes
   wake_at_ = kNever;
@@ -483,11 +484,13 @@ void Board::move(const std::string& ip) {
   world_.board_by_ip[ip] = index_;
   world_.network.daemon_died(index_);
   if (driver_) world_.network.listen(index_);
+  lan_.set_interface(ip, has_link_);
 }
 
 void Board::set_link(bool has_link) {
   if (std::exchange(has_link_, has_link) == has_link) return;
   link_changed_at_ = world_.schedule.now();
+  lan_.set_interface(address_.ip, has_link);
   handle(node::LinkChanged{has_link});
 }
 

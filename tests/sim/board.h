@@ -15,6 +15,7 @@
 #include "tests/sim/fake_signer.h"
 #include "tests/sim/fast_hash.h"
 #include "tests/sim/image_fetcher.h"
+#include "tests/sim/lan.h"
 #include "tests/sim/network.h"
 #include "tests/sim/scripted_runtime.h"
 #include "tests/sim/trace.h"
@@ -27,6 +28,7 @@ struct World {
   Script script;
   ImageRegistry registry;
   Network network;
+  Segment segment{schedule, network};
   FastHash trace;  // of every event that reached a node, in order
   uint64_t steps = 0;
   std::vector<size_t> touched;      // boards with unchecked events
@@ -126,6 +128,7 @@ class Board : private ports::Transport,
   void install(uint32_t feature_level) { feature_level_ = feature_level; }
   // Replaces the card with a new, empty one. Pre: !is_up().
   void wipe();
+  const LanPort& lan() const { return lan_; }
   Disk& disk() { return disk_; }
   FakeSigner& signer() { return signer_; }
   const FakeSigner& signer() const { return signer_; }
@@ -207,6 +210,7 @@ class Board : private ports::Transport,
   ScriptedRuntime runtime_;
   ScriptedImages images_;
   BoardImages stored_images_;
+  LanPort lan_{world_.segment, index_, address_.ip};
   NodeId id_;
   std::vector<std::string> gossip_keys_;  // the initial keys; each of them decrypts
   uint64_t generation_ = 0;               // starts and deaths of the daemon

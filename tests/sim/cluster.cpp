@@ -64,6 +64,7 @@ Board& Cluster::add(const std::string& name, NodeDescription description, NodeRo
     cluster.gossip_key_since = world_->wall();
     cluster.next_raft_id = 2;
     cluster.network_plan = options_.network_plan;
+    cluster.spec.labels = options_.labels;
     board.init(cluster, availability);
   } else {
     if (secret.empty()) secret = role == NodeRole::kManager ? secrets_.manager : secrets_.worker;
@@ -96,6 +97,7 @@ void Cluster::run(Duration time) {
     if (schedule.now() < next_liveness_check_) continue;
     next_liveness_check_ = schedule.now() + kLivenessInterval;
     invariants_.check_liveness(boards_, *world_);
+    invariants_.check_floating_address(boards_, *world_);
   }
   schedule.run_until(end);
 }

@@ -21,6 +21,7 @@ struct ClusterOptions {
   node::ReplicaBounds bounds = {};
   size_t max_store_queue = Disk::kMaxQueue;
   NetworkPlan network_plan = {};
+  Labels labels = {};  // of the cluster
 };
 
 class Cluster {

@@ -34,6 +34,8 @@ class Invariants {
   void check(Board& board);
   // Compares the leader's node statuses with the boards' true state. Call it now and then.
   void check_liveness(const std::vector<std::unique_ptr<Board>>& boards, World& world);
+  // Each part of the LAN has one holder, 5 s after the last change. Call it now and then.
+  void check_floating_address(const std::vector<std::unique_ptr<Board>>& boards, World& world);
   const std::string& violation() const { return violation_; }
 
  private:
@@ -89,6 +91,7 @@ class Invariants {
   raft::Term leader_term_ = 0;
   Instant leader_since_;
   std::map<const Board*, Instant> without_leader_at_;  // when the board last had no leader
+  std::map<const Board*, Instant> floating_doubts_;  // since when it sees no holder, or a second
   VolumeInvariants volumes_;
   ScheduleInvariants schedules_;
   DependencyInvariants dependencies_;

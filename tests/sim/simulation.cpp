@@ -82,6 +82,7 @@ ClusterOptions Simulation::options_of(uint64_t seed) {
   }
   if (prng.chance(1, 4)) options.max_store_queue = 1 + prng.below(6);
   if (is_quiet(seed)) options.network = {};
+  if (seed % 4 == 3) options.labels[kFloatingAddressLabel] = "10.77.200.1/16";
   options.sync_time = microseconds(static_cast<int64_t>(200 + prng.below(8'000)));
   return options;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/floating_address.h"
 #include "core/node/leader/versions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/state/bounds.h"
@@ -51,6 +52,11 @@ void CertificateIssuer::join(Step& step, NodeId via, wire::JoinRequest request) 
   ticket.node.incarnation = ticket.request.incarnation;
   ticket.node.address = ticket.request.address;
   if (ticket.node.address.ip.empty()) ticket.node.address.ip = ticket.request.remote_ip;
+  if (floating_address_in(cluster->spec.labels).starts_with(ticket.node.address.ip + "/")) {
+    return reply_to_join(step, ticket,
+                         "the address of this node is the floating address of the cluster; give "
+                         "the node another one");
+  }
   const Result<size_t> size = orchestrator::checked_size(ticket.node);
   if (!size.ok()) return reply_to_join(step, ticket, size.error().message);
   const PeerIdentity subject{cluster->id, ticket.node.id, *role};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/floating_address.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/volume_inventory.h"
@@ -216,6 +217,7 @@ wire::SessionInfo SessionServer::session_info(NodeId node, uint64_t session) con
   info.time_floor = cluster->time_floor;
   info.removed_nodes = cluster->removed_nodes;
   info.absent_nodes = liveness_.absent_nodes();
+  info.floating_address = floating_address_in(cluster->spec.labels);
   if (cluster->is_rotating_ca || cluster->spec.force_rotate != 0)
     info.trust_bundle_hash = trust_bundle_hash(cluster->ca_certificates());
   if (const auto known = replica_.tables().node(node); known && known->manager) {

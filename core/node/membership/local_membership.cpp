@@ -48,6 +48,7 @@ wire::Membership LocalMembership::update(Step& step, const wire::SessionInfo& in
     record_.removed_nodes = info.removed_nodes;
     std::erase(record_.removed_nodes, record_.node);  // only a Removed message says that
   }
+  record_.floating_address = info.floating_address;
   if (record_.gossip_keys != info.gossip_keys) {
     record_.gossip_keys = info.gossip_keys;
     step.out.add(UseGossipKeys{info.gossip_keys});
@@ -57,7 +58,8 @@ wire::Membership LocalMembership::update(Step& step, const wire::SessionInfo& in
   // may need for a majority.
   if (record_.gossip_keys != before.gossip_keys || !same_nodes(record_.managers, before.managers) ||
       record_.removed_nodes != before.removed_nodes ||
-      record_.former_managers != before.former_managers)
+      record_.former_managers != before.former_managers ||
+      record_.floating_address != before.floating_address)
     save(step.now);
   return before;
 }

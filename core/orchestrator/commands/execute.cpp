@@ -11,6 +11,7 @@
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/dependency_rules.h"
 #include "core/orchestrator/commands/file_rules.h"
+#include "core/orchestrator/commands/floating_address_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
@@ -371,6 +372,7 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
   if (!is_current(draft, before, command.version)) return out_of_sequence();
   if (command.spec.name != before->spec.name)
     return unsupported("renaming the cluster is not supported");
+  ES_CHECK(check_floating_address(draft, command.spec));
   ES_CHECK(check_labels(LabelPlace::kCluster, command.spec.labels, before->spec.labels));
   Cluster after = *before;
   after.spec = command.spec;

@@ -122,6 +122,8 @@ void add_forward(const Table& table) {
   chain.add(chain.rule().iifname(kTaskDevicePrefix).ct_mark_set_bits(kFromTaskMark).accept());
   const auto others = table.rules.forwards_only_tasks.find(table.family);
   if (others == table.rules.forwards_only_tasks.end()) return;
+  if (table.family == Family::kIpv4 && table.rules.handed_over != 0)
+    chain.add(chain.rule().daddr(Subnet{table.rules.handed_over, 32}).accept());
   for (const std::string& device : others->second)
     chain.add(chain.rule().iifname(device + '\0').accept());
   chain.add(chain.rule().drop());

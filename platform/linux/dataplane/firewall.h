@@ -34,6 +34,7 @@ struct FirewallSpec {
   // In these families, the node forwards no other packets, except from the given devices.
   std::map<Family, std::set<std::string>> forwards_only_tasks;
   std::set<LinkLocalAddress> link_local;
+  uint32_t handed_over = 0;  // the floating address, while it is routed to its next holder
 
   bool operator==(const FirewallSpec&) const = default;
 };

@@ -36,7 +36,12 @@ class Forwarding {
   // Switches off what start() has switched on, unless another program wants it by now.
   void stop();
 
+  // The floating address, while it is routed to its next holder; otherwise 0.
+  uint32_t handed_over() const { return handed_over_; }
+  void set_handed_over(uint32_t floating_ip) { handed_over_ = floating_ip; }
+
  private:
+  uint32_t handed_over_ = 0;
   void read_settings();
   Status switch_on();
   bool was_on(Family family, const std::string& device) const;

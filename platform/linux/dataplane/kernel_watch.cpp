@@ -45,7 +45,7 @@ KernelWatch::Source interface_changes() {
 }
 
 KernelWatch::Source address_changes() {
-  return {NETLINK_ROUTE, {RTNLGRP_IPV4_IFADDR}, [](std::string_view) { return true; }};
+  return {NETLINK_ROUTE, {RTNLGRP_IPV4_IFADDR}, is_about_own_address};
 }
 
 KernelWatch::Source foreign_table_changes() {

@@ -23,6 +23,7 @@ std::set<LinkLocalAddress> read_link_local_addresses() {
   std::set<std::string> routable;
   for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next) {
     if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != AF_INET) continue;
+    if (is_floating_label(one->ifa_name)) continue;
     // The name is the label of the address, such as "eth0:avahi".
     const std::string device(cut_at(one->ifa_name, ':').first);
     sockaddr_in found{};

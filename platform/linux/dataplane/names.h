@@ -21,6 +21,13 @@ constexpr const char* kEncryptedDevice = "edgeswarm-wg";
 // foreign ones with any other.
 constexpr uint8_t kRouteProtocol = 2;
 
+// The label of the floating address ends with this, as in "eth0:es".
+constexpr std::string_view kFloatingLabelSuffix = ":es";
+
+inline bool is_floating_label(std::string_view label) {
+  return label.ends_with(kFloatingLabelSuffix);
+}
+
 inline bool is_for_tasks(std::string_view device) {
   return device.starts_with(kTaskDevicePrefix) || device.starts_with(kOverlayDevice);
 }

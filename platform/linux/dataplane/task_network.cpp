@@ -176,7 +176,13 @@ FirewallSpec TaskNetwork::wanted_rules() {
   rules.has_ipv6 = has_ipv6_;
   rules.forwards_only_tasks = forwarding_.devices_of_others();
   rules.link_local = link_local_.current();
+  rules.handed_over = forwarding_.handed_over();
   return rules;
+}
+
+void TaskNetwork::set_handed_over(uint32_t floating_ip) {
+  forwarding_.set_handed_over(floating_ip);
+  if (installed_ && has_state_) reconcile_or_log();
 }
 
 bool TaskNetwork::is_needed() const { return overlay_.is_open() || has_tasks(); }

@@ -62,6 +62,8 @@ class TaskNetwork {
   // Sets up the probe namespace, which then stays as long as the firewall. Returns nothing if the
   // node has no networks and no tasks, or after an error. See ports::Runtime::probe_paths().
   std::optional<ProbePlan> plan_probe(const std::vector<NodeId>& nodes, bool all_have_tunnels);
+  // Lets the node route packets for this address, which it has just given up; 0 ends that.
+  void set_handed_over(uint32_t floating_ip);
   const dns::NameServer& name_server() const { return names_; }
   // Published ports that another program of this node uses, such as "8080/tcp"; at most
   // kMaxRefusedPorts.

@@ -113,14 +113,32 @@ Result<InitOptions> read_init(const Json& body) {
   return options;
 }
 
+// Calls `done` when a new floating address has proved to be free. `before`: the label that it
+// replaces. Errors: those of parse_floating_address() and SystemBackend::probe_address().
+void probe_floating_address(const CallPtr& call, const std::string& text, const std::string& before,
+                            Done<void> done) {
+  if (text.empty() || text == before) return done({});
+  const Result<FloatingAddress> address = parse_floating_address(text);
+  if (!address.ok()) return done(address.error());
+  if (before.starts_with(ipv4_text(address->ip) + "/")) return done({});  // a node would answer
+  call->system.probe_address(*address, std::move(done));
+}
+
 void init_swarm(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   ES_REPLY_TRY(InitOptions options, call, read_init(body));
   if (has_to_leave_first(call->membership.status()) && !options.force_new_cluster)
     return call->fail(already_in_swarm());
-  call->membership.init(std::move(options), Call::then<NodeId>(call, [call](NodeId id) {
-                          call->reply(id.to_string());
-                        }));
+  const std::string floating =
+      options.force_new_cluster ? "" : floating_address_in(options.spec.labels);
+  probe_floating_address(call, floating, "", [call, options](const Status& probed) {
+    if (!probed.ok()) {
+      const Error& error = probed.error();
+      return call->fail(error.code == Errc::kNotFound ? invalid(error.message) : error);
+    }
+    call->membership.init(
+        options, Call::then<NodeId>(call, [call](NodeId id) { call->reply(id.to_string()); }));
+  });
 }
 
 void join_swarm(const CallPtr& call) {
@@ -210,9 +228,14 @@ void update_swarm(const CallPtr& call) {
   if (spec.auto_lock && update.fresh_unlock_key.empty() &&
       (!before.auto_lock || call->flag("rotateManagerUnlockKey")))
     update.fresh_unlock_key = call->system.random_bytes(kUnlockKeyBytes);
-  call->cluster.submit(
-      std::move(update),
-      Call::then<CommandResult>(call, [call](const CommandResult&) { call->reply_empty(); }));
+  const auto submit = [call, update](const Status& probed) {
+    // Other nodes may be in a network in which this one is not. The leader checks that.
+    if (!probed.ok() && probed.error().code != Errc::kNotFound) return call->fail(probed.error());
+    call->cluster.submit(update, Call::then<CommandResult>(
+                                     call, [call](const CommandResult&) { call->reply_empty(); }));
+  };
+  probe_floating_address(call, floating_address_in(spec.labels), floating_address_in(before.labels),
+                         submit);
 }
 
 // Tries a read barrier first, but works without a quorum: the other managers may be locked.

@@ -61,6 +61,20 @@ void show_version(const CallPtr& call) {
                {"BuildTime", info.build_time}});
 }
 
+// Not in Docker. Only a manager knows the holder's name.
+Json floating_document(const FloatingStatus& status, const state::Tables* tables) {
+  Json out{{"Addr", status.address}, {"OnLAN", status.is_on_lan}, {"HolderAddr", status.holder_ip},
+           {"Error", status.error}};
+  if (tables == nullptr || status.holder_ip.empty()) return out;
+  for (const auto& [id, node] : tables->rows<Node>()) {
+    const std::vector<std::string>& own = node->description.own_addresses;
+    if (node->address.ip == status.holder_ip ||
+        std::find(own.begin(), own.end(), status.holder_ip) != own.end())
+      out["Holder"] = node->description.hostname;
+  }
+  return out;
+}
+
 Json swarm_document(const Backends& backends) {
   const LocalStatus status = backends.membership.status();
   Json out{{"NodeID", status.node.to_string()},
@@ -74,6 +88,8 @@ Json swarm_document(const Backends& backends) {
         Json{{"NodeID", manager.node.to_string()}, {"Addr", manager.address.to_string()}});
   }
   const state::Tables* tables = backends.cluster.tables();
+  if (!status.floating.address.empty())
+    out["FloatingAddr"] = floating_document(status.floating, tables);
   if (tables == nullptr || !tables->cluster()) return out;
   size_t managers = 0;
   for (const auto& [id, node] : tables->rows<Node>()) managers += node->manager ? 1 : 0;

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/model/failover.h"
+#include "core/model/floating_address.h"
 #include "core/model/unlock_key.h"
 #include "platform/linux/crypto/random.h"
 #include "services/cli/args/values.h"
@@ -78,6 +79,13 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
                  return {};
                });
   declare_failover_settings(syntax, changes);
+  syntax.value("floating-addr", "CIDR", "Address that one node holds, or none",
+               [&changes](const std::string& text) -> Status {
+                 const bool is_none = text.empty() || text == "none";
+                 if (!is_none) ES_CHECK(parse_floating_address(text));
+                 changes["Labels"][kFloatingAddressLabel] = is_none ? "" : text;
+                 return {};
+               });
   syntax.refuse("external-ca", "external certificate authorities are not supported");
   for (const char* name : {"max-snapshots", "snapshot-interval"})
     syntax.refuse(name, "not supported: edgeswarm takes snapshots automatically");

@@ -146,6 +146,7 @@ Result<int> doctor(Call& call) {
   for (Finding& finding : report.findings)
     is_healthy &= fix_and_print(call.console, std::move(finding), fixes);
   report.findings.clear();
+  check_floating_address(report);
   check_data_paths(report);  // last, because a fix may have repaired them
   for (Finding& finding : report.findings)
     is_healthy &= fix_and_print(call.console, std::move(finding), fixes);

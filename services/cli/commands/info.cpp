@@ -5,6 +5,7 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/board_text.h"
+#include "services/cli/format/floating_text.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
@@ -35,6 +36,8 @@ std::string swarm_lines(const Json& swarm) {
   out += pretty_line(1, "Node ID", text_at(swarm, "/NodeID"));
   out += pretty_line(1, "Role", is_manager ? "manager" : "worker");
   out += pretty_line(1, "Address", text_at(swarm, "/NodeAddr"));
+  if (const Json& floating = value_at(swarm, "/FloatingAddr"); !floating.is_null())
+    out += pretty_line(1, "Floating address", floating_text(floating));
   if (is_manager) {
     out += pretty_line(1, "Cluster ID", text_at(swarm, "/Cluster/ID"));
     out += pretty_line(1, "Nodes", std::to_string(number_at(swarm, "/Nodes")));

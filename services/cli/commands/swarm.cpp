@@ -1,3 +1,4 @@
+#include "core/model/floating_address.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
@@ -28,6 +29,9 @@ Result<int> swarm_update(Call& call) {
   EngineClient engine(call.socket_path);
   const auto edit = [&](Json& cluster) {
     cluster["Spec"].update(changes, true);
+    if (Json& labels = cluster["Spec"]["Labels"];
+        labels.contains(kFloatingAddressLabel) && text_of(labels[kFloatingAddressLabel]).empty())
+      labels.erase(kFloatingAddressLabel);
     return Status();
   };
   const auto send = [&](const std::string& key) {

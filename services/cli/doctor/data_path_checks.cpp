@@ -5,6 +5,7 @@
 #include "core/model/data_path.h"
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/report.h"
+#include "services/cli/format/floating_text.h"
 
 namespace es::cli {
 
@@ -42,6 +43,16 @@ std::vector<std::string> failures_of_peers(Report& report) {
 }
 
 }  // namespace
+
+void check_floating_address(Report& report) {
+  constexpr const char* kTopic = "floating";
+  const Json& floating = value_at(report.info, "/Swarm/FloatingAddr");
+  if (floating.is_null()) return;
+  const std::string text = floating_text(floating);
+  const bool has_error = !text_at(floating, "/Error").empty();
+  if (!has_error && !flag_at(floating, "/OnLAN")) return report.add_note(kTopic, text);
+  report.add_result(kTopic, has_error ? text : "", text);
+}
 
 void check_data_paths(Report& report) {
   if (text_at(report.info, "/Swarm/LocalNodeState") != "active") return;

@@ -66,6 +66,9 @@ std::string needed_ports(const Report& report);
 // meanwhile.
 void check_data_paths(Report& report);
 
+// Adds nothing if the cluster has no floating address.
+void check_floating_address(Report& report);
+
 // Returns `file`, the contents of a Raspberry Pi's cmdline.txt, with the memory controller enabled.
 std::string with_memory_controller(std::string_view file);
 

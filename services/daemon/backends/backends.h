@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "platform/linux/crypto/random.h"
+#include "platform/linux/dataplane/address_probe.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/api/backends.h"
 #include "services/daemon/resources.h"
@@ -20,9 +21,13 @@ class LinuxSystem final : public api::SystemBackend {
   std::unique_ptr<api::Subscription> after(Duration delay, std::function<void()> callback) override;
   std::string random_bytes(size_t count) override { return crypto::random_bytes(count); }
   Result<RootCa> create_ca() override;
+  void probe_address(const FloatingAddress& address, Done<void> done) override {
+    probe_.start(address, std::move(done));
+  }
 
  private:
   loop::Loop& loop_;
+  dataplane::AddressProbe probe_{loop_};
 };
 
 class LocalHost final : public api::HostBackend {

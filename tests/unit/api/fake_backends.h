@@ -34,6 +34,7 @@ class FakeSystem final : public SystemBackend {
   std::unique_ptr<Subscription> after(Duration delay, std::function<void()> callback) override;
   std::string random_bytes(size_t count) override { return std::string(count, 'r'); }
   Result<RootCa> create_ca() override { return RootCa{"certificate", "key"}; }
+  void probe_address(const FloatingAddress&, Done<void> done) override { done({}); }
 
  private:
   using Timers = std::map<uint64_t, std::pair<Instant, std::function<void()>>>;

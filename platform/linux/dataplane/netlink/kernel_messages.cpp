@@ -152,11 +152,19 @@ std::set<int> failed_devices(std::string_view messages) {
   return devices;
 }
 
-bool is_about_host_interface(std::string_view messages) {
-  for (std::string_view rest = messages; const auto address = take_next<ifaddrmsg>(rest);) {
-    if (address->type == RTM_NEWADDR || address->type == RTM_DELADDR) return true;
+bool is_about_own_address(std::string_view messages) {
+  while (const auto address = take_next<ifaddrmsg>(messages)) {
+    if ((address->type == RTM_NEWADDR || address->type == RTM_DELADDR) &&
+        !is_floating_label(text_attribute(address->attributes, IFA_LABEL)))
+      return true;
   }
+  return false;
+}
+
+bool is_about_host_interface(std::string_view messages) {
+  if (is_about_own_address(messages)) return true;
   while (const auto link = take_next<ifinfomsg>(messages)) {
+    if (link->type == RTM_NEWADDR || link->type == RTM_DELADDR) continue;
     if (!is_for_tasks(text_attribute(link->attributes, IFLA_IFNAME))) return true;
   }
   return false;

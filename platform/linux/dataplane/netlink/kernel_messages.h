@@ -47,7 +47,11 @@ std::vector<IpRange> route_destinations(std::string_view messages, int device, R
 // The devices that were removed, are down, or have lost a route.
 std::set<int> failed_devices(std::string_view messages);
 
-// True if a notification is about an address, or about a device that is not for tasks.
+// True if a notification is about an address other than the floating one, which is renewed every
+// second.
+bool is_about_own_address(std::string_view messages);
+
+// True if is_about_own_address(), or if a notification is about a device that is not for tasks.
 bool is_about_host_interface(std::string_view messages);
 
 // The packets of an nftables counter; 0 without one.

@@ -1,0 +1,273 @@
+#include "core/node/membership/address_election.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/hash.h"
+
+namespace es::node {
+
+namespace {
+
+// A node counts as healthy only after this time. It exceeds kAddressAnnounceInterval, so that a
+// node that was cut off loses against the holder that has served the clients meanwhile.
+constexpr Duration kHealthyHoldDown = milliseconds(1'500);
+// How long a holder may be degraded. Nodes notice a common fault, or its end, at different times.
+constexpr Duration kPreemptDelay = milliseconds(2'500);
+// Announcements on request keep this distance. Below the time that a takeover probes.
+constexpr Duration kMinAnnounceInterval = milliseconds(100);
+constexpr Duration kTakeoverProbeInterval = milliseconds(60);
+// How long a holder that shuts down waits for a successor.
+constexpr Duration kSuccessorTimeout = seconds(1);
+// From the start of a handover to the successor's announcement, which breaks the connections that
+// are still open through the previous holder.
+constexpr Duration kHandoverTime = milliseconds(500);
+// How long the previous holder stays on. Covers the successor's second announcement.
+constexpr Duration kAddressDrainTime = seconds(1);
+constexpr Duration kSecondAnnounceDelay = milliseconds(400);
+// The kernel of a dead daemon answers for kAddressLifetime, and rounds its timer up. Whoever
+// answers for longer without an announcement is not a node.
+constexpr Duration kMaxUnannouncedTime = kAddressLifetime + seconds(1);
+constexpr Duration kForeignProbeInterval = seconds(3);
+// How long the holder reports that another host has used the address.
+constexpr Duration kConflictReportTime = minutes(1);
+
+// The rank is in the target hardware address, which receivers of a request ignore (RFC 5227
+// §2.1.1): 16 bits that identify the cluster, a flag, 7 bits of priority, and the last 24 bits of
+// the node's address.
+constexpr uint64_t kRankAcceptingFlag = uint64_t{1} << 31;
+constexpr int kRankTagShift = 32;
+constexpr int kRankPriorityShift = 24;
+constexpr uint32_t kRankHostMask = 0xff'ffff;
+
+// Reads as a locally administered unicast address, so it is neither all zeros nor all ones.
+uint64_t rank_tag_of(ClusterId cluster) {
+  Hash64 hash;
+  hash.add(cluster.to_string());
+  return (hash.value() & 0xfcff) | 0x0200;
+}
+
+}  // namespace
+
+void AddressElection::configure(Step& step, ClusterId cluster, const std::string& setting) {
+  if (setting == setting_) return;
+  const FloatingAddress address = parse_floating_address(setting).value_or(FloatingAddress());
+  setting_ = setting;
+  if (address.ip == address_.ip) return;
+  if (is_assigned()) release(step, "it is no longer configured on this node");
+  address_ = address;
+  cluster_tag_ = rank_tag_of(cluster);
+  lan_changed(step, {});
+  step.out.add(WatchArp{address_.ip});
+}
+
+void AddressElection::lan_changed(Step& step, const ports::LanLink& link) {
+  if (is_assigned()) release(step, "its interface has changed");
+  if (!link.error.empty() && link.error != link_.error)
+    step.log("network").warn("cannot hold the floating address", {{"error", link.error}});
+  link_ = link;
+  holder_ = foreign_ = {};
+  healthy_since_ = outranks_holder_since_ = answered_since_ = kNever;
+  priority_ = std::min(priority_, HolderPriority::kDegraded);
+  wait(step.now, {});
+}
+
+std::optional<AddressElection::Rank> AddressElection::rank_in(const ArpPacket& packet) const {
+  const auto priority = static_cast<uint8_t>((packet.target_mac >> kRankPriorityShift) & 0x7f);
+  if (!packet.is_request || packet.target_ip != address_.ip ||
+      packet.target_mac >> kRankTagShift != cluster_tag_)
+    return std::nullopt;
+  return Rank{std::min(static_cast<HolderPriority>(priority), HolderPriority::kHealthy),
+              (address_.ip & ~kRankHostMask) |
+                  (static_cast<uint32_t>(packet.target_mac) & kRankHostMask),
+              (packet.target_mac & kRankAcceptingFlag) != 0};
+}
+
+void AddressElection::broadcast(Step& step, uint32_t sender_ip) const {
+  const uint64_t own_rank = cluster_tag_ << kRankTagShift |
+                            static_cast<uint64_t>(priority_) << kRankPriorityShift |
+                            (state_ == State::kAccepting ? kRankAcceptingFlag : 0) |
+                            (link_.own_ip & kRankHostMask);
+  step.out.add(BroadcastArp{{true, 0, sender_ip, own_rank, address_.ip}});
+}
+
+void AddressElection::receive(Step& step, const ArpPacket& packet) {
+  if (link_.own_ip == 0) return;
+  release_if_expired(step);
+  const std::optional<Rank> other = rank_in(packet);
+  if (packet.sender_ip == address_.ip && other)
+    on_announcement(step, packet.sender_mac, *other);
+  else if (packet.sender_ip == address_.ip)
+    on_unranked_claim(step, packet.sender_mac);
+  else if (packet.is_request && packet.sender_ip == 0 && packet.target_ip == address_.ip)
+    on_probe(step, other);
+}
+
+// RFC 5227 §2.1.1 makes both of two hosts that probe at once give up. Among nodes, one goes on.
+void AddressElection::on_probe(Step& step, const std::optional<Rank>& other) {
+  if (is_probing() && (!other || other->is_accepting || other->beats(rank())))
+    wait(step.now, kArpProbeInterval * (kArpProbeCount + 1));
+  if (!other || !is_assigned()) return;
+  if (other->is_accepting && other->beats(rank())) return drain(step);
+  if (state_ == State::kHolding && other->priority <= priority_) announce_soon();
+}
+
+void AddressElection::on_announcement(Step& step, uint64_t mac, const Rank& other) {
+  holder_ = {mac, other.ip, step.now};
+  answered_since_ = kNever;
+  if (!is_assigned() || foreign_.mac == mac) foreign_ = {};
+  if (is_assigned() && other.beats(rank())) return drain(step);
+  // The caches of clients now point to the other node.
+  if (state_ == State::kHolding) return announce_soon();
+  // The previous holder has missed the start of the handover.
+  if (state_ == State::kAccepting) return broadcast(step, 0);
+  if (state_ == State::kDraining) return;
+  const bool outranks = priority_ > other.priority;
+  outranks_holder_since_ = outranks ? earlier(outranks_holder_since_, step.now) : kNever;
+  const bool is_needed = outranks && (other.priority == HolderPriority::kLeaving ||
+                                      step.now >= outranks_holder_since_ + kPreemptDelay);
+  if (!is_needed) return wait(step.now, kHolderTimeout);
+  if (state_ != State::kTakingOver) begin_probing(step.now, State::kTakingOver);
+}
+
+// The packet is from a foreign host, or from the kernel of a node.
+void AddressElection::on_unranked_claim(Step& step, uint64_t mac) {
+  if (state_ == State::kProbing) {
+    answered_since_ = earlier(answered_since_, step.now);
+    if (step.now < answered_since_ + kMaxUnannouncedTime) return wait(step.now, kArpProbeInterval);
+    wait(step.now, kForeignProbeInterval);
+  } else if (state_ != State::kHolding ||
+             (mac == holder_.mac && holder_.is_within(step.now, kMaxUnannouncedTime))) {
+    return;
+  }
+  // RFC 5227 §2.4 (c): the holder keeps the address. Its next announcement is the defence, so two
+  // hosts that both defend cannot flood the LAN.
+  if (!foreign_.is_within(step.now, kConflictReportTime)) {
+    step.log("network").warn("another host uses the floating address",
+                             {{"address", setting_}, {"mac", mac_text(mac)}});
+  }
+  foreign_ = {mac, 0, step.now};
+}
+
+void AddressElection::set_priority(Instant now, HolderPriority priority) {
+  if (!has_network_state_) priority = std::min(priority, HolderPriority::kDegraded);
+  const bool is_healthy = priority == HolderPriority::kHealthy;
+  const bool is_leaving = priority == HolderPriority::kLeaving;
+  healthy_since_ = is_healthy ? earlier(healthy_since_, now) : kNever;
+  leaving_since_ = is_leaving ? earlier(leaving_since_, now) : kNever;
+  if (is_healthy && now < healthy_since_ + kHealthyHoldDown) priority = HolderPriority::kDegraded;
+  if (std::exchange(priority_, priority) == priority) return;
+  if (state_ == State::kHolding) announce_soon();
+  if (is_probing() && is_leaving) wait(now, kHolderTimeout);
+}
+
+void AddressElection::advance(Step& step, HolderPriority priority) {
+  if (link_.own_ip == 0) return;
+  release_if_expired(step);
+  set_priority(step.now, priority);
+  if (step.now < deadline_) return;
+  const bool is_leaving = priority_ == HolderPriority::kLeaving;
+  switch (state_) {
+    case State::kBackup:
+      if (is_leaving) return wait(step.now, kHolderTimeout);
+      begin_probing(step.now, State::kProbing);
+      return probe(step);
+    case State::kProbing:
+    case State::kTakingOver:
+      return probe(step);
+    case State::kAccepting:
+      return hold(step);
+    case State::kHolding:
+      if (!is_leaving) return announce(step, kAddressAnnounceInterval);
+      if (step.now < leaving_since_ + kSuccessorTimeout) return announce(step, kArpProbeInterval);
+      return release(step, "this node shuts down");
+    case State::kDraining:
+      return wait(step.now, kHolderTimeout - kAddressDrainTime);
+  }
+}
+
+// The skew keeps the nodes from probing all at once.
+void AddressElection::wait(Instant now, Duration delay) {
+  state_ = State::kBackup;
+  deadline_ = now + delay + milliseconds(link_.own_ip % 16 * 10);
+}
+
+void AddressElection::begin_probing(Instant now, State state) {
+  state_ = state;
+  probes_sent_ = 0;
+  deadline_ = now;
+}
+
+void AddressElection::probe(Step& step) {
+  if (probes_sent_++ < kArpProbeCount) {
+    deadline_ = step.now + (state_ == State::kProbing ? kArpProbeInterval : kTakeoverProbeInterval);
+    return broadcast(step, 0);
+  }
+  if (state_ == State::kProbing) return hold(step);
+  // The flag goes in a probe, because an announcement would divert the clients at once.
+  state_ = State::kAccepting;
+  step.out.add(AssignAddress{kAddressLifetime});
+  broadcast(step, 0);
+  renewed_at_ = step.now;
+  deadline_ = step.now + kHandoverTime;
+}
+
+void AddressElection::hold(Step& step) {
+  state_ = State::kHolding;
+  foreign_ = {};
+  outranks_holder_since_ = answered_since_ = kNever;
+  step.log("network").info("this node holds the floating address", {{"address", setting_}});
+  announce(step, kSecondAnnounceDelay);
+}
+
+void AddressElection::announce(Step& step, Duration next) {
+  step.out.add(AssignAddress{kAddressLifetime});
+  broadcast(step, address_.ip);
+  renewed_at_ = step.now;
+  deadline_ = step.now + next;
+}
+
+void AddressElection::announce_soon() {
+  deadline_ = earlier(deadline_, renewed_at_ + kMinAnnounceInterval);
+}
+
+void AddressElection::release(Step& step, const char* reason) {
+  step.out.add(AssignAddress{});
+  step.log("network").info("this node gives up the floating address",
+                           {{"address", ipv4_text(address_.ip)}, {"reason", reason}});
+  wait(step.now, kHolderTimeout);
+}
+
+void AddressElection::drain(Step& step) {
+  release(step, "another node has it");
+  state_ = State::kDraining;
+  deadline_ = step.now + kAddressDrainTime;
+}
+
+// After a stall, another node may have the address.
+void AddressElection::release_if_expired(Step& step) {
+  if (!is_assigned() || step.now < renewed_at_ + kAddressLifetime) return;
+  release(step, "the daemon has stalled");
+  wait(step.now, {});
+}
+
+FloatingStatus AddressElection::status(Instant now) const {
+  FloatingStatus status{setting_, {}, link_.error, link_.own_ip != 0};
+  if (!setting_.empty() && !is_configured())
+    status.error = parse_floating_address(setting_).error().message;
+  if (!status.is_on_lan) return status;
+  if (is_assigned())
+    status.holder_ip = ipv4_text(link_.own_ip);
+  else if (holder_.is_within(now, kHolderTimeout))
+    status.holder_ip = ipv4_text(holder_.own_ip);
+  if (foreign_.is_within(now, kConflictReportTime)) {
+    status.error = "the host with the MAC address " + mac_text(foreign_.mac) +
+                   " uses it; give that host another address, or choose one outside the range of "
+                   "the DHCP server with `swarm update --floating-addr`";
+  } else if (status.holder_ip.empty()) {
+    status.error = "no node holds it; one should take it within 5 s";
+  }
+  return status;
+}
+
+}  // namespace es::node

@@ -1,0 +1,116 @@
+#pragma once
+// AddressElection: decides whether this node holds the floating address. See decision 0047.
+//
+// The nodes use only ARP for it, so they need neither a manager nor a quorum. The holder announces
+// the address every second. When it falls silent, the others probe for the address, and the best of
+// them takes it if nobody answers. Probes and announcements carry the rank of their sender.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/model/floating_address.h"
+#include "core/node/step.h"
+#include "core/ports/lan.h"
+
+namespace es::node {
+
+// The holder renews the address and announces it this often.
+constexpr Duration kAddressAnnounceInterval = seconds(1);
+// The kernel removes an address that is not renewed. Less kAddressAnnounceInterval, this must
+// exceed the stall that gossip tolerates.
+constexpr Duration kAddressLifetime = seconds(3);
+// After the last announcement, the others begin to probe. One lost announcement must not cause it.
+constexpr Duration kHolderTimeout = milliseconds(2'300);
+
+// A node takes the address from a holder with a lower priority, never from an equal one.
+enum class HolderPriority : uint8_t {
+  kLeaving = 0,   // it shuts down, and never takes the address
+  kDegraded = 1,  // connections to its published ports may fail
+  kHealthy = 2,
+};
+
+class AddressElection {
+ public:
+  // `setting`: the label of the cluster. Gives up the previous address if it has changed; an empty
+  // or invalid one ends the election.
+  void configure(Step& step, ClusterId cluster, const std::string& setting);
+  bool is_configured() const { return address_.ip != 0; }
+
+  void lan_changed(Step& step, const ports::LanLink& link);
+  void receive(Step& step, const ArpPacket& packet);
+  // The data plane has the complete network state. Until then, this node is at best kDegraded.
+  void network_state_applied() { has_network_state_ = true; }
+  // Call this after each event. `priority`: what this node deserves now.
+  void advance(Step& step, HolderPriority priority);
+  Instant next_deadline() const { return link_.own_ip == 0 ? kNever : deadline_; }
+
+  // True while clients may send their packets for the address to this node.
+  bool carries_traffic() const { return is_assigned() || state_ == State::kDraining; }
+  FloatingStatus status(Instant now) const;
+
+ private:
+  enum class State : uint8_t {
+    kBackup,
+    kProbing,
+    kTakingOver,  // probes only to find the best successor; the holder still answers
+    kAccepting,   // has the address, but clients still send through the previous holder
+    kHolding,
+    kDraining,  // finishes its connections, and routes new ones to its successor
+  };
+  struct Rank {
+    HolderPriority priority = HolderPriority::kLeaving;
+    uint32_t ip = 0;  // the node's own; the lower one wins
+    bool is_accepting = false;
+
+    bool beats(const Rank& other) const {
+      return priority != other.priority ? priority > other.priority : ip < other.ip;
+    }
+  };
+  // The last packet of another machine that has the address.
+  struct Claim {
+    uint64_t mac = 0;
+    uint32_t own_ip = 0;  // only of a node
+    Instant at = kNever;
+
+    bool is_within(Instant now, Duration age) const { return at != kNever && now < at + age; }
+  };
+
+  Rank rank() const { return {priority_, link_.own_ip}; }
+  bool is_assigned() const { return state_ == State::kAccepting || state_ == State::kHolding; }
+  bool is_probing() const { return state_ == State::kProbing || state_ == State::kTakingOver; }
+  std::optional<Rank> rank_in(const ArpPacket& packet) const;
+  void broadcast(Step& step, uint32_t sender_ip) const;
+  void on_probe(Step& step, const std::optional<Rank>& other);
+  void on_announcement(Step& step, uint64_t mac, const Rank& other);
+  void on_unranked_claim(Step& step, uint64_t mac);
+  void set_priority(Instant now, HolderPriority priority);
+  void wait(Instant now, Duration delay);
+  void begin_probing(Instant now, State state);
+  void probe(Step& step);
+  void hold(Step& step);
+  void announce(Step& step, Duration next);
+  void announce_soon();
+  void release(Step& step, const char* reason);
+  void drain(Step& step);
+  void release_if_expired(Step& step);
+
+  std::string setting_;
+  FloatingAddress address_;
+  uint64_t cluster_tag_ = 0;  // 16 bits
+  ports::LanLink link_;
+  bool has_network_state_ = false;
+  HolderPriority priority_ = HolderPriority::kDegraded;
+  Instant healthy_since_ = kNever;
+  Instant leaving_since_ = kNever;
+  State state_ = State::kBackup;
+  Instant deadline_ = kNever;  // of the state's next action
+  int probes_sent_ = 0;
+  Instant renewed_at_;
+  Claim holder_;
+  Claim foreign_;
+  Instant outranks_holder_since_ = kNever;
+  Instant answered_since_ = kNever;  // probes get replies, but no node announces the address
+};
+
+}  // namespace es::node

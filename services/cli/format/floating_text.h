@@ -1,0 +1,14 @@
+#pragma once
+// The state of the floating address, for `info` and `doctor`.
+
+#include <string>
+
+#include "services/json/json_fwd.h"
+
+namespace es::cli {
+
+// Returns one line with the address, its holder and any error. `floating`: Swarm.FloatingAddr of
+// /info.
+std::string floating_text(const Json& floating);
+
+}  // namespace es::cli

@@ -1,0 +1,59 @@
+#pragma once
+// The link layer of the simulated boards, as far as the floating address needs it. ARP packets obey
+// the cuts of Network, but are neither delayed nor lost.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/ports/lan.h"
+#include "tests/sim/network.h"
+#include "tests/sim/schedule.h"
+
+namespace es::sim {
+
+class LanPort;
+
+struct Segment {
+  Schedule& schedule;
+  Network& network;
+  std::vector<LanPort*> ports = {};  // by board
+  uint32_t foreign_ip = 0;           // of a host that is no board, and reaches all of them
+  Instant changed_at = {};           // a port last began or ceased to take part
+};
+
+// A board's interface and kernel. Its network is the /16 of its address.
+class LanPort final : public ports::Lan {
+ public:
+  // `segment` keeps a pointer to this object.
+  LanPort(Segment& segment, size_t board, const std::string& ip);
+
+  void watch(uint32_t floating_ip, Listener& listener) override;
+  void broadcast(ArpPacket packet) override;
+  void assign(Duration lifetime) override;
+
+  void set_interface(const std::string& ip, bool has_link);
+  void daemon_died();
+
+  size_t board() const { return board_; }
+  // The floating address, if a daemon watches it and has a link; otherwise 0.
+  uint32_t watched() const;
+  bool has(uint32_t ip) const { return assigned_ == ip && segment_.schedule.now() < expires_at_; }
+  bool reaches(const LanPort& other) const;
+
+ private:
+  void deliver(const ArpPacket& packet);
+  uint64_t mac() const { return 0x0200'0000'0000 + board_; }
+
+  Segment& segment_;
+  const size_t board_;
+  uint32_t own_ip_;
+  bool has_link_ = true;
+  uint32_t floating_ip_ = 0;
+  Listener* listener_ = nullptr;
+  uint32_t assigned_ = 0;
+  Instant expires_at_;
+};
+
+}  // namespace es::sim
