@@ -109,7 +109,8 @@ struct SessionInfo {
         field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
         field(7, "RemovedNodes", &S::removed_nodes), field(21, "Beliefs", &S::node_statuses),
         field(22, "Incarnation", &S::incarnation), field(23, "TrustMark", &S::trust_bundle_hash),
-        field(24, "AbsentNodes", &S::absent_nodes), field(25, "FloatingAddr", &S::floating_address));
+        field(24, "AbsentNodes", &S::absent_nodes),
+        field(25, "FloatingAddr", &S::floating_address));
   }
   bool operator==(const SessionInfo&) const = default;
 };

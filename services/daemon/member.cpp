@@ -54,8 +54,10 @@ Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
   options_.node.seed = crypto::OsRandom().next();
   describe(signer_.identity());
-  const driver::Ports driver_ports{transport_, ports_.store,   clock_, signer_,
-                                   images_,    ports_.runtime, *this,  &ports_.image_distribution, &floating_link_};
+  const driver::Ports driver_ports{
+      transport_,     ports_.store,   clock_, signer_,
+      images_,        ports_.runtime, *this,  &ports_.image_distribution,
+      &floating_link_};
   ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
                            node().membership().gossip_keys));

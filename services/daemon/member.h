@@ -40,7 +40,7 @@ struct MemberPorts {
   Logger log;
   std::function<void(const api::Notification&)> on_notification;  // for clients that watch events
   std::function<void(std::string reason)> on_end;                 // the membership has ended
-  std::function<void(uint32_t)> set_handed_over;  // see dataplane::TaskNetwork
+  std::function<void(uint32_t)> set_handed_over;                  // see dataplane::TaskNetwork
 };
 
 struct MemberOptions {

@@ -41,6 +41,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
                    {{"from", membership->address}, {"to", options.node.address}});
   }
   runtime::ContainerRuntime* const runtime = node_.containers.runtime();
+  runtime->network().set_handed_over(0);  // an earlier membership may have ended in a handover
   MemberPorts member_ports{node_.loop,
                            node_.data.store(),
                            node_.images,

@@ -208,8 +208,8 @@ bool Board::start_member() {
   fetcher_ = std::make_shared<ImageFetcher>(world_.schedule, world_.registry, stored_images_, host,
                                             ~options.seed);
   auto started = driver::Driver::start(
-      {*this, disk_, *this, signer_, images_, runtime_, *this, fetcher_.get(), &lan_}, std::move(options),
-      loaded, runtime_.adopt().value());
+      {*this, disk_, *this, signer_, images_, runtime_, *this, fetcher_.get(), &lan_},
+      std::move(options), loaded, runtime_.adopt().value());
   if (!started.ok()) {
     violation_ = name_ + " does not start: " + started.error().message;
     touch();
@@ -275,6 +275,7 @@ void Board::power_off() {
   powered_ = false;
   kill_daemon();
   runtime_.power_off();
+  lan_.assign({});
 }
 
 void Board::command(orchestrator::Command command, CommandCallback done) {

@@ -22,7 +22,8 @@ void Invariants::check_floating_address(const std::vector<std::unique_ptr<Board>
       if (other != board && other->lan().has(ip) && board->lan().reaches(other->lan())) ++others;
     }
     const bool holds = board->lan().has(ip);
-    const bool is_excused = world.segment.foreign_ip == ip || board->node()->agent().is_shutting_down();
+    const bool is_excused =
+        world.segment.foreign_ip == ip || board->node()->agent().is_shutting_down();
     if (holds ? others == 0 : others > 0 || is_excused) {
       floating_doubts_.erase(board.get());
       continue;

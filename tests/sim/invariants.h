@@ -91,7 +91,7 @@ class Invariants {
   raft::Term leader_term_ = 0;
   Instant leader_since_;
   std::map<const Board*, Instant> without_leader_at_;  // when the board last had no leader
-  std::map<const Board*, Instant> floating_doubts_;  // since when it sees no holder, or a second
+  std::map<const Board*, Instant> floating_doubts_;    // since when it sees no holder, or a second
   VolumeInvariants volumes_;
   ScheduleInvariants schedules_;
   DependencyInvariants dependencies_;

@@ -77,17 +77,16 @@ std::optional<AddressElection::Rank> AddressElection::rank_in(const ArpPacket& p
   if (!packet.is_request || packet.target_ip != address_.ip ||
       packet.target_mac >> kRankTagShift != cluster_tag_)
     return std::nullopt;
-  return Rank{std::min(static_cast<HolderPriority>(priority), HolderPriority::kHealthy),
-              (address_.ip & ~kRankHostMask) |
-                  (static_cast<uint32_t>(packet.target_mac) & kRankHostMask),
-              (packet.target_mac & kRankAcceptingFlag) != 0};
+  return Rank{
+      std::min(static_cast<HolderPriority>(priority), HolderPriority::kHealthy),
+      (address_.ip & ~kRankHostMask) | (static_cast<uint32_t>(packet.target_mac) & kRankHostMask),
+      (packet.target_mac & kRankAcceptingFlag) != 0};
 }
 
 void AddressElection::broadcast(Step& step, uint32_t sender_ip) const {
-  const uint64_t own_rank = cluster_tag_ << kRankTagShift |
-                            static_cast<uint64_t>(priority_) << kRankPriorityShift |
-                            (state_ == State::kAccepting ? kRankAcceptingFlag : 0) |
-                            (link_.own_ip & kRankHostMask);
+  const uint64_t own_rank =
+      cluster_tag_ << kRankTagShift | static_cast<uint64_t>(priority_) << kRankPriorityShift |
+      (state_ == State::kAccepting ? kRankAcceptingFlag : 0) | (link_.own_ip & kRankHostMask);
   step.out.add(BroadcastArp{{true, 0, sender_ip, own_rank, address_.ip}});
 }
 

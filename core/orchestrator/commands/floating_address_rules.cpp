@@ -31,12 +31,14 @@ Status check_floating_address(const state::Draft& draft, const ClusterSpec& spec
     }
   }
   if (!is_on_lan)
-    return invalid("the floating address " + text + " is outside the boards' network: no node is in " +
-                   subnet + "; choose a free address in their subnet, with its prefix length");
+    return invalid("the floating address " + text +
+                   " is outside the boards' network: no node is in " + subnet +
+                   "; choose a free address in their subnet, with its prefix length");
   if (!has_candidate || draft.cluster()->feature_level < kHardwareLevel)
     return Error{Errc::kPrecondition,
                  "a floating address needs a newer version of edgeswarm on all managers, and on a "
-                 "node in " + subnet + "; update them first"};
+                 "node in " +
+                     subnet + "; update them first"};
   return {};
 }
 

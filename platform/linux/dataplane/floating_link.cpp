@@ -40,10 +40,6 @@ FloatingLink::FloatingLink(loop::Loop& loop, std::function<void(uint32_t)> set_h
       set_handed_over_(std::move(set_handed_over)),
       handover_end_(loop, [this] { set_handed_over_(0); }) {}
 
-FloatingLink::~FloatingLink() {
-  if (handover_end_.armed()) set_handed_over_(0);
-}
-
 void FloatingLink::watch(uint32_t floating_ip, Listener& listener) {
   close();
   ip_ = floating_ip;

@@ -19,7 +19,6 @@ class FloatingLink final : public ports::Lan {
  public:
   // `set_handed_over`: see TaskNetwork::set_handed_over().
   FloatingLink(loop::Loop& loop, std::function<void(uint32_t)> set_handed_over);
-  ~FloatingLink() override;
 
   void watch(uint32_t floating_ip, Listener& listener) override;
   void broadcast(ArpPacket packet) override;

@@ -41,7 +41,6 @@ class Forwarding {
   void set_handed_over(uint32_t floating_ip) { handed_over_ = floating_ip; }
 
  private:
-  uint32_t handed_over_ = 0;
   void read_settings();
   Status switch_on();
   bool was_on(Family family, const std::string& device) const;
@@ -56,6 +55,7 @@ class Forwarding {
   // Both hold until the settings change.
   std::optional<std::map<Family, std::set<std::string>>> others_;
   bool is_started_ = false;
+  uint32_t handed_over_ = 0;
 };
 
 }  // namespace es::dataplane

@@ -181,6 +181,7 @@ FirewallSpec TaskNetwork::wanted_rules() {
 }
 
 void TaskNetwork::set_handed_over(uint32_t floating_ip) {
+  if (floating_ip == forwarding_.handed_over()) return;
   forwarding_.set_handed_over(floating_ip);
   if (installed_ && has_state_) reconcile_or_log();
 }

@@ -63,7 +63,9 @@ void show_version(const CallPtr& call) {
 
 // Not in Docker. Only a manager knows the holder's name.
 Json floating_document(const FloatingStatus& status, const state::Tables* tables) {
-  Json out{{"Addr", status.address}, {"OnLAN", status.is_on_lan}, {"HolderAddr", status.holder_ip},
+  Json out{{"Addr", status.address},
+           {"OnLAN", status.is_on_lan},
+           {"HolderAddr", status.holder_ip},
            {"Error", status.error}};
   if (tables == nullptr || status.holder_ip.empty()) return out;
   for (const auto& [id, node] : tables->rows<Node>()) {

@@ -1,7 +1,5 @@
 #include "services/cli/format/floating_text.h"
 
-#include "services/cli/client/document.h"
-
 namespace es::cli {
 
 std::string floating_text(const Json& floating) {

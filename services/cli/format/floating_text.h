@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/json/json_fwd.h"
+#include "services/cli/client/document.h"
 
 namespace es::cli {
 
