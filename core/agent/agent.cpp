@@ -27,6 +27,8 @@ void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
     local.task = std::move(record.task);
     specs_.share(local.task);
     local.volumes = named_volumes(local.task, node_);
+    local.devices.named = devices_of(*local.task.spec);
+    if (!is_terminal(record.status.state)) local.devices.fingerprint = record.device_fingerprint;
     local.status = std::move(record.status);
     local.is_stopped_by_shutdown = local.status.message == kStoppedByShutdown;
     // What made it fail may have been repaired.
@@ -71,11 +73,12 @@ void Agent::restore_network(Instant now, std::vector<NetworkRecord> records) {
 void Agent::session_opened(uint64_t session) {
   session_ = session;
   assignment_sequence_ = 0;
-  report_sequence_ = 0;
+  reports_.sequence = 0;
   has_complete_set_ = false;
   drop_partial_set();
   volumes_.mark_unreported();
   images_.mark_unreported();
+  devices_.session_opened();
   for (auto& [id, local] : tasks_) {
     local.reported = local.is_restored;
     local.report_sequence = 0;
@@ -123,6 +126,7 @@ void Agent::accept(WallTime wall, const Task& task) {
   specs_.share(local.task);
   if (task.may_resume()) local.task.desired_state = TaskState::kReady;
   local.volumes = named_volumes(task, node_);
+  local.devices.named = devices_of(*task.spec);
   local.status = task.status;
   const auto found = terminating_.extract(task.id);
   if (found && found.mapped().unclaimed) {
@@ -185,6 +189,8 @@ void Agent::reconcile(WallTime wall, LocalTask& local) {
         update_status(wall, local, local.status.state, std::move(*dependency));
       else if (auto wait = volume_to_wait_for(local))
         update_status(wall, local, local.status.state, std::move(*wait));
+      else if (auto device = device_to_wait_for(local))
+        update_status(wall, local, local.status.state, std::move(*device));
       else
         start(wall, local);
       break;
@@ -277,6 +283,7 @@ void Agent::start(WallTime wall, LocalTask& local) {
     local.status.container.health =
         config->health_check ? HealthState::kStarting : HealthState::kHealthy;
   }
+  give_devices(local, *config);
   effects_.push_back(StartContainer{std::move(config).value()});
 }
 
@@ -300,6 +307,7 @@ void Agent::forget(TaskId id) {
     // Its reservation is free only when its processes have ended. A daemon that starts in the
     // meantime must know this, too.
     terminating_[id] = {local.task.spec->resources.reservations, local.volumes};
+    terminating_[id].devices = local.devices.named;
     local.task.desired_state = std::max(local.task.desired_state, TaskState::kShutdown);
     save(local);
   } else {
@@ -355,7 +363,8 @@ void Agent::update_status(WallTime wall, LocalTask& local, TaskState state, std:
 }
 
 void Agent::save(const LocalTask& local) {
-  effects_.push_back(SaveTask{local.task.id, wire::encode(TaskRecord{local.task, local.status})});
+  const TaskRecord record{local.task, local.status, local.devices.fingerprint};
+  effects_.push_back(SaveTask{local.task.id, wire::encode(record)});
   network_.save_all(effects_);
 }
 

@@ -20,6 +20,7 @@
 #include "core/agent/local_endpoints.h"
 #include "core/agent/local_task.h"
 #include "core/agent/network_cache.h"
+#include "core/agent/node_devices.h"
 #include "core/agent/node_images.h"
 #include "core/agent/node_volumes.h"
 #include "core/agent/secret_store.h"
@@ -83,6 +84,8 @@ class Agent {
 
   // Takes all named volumes of this node.
   void set_volumes(std::vector<VolumeSummary> all) { volumes_.set_inventory(std::move(all)); }
+  // The result of WatchDevices, and each later change.
+  void set_devices(DeviceScan scan) { devices_.set_scan(std::move(scan)); }
   // See NodeImages.
   void set_images(std::vector<StoredImage> all) { images_.set_stored(std::move(all)); }
   bool is_reporting_images() const { return session_ != 0 && images_.awaits_leader(); }
@@ -108,7 +111,7 @@ class Agent {
   wire::AssignmentsAck assignments_ack() const { return {session_, assignment_sequence_}; }
   bool waits_for_assignments() const { return session_ != 0 && assignment_sequence_ == 0; }
   wire::SessionCheck session_check() const {
-    return {session_, report_sequence_, assignment_sequence_};
+    return {session_, reports_.sequence, assignment_sequence_};
   }
   // Returns false if the leader's view of the session shows that a message was lost.
   bool is_in_sync(const wire::SessionState& state) const {
@@ -142,7 +145,7 @@ class Agent {
   using IsUnsaved = std::function<bool(TaskId)>;
   std::optional<wire::StatusReport> take_report(Instant now, const IsUnsaved& is_unsaved);
   // When take_report() will return something if nothing happens before.
-  Instant report_due() const { return report_due_; }
+  Instant report_due() const { return reports_.due; }
   std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 
   const std::map<TaskId, LocalTask>& tasks() const { return tasks_; }
@@ -158,6 +161,7 @@ class Agent {
     // Set while such a container is left running, because the node may have lost its store and
     // still be assigned the task.
     std::optional<ports::ContainerStarted> unclaimed = {};
+    DeviceList devices = {};  // known if `volumes` is
   };
   // A complete set that is still arriving.
   struct PartialSet {
@@ -170,6 +174,10 @@ class Agent {
     Instant at = kNever;          // when the agent begins to act by itself
     bool is_active = false;       // that time has come
     Instant network_at = kNever;  // when it applies the saved network state
+  };
+  struct Reports {
+    uint64_t sequence = 0;  // of the last one in this session
+    Instant due = kNever;   // see report_due()
   };
   struct Shutdown {
     Instant stop_at = kNever;  // of the containers; kNever: the board stays on
@@ -207,6 +215,9 @@ class Agent {
   bool has_open(const std::string& volume, bool only_if_stopping) const;
   std::optional<std::string> volume_to_wait_for(const LocalTask& local) const;
   std::optional<std::string> dependency_to_wait_for(const LocalTask& local) const;
+  std::optional<std::string> device_to_wait_for(const LocalTask& local) const;
+  void give_devices(LocalTask& local, ports::ContainerConfig& config);
+  Instant supervise_devices(Instant now, WallTime wall, LocalTask& local);
   std::optional<std::string> admission_error(const Task& task) const;
   void update_status(WallTime wall, LocalTask& local, TaskState state, std::string message,
                      std::string err = {});
@@ -231,10 +242,10 @@ class Agent {
   LocalEndpoints endpoints_;
   NodeVolumes volumes_;
   NodeImages images_;
-  uint64_t report_sequence_ = 0;
+  NodeDevices devices_;
+  Reports reports_;
   Offline offline_;
   Shutdown shutdown_;
-  Instant report_due_ = kNever;
 };
 
 }  // namespace es::agent

@@ -21,6 +21,7 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
   }
   if (assignments.released) volumes_.set_released(*assignments.released);
   if (assignments.images) images_.set_retention(*assignments.images, effects_);
+  if (assignments.devices) devices_.set_requested(assignments.devices->names);
   update_network(network_.apply(assignments));
   files_.apply(assignments, effects_);
   if (assignments.complete) return collect_set(wall, assignments);

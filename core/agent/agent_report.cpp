@@ -8,30 +8,31 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
   if (session_ == 0) return std::nullopt;
   const auto unreported = [&](const LocalTask& local) {
     if (local.reported || local.report_sequence != 0) return false;
-    return !is_terminal(local.status.state) || !is_unsaved(local.task.id);
+    return !is_terminal(local.status.state) ||
+           (local.devices.fingerprint == 0 && !is_unsaved(local.task.id));
   };
   const auto urgent = [](const LocalTask& local) {
     return local.status.state >= TaskState::kRunning ||
            local.status.state == local.task.desired_state;
   };
   bool any = false;
-  bool due = volumes_.has_unreported() || images_.has_unreported();
+  bool due = volumes_.has_unreported() || images_.has_unreported() || devices_.has_unreported();
   for (auto one = tasks_.begin(); one != tasks_.end() && !due; ++one) {
     if (!unreported(one->second)) continue;
     any = true;
-    due = now >= report_due_ || urgent(one->second);
+    due = now >= reports_.due || urgent(one->second);
   }
   if (!due) {
     if (!any)
-      report_due_ = kNever;
-    else if (report_due_ == kNever)
-      report_due_ = now + kReportDelay;
+      reports_.due = kNever;
+    else if (reports_.due == kNever)
+      reports_.due = now + kReportDelay;
     return std::nullopt;
   }
-  report_due_ = kNever;
+  reports_.due = kNever;
   wire::StatusReport report;
   report.session = session_;
-  report.sequence = ++report_sequence_;
+  report.sequence = ++reports_.sequence;
   for (auto& [id, local] : tasks_) {
     if (report.observations.size() == kMaxObservations) break;
     if (!unreported(local)) continue;
@@ -42,6 +43,7 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
   }
   report.inventory = volumes_.take_inventory();
   report.images = images_.take_inventory(report.sequence);
+  report.devices = devices_.take_inventory();
   return report;
 }
 

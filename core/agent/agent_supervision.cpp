@@ -16,9 +16,10 @@ Instant Agent::tick(Instant now, WallTime wall) {
     offline_.is_active = now >= offline_.at;
     if (now >= offline_.network_at) apply_saved_network();
   }
-  Instant next = advance_shutdown(now);
+  Instant next = earlier(advance_shutdown(now), devices_.advance(now, tasks_, effects_));
   bool has_work_offline = false;
   for (auto& [id, local] : tasks_) {
+    next = earlier(next, supervise_devices(now, wall, local));
     next = earlier(next, reset_stable_streak(now, local));
     if (auto text = local.preparation.take(now);
         text && local.container == ContainerPhase::kPreparing)
@@ -30,7 +31,7 @@ Instant Agent::tick(Instant now, WallTime wall) {
     if (awaits_complete_set() || is_shutting_down()) continue;
     if (offline_.is_active && now < start_at) next = earlier(next, start_at);
     if (offline_.is_active) supervise_offline(now, wall, local, now >= start_at);
-    // It may have waited for a volume, or for the end of a shutdown.
+    // It may have waited for a volume, for a device, or for the end of a shutdown.
     if (local.container == ContainerPhase::kPrepared ||
         (local.container == ContainerPhase::kNone && !local.is_restored))
       reconcile(wall, local);

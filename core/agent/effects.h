@@ -58,6 +58,15 @@ struct StartContainer {
 struct StopContainer {
   TaskId task;
 };
+// Kill a container that is being stopped, before the end of its grace period.
+struct KillContainer {
+  TaskId task;
+};
+// Look for these paths and CDI names from now on, besides the classes of devices. At first, the list
+// is empty. Result: Agent::set_devices.
+struct WatchDevices {
+  std::vector<std::string> names;
+};
 // Run the container's health check once. Result: Agent::probed.
 struct ProbeContainer {
   TaskId task;
@@ -111,6 +120,6 @@ struct MarkNode {
 using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
                             RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
                             AnnounceHealth, CancelImagePull, LogRecord, SetVolumeAside,
-                            RetainImages, CopyImage>;
+                            RetainImages, CopyImage, WatchDevices, KillContainer>;
 
 }  // namespace es::agent

@@ -10,6 +10,7 @@
 #include "core/base/fields.h"
 #include "core/base/time.h"
 #include "core/model/task.h"
+#include "core/model/task_devices.h"
 
 namespace es::agent {
 
@@ -43,11 +44,23 @@ inline bool is_desired_to_work(const Task& task) {
 struct TaskRecord {
   Task task;          // as last assigned
   TaskStatus status;  // as last observed
+  uint64_t device_fingerprint = 0;  // see TaskDevices
 
   static constexpr auto fields() {
-    return field_list(field(1, "Task", &TaskRecord::task), field(2, "Status", &TaskRecord::status));
+    return field_list(field(1, "Task", &TaskRecord::task), field(2, "Status", &TaskRecord::status),
+                      field(3, "DeviceFingerprint", &TaskRecord::device_fingerprint));
   }
   bool operator==(const TaskRecord&) const = default;
+};
+
+struct TaskDevices {
+  DeviceList named;
+  // NodeDevices::fingerprint() at the start of the container. 0 for a task that runs only once, and
+  // when it is decided what the container's end means; until then, the end is not reported.
+  uint64_t fingerprint = 0;
+  bool are_lost = false;  // they have changed while the container ran
+  Instant kill_at = kNever;
+  Instant report_at = kNever;
 };
 
 struct LocalTask {
@@ -73,6 +86,7 @@ struct LocalTask {
   std::vector<Instant> restarted_at;  // only for a policy with a window
 
   PreparationMessage preparation = {};
+  TaskDevices devices = {};
 
   // Call this when `status` is a new observation.
   void mark_unreported() {

@@ -7,6 +7,7 @@
 
 #include "core/dispatcher/network_state.h"
 #include "core/model/placeholders.h"
+#include "core/model/task_devices.h"
 #include "core/state/bare_task.h"
 
 namespace es::dispatcher {
@@ -169,6 +170,9 @@ void Dispatcher::track(const state::Altered<Network>& network) {
 }
 
 void Dispatcher::track(const state::Altered<Service>& service) {
+  for (const state::Ref<Service>& one : {service.before, service.after}) {
+    if (one && names_devices(*one->spec.task)) have_device_names_changed_ = true;
+  }
   if (service.before && service.after &&
       service.before->spec.labels != service.after->spec.labels &&
       reads_service_labels(service.after->spec.task->container))
@@ -252,6 +256,21 @@ void Dispatcher::update_tunnel_need(const state::Tables& tables) {
   for (const auto& [node, session] : sessions_) dirty_.insert(node);
 }
 
+void Dispatcher::update_device_names(const state::Tables& tables) {
+  if (!have_device_names_changed_) return;
+  const auto cluster = tables.cluster();
+  if (!cluster || cluster->feature_level < kHardwareLevel) return;
+  have_device_names_changed_ = false;
+  std::set<std::string> names;
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    for (DeviceMapping& one : devices_of(*service->spec.task)) names.insert(std::move(one.host));
+  }
+  wire::DeviceNames sorted{{names.begin(), names.end()}};
+  if (device_names_ == sorted) return;
+  device_names_ = std::move(sorted);
+  for (const auto& [node, session] : sessions_) dirty_.insert(node);
+}
+
 // Marks the changed network state in each session that may need it.
 void Dispatcher::fan_out_changes(const state::Tables& tables) {
   for (const ServiceId service : changed_services_) {
@@ -311,6 +330,7 @@ void Dispatcher::fan_out(const state::Tables& tables, wire::NetworkStateId id,
 std::vector<Outgoing> Dispatcher::flush(Instant now, const state::Tables& tables) {
   std::vector<Outgoing> out;
   update_tunnel_need(tables);
+  update_device_names(tables);
   fan_out_changes(tables);
   for (const NodeId node : std::exchange(network_dirty_, {})) {
     const auto session = sessions_.find(node);
@@ -393,6 +413,9 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   if (const auto known = tables.node(node); known && known->feature_level >= kDeployLevel) {
     const ImageRetention images = keepers_.retention_of(node);
     if (session.images != images && !flush.put(images)) return;
+    if (known->feature_level >= kHardwareLevel && session.devices != device_names_ &&
+        !flush.put(*device_names_))
+      return;
   }
   // Network state before tasks, so that a task can reach others as soon as it starts.
   update_subscriptions(tables, node, session);

@@ -74,6 +74,7 @@ class Dispatcher {
   template <class T>
   void track(const state::Altered<T>&) {}
   void update_tunnel_need(const state::Tables& tables);
+  void update_device_names(const state::Tables& tables);
   void fan_out_changes(const state::Tables& tables);
   void fan_out(const state::Tables& tables, wire::NetworkStateId id, const Change& change);
   void update_subscriptions(const state::Tables& tables, NodeId node, Session& session);
@@ -102,6 +103,9 @@ class Dispatcher {
   bool have_reports_changed_ = true;  // since the last flush
   ImageKeepers keepers_;
   DependencyWatch dependencies_;
+  // As of the last flush. Not set until the log can hold the devices of nodes.
+  std::optional<wire::DeviceNames> device_names_;
+  bool have_device_names_changed_ = true;
   uint64_t last_session_;
 };
 

@@ -101,6 +101,14 @@ bool SessionFlush::put(const ImageRetention& images) {
   return true;
 }
 
+bool SessionFlush::put(const wire::DeviceNames& devices) {
+  const size_t bytes = kItemOverheadBytes + wire::encoded_size(devices);
+  if (!reserve(bytes)) return false;
+  session_.devices = next_.devices = devices;
+  bytes_ += bytes;
+  return true;
+}
+
 void SessionFlush::finish() {
   if (!session_.is_complete || bytes_ > 0 || next_.released) send(true);
 }

@@ -154,6 +154,8 @@ class Driver final : public ports::Transport::Listener, public ports::Lan::Liste
   void execute(agent::CopyImage& effect);
   void execute(agent::StartContainer& effect);
   void execute(agent::StopContainer& effect);
+  void execute(agent::KillContainer& effect) { ports_.runtime.kill(effect.task); }
+  void execute(agent::WatchDevices& effect) { ports_.host.watch_devices(std::move(effect.names)); }
   void execute(agent::RemoveContainer& effect);
   void execute(agent::ProbeContainer& effect);
   void execute(agent::SetVolumeAside& effect);

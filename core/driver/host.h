@@ -2,6 +2,7 @@
 // Host: the owner of a driver, which receives what no port handles.
 
 #include <string>
+#include <vector>
 
 #include "core/driver/envelope.h"
 #include "core/node/effect.h"
@@ -25,6 +26,8 @@ class Host {
   virtual void received_out_of_band(NodeId from, Envelope envelope) = 0;
   // The bulk connection with this peer is gone, and so are the streams over it.
   virtual void bulk_lost(NodeId peer) = 0;
+  // See agent::WatchDevices. The host responds with node::DevicesScanned.
+  virtual void watch_devices(std::vector<std::string> /*names*/) {}
   // The membership has ended. Called once. The driver is destroyed in a later turn.
   virtual void ended(std::string reason) = 0;
 

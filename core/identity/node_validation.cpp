@@ -17,6 +17,8 @@ namespace {
 constexpr int64_t kMaxNanoCpus = int64_t{100'000} * 1'000'000'000;
 constexpr int64_t kMaxBytes = int64_t{1} << 50;
 constexpr int64_t kMaxCount = int64_t{1} << 40;
+// Of the names in a node's devices; far below the limit of an object in the log.
+constexpr size_t kMaxDeviceInventoryBytes = 192 << 10;
 constexpr size_t kTunnelKeyBytes = 32;  // Curve25519
 
 bool is_hostname_label(std::string_view part) {
@@ -178,6 +180,21 @@ void sanitize_images(std::vector<StoredImage>& images) {
            !is_short_text(text) || platform.runs_32_bit;
   });
   if (images.size() > kMaxStoredImages) images.resize(kMaxStoredImages);
+}
+
+void sanitize_devices(DeviceInventory& inventory) {
+  size_t bytes = 0;
+  const auto is_bad_name = [&](const std::string& name) {
+    bytes += name.size() + kMaxWordBytes;  // each string also costs memory and encoding
+    return name.empty() || has_control(name) || bytes > kMaxDeviceInventoryBytes;
+  };
+  std::erase_if(inventory.missing, is_bad_name);
+  std::erase_if(inventory.devices, [&](const NodeDevice& one) {
+    return is_bad_name(one.path) || one.kind > DeviceClass::kUsb ||
+           std::ranges::any_of(one.aliases, is_bad_name) || !is_short_text(one.vendor_id) ||
+           !is_short_text(one.product_id) || !is_short_text(one.serial_number);
+  });
+  if (inventory.devices.size() > kMaxNodeDevices) inventory.devices.resize(kMaxNodeDevices);
 }
 
 void sanitize_inventory(std::vector<VolumeSummary>& volumes) {

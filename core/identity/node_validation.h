@@ -52,4 +52,7 @@ void sanitize_images(std::vector<StoredImage>& images);
 // kMaxVolumesPerNode.
 void sanitize_inventory(std::vector<VolumeSummary>& volumes);
 
+// Drops the devices and names that are malformed, or exceed the limits.
+void sanitize_devices(DeviceInventory& inventory);
+
 }  // namespace es::identity

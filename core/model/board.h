@@ -28,6 +28,8 @@ struct Card {
   uint32_t wear_percent = 0;
   SpareBlocks spare_blocks = SpareBlocks::kUnknown;
 
+  bool is_worn() const { return spare_blocks >= SpareBlocks::kLow || wear_percent >= 100; }
+
   static constexpr auto fields() {
     return field_list(field(1, "Kind", &Card::kind), field(2, "Name", &Card::name),
                       field(3, "Made", &Card::made), field(4, "SizeBytes", &Card::size_bytes),
@@ -54,6 +56,8 @@ struct BoardDescription {
   Card card;
   bool had_undervoltage = false;  // at any time since the last boot
   bool was_throttled = false;     // at any time since the last boot
+
+  bool is_impaired() const { return had_undervoltage || was_throttled || card.is_worn(); }
 
   static constexpr auto fields() {
     using B = BoardDescription;

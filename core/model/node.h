@@ -15,6 +15,7 @@
 #include "core/model/feature_level.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
+#include "core/model/node_device.h"
 #include "core/model/platform.h"
 #include "core/model/resources.h"
 #include "core/model/stored_image.h"
@@ -133,6 +134,7 @@ struct Node {
   uint32_t feature_level = kFirstFeatureLevel;  // of the version that it runs
   NetworkAddress network_address;               // in the ingress network
   std::vector<StoredImage> images = {};         // at most kMaxStoredImages
+  DeviceInventory devices = {};
 
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;
@@ -147,7 +149,8 @@ struct Node {
                       field(9, "EarlierIncarnation", &Node::earlier_incarnation),
                       field(10, "FeatureLevel", &Node::feature_level),
                       field(11, "NetworkAddress", &Node::network_address, since(2)),
-                      field(12, "Images", &Node::images, since(kDeployLevel)));
+                      field(12, "Images", &Node::images, since(kDeployLevel)),
+                      field(13, "Devices", &Node::devices, since(kHardwareLevel)));
   }
   bool operator==(const Node&) const = default;
 };

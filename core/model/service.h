@@ -14,6 +14,7 @@
 #include "core/model/endpoint.h"
 #include "core/model/feature_level.h"
 #include "core/model/meta.h"
+#include "core/model/node_device.h"
 #include "core/model/task_spec.h"
 
 namespace es {
@@ -207,6 +208,7 @@ struct Service {
   // rollback still goes to `previous_spec` (docs/decisions/0038).
   bool is_spec_repeated = false;
   static constexpr uint32_t kSpecRepeatedLevel = 7;
+  std::vector<DeviceBinding> device_bindings = {};  // the newest last
 
   static constexpr auto fields() {
     using S = Service;
@@ -217,7 +219,8 @@ struct Service {
         field(7, "PreviousSpecVersion", &S::previous_spec_version),
         field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint, since(2)),
         field(10, "Rebalancing", &S::is_rebalancing, since(6)),
-        field(11, "SpecRepeated", &S::is_spec_repeated, since(kSpecRepeatedLevel)));
+        field(11, "SpecRepeated", &S::is_spec_repeated, since(kSpecRepeatedLevel)),
+        field(15, "DeviceBindings", &S::device_bindings, since(kHardwareLevel)));
   }
   bool operator==(const Service&) const = default;
 };

@@ -153,6 +153,10 @@ struct VolumesChanged {
 struct ImagesChanged {
   std::vector<StoredImage> images;
 };
+// The devices of this node. Sent after the start, after each WatchDevices, and after each change.
+struct DevicesScanned {
+  DeviceScan scan;
+};
 // The result of CopyImage. If the image has arrived, ImagesChanged has said so before.
 struct ImageCopied {
   Status status;
@@ -198,7 +202,7 @@ using EventBody =
                  AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused, BulkLost,
                  AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
                  ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
-                 RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived>;
+                 RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived, DevicesScanned>;
 
 struct Event {
   Instant now;

@@ -24,6 +24,7 @@ wire::StatusReport sanitized(wire::StatusReport report) {
   });
   if (report.inventory) identity::sanitize_inventory(report.inventory->volumes);
   if (report.images) identity::sanitize_images(report.images->images);
+  if (report.devices) identity::sanitize_devices(*report.devices);
   return report;
 }
 
@@ -57,6 +58,7 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const ArpReceived& event) { election_.receive(step, event.packet); },
           [&](const VolumesChanged& event) { agent_.set_volumes(event.volumes); },
           [&](const ImagesChanged& event) { agent_.set_images(event.images); },
+          [&](const DevicesScanned& event) { agent_.set_devices(event.scan); },
           [&](const ImageCopied& event) { agent_.image_copied(step.now, event.status); },
           [&](const LinkChanged& event) { manager_.link_changed(step.now, event.has_link); },
           [&](const ShutdownChanged& event) {

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "core/model/task_volumes.h"
+#include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/orphans.h"
 #include "core/orchestrator/reaper.h"
@@ -85,6 +86,7 @@ struct ControlLoop::Impl {
       reconcile_disconnected(round, *service);
       bind_volumes_in_use(round.draft, *service);
       enforce_on_service(round, restarts, id);
+      reconcile_devices(round, restarts, id);
       reconcile_mode(round, *service);
     }
     if (const auto schedule = service ? schedule_of(service->spec) : std::nullopt) {

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <map>
 
+#include "core/model/task_devices.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
@@ -49,6 +50,7 @@ void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSuperviso
     const NodeId node = slot.key.node;
     slots.emplace(node, std::move(slot));
   }
+  const DeviceList devices = devices_of(*service->spec.task);
   std::vector<Slot> occupied;
   for (const Ref<Node>& node : round.draft.nodes()) {
     const auto it = slots.find(node->id);
@@ -56,19 +58,20 @@ void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSuperviso
       slots.erase(node->id);
       continue;
     }
-    if (!is_wanted_on(round, *service, *node)) continue;
+    if (!is_wanted_on(round, *service, *node) || missing_device(node->devices, devices)) continue;
     Slot slot = it == slots.end() ? Slot{{id, 0, node->id}, {}} : std::move(it->second);
     if (it != slots.end()) slots.erase(it);
     if (std::ranges::any_of(slot.tasks, &Task::may_resume)) continue;  // until the node reports
     if (!slot.tasks.empty()) slot.tasks = restarts.updatable_tasks(round, *service, slot);
     if (slot.tasks.empty()) {
+      if (unreported_device(node->devices, devices)) continue;  // until the node has looked
       // Ready, not running: on a node that has come back, the previous task may still be stopping.
       round.draft.put(new_task(round, *service, slot.key, TaskState::kReady));
     } else {
       occupied.push_back(std::move(slot));
     }
   }
-  // Nodes that are gone, down or drained, or no longer satisfy the constraints.
+  // Nodes that are gone, down or drained, no longer satisfy the constraints, or lack a device.
   for (const auto& [node, slot] : slots) shut_down(round, slot);
   updates.advance(round, *service, occupied);
 }

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "core/model/job_schedule.h"
+#include "core/model/task_devices.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
@@ -132,6 +133,7 @@ void reconcile_global_job(Round& round, RestartSupervisor& restarts, ServiceId i
     if (node->spec.availability != NodeAvailability::kActive) continue;
     if (round.liveness.of(node->id) != NodeState::kReady) continue;
     if (!state::meets_constraints(service->spec.task->placement.constraints, *node)) continue;
+    if (unreported_device(node->devices, devices_of(*service->spec.task))) continue;
     if (began != 0 && node->meta.created_index > began) continue;
     begin_slot(round, *service, {id, 0, node->id});
   }

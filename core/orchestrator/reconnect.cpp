@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/task_devices.h"
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/constraint.h"
@@ -31,6 +32,7 @@ bool is_eligible(const Round& round, const Service& service, const Task& task, c
   Resources others = round.draft.base().usage_of(node.id).reserved;
   state::subtract(others, task.spec->resources.reservations);
   return node.spec.availability != NodeAvailability::kDrain &&
+         missing_device(node.devices, devices_of(*task.spec)) == nullptr &&
          state::meets_constraints(service.spec.task->placement.constraints, node) &&
          state::fits(state::allocatable(node), others, task.spec->resources.reservations);
 }

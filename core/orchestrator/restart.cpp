@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/model/task_volumes.h"
+#include "core/orchestrator/device_rules.h"
 
 namespace es::orchestrator {
 
@@ -119,7 +120,7 @@ void RestartSupervisor::record(const Service& service, const Task& successor, In
 bool RestartSupervisor::should_restart(const Round& round, const Service& service,
                                        const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
-  if (was_restart_requested(task.status)) return true;
+  if (was_restart_requested(task.status) || has_lost_device(round.draft, task)) return true;
   if (!condition_allows(service, task)) return false;
   if (policy.max_attempts == 0 || is_being_moved(round, service, task)) return true;
   const Duration window = window_of(policy);
@@ -148,7 +149,8 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   }
 
   Task successor = new_task(round, service, slot_of(service, task), TaskState::kReady);
-  const bool is_requested = was_restart_requested(task.status);
+  const bool is_requested =
+      was_restart_requested(task.status) || has_lost_device(round.draft, task);
   const bool is_move = is_requested || is_being_moved(round, service, task);
   const bool is_same_spec = task.spec_version == successor.spec_version;
   successor.attempt = (is_same_spec ? attempts_of(task) : 0) + (is_move ? 0 : 1);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/model/task_volumes.h"
+#include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/dirty.h"
 #include "core/state/reservations.h"
 
@@ -317,7 +318,8 @@ bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot*
 void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress& progress,
                                   const Slot& slot) {
   const bool start_first = config_of(service).order == UpdateOrder::kStartFirst &&
-                           !awaits_stateful_original(round, service, slot.key);
+                           !awaits_stateful_original(round, service, slot.key) &&
+                           !holds_needed_device(round.draft, service, slot);
   Worker& worker = progress.active[slot.key];
   // Use a task that is already up to date, if there is one (from an earlier leader or a restart).
   // Prefer one that runs to one that waits.

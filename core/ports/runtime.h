@@ -120,6 +120,8 @@ class Runtime {
   // Sends the stop signal and, after the grace period, SIGKILL. ContainerExited follows. No effect
   // for an unknown task.
   virtual void stop(TaskId task) = 0;
+  // Sends SIGKILL at once. No effect unless the container runs.
+  virtual void kill(TaskId task) = 0;
   // Runs the health check once, inside the container. Calls `done` on the loop's thread, possibly
   // at once.
   virtual void probe(TaskId task, std::function<void(Probe)> done) = 0;

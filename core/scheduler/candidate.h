@@ -25,6 +25,7 @@ struct Candidate {
   bool has_inventory = false;  // see Liveness::has_inventory()
   bool is_isolated = false;    // see state::is_isolated()
 
+  bool is_impaired() const { return node->description.board.is_impaired(); }
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }
   int64_t disconnected_count() const {

@@ -118,6 +118,16 @@ std::string explain_volumes(size_t count) {
   return on_nodes("volumes not yet reported or set aside", count);
 }
 
+bool has_devices(const Request& request, const Candidate& candidate) {
+  return request.devices.is_present_on(*candidate.node);
+}
+std::string explain_devices(size_t count) { return on_nodes("missing device", count); }
+
+bool has_free_devices(const Request& request, const Candidate& candidate) {
+  return !request.devices.in_use.contains(candidate.node->id);
+}
+std::string explain_device_use(size_t count) { return on_nodes("serial device in use", count); }
+
 bool below_max_tasks(const Request&, const Candidate& candidate) {
   return candidate.held_count() < int64_t{kMaxTasksPerNode};
 }
@@ -136,6 +146,8 @@ const std::array<Filter, kFilterCount> kFilters = {{
     {meets_constraints, explain_constraints},
     {runs_image, explain_platform},
     {is_new_enough, explain_version},
+    {has_devices, explain_devices},
+    {has_free_devices, explain_device_use},
     {has_networks, explain_networks},
     {has_data_path, explain_data_path},
     {can_encrypt, explain_encryption},
@@ -161,6 +173,7 @@ Request request_for(const state::Draft& draft, const Task& task) {
     request.has_ipv6 = request.has_ipv6 || network->spec.ipv6;
   }
   request.volumes = volume_constraint_of(draft, task);
+  request.devices = device_constraint_of(draft, task);
   return request;
 }
 

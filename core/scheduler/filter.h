@@ -9,6 +9,7 @@
 
 #include "core/model/task.h"
 #include "core/scheduler/candidate.h"
+#include "core/scheduler/device_constraint.h"
 #include "core/scheduler/volume_constraint.h"
 
 namespace es::scheduler {
@@ -21,6 +22,7 @@ struct Request {
   bool is_encrypted = false;
   bool has_ipv6 = false;
   VolumeConstraint volumes = {};
+  DeviceConstraint devices = {};
 };
 
 // The result refers to `task`.
@@ -32,7 +34,7 @@ struct Filter {
 };
 
 // In the order of the checks. The first filter that fails is the reason for that node.
-constexpr size_t kFilterCount = 14;
+constexpr size_t kFilterCount = 16;
 extern const std::array<Filter, kFilterCount> kFilters;
 
 // Applies the filters to tasks and nodes, and counts the reasons (SwarmKit: scheduler/pipeline.go).

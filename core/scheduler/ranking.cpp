@@ -54,14 +54,19 @@ size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
   ES_ASSERT(!passing.empty());
   std::vector<size_t> among(all.size());
   for (size_t i = 0; i < all.size(); ++i) among[i] = i;
+  const auto failures_on = [&](size_t i) {
+    const size_t failed = failures.count(task.service_id, task.spec_version, all[i].node->id, now);
+    return failed < kFailureThreshold ? 0 : failed;
+  };
   std::vector<size_t> branch = passing;
+  if (std::ranges::any_of(branch,
+                          [&](size_t i) { return !all[i].is_impaired() && failures_on(i) == 0; }))
+    std::erase_if(branch, [&](size_t i) { return all[i].is_impaired(); });
   for (const PlacementPreference& preference : task.spec->placement.preferences) {
     keep_least_loaded(preference.spread.descriptor, task.service_id, all, among, branch);
   }
   const auto rank = [&](size_t i) {
-    const size_t failed = failures.count(task.service_id, task.spec_version, all[i].node->id, now);
-    return std::tuple{failed < kFailureThreshold ? 0 : failed, all[i].count_of(task.service_id),
-                      all[i].task_count(), i};
+    return std::tuple{failures_on(i), all[i].count_of(task.service_id), all[i].task_count(), i};
   };
   return *std::min_element(branch.begin(), branch.end(),
                            [&](size_t a, size_t b) { return rank(a) < rank(b); });

@@ -9,7 +9,8 @@
 
 namespace es::scheduler {
 
-// Returns the best of `passing` (indexes into `all`, not empty). Preferences come first: at each
+// Returns the best of `passing` (indexes into `all`, not empty). An impaired board is chosen only
+// if the service fails often on all others. Then come the preferences: at each
 // level, it chooses the label value whose nodes (including those that do not pass) have the fewest
 // tasks of the service. Then, among these nodes: fewest recent failures once there are too many,
 // fewest tasks of the service, fewest tasks, oldest member.

@@ -38,7 +38,7 @@ bool is_settled(const Draft& draft, const state::Liveness& liveness, ServiceId s
 
 bool can_move(const Task& task) {
   return task.desired_state == TaskState::kRunning && is_serving(task.status) && !runs_once(task) &&
-         !is_stateful(task);
+         !is_stateful(task) && !names_devices(*task.spec);
 }
 
 bool is_updating(const Service& service) {
@@ -55,7 +55,8 @@ class MovePlanner {
   bool move_home(const Service& service, const Task& task) {
     const auto from = candidates_.index_of(task.node_id);
     const auto home = candidates_.index_of(task.home_node);
-    if (!from || !home || !FilterPipeline().passes(request_for(draft_, task), node(*home)))
+    if (!from || !home || is_less_reliable(*home, *from) ||
+        !FilterPipeline().passes(request_for(draft_, task), node(*home)))
       return false;
     candidates_.remove(task);
     const bool is_even =
@@ -88,6 +89,10 @@ class MovePlanner {
  private:
   const Candidate& node(size_t index) const { return candidates_.all()[index]; }
 
+  bool is_less_reliable(size_t to, size_t from) const {
+    return node(to).is_impaired() && !node(from).is_impaired();
+  }
+
   std::vector<int64_t> load(const Task& task, size_t index) const {
     std::vector<int64_t> levels = spread_load(task, candidates_.all(), index);
     levels.push_back(node(index).task_count());
@@ -103,7 +108,7 @@ class MovePlanner {
         only_to.empty() ? load(task, from) : spread_load(task, candidates_.all(), from);
     for (size_t i = 0; i < candidates_.all().size(); ++i) {
       if (!only_to.empty() && node(i).node->id != only_to) continue;
-      if (!FilterPipeline().passes(request, node(i))) continue;
+      if (is_less_reliable(i, from) || !FilterPipeline().passes(request, node(i))) continue;
       std::vector<int64_t> levels = load(task, i);
       if (levels >= lowest) continue;
       lowest = std::move(levels);

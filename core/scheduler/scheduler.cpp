@@ -11,6 +11,7 @@
 #include "core/scheduler/candidate.h"
 #include "core/scheduler/filter.h"
 #include "core/scheduler/ranking.h"
+#include "core/state/device_bindings.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 
@@ -21,6 +22,9 @@ namespace {
 using state::Draft;
 using state::Ref;
 using state::TaskGroup;
+
+// A node reports on a new device name within a round trip and a scan.
+constexpr Duration kDeviceReportTimeout = seconds(3);
 
 // The node on which the task holds a reservation, whether the spread counts the task there, and
 // whether it keeps new tasks away.
@@ -35,11 +39,18 @@ uint64_t creation_index(const Task& task) {
 }
 
 // First come, first served: tasks from an earlier log entry go first. Successors go before all
-// others, because the tasks that they replace have just released their resources.
-void sort_by_priority(std::vector<Ref<Task>>& tasks, const state::Successors& successors) {
+// others, because the tasks that they replace have just released their resources. So do tasks
+// that return to their devices, or a restart would give these to any task that waits for them.
+void sort_by_priority(const Draft& draft, std::vector<Ref<Task>>& tasks,
+                      const state::Successors& successors) {
+  std::set<TaskId> first;
+  for (const Ref<Task>& task : tasks) {
+    if (successors.contains({task->service_id, task->id}) || reclaims_devices(draft, *task))
+      first.insert(task->id);
+  }
   const auto priority = [&](const Ref<Task>& task) {
-    return std::tuple(!successors.contains({task->service_id, task->id}), creation_index(*task),
-                      task->service_id, task->slot, task->id);
+    return std::tuple(!first.contains(task->id), creation_index(*task), task->service_id,
+                      task->slot, task->id);
   };
   std::sort(tasks.begin(), tasks.end(),
             [&](const Ref<Task>& a, const Ref<Task>& b) { return priority(a) < priority(b); });
@@ -102,8 +113,13 @@ class PendingQueue {
 class Round {
  public:
   Round(Draft& draft, const state::Liveness& liveness, const FailureTracker& failures, Instant now,
-        WallTime wall)
-      : draft_(draft), failures_(failures), now_(now), wall_(wall), candidates_(draft, liveness) {}
+        WallTime wall, bool awaits_device_reports)
+      : draft_(draft),
+        failures_(failures),
+        now_(now),
+        wall_(wall),
+        awaits_device_reports_(awaits_device_reports),
+        candidates_(draft, liveness) {}
 
   bool finds_node(const Task& task) const { return !filter_nodes(task).passing.empty(); }
   std::string pending_reason(const Task& task) const { return filter_nodes(task).pending_reason; }
@@ -128,6 +144,7 @@ class Round {
     const Ref<Service> service = draft_.service(task.service_id);
     if (service && state::may_be_bound(draft_, *service))
       state::bind_volumes(draft_, *service, assigned);
+    state::bind_devices(draft_, assigned, *assigned.spec);
     draft_.put(std::move(assigned));
     return true;
   }
@@ -149,19 +166,65 @@ class Round {
     std::string pending_reason;
   };
 
-  // Returns why the copy's node does not get the task.
-  std::string fault_of(const Request& request, const VolumeCopy& copy) const {
-    const auto index = candidates_.index_of(copy.node_id);
-    if (!index) return draft_.node(copy.node_id) ? "runs no tasks" : "was removed";
+  // Returns why the node does not get the task.
+  std::string fault_of(const Request& request, NodeId node) const {
+    const auto index = candidates_.index_of(node);
+    if (!index) return draft_.node(node) ? "runs no tasks" : "was removed";
     const Candidate& owner = candidates_.all()[*index];
     const NodeAvailability availability = owner.node->spec.availability;
     if (owner.state == NodeState::kDown) return "is down";
     if (availability == NodeAvailability::kDrain) return "is drained";
     if (availability == NodeAvailability::kPause) return "is paused";
     if (owner.state != NodeState::kReady || owner.disconnected_count() > 0) return "is not ready";
+    const DeviceConstraint& wanted = request.devices;
+    if (const DeviceMapping* absent = unreported_device(owner.node->devices, wanted.devices))
+      return "does not have device " + absent->host;
+    if (wanted.in_use.contains(node)) return wanted.in_use.at(node);
     FilterPipeline pipeline;
     pipeline.passes(request, owner);
     return "cannot run the task (" + pipeline.explanation() + ")";
+  }
+
+  std::string hostname_of(NodeId id) const {
+    const Ref<Node> node = draft_.node(id);
+    return node ? node->description.hostname : "node " + id.to_string();
+  }
+
+  // Returns the nodes that have the devices. One that is not ready may have lost them since its
+  // report, so it counts only if no other has them.
+  std::vector<NodeId> nodes_with(const DeviceConstraint& wanted) const {
+    if (wanted.binding) return {wanted.binding->node_id};
+    std::vector<NodeId> ready;
+    std::vector<NodeId> others;
+    for (const Candidate& one : candidates_.all()) {
+      if (wanted.is_present_on(*one.node))
+        (one.state == NodeState::kReady ? ready : others).push_back(one.node->id);
+    }
+    return ready.empty() ? others : ready;
+  }
+
+  std::string volume_reason(const Request& request) const {
+    const VolumeCopy& copy = *request.volumes.copies.front();
+    std::string fault = fault_of(request, copy.node_id);
+    const DeviceConstraint& wanted = request.devices;
+    const std::vector<NodeId> nodes =
+        wanted.devices.empty() ? std::vector<NodeId>() : nodes_with(wanted);
+    if (!nodes.empty() && std::ranges::count(nodes, copy.node_id) == 0)
+      fault += "; the task has its " + wanted.text() + " on " + hostname_of(nodes.front());
+    return stranded_reason(draft_, copy, fault);
+  }
+
+  // `filtered`: the explanation of the filters.
+  std::string device_reason(const Request& request, const std::string& filtered) const {
+    const DeviceConstraint& wanted = request.devices;
+    const std::vector<NodeId> nodes = nodes_with(wanted);
+    if (nodes.empty()) return "no suitable node (no node has " + wanted.text() + ")";
+    if (nodes.size() > 1) return "no suitable node (" + filtered + ") for " + wanted.text();
+    const std::string where =
+        hostname_of(nodes.front()) + ", which " + fault_of(request, nodes.front());
+    if (!wanted.binding) return "no suitable node (" + wanted.text() + " only on " + where + ")";
+    return "device " + wanted.binding->device + " binds the task to " + where +
+           "; to use that of another node, change the service's placement constraints";
   }
 
   // A task of a global service already has its node, but this node must pass, too.
@@ -175,15 +238,21 @@ class Round {
     if (!task.node_id.empty()) {
       if (const auto index = candidates_.index_of(task.node_id)) check(*index);
       if (found.passing.empty()) found.pending_reason = pipeline.explanation();
+      if (request.devices.in_use.contains(task.node_id))
+        found.pending_reason = "the node " + request.devices.in_use.at(task.node_id);
       return found;
     }
+    if (awaits_device_reports_ && request.devices.awaits_report(candidates_.all())) return found;
     for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
+    const auto last = candidates_.index_of(request.devices.last_node);
+    if (last && std::ranges::count(found.passing, *last) > 0) found.passing = {*last};
     if (!found.passing.empty()) return found;
     if (!request.volumes.conflict.empty()) {
       found.pending_reason = request.volumes.conflict;
     } else if (!request.volumes.copies.empty()) {
-      const VolumeCopy& copy = *request.volumes.copies.front();
-      found.pending_reason = stranded_reason(draft_, copy, fault_of(request, copy));
+      found.pending_reason = volume_reason(request);
+    } else if (!request.devices.devices.empty()) {
+      found.pending_reason = device_reason(request, pipeline.explanation());
     } else {
       const std::string why = pipeline.explanation();
       found.pending_reason = why.empty() ? "no suitable node" : "no suitable node (" + why + ")";
@@ -195,6 +264,7 @@ class Round {
   const FailureTracker& failures_;
   Instant now_;
   WallTime wall_;
+  bool awaits_device_reports_;
   Candidates candidates_;
 };
 
@@ -209,6 +279,9 @@ void Scheduler::track(const state::Altered<Service>& service) {
   if (service.before && service.after &&
       service.before->spec.endpoint != service.after->spec.endpoint)
     needs_resync_ = true;
+  if (service.after && names_devices(*service.after->spec.task) &&
+      !(service.before && service.before->spec.task == service.after->spec.task))
+    has_new_devices_ = true;
 }
 
 void Scheduler::track(const state::Altered<Task>& task) {
@@ -228,6 +301,11 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
   draft.each_change([&](const auto& altered) { track(altered); });
   if (std::exchange(seen_liveness_changes_, liveness.changes()) != liveness.changes())
     needs_resync_ = true;
+  if (std::exchange(has_new_devices_, false)) device_reports_due_ = now + kDeviceReportTimeout;
+  if (now >= device_reports_due_) {
+    device_reports_due_ = kNever;
+    needs_resync_ = true;
+  }
   for (const TaskGroup& group : std::exchange(shrunk_groups_, {})) {
     if (!draft.base().waiting_tasks().contains(group)) reasons_.erase(group);
   }
@@ -236,7 +314,7 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
   const std::set<TaskGroup> groups =
       std::exchange(needs_resync_, false) ? queue.groups() : queue.drafted_groups();
   if (groups.empty()) return;
-  Round round(draft, liveness, failures_, now, wall);
+  Round round(draft, liveness, failures_, now, wall, device_reports_due_ != kNever);
   std::vector<Ref<Task>> placeable;
   std::map<TaskGroup, Ref<Task>> unschedulable;  // each with one of its tasks
   for (const TaskGroup& group : groups) {
@@ -251,7 +329,7 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
       return true;
     });
   }
-  sort_by_priority(placeable, successors);
+  sort_by_priority(draft, placeable, successors);
   for (const Ref<Task>& task : placeable) {
     const TaskGroup group = state::group_of(*task);
     if (!unschedulable.contains(group) && !round.place(*task)) unschedulable[group] = task;

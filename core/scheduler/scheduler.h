@@ -35,6 +35,8 @@ class Scheduler {
   // `wall` is only for timestamps. `successors` go first.
   void run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
            const state::Successors& successors = {});
+  // When run() must be called even if nothing changes.
+  Instant next_deadline() const { return device_reports_due_; }
 
  private:
   template <class T>
@@ -49,6 +51,10 @@ class Scheduler {
   std::map<state::TaskGroup, std::string> reasons_;
   std::set<state::TaskGroup> shrunk_groups_;  // groups that a task has left since the last run
   bool needs_resync_ = true;
+  // After a service has named devices, its tasks wait until all nodes have looked for them, but not
+  // beyond this time. Otherwise, the quickest node would get them all, and keep them.
+  Instant device_reports_due_ = kNever;
+  bool has_new_devices_ = false;  // since the last run
   uint64_t seen_liveness_changes_ = 0;
 };
 

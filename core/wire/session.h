@@ -137,6 +137,14 @@ struct ReleasedVolumes {
   bool operator==(const ReleasedVolumes&) const = default;
 };
 
+// The paths and CDI names of the devices that services use, sorted; at most kMaxDeviceNames.
+struct DeviceNames {
+  std::vector<std::string> names;
+
+  static constexpr auto fields() { return field_list(field(1, "Names", &DeviceNames::names)); }
+  bool operator==(const DeviceNames&) const = default;
+};
+
 // Leader to agent: what the node must run, and whom its tasks can reach. The first set of a session
 // is complete and replaces everything before it. It can consist of several messages; all except the
 // last one have `more`. If something changes meanwhile, a later one of them says so: the last
@@ -158,6 +166,7 @@ struct Assignments {
   // Replaces the earlier list. Set in the first message of a session, and after a change.
   std::optional<ReleasedVolumes> released = {};
   std::optional<ImageRetention> images = {};  // like `released`; only for nodes of kDeployLevel
+  std::optional<DeviceNames> devices = {};    // the same, for kHardwareLevel
 
   static constexpr auto fields() {
     using A = Assignments;
@@ -167,7 +176,8 @@ struct Assignments {
                       field(7, "Facts", &A::network_state),
                       field(8, "RemovedFacts", &A::removed_network_state),
                       field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files),
-                      field(11, "Released", &A::released), field(12, "Images", &A::images));
+                      field(11, "Released", &A::released), field(12, "Images", &A::images),
+                      field(15, "Devices", &A::devices));
   }
   bool operator==(const Assignments&) const = default;
 };
@@ -227,12 +237,14 @@ struct StatusReport {
   std::vector<TaskObservation> observations;
   std::optional<VolumeInventory> inventory = {};  // once in each session, and after a change
   std::optional<ImageInventory> images = {};      // the same, if a leader has sent a retention
+  std::optional<DeviceInventory> devices = {};    // the same, if it has sent DeviceNames
 
   static constexpr auto fields() {
     using S = StatusReport;
     return field_list(field(1, "Session", &S::session), field(2, "Sequence", &S::sequence),
                       field(3, "Observations", &S::observations),
-                      field(4, "Inventory", &S::inventory), field(5, "Images", &S::images));
+                      field(4, "Inventory", &S::inventory), field(5, "Images", &S::images),
+                      field(6, "Devices", &S::devices));
   }
   bool operator==(const StatusReport&) const = default;
 };

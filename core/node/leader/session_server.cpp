@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/model/floating_address.h"
+#include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/volume_inventory.h"
@@ -59,6 +60,7 @@ bool SessionServer::report(Step& step, NodeId from, const wire::StatusReport& re
     return true;
   }
   Report received{report.session, report.sequence, {}, report.inventory, report.images};
+  received.devices = report.devices;
   for (const wire::TaskObservation& seen : report.observations) {
     // Deleted in the meantime, or not a task of this node.
     const auto task = replica_.tables().task(seen.task);
@@ -90,6 +92,7 @@ void SessionServer::queue_report(NodeId from, Report&& report) {
   // a new one with each end of such a task.
   if (report.inventory && (newer || !kept.inventory)) kept.inventory = std::move(report.inventory);
   if (report.images && (newer || !kept.images)) kept.images = std::move(report.images);
+  if (report.devices && (newer || !kept.devices)) kept.devices = std::move(report.devices);
   kept.sequence = std::max(kept.sequence, report.sequence);
 }
 
@@ -118,6 +121,7 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       liveness_.record_inventory(from);
     }
     if (report.images) orchestrator::record_images(draft, from, report.images->images);
+    if (report.devices) orchestrator::record_devices(draft, from, *report.devices);
     auto done = [this, to = from, kept = std::move(report)](Step& later,
                                                             const Status& written) mutable {
       if (!written.ok()) return queue_report(to, std::move(kept));

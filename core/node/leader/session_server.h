@@ -74,6 +74,7 @@ class SessionServer {
     std::map<TaskId, TaskStatus> seen;
     std::optional<wire::VolumeInventory> inventory = {};
     std::optional<wire::ImageInventory> images = {};
+    std::optional<DeviceInventory> devices = {};
   };
 
   void queue_report(NodeId from, Report&& report);

@@ -1,10 +1,12 @@
 #include "core/orchestrator/commands/label_rules.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 
 #include "core/model/label_registry.h"
 #include "core/model/stack.h"
+#include "core/model/task_devices.h"
 #include "core/model/task_settings.h"
 #include "core/state/constraint.h"
 
@@ -30,6 +32,21 @@ Status check_setting_conflicts(const TaskSpec& task) {
       std::ranges::none_of(settings.devices, &DeviceMapping::is_shared))
     return invalid("a shared device has the same path in the container as another; change one");
   return {};
+}
+
+Status check_device_count(const state::Draft& draft, const ServiceSpec& spec) {
+  std::set<std::string> names;
+  const auto add = [&](const ServiceSpec& one) {
+    for (DeviceMapping& device : devices_of(*one.task)) names.insert(std::move(device.host));
+  };
+  add(spec);
+  if (names.empty()) return {};
+  for (const state::Ref<Service>& other : draft.services()) {
+    if (other->spec.name != spec.name) add(other->spec);
+  }
+  if (names.size() <= kMaxDeviceNames) return {};
+  return Error{Errc::kLimit, "all services together would name " + std::to_string(names.size()) +
+                                 " devices; the limit is " + std::to_string(kMaxDeviceNames)};
 }
 
 Status check_nodes_know(const state::Draft& draft, const TaskSpec& task, uint32_t level) {
@@ -62,6 +79,7 @@ Status check_service_labels(const state::Draft& draft, const ServiceSpec& spec,
     ES_CHECK(check_labels(LabelPlace::kVolume, mount.volume.labels, of_volumes));
   if (spec.task == before.task) return {};
   ES_CHECK(check_setting_conflicts(*spec.task));
+  ES_CHECK(check_device_count(draft, spec));
   // If an older node has joined since, the scheduler avoids it.
   const uint32_t level = feature_level_of(LabelPlace::kContainer, container.labels);
   if (level <= feature_level_of(LabelPlace::kContainer, stored_labels)) return {};

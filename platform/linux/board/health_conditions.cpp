@@ -24,9 +24,9 @@ std::string thermal_condition(const BoardDescription& board) {
 
 std::string card_condition(const BoardDescription& board) {
   const Card& card = board.card;
+  if (!card.is_worn()) return {};
   if (card.spare_blocks >= SpareBlocks::kLow)
     return "the " + card.kind + " has used up most of its spare blocks; replace it soon";
-  if (card.wear_percent < 100) return {};
   return "the " + card.kind + " has used more than 90 % of its rated life; replace it soon";
 }
 

@@ -1,0 +1,67 @@
+#include "core/orchestrator/device_rules.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "core/model/restart_policy.h"
+#include "core/model/task_devices.h"
+#include "core/orchestrator/dirty.h"
+#include "core/state/device_bindings.h"
+#include "core/state/reservations.h"
+
+namespace es::orchestrator {
+
+void record_devices(state::Draft& draft, NodeId id, const DeviceInventory& reported) {
+  const state::Ref<Node> known = draft.node(id);
+  if (!known || known->devices == reported || !draft.has_feature_level(kHardwareLevel)) return;
+  Node node = *known;
+  node.devices = reported;
+  draft.put(std::move(node));
+}
+
+bool has_lost_device(const state::Draft& draft, const Task& task) {
+  if (!names_devices(*task.spec) || !state::holds_reservation(task) ||
+      task.desired_state > TaskState::kComplete ||
+      (runs_once(task) && task.status.state >= TaskState::kStarting))
+    return false;
+  const state::Ref<Node> node = draft.node(task.node_id);
+  return node && missing_device(node->devices, devices_of(*task.spec)) != nullptr;
+}
+
+void reconcile_devices(Round& round, RestartSupervisor& restarts, ServiceId id) {
+  const state::Ref<Service> service = round.draft.service(id);
+  const TaskSpec& wanted = *service->spec.task;
+  if (!names_devices(wanted) &&
+      !(service->previous_spec && names_devices(*service->previous_spec->task)))
+    return;
+  std::map<uint64_t, state::Ref<Task>> staying;  // the newest one of each slot
+  for (const state::Ref<Task>& task : round.draft.tasks_of_service(id)) {
+    if (has_lost_device(round.draft, *task)) {
+      if (is_global(*service))
+        round.evict(*task);
+      else
+        restarts.restart(round, *service, *task);
+    } else if (service->spec.mode.replicated && state::holds_reservation(*task) &&
+               task->desired_state <= TaskState::kRunning && !is_on_invalid_node(round, *task) &&
+               !is_dirty(*service, *task, round.draft.node(task->node_id).get())) {
+      state::Ref<Task>& newest = staying[task->slot];
+      if (!newest || is_older(*newest, *task)) newest = task;
+    }
+  }
+  for (const auto& [slot, task] : staying) state::bind_devices(round.draft, *task, wanted);
+}
+
+bool holds_needed_device(const state::Draft& draft, const Service& service, const Slot& slot) {
+  const DeviceList wanted = devices_of(*service.spec.task);
+  return !wanted.empty() && std::ranges::any_of(slot.tasks, [&](const state::Ref<Task>& task) {
+    const state::Ref<Node> node = draft.node(task->node_id);
+    if (!node) return false;
+    // A name that the node has not reported yet may turn out to be the same device.
+    const DeviceList held = devices_of(*task->spec);
+    return contested_device(node->devices, unreported_device(node->devices, wanted) ? held : wanted,
+                            held) != nullptr;
+  });
+}
+
+}  // namespace es::orchestrator
