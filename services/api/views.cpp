@@ -1,10 +1,39 @@
 #include "services/api/views.h"
 
 #include "core/base/base64.h"
+#include "core/model/task_devices.h"
 #include "core/state/data_paths.h"
+#include "core/state/reservations.h"
 #include "services/api/documents/shapes.h"
 
 namespace es::api {
+
+namespace {
+
+// The node's devices, each with the names of the tasks that have it.
+Json devices_view(const state::Tables& tables, const Node& node) {
+  const std::vector<NodeDevice>& devices = node.devices.devices;
+  Json out;
+  if (devices.empty()) return out;
+  for (const NodeDevice& device : devices) {
+    out.push_back(json::write(device));
+    out.back()["Class"] = std::string(to_string(device.kind));
+  }
+  for (const state::Ref<Task>& task : tables.tasks_of_node(node.id)) {
+    if (!state::holds_reservation(*task)) continue;
+    const DeviceList named = devices_of(*task->spec);
+    for (size_t i = 0; i < devices.size(); ++i) {
+      const auto is_it = [&](const DeviceMapping& one) { return devices[i].has_name(one.host); };
+      if (std::none_of(named.begin(), named.end(), is_it)) continue;
+      out[i]["Tasks"].push_back(
+          task->service_name + "." +
+          (task->slot != 0 ? std::to_string(task->slot) : task->node_id.to_string()));
+    }
+  }
+  return out;
+}
+
+}  // namespace
 
 Json tls_info(const ClusterBackend& cluster) {
   const TrustInfo trust = cluster.trust();
@@ -22,6 +51,7 @@ NodeView node_view(const Backends& backends, const Node& node) {
   view.tls_info = tls_info(backends.cluster);
   if (backends.membership.status().node == node.id) view.readings = backends.host.read_board();
   const state::Tables* const tables = backends.cluster.tables();
+  if (tables) view.devices = devices_view(*tables, node);
   if (view.state != NodeState::kReady || node.description.paths == PathReport() || !tables)
     return view;
   std::vector<state::Ref<Node>> ready;

@@ -39,6 +39,8 @@ constexpr std::array kCommands{
     Command{"node demote", "", "NODE [NODE...]", "Demote managers to workers", node_demote},
     Command{"node rm", "node remove", "[OPTIONS] NODE [NODE...]", "Remove nodes from the cluster",
             node_rm},
+    Command{"device ls", "device list", "[OPTIONS] [NODE...]",
+            "List the devices of nodes, and the tasks that use them", device_ls},
     Command{"service create", "", "[OPTIONS] IMAGE [COMMAND] [ARG...]", "Create a service",
             service_create},
     Command{"service ls", "service list", "[OPTIONS]", "List services", service_ls},

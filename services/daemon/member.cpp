@@ -58,6 +58,7 @@ Status Member::open(const ports::Loaded& loaded,
       transport_,     ports_.store,   clock_, signer_,
       images_,        ports_.runtime, *this,  &ports_.image_distribution,
       &floating_link_};
+  devices_.watch({});  // first, because the agent may name devices at once
   ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
                            node().membership().gossip_keys));

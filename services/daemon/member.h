@@ -14,6 +14,7 @@
 #include "platform/linux/dataplane/floating_link.h"
 #include "services/api/notification.h"
 #include "services/daemon/certificate_signer.h"
+#include "services/daemon/device_monitor.h"
 #include "services/daemon/log_relay.h"
 #include "services/daemon/log_saver.h"
 #include "services/daemon/loop_clock.h"
@@ -109,6 +110,7 @@ class Member final : private driver::Host {
     logs_.peer_lost(peer);
     ports_.image_distribution.exchange().peer_lost(peer);
   }
+  void watch_devices(std::vector<std::string> names) override { devices_.watch(std::move(names)); }
   void ended(std::string reason) override { ports_.on_end(std::move(reason)); }
 
   MemberPorts ports_;
@@ -121,6 +123,10 @@ class Member final : private driver::Host {
   LogRelay logs_;
   LogSaver log_saver_;
   dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
+  DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
+                         [this](DeviceScan scan) {
+                           if (!node().has_left()) driver_->handle(node::DevicesScanned{std::move(scan)});
+                         }};
   bool is_shutting_down_ = false;
   std::unique_ptr<driver::Driver> driver_;  // destroyed first: it uses all of the above
 };

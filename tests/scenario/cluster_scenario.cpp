@@ -42,6 +42,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"image", &ClusterScenario::image},
       Handler{"sender", &ClusterScenario::sender},
       Handler{"volume", &ClusterScenario::volume},
+      Handler{"device", &ClusterScenario::device},
       Handler{"release", &ClusterScenario::release},
       Handler{"rebalance", &ClusterScenario::rebalance},
       Handler{"run-job", &ClusterScenario::run_job},
@@ -266,6 +267,21 @@ Status ClusterScenario::volume(Line& line) {
   else
     return invalid("'" + verb + "' is neither create nor rm");
   return {};
+}
+
+Status ClusterScenario::device(Line& line) {
+  ES_TRY(const std::string verb, line.word("add or rm"));
+  ES_TRY(const std::string path, line.word("a device"));
+  ES_TRY(const auto node, line.option("node"));
+  if (!node) return invalid("'device' needs node=");
+  ES_TRY(sim::Board * board, world_.board(*node));
+  if (verb == "add")
+    board->change_devices().plug(path, line.options("alias"));
+  else if (verb == "rm")
+    board->change_devices().remove(path);
+  else
+    return invalid("'" + verb + "' is neither add nor rm");
+  return line.finish();
 }
 
 Status ClusterScenario::release(Line& line) {

@@ -33,6 +33,7 @@ class ClusterScenario {
   Status join(Line& line);
   Status message(Line& line);
   Status volume(Line& line);
+  Status device(Line& line);
   Status release(Line& line);
   Status rebalance(Line& line);
   Status run_job(Line& line);

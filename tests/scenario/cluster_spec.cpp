@@ -215,6 +215,9 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
   ES_CHECK(take(line, "image", task.container.image, as_text));
   ES_CHECK(take(line, "stop_grace", task.container.stop_grace_period, parse_duration));
   ES_CHECK(take_mounts(line, task.container.mounts));
+  for (const std::string& list : line.options("devices")) task.container.labels[kDevicesLabel] = list;
+  for (const std::string& list : line.options("shared_devices"))
+    task.container.labels[kSharedDevicesLabel] = list;
   ES_CHECK(take_mode(line, spec.mode));
   ES_CHECK(take_resources(line, "reserve.", task.resources.reservations));
   ES_CHECK(take_resources(line, "limit.", task.resources.limits));
@@ -270,6 +273,8 @@ Result<NodeDescription> take_description(Line& line) {
   description.platform.runs_32_bit = compat.value_or("no") == "yes";
   ES_TRY(const auto encrypts, line.option("encrypts"));
   if (encrypts.value_or("no") == "yes") description.tunnel_key = std::string(32, 'k');
+  ES_TRY(const auto undervoltage, line.option("undervoltage"));
+  description.board.had_undervoltage = undervoltage.value_or("no") == "yes";
   ES_TRY(const auto ipv6, line.option("ipv6"));
   description.ipv6_networks = ipv6.value_or("yes") == "yes";
   for (const auto& [kind, text] : line.options_below("generic.")) {

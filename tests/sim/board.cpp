@@ -204,6 +204,7 @@ bool Board::start_member() {
   options.seed = seeds_.next();
   options.bounds = world_.bounds;
   options.bounds.feature_level = feature_level_;
+  watch_devices({});
   ImageFetcher::Host& host = *this;
   fetcher_ = std::make_shared<ImageFetcher>(world_.schedule, world_.registry, stored_images_, host,
                                             ~options.seed);
@@ -227,6 +228,20 @@ bool Board::start_member() {
         [this](std::vector<VolumeSummary> all) { handle(node::VolumesChanged{std::move(all)}); });
   }
   return true;
+}
+
+ScriptedDevices& Board::change_devices() {
+  scan_devices(milliseconds(250));
+  return devices_;
+}
+
+void Board::watch_devices(std::vector<std::string> names) {
+  devices_.names = std::move(names);
+  scan_devices(milliseconds(1));
+}
+
+void Board::scan_devices(Duration delay) {
+  world_.schedule.after(delay, while_alive([this] { handle(node::DevicesScanned{devices_.scan()}); }));
 }
 
 void Board::force_new_cluster() {

@@ -17,6 +17,7 @@
 #include "tests/sim/image_fetcher.h"
 #include "tests/sim/lan.h"
 #include "tests/sim/network.h"
+#include "tests/sim/scripted_devices.h"
 #include "tests/sim/scripted_runtime.h"
 #include "tests/sim/trace.h"
 
@@ -100,6 +101,8 @@ class Board : private ports::Transport,
   const node::LocalNode* node() const { return driver_ ? &driver_->node() : nullptr; }
   ScriptedRuntime& runtime() { return runtime_; }
   const ScriptedRuntime& runtime() const { return runtime_; }
+  // The daemon notices a change as late as a real one does.
+  ScriptedDevices& change_devices();
   BoardImages& stored_images() { return stored_images_; }
   // Pre: is_up().
   ImageFetcher& fetcher() { return *fetcher_; }
@@ -165,6 +168,7 @@ class Board : private ports::Transport,
   void changed(const state::Event& change) override { events_.push_back(change); }
   void received_out_of_band(NodeId from, driver::Envelope envelope) override;
   void bulk_lost(NodeId peer) override;
+  void watch_devices(std::vector<std::string> names) override;
   void ended(std::string reason) override;
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;
@@ -185,6 +189,7 @@ class Board : private ports::Transport,
   void stop_member();
 
   void await_shutdown();
+  void scan_devices(Duration delay);
   void touch();
   bool can_decrypt(const std::string& key) const;
   void send_join_request();
@@ -208,6 +213,7 @@ class Board : private ports::Transport,
   Disk disk_;
   FakeSigner signer_;
   ScriptedRuntime runtime_;
+  ScriptedDevices devices_;
   ScriptedImages images_;
   BoardImages stored_images_;
   LanPort lan_{world_.segment, index_, address_.ip};

@@ -57,6 +57,7 @@ void Invariants::check(Board& board) {
   check_queues(board);
   if (std::string what = dependencies_.check(board); !what.empty())
     report_violation(std::move(what));
+  if (std::string what = devices_.check(board); !what.empty()) report_violation(std::move(what));
   if (std::string what = volumes_.check(board, events); !what.empty())
     report_violation(std::move(what));
   if (!board.is_up() || board.node()->replica() == nullptr) {

@@ -15,6 +15,7 @@
 #include "tests/sim/board.h"
 #include "tests/sim/schedule_invariants.h"
 #include "tests/sim/dependency_invariants.h"
+#include "tests/sim/device_invariants.h"
 #include "tests/sim/tables_hash.h"
 #include "tests/sim/volume_invariants.h"
 
@@ -95,6 +96,7 @@ class Invariants {
   VolumeInvariants volumes_;
   ScheduleInvariants schedules_;
   DependencyInvariants dependencies_;
+  DeviceInvariants devices_;
   std::string violation_;
 };
 

@@ -58,10 +58,27 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
   state.reserved = config.resources.reservations;
   if (state.behaviour.exits_with != 0) state.slot = config.name.substr(0, config.name.rfind('.'));
   for (const Mount& one : config.mounts) mount(state, one);
+  state.devices = config.settings.devices;
+  if (!state.devices.empty()) open_devices(config.task, state);
   hold(state, true);
   if (!state.behaviour.starts_after) return;
   schedule_.after(*state.behaviour.starts_after,
                   [this, task = config.task, run = state.run] { started(task, run); });
+}
+
+// A container that is being stopped may have the path of a device that is gone.
+void ScriptedRuntime::open_devices(TaskId task, ContainerState& state) {
+  DeviceOpening opening{task, {}};
+  for (const DeviceMapping& one : state.devices) {
+    for (const auto& [id, other] : containers_) {
+      for (const DeviceMapping& held : other.devices) {
+        if (other.holds && held.host == one.host && one.host.starts_with("/dev/tty") &&
+            !(one.is_shared && held.is_shared) && !(other.is_stopping && held.container != one.container))
+          opening.contested = one.host;
+      }
+    }
+  }
+  device_openings_.push_back(std::move(opening));
 }
 
 // The source of each bind mount is a directory.
@@ -168,6 +185,11 @@ void ScriptedRuntime::stop(TaskId task) {
   found->second.is_stopping = true;
   schedule_.after(found->second.behaviour.stops_after,
                   [this, task, run = found->second.run] { exited(task, run, 143); });
+}
+
+void ScriptedRuntime::kill(TaskId task) {
+  if (!runs(task)) return;
+  schedule_.after({}, [this, task, run = containers_.at(task).run] { exited(task, run, 137); });
 }
 
 bool ScriptedRuntime::kill(TaskId task, int64_t exit_code) {

@@ -53,6 +53,12 @@ struct VolumeOpening {
   bool has_user_in_slot = false;
 };
 
+// A container has got devices.
+struct DeviceOpening {
+  TaskId task;
+  std::string contested;  // a serial one that another container has, too, without sharing it
+};
+
 class ScriptedRuntime final : public ports::Runtime {
  public:
   ScriptedRuntime(Schedule& schedule, Script& script) : schedule_(schedule), script_(script) {}
@@ -65,6 +71,7 @@ class ScriptedRuntime final : public ports::Runtime {
   Result<std::vector<ports::AdoptedContainer>> adopt() override;
   void start(ports::ContainerConfig config) override;
   void stop(TaskId task) override;
+  void kill(TaskId task) override;
   void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
   void update_network(const std::vector<wire::NetworkState>& put,
@@ -85,6 +92,8 @@ class ScriptedRuntime final : public ports::Runtime {
   void remove_volume(const std::string& name);
   const std::map<std::string, Volume>& volumes() const { return volumes_; }
   std::vector<VolumeOpening> take_openings() { return std::exchange(openings_, {}); }
+
+  std::vector<DeviceOpening> take_device_openings() { return std::exchange(device_openings_, {}); }
 
   // Prepares the image for the task, and decides what its container will do.
   void prepare(TaskId task, const std::string& image,
@@ -127,6 +136,7 @@ class ScriptedRuntime final : public ports::Runtime {
     Resources reserved;
     std::string slot;
     std::set<std::string> volumes;
+    std::vector<DeviceMapping> devices;
     Storage storage = Storage::kStateless;
     bool is_stopping = false;
     bool holds = false;      // its reservation counts in reserved()
@@ -135,6 +145,7 @@ class ScriptedRuntime final : public ports::Runtime {
 
   void hold(ContainerState& state, bool holds);
   void mount(ContainerState& state, const Mount& mount);
+  void open_devices(TaskId task, ContainerState& state);
   void report_volumes();
   void started(TaskId task, uint64_t run);
   void exited(TaskId task, uint64_t run, int64_t code);
@@ -152,6 +163,7 @@ class ScriptedRuntime final : public ports::Runtime {
   std::map<std::string, Volume> volumes_;
   std::function<void(std::vector<VolumeSummary>)> on_volumes_;
   std::vector<VolumeOpening> openings_;
+  std::vector<DeviceOpening> device_openings_;
   Resources reserved_;
   uint64_t changes_ = 0;
 };

@@ -365,6 +365,11 @@ void ContainerRuntime::stop(TaskId task) {
   }
 }
 
+void ContainerRuntime::kill(TaskId task) {
+  const auto found = containers_.find(task);
+  if (found != containers_.end()) found->second->signal(SIGKILL);
+}
+
 void ContainerRuntime::stop_now(TaskId task) {
   draining_.erase(task);
   const auto found = containers_.find(task);

@@ -42,6 +42,7 @@ class ContainerRuntime final : public ports::Runtime {
   Result<std::vector<ports::AdoptedContainer>> adopt() override;
   void start(ports::ContainerConfig config) override;
   void stop(TaskId task) override;
+  void kill(TaskId task) override;
   void probe(TaskId task, std::function<void(Probe)> done) override;
   void remove(TaskId task) override;
   void set_volume_aside(const std::string& name, const std::string& new_name) override {

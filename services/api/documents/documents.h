@@ -28,6 +28,7 @@ struct NodeView {
   Json tls_info;
   std::optional<BoardReadings> readings;  // only this node knows its own
   std::string data_path_message = {};     // empty unless a data path of the node has failed
+  Json devices = {};                      // null if the node has none
 };
 
 Json board_document(const BoardDescription& board, const std::optional<BoardReadings>& readings);

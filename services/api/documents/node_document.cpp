@@ -43,6 +43,7 @@ Json node_document(const Node& node, const NodeView& view) {
   out["Description"] = description_document(node.description, view.tls_info);
   if (node.description.board != BoardDescription())
     out["Description"]["Board"] = board_document(node.description.board, view.readings);
+  if (!view.devices.is_null()) out["Description"]["Devices"] = view.devices;
   out["Status"] = Json{{"State", std::string(to_string(view.state))}, {"Addr", node.address.ip}};
   if (!view.data_path_message.empty()) {
     out["Status"]["DataPath"] = view.data_path_message;

@@ -21,6 +21,7 @@ Result<int> node_update(Call& call);
 Result<int> node_promote(Call& call);
 Result<int> node_demote(Call& call);
 Result<int> node_rm(Call& call);
+Result<int> device_ls(Call& call);
 
 Result<int> service_create(Call& call);
 Result<int> service_ls(Call& call);

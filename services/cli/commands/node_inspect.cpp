@@ -3,6 +3,7 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/board_text.h"
+#include "services/cli/format/device_text.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
@@ -41,6 +42,7 @@ std::string pretty(const Json& node) {
       1, "Memory",
       human_memory(static_cast<uint64_t>(number_at(node, "/Description/Resources/MemoryBytes"))));
   out += board_lines(value_at(node, "/Description/Board"));
+  out += device_lines(value_at(node, "/Description/Devices"));
   out += pretty_line(0, "Engine Version", text_at(node, "/Description/Engine/EngineVersion"));
   return out + titled_labels("Engine Labels", value_at(node, "/Description/Engine/Labels"));
 }

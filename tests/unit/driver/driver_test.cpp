@@ -148,6 +148,7 @@ class Bench final : private ports::Transport,
   void start(ports::ContainerConfig) override {}
   void probe(TaskId, std::function<void(Probe)>) override {}
   void stop(TaskId) override {}
+  void kill(TaskId) override {}
   void remove(TaskId) override {}
   void update_network(const std::vector<wire::NetworkState>&,
                       const std::vector<wire::NetworkStateId>&, wire::NetworkStateScope) override {}

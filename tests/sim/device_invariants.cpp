@@ -1,0 +1,28 @@
+#include "tests/sim/device_invariants.h"
+
+#include <algorithm>
+
+#include "core/model/task_devices.h"
+
+namespace es::sim {
+
+std::string DeviceInvariants::check(Board& board) {
+  for (const DeviceOpening& opening : board.runtime().take_device_openings()) {
+    if (!opening.contested.empty())
+      return board.name() + " gives serial device " + opening.contested + " to a second task";
+    if (!board.is_up()) continue;
+    const auto local = board.node()->agent().tasks().find(opening.task);
+    if (local == board.node()->agent().tasks().end()) continue;
+    const Task& task = local->second.task;
+    if (task.slot == 0 || task.job_iteration ||
+        std::ranges::all_of(devices_of(*task.spec), has_identity, &DeviceMapping::host))
+      continue;
+    const Run run{task.node_id, task.spec->placement.constraints};
+    const Run last = std::exchange(last_runs_[{task.service_id, task.slot}], run);
+    if (!last.node.empty() && last.node != run.node && last.constraints == run.constraints)
+      return board.name() + " runs " + task.service_name + ", whose pins are on another board";
+  }
+  return {};
+}
+
+}  // namespace es::sim
