@@ -14,7 +14,6 @@
 #include "core/base/ascii.h"
 #include "core/base/hash.h"
 #include "core/base/text.h"
-#include "core/base/utf8.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/os/directory.h"
 
@@ -71,12 +70,11 @@ uint64_t instance_of(const struct stat& file) {
 // As udev writes a string of a USB device into the name of a link.
 std::string udev_word(std::string_view text) {
   std::string word;
-  const bool keeps_utf8 = is_utf8(text);
   for (const std::string_view part : split_nonempty(text, ' ')) {
     if (!word.empty()) word += '_';
     for (const char c : part) {
       const bool is_kept = is_alphanumeric(c) || std::string_view("#+-.:=@").find(c) != text.npos ||
-                           (keeps_utf8 && static_cast<unsigned char>(c) >= 0x80);
+                           static_cast<unsigned char>(c) >= 0x80;
       word += is_kept ? c : '_';
     }
   }
