@@ -1,0 +1,60 @@
+"""A task waits for its device, and follows it to another number and to another board.
+
+Nodes for /dev/zero, /dev/full and /dev/urandom stand for one stick under three numbers. The tests build on each other.
+"""
+import pytest
+
+from lib.devices import listed_devices, mount_device_directory
+from lib.programs import shell
+from lib.waiting import wait_for
+
+FOLLOW_S = 5
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form(managers=("m1",), workers=("w1",))
+    lab.devices = mount_device_directory(lab)
+    lab.stick = f"{lab.devices}/by-id/usb-Zigbee-if00"
+    return lab
+
+
+def plug_in(lab, name, minor):
+    lab[name].machine.run("sh", "-ec", f"mknod {lab.devices}/stick{minor} c 1 {minor}; ln -s ../stick{minor} {lab.stick}")
+
+
+def pull_out(lab, name):
+    lab[name].machine.run("sh", "-ec", f"rm {lab.stick} {lab.devices}/stick*")
+
+
+def expect_stick(lab, name, minor):
+    manager = lab["m1"]
+    wait_for(f"a task on {name} with the device 1:{minor}", lambda: manager.placement("zigbee") == {name: 1}
+             and f"1:{minor}" in manager.es("service", "logs", "--raw", "zigbee").split(), FOLLOW_S)
+    wait_for("the device and its task in the list", lambda: [
+        (row["Node"], row["Path"], row["Tasks"]) for row in listed_devices(manager, lab.stick)
+    ] == [(name, f"{lab.devices}/stick{minor}", "zigbee.1")])
+
+
+def test_task_waits_for_its_device(lab):
+    manager = lab["m1"]
+    manager.es("service", "create", "-d", "--name", "zigbee", "--device", f"{lab.stick}:/dev/stick",
+               *shell("trap exit TERM; stat -c %t:%T /dev/stick; sleep 1d & wait"))
+    wait_for("the reason", lambda: f"no node has device {lab.stick}" in manager.es("service", "ps", "--no-trunc", "zigbee"))
+    plug_in(lab, "w1", 5)
+    expect_stick(lab, "w1", 5)
+    assert lab.stick in manager.es("node", "inspect", "--pretty", "w1")
+    assert lab.stick not in manager.es("device", "ls", "m1")
+
+
+def test_task_follows_to_another_number(lab):
+    pull_out(lab, "w1")
+    plug_in(lab, "w1", 7)
+    expect_stick(lab, "w1", 7)
+
+
+def test_task_follows_to_another_board(lab):
+    pull_out(lab, "w1")
+    plug_in(lab, "m1", 9)
+    expect_stick(lab, "m1", 9)
+    wait_for("the end of the old container", lambda: not lab["w1"].shims())
