@@ -1,11 +1,14 @@
 """The stacks in config/examples deploy and do their work."""
 import glob
 import json
+import os
 
 import pytest
 
 from lib.debian_images import IMAGES, make_image
+from lib.devices import mount_device_directory
 from lib.lab import ROOT
+from lib.lan import PREFIX
 from lib.outside import Outside
 from lib.registry import Registry
 from lib.tasks import output_of
@@ -13,7 +16,8 @@ from lib.waiting import wait_for
 
 pytestmark = pytest.mark.docker(26)
 
-STACKS = ("backup", "shop", "proxy", "metrics", "sensors")
+DOCKER_STACKS = ("backup", "shop", "proxy", "metrics")
+FLOATING_ADDRESS = f"{PREFIX}.50"
 
 
 @pytest.fixture(scope="module")
@@ -69,18 +73,39 @@ def test_metrics(lab):
     wait_for("all nodes", lambda: scraped_nodes() == set(lab.boards), 90, 0.5)
 
 
-def test_sensors(lab):
-    """Sensors: every board reports to Mosquitto."""
-    deploy(lab["m1"].es, "sensors")
-    listen = ("eclipse-mosquitto:2", "mosquitto_sub", "-h", lab["w2"].ip, "-t", "boards/#", "-C", "3", "-F", "%t")
-    wait_for("all boards", lambda: set(output_of(lab["m1"].es, *listen))
+@pytest.fixture
+def meter(lab, monkeypatch):
+    """The far end of a serial line that is plugged into w1."""
+    far_end, port = os.openpty()
+    link = f"{mount_device_directory(lab)}/by-id/usb-Meter-if00"
+    lab["w1"].machine.run("ln", "-s", os.ttyname(port), link)
+    monkeypatch.setenv("METER", link)
+    yield far_end
+    os.close(far_end)
+    os.close(port)
+
+
+def test_sensors(lab, meter):
+    """Sensors: every board, the meter and the job report to Mosquitto, which responds at the floating address."""
+    manager = lab["m1"]
+    manager.es("swarm", "update", "--floating-addr", f"{FLOATING_ADDRESS}/24")
+    deploy(manager.es, "sensors")
+
+    def received(topic, *options):
+        return output_of(manager.es, "eclipse-mosquitto:2", "mosquitto_sub", "-h", FLOATING_ADDRESS, "-t", topic,
+                         "-W", "10", *options)
+    wait_for("all boards", lambda: set(received("boards/#", "-C", "3", "-F", "%t"))
              == {f"boards/{name}/temperature" for name in lab.boards}, 40)
+    assert manager.placement("sensors_meter") == {"w1": 1}
+    wait_for("the reading", lambda: os.write(meter, b"4711\n") and received("meter/reading", "-C", "1") == ["4711"], 40)
+    manager.es("service", "run", "sensors_midnight")
+    assert received("meter/midnight", "-C", "1") == ["4711"]
 
 
 def test_by_docker(lab):
-    """Docker's client takes the same files, and removes the stacks."""
+    """Docker's client takes the files that were written for Swarm, and removes all stacks."""
     manager = lab["m1"]
-    for name in STACKS:
+    for name in DOCKER_STACKS:
         deploy(manager.docker, name, "-d")
-    manager.docker("stack", "rm", *STACKS)
+    manager.docker("stack", "rm", *DOCKER_STACKS, "sensors")
     wait_for("the end of all tasks", lambda: not any(board.task_ids() for board in lab.boards.values()), 60)
