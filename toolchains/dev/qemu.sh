@@ -7,6 +7,7 @@
 #   power_cuts   one board loses its power in the middle of writes, and boots in 1970
 #   units        the unit tests that depend on the kernel or the processor
 #   cluster      three boards with both processors: joining, networks, the leader's power cut, new addresses
+#   devices      a task reads a USB serial stick and a camera, and follows the stick to a second board
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
 #   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
 #   package      the Debian package under systemd: installation, upgrade, removal
@@ -50,6 +51,7 @@ case $test in
     prepare_guests arm64
     prepare_guests armhf
     ;;
+  devices) prepare_guests arm64 ;;
   pi)
     manager=${EDGESWARM:-build/x86_64/edgeswarm}
     [[ -n ${EDGESWARM:-} ]] || ./dev build x86_64 edgeswarm >&2

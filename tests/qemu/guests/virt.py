@@ -36,6 +36,7 @@ class VirtGuest(Guest):
 
     `files`: names for files and directories of this machine, which the guest finds in /files.
     """
+    extra_modules = ()  # of the kernel, for the hardware that a subclass adds
 
     def __init__(self, lab, name, preset, files):
         super().__init__(lab, name)
@@ -45,7 +46,8 @@ class VirtGuest(Guest):
         self.write_log = None  # a file in which QEMU records what the disk `data` receives
         format_disk(self.disks["data"])
         subprocess.run([os.path.join(HERE, "make"), preset, self.directory,
-                        *(f"{name}={path}" for name, path in files.items())], check=True)
+                        *(f"{name}={path}" for name, path in files.items())], check=True,
+                       env={**os.environ, "ES_EXTRA_MODULES": " ".join(self.extra_modules)})
 
     def qemu_command(self):
         qemu, processor, _ = PRESETS[self.preset]
