@@ -40,12 +40,13 @@ services:
     init: true
     depends_on:
       broker: {condition: service_healthy}
-    devices: ["${METER:?set it to the by-id name of the meter}:/dev/meter"]
+    # At a path outside /dev, a pseudoterminal can stand for the meter.
+    devices: ["${METER:?set it to the by-id name of the meter}:/meter"]
     entrypoint: [sh, -ec]
     command:
       - |
-        stty -F /dev/meter ${BAUD:-9600} -echo
-        exec mosquitto_pub -h broker -r -t meter/reading -l </dev/meter
+        stty -F /meter ${BAUD:-9600} -echo
+        exec mosquitto_pub -h broker -r -t meter/reading -l </meter
 
 jobs:
   # Keeps the reading of midnight. To do that now: edgeswarm service run sensors_midnight
