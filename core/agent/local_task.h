@@ -42,8 +42,8 @@ inline bool is_desired_to_work(const Task& task) {
 
 // On disk under the key "task/<id>".
 struct TaskRecord {
-  Task task;          // as last assigned
-  TaskStatus status;  // as last observed
+  Task task;                        // as last assigned
+  TaskStatus status;                // as last observed
   uint64_t device_fingerprint = 0;  // see TaskDevices
 
   static constexpr auto fields() {

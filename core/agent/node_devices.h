@@ -40,14 +40,16 @@ class NodeDevices {
   // Returns 0 if the host has not looked for all of them yet.
   uint64_t fingerprint(const DeviceList& devices) const;
 
-  bool has_unreported() const { return is_wanted_ && !is_reported_ && scan_ && scan_->names == watched_; }
+  bool has_unreported() const {
+    return is_wanted_ && !is_reported_ && scan_ && scan_->names == watched_;
+  }
   std::optional<DeviceInventory> take_inventory();
 
  private:
   struct Flaps {
-    uint64_t state = 0;           // of the devices with this key in the last scan; 0: none
-    Instant counts_at = kNever;   // when that state takes effect; kNever: it has
-    Instant forgotten_at{0};      // kDeviceFlapDecay later for each appearance
+    uint64_t state = 0;          // of the devices with this key in the last scan; 0: none
+    Instant counts_at = kNever;  // when that state takes effect; kNever: it has
+    Instant forgotten_at{0};     // kDeviceFlapDecay later for each appearance
     bool is_damped = false;
   };
 

@@ -194,15 +194,14 @@ struct ArpReceived {
 // Time has passed.
 struct Tick {};
 
-using EventBody =
-    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync,
-                 TaskPreparing, Persisted, TaskPrepared, ContainerChanged, ClientCommand,
-                 ClientRead, CertificateSigned, SigningRequestMade, CertificateRenewalDue,
-                 DescriptionChanged, LeaveRequested, Tick, StoreReopened, ManagersFound,
-                 AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused, BulkLost,
-                 AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
-                 ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
-                 RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived, DevicesScanned>;
+using EventBody = std::variant<
+    PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
+    Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
+    SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested, Tick,
+    StoreReopened, ManagersFound, AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused,
+    BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
+    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested,
+    ImagesChanged, ImageCopied, LanChanged, ArpReceived, DevicesScanned>;
 
 struct Event {
   Instant now;

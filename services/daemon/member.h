@@ -125,7 +125,8 @@ class Member final : private driver::Host {
   dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
   DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
                          [this](DeviceScan scan) {
-                           if (!node().has_left()) driver_->handle(node::DevicesScanned{std::move(scan)});
+                           if (!node().has_left())
+                             driver_->handle(node::DevicesScanned{std::move(scan)});
                          }};
   bool is_shutting_down_ = false;
   std::unique_ptr<driver::Driver> driver_;  // destroyed first: it uses all of the above

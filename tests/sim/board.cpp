@@ -241,7 +241,8 @@ void Board::watch_devices(std::vector<std::string> names) {
 }
 
 void Board::scan_devices(Duration delay) {
-  world_.schedule.after(delay, while_alive([this] { handle(node::DevicesScanned{devices_.scan()}); }));
+  world_.schedule.after(delay,
+                        while_alive([this] { handle(node::DevicesScanned{devices_.scan()}); }));
 }
 
 void Board::force_new_cluster() {

@@ -13,9 +13,9 @@
 
 #include "core/state/tables.h"
 #include "tests/sim/board.h"
-#include "tests/sim/schedule_invariants.h"
 #include "tests/sim/dependency_invariants.h"
 #include "tests/sim/device_invariants.h"
+#include "tests/sim/schedule_invariants.h"
 #include "tests/sim/tables_hash.h"
 #include "tests/sim/volume_invariants.h"
 

@@ -73,7 +73,8 @@ void ScriptedRuntime::open_devices(TaskId task, ContainerState& state) {
     for (const auto& [id, other] : containers_) {
       for (const DeviceMapping& held : other.devices) {
         if (other.holds && held.host == one.host && one.host.starts_with("/dev/tty") &&
-            !(one.is_shared && held.is_shared) && !(other.is_stopping && held.container != one.container))
+            !(one.is_shared && held.is_shared) &&
+            !(other.is_stopping && held.container != one.container))
           opening.contested = one.host;
       }
     }

@@ -3,8 +3,8 @@
 #include <iterator>
 #include <utility>
 
-#include "core/model/job_schedule.h"
 #include "core/model/dependency.h"
+#include "core/model/job_schedule.h"
 #include "tests/sim/workload.h"
 
 namespace es::sim {

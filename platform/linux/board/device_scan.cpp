@@ -20,8 +20,8 @@
 namespace es::board {
 namespace {
 
-constexpr int kMaxDeviceLinks = 8;  // ends a cycle of symbolic links
-constexpr int kMaxDeviceDepth = 4;  // of directories below one that a service names
+constexpr int kMaxDeviceLinks = 8;          // ends a cycle of symbolic links
+constexpr int kMaxDeviceDepth = 4;          // of directories below one that a service names
 constexpr size_t kMaxDeviceEntries = 4096;  // of one directory
 constexpr size_t kMaxUdevNameBytes = 63;    // of a USB vendor or model
 constexpr unsigned kMemoryMajor = 1;        // /dev/null, /dev/zero and the like
@@ -32,10 +32,11 @@ DeviceClass device_class_of(std::string_view path) {
     std::string_view text;
     DeviceClass kind;
   };
-  static constexpr Prefix kPrefixes[] = {
-      {"/dev/gpio", kGpio},  {"/dev/i2c-", kI2c},     {"/dev/spidev", kSpi}, {"/dev/video", kVideo},
-      {"/dev/media", kVideo}, {"/dev/snd/", kSound},  {"/dev/dri/", kDri},   {"/dev/bus/usb/", kUsb},
-      {"/dev/rfcomm", kSerial}, {"/dev/ttyprintk", kOther}};
+  static constexpr Prefix kPrefixes[] = {{"/dev/gpio", kGpio},     {"/dev/i2c-", kI2c},
+                                         {"/dev/spidev", kSpi},    {"/dev/video", kVideo},
+                                         {"/dev/media", kVideo},   {"/dev/snd/", kSound},
+                                         {"/dev/dri/", kDri},      {"/dev/bus/usb/", kUsb},
+                                         {"/dev/rfcomm", kSerial}, {"/dev/ttyprintk", kOther}};
   for (const Prefix& prefix : kPrefixes) {
     if (path.starts_with(prefix.text)) return prefix.kind;
   }
@@ -170,7 +171,8 @@ class DeviceScanner {
     watch(directory);
     std::vector<std::string> paths;
     os::DirectoryReader reader(directory);
-    while (const dirent* entry = reader && paths.size() < kMaxDeviceEntries ? reader.next() : nullptr)
+    while (const dirent* entry =
+               reader && paths.size() < kMaxDeviceEntries ? reader.next() : nullptr)
       paths.push_back(directory + "/" + entry->d_name);
     std::ranges::sort(paths);
     return paths;
@@ -183,7 +185,8 @@ class DeviceScanner {
       struct stat file{};
       if (lstat(path.c_str(), &file) != 0 || path == "/dev/pts" || path == "/dev/shm") continue;
       if (S_ISDIR(file.st_mode) && depth > 0) {
-        for (std::string& below : devices_below(path, depth - 1)) devices.push_back(std::move(below));
+        for (std::string& below : devices_below(path, depth - 1))
+          devices.push_back(std::move(below));
       } else if (stat(path.c_str(), &file) == 0 && is_device_file(file) &&
                  !path.starts_with("/dev/std")) {
         devices.push_back(std::move(path));
@@ -213,7 +216,8 @@ class DeviceScanner {
     if (!is_new) return device;
     entry->second = {{path, kind}, instance_of(file)};
     describe_usb(path_without_links(sysfs_of(file)), device);
-    if (kind == DeviceClass::kSerial && S_ISCHR(file.st_mode) && major(file.st_rdev) != kMemoryMajor)
+    if (kind == DeviceClass::kSerial && S_ISCHR(file.st_mode) &&
+        major(file.st_rdev) != kMemoryMajor)
       serial_paths_.try_emplace(file.st_rdev, path);
     return device;
   }
@@ -263,7 +267,7 @@ class DeviceScanner {
   }
 
   const DeviceScanHooks& hooks_;
-  std::map<std::string, FoundDevice> found_;     // by path
+  std::map<std::string, FoundDevice> found_;      // by path
   std::map<uint64_t, std::string> serial_paths_;  // by device number
 };
 

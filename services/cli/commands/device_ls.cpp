@@ -16,7 +16,7 @@ Result<int> device_ls(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   Listing listing;
-  listing.columns = {{"Node", "NODE"}, {"Path", "DEVICE"}, {"Class", "CLASS"},
+  listing.columns = {{"Node", "NODE"}, {"Path", "DEVICE"},   {"Class", "CLASS"},
                      {"USB", "USB"},   {"Tasks", "USED BY"}, {"Aliases", "OTHER NAMES"}};
   const auto add = [&](const Json& node) -> Status {
     // The devices of a node that is not ready are those of its last report.
