@@ -10,12 +10,17 @@ void StaleConnections::mark_node(Instant now, NodeId node, bool is_lost) {
     // It may have the replacement of a task on another lost node.
     if (lost_.erase(node) > 0 && !lost_.empty()) check_soon(now);
   } else if (lost_.try_emplace(node, LostNode{now + kLostNodeConnectionTimeout}).second) {
-    check_soon(now);
+    check_at_ = std::min(check_at_, now);
   }
 }
 
 void StaleConnections::update(Instant now, const std::vector<wire::Endpoint>& earlier) {
   for (const wire::Endpoint& task : earlier) {
+    const wire::Endpoint* const current = names_.task(task.id);
+    if (current == nullptr || current->is_running)
+      stopped_.erase(task.id);
+    else if (task.is_running)
+      stopped_.insert(task.id);
     for (const NetworkAddress& one : task.addresses) {
       if (!names_.has_task_at(one.address)) removed_.insert(one.address);
     }
@@ -43,7 +48,11 @@ StaleConnections::Addresses StaleConnections::take_due(Instant now) {
     const bool has_timed_out = now >= node.timeout_at;
     if (has_timed_out) node.timeout_at = kNever;
     std::erase_if(node.replaced, [this](TaskId task) { return names_.task(task) == nullptr; });
+    const bool is_new = std::exchange(node.is_new, false);
     for (const wire::Endpoint* task : names_.tasks_on(id)) {
+      if (is_new && (task->is_running || stopped_.contains(task->id))) {
+        for (const NetworkAddress& one : task->addresses) due.unreplied.insert(one.address);
+      }
       const bool is_newly_replaced = !node.replaced.contains(task->id) && is_replaced(*task);
       if (is_newly_replaced) node.replaced.insert(task->id);
       if (!is_newly_replaced && !has_timed_out) continue;

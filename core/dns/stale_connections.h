@@ -31,6 +31,9 @@ class StaleConnections {
     // The task's node is lost, and the task has been replaced or the timeout has passed.
     std::set<uint32_t> lost = {};
     std::set<uint32_t> removed = {};  // no task has them any more
+    // The task's node has just been lost. Only connections without a reply end: their clients
+    // repeat the first packet, which then goes to another task.
+    std::set<uint32_t> unreplied = {};
   };
 
   // `names` must outlive this object.
@@ -50,6 +53,7 @@ class StaleConnections {
   struct LostNode {
     Instant timeout_at;              // kNever: it has passed
     std::set<TaskId> replaced = {};  // take_due() has returned their addresses
+    bool is_new = true;              // since the last take_due()
   };
 
   void check_soon(Instant now);
@@ -58,6 +62,7 @@ class StaleConnections {
   const NameTable& names_;
   std::map<NodeId, LostNode> lost_;  // take_due() drops those without a task
   std::set<uint32_t> removed_;       // since the last take_due()
+  std::set<TaskId> stopped_;         // they have run, and are still in `names_`
   Instant check_at_ = kNever;
 };
 

@@ -119,6 +119,7 @@ class LocalNode {
 
   // local_node_routing.cpp: passes events and messages to the components
   void route(Step& step, const EventBody& body);
+  void on(Step& step, const ContainerChanged& event);
   void on(Step& step, const PeerMessage& event);
   void on(Step& step, const UnauthenticatedMessage& event);
   void on(Step& step, const PeerLost& event);

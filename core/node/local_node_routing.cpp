@@ -46,10 +46,6 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const ContainerProbed& event) {
             agent_.probed(step.now, step.wall, event.task, event.probe);
           },
-          [&](const ContainerChanged& event) {
-            agent_.container_event(step.wall, event.task, event.event);
-            paths_.container_changed(step.now);
-          },
           [&](const DescriptionChanged& event) { describe(step, event.description); },
           [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
@@ -62,11 +58,11 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const ImageCopied& event) { agent_.image_copied(step.now, event.status); },
           [&](const LinkChanged& event) { manager_.link_changed(step.now, event.has_link); },
           [&](const ShutdownChanged& event) {
-            if (event.is_requested == agent_.is_shutting_down()) return;
-            agent_.set_shutting_down(step.now, event.is_requested);
-            manager_.set_shutting_down(step.now, event.is_requested);
-            session_.reopen(step,
-                            event.is_requested ? "this node shuts down" : "this node stays on");
+            const bool is_requested = event.is_requested;
+            if (is_requested == agent_.is_shutting_down()) return;
+            agent_.set_shutting_down(step.now, is_requested);
+            manager_.set_shutting_down(step.now, is_requested);
+            session_.reopen(step, is_requested ? "this node shuts down" : "this node stays on");
           },
           [&](const RestartRequested& event) { agent_.request_restart(event.task); },
           [&](const ClientCommand& event) { manager_.submit(step, event); },
@@ -100,6 +96,11 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const auto& event) { on(step, event); },
       },
       body);
+}
+
+void LocalNode::on(Step& step, const ContainerChanged& event) {
+  agent_.container_event(step.wall, event.task, event.event);
+  paths_.container_changed(step.now);
 }
 
 void LocalNode::on(Step& step, const PeerMessage& event) {

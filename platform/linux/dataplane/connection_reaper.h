@@ -21,11 +21,13 @@ class ConnectionReaper {
   void update(const std::vector<wire::Endpoint>& earlier);
 
  private:
+  void schedule();
   void reap();
 
   loop::Loop& loop_;
   NetlinkSocket& netfilter_;
   dns::StaleConnections stale_;
+  Instant not_before_{0};
   loop::Timer timer_;
 };
 

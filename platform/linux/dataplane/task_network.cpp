@@ -384,13 +384,6 @@ void TaskNetwork::mark_node(NodeId node, bool is_lost) {
   if (!has_state_) return;  // the rules of an earlier daemon stay as they are
   if (!services.empty()) write_journal({}, {});
   reconcile_or_log();
-  if (!is_lost || services.empty()) return;
-  // A client that is still connecting repeats its first packet, which then goes to another task.
-  ConntrackFilter stale;
-  for (const wire::Endpoint* task : names_.names().tasks_on(node)) {
-    for (const NetworkAddress& one : task->addresses) stale.unreplied.insert(one.address);
-  }
-  delete_conntrack_entries(netfilter_, stale);
 }
 
 std::vector<std::string> TaskNetwork::refused_ports() const {

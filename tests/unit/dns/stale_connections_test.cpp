@@ -42,6 +42,7 @@ struct Outage {
       StaleConnections::Addresses due = stale.take_due(stale.deadline());
       all.lost.merge(due.lost);
       all.removed.merge(due.removed);
+      all.unreplied.merge(due.unreplied);
     }
     return all;
   }
@@ -60,6 +61,18 @@ TEST_CASE_FIXTURE(Outage, "connections end once, when the node has been lost for
   CHECK(stale.deadline() == kNever);
   put(2, other, 1, true);
   CHECK(pass(seconds(1)).lost == Set{1});  // those that were opened since
+}
+
+TEST_CASE_FIXTURE(Outage, "unreplied connections end at once, if the lost task has ever run") {
+  put(2, lost, 2, false);
+  put(3, lost, 3, true);
+  put(3, lost, 3, false);
+  put(4, other, 4, true);
+  mark(lost, true);
+  mark(other, true);
+  CHECK(stale.deadline() == now);
+  CHECK(stale.take_due(now).unreplied == Set{1, 3, 4});  // one dump for both nodes
+  CHECK(pass(seconds(1)).unreplied.empty());
 }
 
 TEST_CASE_FIXTURE(Outage, "connections survive several short outages") {
